@@ -1,4 +1,4 @@
-//! The same service on three simulators: how many messages each delivers, and how soon each finds a
+//! The same service on four simulators: how many messages each delivers, and how soon each finds a
 //! bug.
 
 #![allow(clippy::duplicate_mod, reason = "the service is compiled for each simulator")]
@@ -8,14 +8,22 @@ compile_error!("begin in the folder `benches/async`: its `.cargo/config.toml` ha
 
 mod message;
 mod on_madsim;
+mod on_process;
 mod on_splitbrain;
 mod on_turmoil;
 mod watcher;
+mod workload;
 
-use cpu_time::ProcessTime;
+use std::ops::RangeInclusive;
 
-/// The number of orders in a long run, and the number of such runs.
-const LONG: u16 = 10_000;
+use nix::sys::resource::{UsageWho, getrusage};
+use nix::sys::time::TimeValLike;
+
+use crate::workload::{FOLLOWERS, HEARTBEATS, PINGS};
+
+/// A long run of the shop.
+const LONG: Work = Work { orders: 10_000, careful: true };
+/// The number of runs whose speed is measured.
 const ROUNDS: u64 = 5;
 /// The number of seeds from which to look for the bug, and the orders per run to try. Each
 /// simulator is reported with the number at which it is fastest.
@@ -41,19 +49,31 @@ struct Seen {
 
 /// Simulates one run with a seed.
 type Run = fn(Work, u64) -> Seen;
+/// Simulates one run of a fixed workload with a seed.
+type Measured = fn(u64) -> Seen;
 /// Looks for the bug, starting at a seed. Returns whether it was found.
 type Find = fn(Work, u64) -> bool;
 
-const RUNS: [(&str, Run); 3] =
-    [("turmoil", on_turmoil::run), ("madsim", on_madsim::run), ("splitbrain", on_splitbrain::run)];
+const SHOP: [(&str, Measured); 4] = [
+    ("turmoil", |seed| on_turmoil::run(LONG, seed)),
+    ("madsim", |seed| on_madsim::run(LONG, seed)),
+    ("splitbrain-process", |seed| on_process::runs(LONG, seed, 1)),
+    ("splitbrain-async", |seed| on_splitbrain::run(LONG, seed)),
+];
 
-/// The first entries match those of `RUNS`.
-const FINDS: [(&str, Find); 5] = [
+const PING_PONG: [(&str, Measured); 2] =
+    [("turmoil", on_turmoil::ping_pong), ("splitbrain-process", on_process::ping_pong)];
+
+const HEARTBEAT: [(&str, Measured); 2] =
+    [("turmoil", on_turmoil::heartbeats), ("splitbrain-process", on_process::heartbeats)];
+
+const FINDS: [(&str, Find); 6] = [
     ("turmoil", |work, seed| one_fails(on_turmoil::run, work, seed)),
     ("madsim", |work, seed| one_fails(on_madsim::run, work, seed)),
-    ("splitbrain", |work, seed| on_splitbrain::runs(work, seed, ENOUGH).sold_twice),
-    ("splitbrain, simulate()", |work, seed| on_splitbrain::test(work, seed, ENOUGH)),
-    ("splitbrain, explore()", |work, _| on_splitbrain::search(work)),
+    ("splitbrain-process", |work, seed| on_process::runs(work, seed, ENOUGH).sold_twice),
+    ("splitbrain-async", |work, seed| on_splitbrain::runs(work, seed, ENOUGH).sold_twice),
+    ("splitbrain-async, simulate()", |work, seed| on_splitbrain::test(work, seed, ENOUGH)),
+    ("splitbrain-async, explore()", |work, _| on_splitbrain::search(work)),
 ];
 
 /// Simulates runs with consecutive seeds until one fails.
@@ -62,42 +82,69 @@ fn one_fails(run: Run, work: Work, seed: u64) -> bool {
 }
 
 /// Measures the simulators in turn, so that other load affects them equally. Returns each median.
-fn medians<T: Copy>(all: &[(&str, T)], rounds: u64, measure: impl Fn(T, u64) -> f64) -> Vec<f64> {
+fn medians<T: Copy, M: Copy + PartialOrd>(
+    all: &[(&str, T)],
+    rounds: u64,
+    measure: impl Fn(T, u64) -> M,
+) -> Vec<M> {
     let mut measured = vec![Vec::new(); all.len()];
     for round in 0..rounds {
         for ((_, one), measured) in all.iter().zip(&mut measured) {
             measured.push(measure(*one, round));
         }
     }
-    let median = |mut of: Vec<f64>| {
-        of.sort_by(f64::total_cmp);
+    let median = |mut of: Vec<M>| {
+        of.sort_by(|one, other| one.partial_cmp(other).expect("no measurement is NaN"));
         of[of.len() / 2]
     };
     measured.into_iter().map(median).collect()
 }
 
-fn main() {
-    let delivered = medians(&RUNS, ROUNDS, |run, seed| {
-        let began = ProcessTime::now();
-        let seen = run(Work { orders: LONG, careful: true }, seed);
-        assert!(!seen.sold_twice, "the careful shop sells no ticket twice");
-        seen.delivered as f64 / began.elapsed().as_secs_f64()
+/// Returns the CPU seconds of this process and of all its descendants that have ended, in user
+/// space and in the kernel.
+fn cpu_seconds() -> f64 {
+    let micros = [UsageWho::RUSAGE_SELF, UsageWho::RUSAGE_CHILDREN].map(|who| {
+        let usage = getrusage(who).expect("the arguments are valid");
+        (usage.user_time() + usage.system_time()).num_microseconds()
     });
+    micros.iter().sum::<i64>() as f64 / 1e6
+}
+
+/// Prints how many messages each simulator delivers in a run, and per CPU second.
+fn print_speeds(title: &str, all: &[(&str, Measured)], expected: RangeInclusive<u64>) {
+    let measured = medians(all, ROUNDS, |run, seed| {
+        let began = cpu_seconds();
+        let Seen { delivered, sold_twice } = run(seed);
+        let seconds = cpu_seconds() - began;
+        assert!(!sold_twice, "the careful shop sells no ticket twice");
+        assert!(expected.contains(&delivered), "{delivered} messages are not {expected:?}");
+        (delivered as f64 / seconds, delivered)
+    });
+    println!("{title:32}{:>18}{:>18}", "per CPU second", "messages");
+    for ((name, _), (speed, delivered)) in all.iter().zip(measured) {
+        println!("  {name:30}{speed:>18.0}{delivered:>18}");
+    }
+}
+
+fn main() {
+    on_process::build();
+    // An order takes four messages, and a few more if one is lost or late.
+    print_speeds("ticket shop", &SHOP, 4 * u64::from(LONG.orders)..=8 * u64::from(LONG.orders));
+    print_speeds("ping-pong", &PING_PONG, 2 * PINGS..=2 * PINGS);
+    let messages = 2 * HEARTBEATS * FOLLOWERS.len() as u64;
+    print_speeds("heartbeats", &HEARTBEAT, messages..=messages);
+
     let found = ORDERS.map(|orders| {
         medians(&FINDS, SEEDS, |find, round| {
-            let began = ProcessTime::now();
-            assert!(find(Work { orders, careful: false }, round * ENOUGH), "there is a mistake");
-            began.elapsed().as_secs_f64() * 1_000.0
+            let began = cpu_seconds();
+            assert!(find(Work { orders, careful: false }, round * ENOUGH), "there is a bug");
+            (cpu_seconds() - began) * 1_000.0
         })
     });
-    println!(
-        "{:24}{:>18}{:>20}{:>16}",
-        "", "messages a second", "mistake found in", "orders a run"
-    );
+    println!("{:32}{:>18}{:>18}", "planted bug", "CPU ms to find", "orders per run");
     for (at, (name, _)) in FINDS.iter().enumerate() {
-        let delivered = delivered.get(at).map_or(String::new(), |many| format!("{many:.0}"));
         let times = found.iter().map(|found| found[at]).zip(ORDERS);
         let (time, orders) = times.min_by(|one, other| one.0.total_cmp(&other.0)).expect("some");
-        println!("{name:24}{delivered:>18}{time:>17.2} ms{orders:>16}");
+        println!("  {name:30}{time:>18.2}{orders:>18}");
     }
 }

@@ -1,5 +1,7 @@
-//! The service on turmoil, over its UDP sockets.
+//! The workloads on turmoil, over its UDP sockets.
 
+#[path = "baselines.rs"]
+mod baselines;
 #[path = "tickets.rs"]
 mod tickets;
 
@@ -8,15 +10,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::tokio;
+use turmoil::Sim;
 use turmoil::net::UdpSocket;
 
 use crate::message::Message;
 use crate::watcher::Watcher;
+use crate::workload::{FOLLOWERS, PORT};
 use crate::{Seen, Work};
 
 type Node = SocketAddr;
-
-const PORT: u16 = 700;
 
 #[derive(Clone)]
 struct Net {
@@ -50,19 +52,25 @@ fn node(name: &str) -> Node {
     (turmoil::lookup(name), PORT).into()
 }
 
-/// Simulates one run.
-pub fn run(Work { orders, careful }: Work, seed: u64) -> Seen {
+/// Creates a simulation in which messages take from 1 ms to `longest` ms.
+fn simulation(seed: u64, longest: u64, fail_rate: f64) -> Sim<'static> {
     let mut sim = turmoil::Builder::new()
         .rng_seed(seed)
         .simulation_duration(Duration::from_secs(1_000_000))
         .min_message_latency(Duration::from_millis(1))
-        .max_message_latency(Duration::from_millis(100))
-        // A link that fails also loses its messages in flight: at this rate 5 % of the messages.
-        .fail_rate(0.028)
+        .max_message_latency(Duration::from_millis(longest))
+        .fail_rate(fail_rate)
         .build();
     // Its latencies are exponential, cut off at the longest. With this curve their mean is that of
     // a uniform distribution.
     sim.set_message_latency_curve(1.594);
+    sim
+}
+
+/// Simulates one run of the shop.
+pub fn run(Work { orders, careful }: Work, seed: u64) -> Seen {
+    // A link that fails also loses its messages in flight: at this rate 5 % of the messages.
+    let mut sim = simulation(seed, 100, 0.028);
     let watcher = Watcher::default();
     let seen = watcher.clone();
     sim.host("shop", move || {
@@ -87,4 +95,32 @@ pub fn run(Work { orders, careful }: Work, seed: u64) -> Seen {
     });
     while !seen.sold_twice() && !sim.step().expect("no host fails") {}
     seen.seen()
+}
+
+/// Adds a host that the simulation waits for.
+fn client(sim: &mut Sim<'_>, name: &str, watcher: &Watcher, run: impl AsyncFnOnce(Net) + 'static) {
+    let watcher = watcher.clone();
+    sim.client(name, async move {
+        run(Net::bind(watcher).await).await;
+        Ok(())
+    });
+}
+
+pub fn ping_pong(seed: u64) -> Seen {
+    let (mut sim, watcher) = (simulation(seed, 1, 0.0), Watcher::default());
+    client(&mut sim, "ping", &watcher, async |net| baselines::ping(net, node("pong")).await);
+    client(&mut sim, "pong", &watcher, baselines::pong);
+    sim.run().expect("no host fails");
+    watcher.seen()
+}
+
+pub fn heartbeats(seed: u64) -> Seen {
+    let (mut sim, watcher) = (simulation(seed, 5, 0.0), Watcher::default());
+    let leader = async |net| baselines::leader(net, FOLLOWERS.map(node)).await;
+    client(&mut sim, "leader", &watcher, leader);
+    for name in FOLLOWERS {
+        client(&mut sim, name, &watcher, baselines::follower);
+    }
+    sim.run().expect("no host fails");
+    watcher.seen()
 }
