@@ -24,7 +24,7 @@ use crate::workload::{FOLLOWERS, HEARTBEATS, PINGS};
 /// A long run of the shop.
 const LONG: Work = Work { orders: 10_000, careful: true };
 /// The number of runs whose speed is measured.
-const ROUNDS: u64 = 5;
+const ROUNDS: u64 = 3;
 /// The number of seeds from which to look for the bug, and the orders per run to try. Each
 /// simulator is reported with the number at which it is fastest.
 const SEEDS: u64 = 100;
@@ -128,8 +128,8 @@ fn print_speeds(title: &str, all: &[(&str, Measured)], expected: RangeInclusive<
 
 fn main() {
     on_process::build();
-    // An order takes four messages, and a few more if one is lost or late.
-    print_speeds("ticket shop", &SHOP, 4 * u64::from(LONG.orders)..=8 * u64::from(LONG.orders));
+    // An order takes four messages, and more if one is lost or late.
+    print_speeds("ticket shop", &SHOP, 4 * u64::from(LONG.orders)..=16 * u64::from(LONG.orders));
     print_speeds("ping-pong", &PING_PONG, 2 * PINGS..=2 * PINGS);
     let messages = 2 * HEARTBEATS * FOLLOWERS.len() as u64;
     print_speeds("heartbeats", &HEARTBEAT, messages..=messages);

@@ -72,6 +72,21 @@ wrappers! {
     sendto: SYS_sendto / 6,
     sendmsg: SYS_sendmsg / 3,
     close: SYS_close / 1,
+    // Starting a runtime, and opening and closing a connection.
+    epoll_create1: SYS_epoll_create1 / 1,
+    eventfd: SYS_eventfd2 / 2,
+    fcntl: SYS_fcntl / 3,
+    socket: SYS_socket / 3,
+    socketpair: SYS_socketpair / 4,
+    bind: SYS_bind / 3,
+    listen: SYS_listen / 2,
+    connect: SYS_connect / 3,
+    accept4: SYS_accept4 / 4,
+    getsockname: SYS_getsockname / 3,
+    getpeername: SYS_getpeername / 3,
+    getsockopt: SYS_getsockopt / 5,
+    setsockopt: SYS_setsockopt / 5,
+    shutdown: SYS_shutdown / 2,
 }
 
 /// The standard library's locks call this for `futex`.
