@@ -54,7 +54,7 @@ fn node(name: &str) -> Node {
 
 /// Creates a simulation in which messages take from 1 ms to `longest` ms.
 fn simulation(seed: u64, longest: u64, fail_rate: f64) -> Sim<'static> {
-    let mut sim = turmoil::Builder::new()
+    let sim = turmoil::Builder::new()
         .rng_seed(seed)
         .simulation_duration(Duration::from_secs(1_000_000))
         .min_message_latency(Duration::from_millis(1))
