@@ -3,6 +3,7 @@
 use libc::*;
 
 use super::descriptors::Object;
+use super::locks::{RangeLock, RangeLocks};
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::files::{Change, Image, Inode, Name, ROOT};
 use crate::packet::Bytes;
@@ -38,6 +39,8 @@ pub(super) struct OpenFile {
     listed: Option<String>,
     /// `LOCK_SH`, `LOCK_EX` or `LOCK_UN`.
     lock: i32,
+    /// These are independent of `lock`.
+    ranges: RangeLocks,
 }
 
 pub(crate) struct Status {
@@ -147,7 +150,8 @@ impl Kernel {
             false if flags & O_TRUNC != 0 => self.resize(inode, 0)?,
             _ => {}
         }
-        let file = OpenFile { inode, offset: 0, listed: None, lock: LOCK_UN };
+        let ranges = RangeLocks::default();
+        let file = OpenFile { inode, offset: 0, listed: None, lock: LOCK_UN, ranges };
         Ok(self.table.open(Object::File(file), kept))
     }
 
@@ -255,6 +259,59 @@ impl Kernel {
             LOCK_SH | LOCK_EX | LOCK_UN => self.file(fd)?.lock = wanted,
             _ => return errno(EINVAL),
         }
+        Ok(0)
+    }
+
+    /// Converts a `struct flock` to a request with absolute offsets.
+    pub fn range_request(&mut self, fd: i32, lock: &flock) -> Result<RangeLock> {
+        let OpenFile { inode, offset, .. } = *self.file(fd)?;
+        let base = match lock.l_whence.into() {
+            SEEK_SET => 0,
+            SEEK_CUR => offset,
+            SEEK_END => self.size(inode),
+            _ => return errno(EINVAL),
+        };
+        let start = lock.l_start.checked_add(base as i64).ok_or(Stop::Errno(EOVERFLOW))?;
+        let first = start.saturating_add(lock.l_len.min(0));
+        if first < 0 {
+            return errno(EINVAL);
+        }
+        let last = match lock.l_len {
+            ..0 => start - 1,
+            0 => i64::MAX,
+            length => start.checked_add(length - 1).ok_or(Stop::Errno(EOVERFLOW))?,
+        };
+        let end = if last == i64::MAX { u64::MAX } else { last as u64 + 1 };
+        match lock.l_type.into() {
+            kind @ (F_RDLCK | F_WRLCK | F_UNLCK) if lock.l_pid == 0 => {
+                Ok(RangeLock { kind, bytes: first as u64..end })
+            }
+            _ => errno(EINVAL),
+        }
+    }
+
+    /// Returns a lock of another description of the same file that conflicts with `wanted`.
+    pub fn range_conflict(&mut self, fd: i32, wanted: &RangeLock) -> Result<Option<RangeLock>> {
+        let inode = self.file(fd)?.inode;
+        let own = self.table.get(self.table.id(fd)?);
+        let mut others = self.table.descriptions.iter().flatten();
+        Ok(others.find_map(|other| match &other.object {
+            Object::File(it) if it.inode == inode && !std::ptr::eq(other, own) => {
+                it.ranges.conflict(wanted).cloned()
+            }
+            _ => None,
+        }))
+    }
+
+    pub fn lock_range(&mut self, fd: i32, wanted: RangeLock, waits: bool) -> Result {
+        if wanted.kind != F_UNLCK {
+            self.accessible(fd, if wanted.kind == F_WRLCK { O_RDONLY } else { O_WRONLY })?;
+        }
+        if self.range_conflict(fd, &wanted)?.is_some() {
+            return if waits { self.wait_for_io() } else { errno(EAGAIN) };
+        }
+        self.file(fd)?.ranges.set(wanted);
+        self.threads.notify();
         Ok(0)
     }
 

@@ -6,6 +6,7 @@
 pub(crate) mod descriptors;
 pub(crate) mod fs;
 mod http2;
+pub(crate) mod locks;
 mod poll;
 pub(crate) mod sockets;
 mod tcp;

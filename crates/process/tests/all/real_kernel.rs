@@ -16,6 +16,7 @@ use splitbrain_process::{Host, Output, Process, Program, Timer};
 #[data(Copy, Saved)]
 enum Layer {
     Files,
+    Locks,
     Tcp,
     Udp,
     Pair,
@@ -120,6 +121,35 @@ impl Script {
         }
     }
 
+    /// Locks ranges through two descriptions. With more, a query could report any of several locks.
+    fn locks(&mut self, root: &Path) {
+        let path = root.join("a");
+        fs::write(&path, "12345").unwrap();
+        let open = |mode| OpenOptions::new().read(mode != 0).write(mode != 1).open(&path).unwrap();
+        let mut files = [2, 2].map(open);
+        for _ in 0..150 {
+            let file = &mut files[self.below(2) as usize];
+            let lock = libc::flock {
+                l_type: [libc::F_RDLCK, libc::F_WRLCK, libc::F_UNLCK][self.below(3) as usize] as _,
+                l_whence: self.below(3) as _,
+                l_start: self.below(14) as i64 - 2,
+                l_len: if self.below(20) == 0 { i64::MAX } else { self.below(9) as i64 - 3 },
+                l_pid: 0,
+            };
+            let request = (lock.l_type, lock.l_whence, lock.l_start, lock.l_len);
+            match self.below(20) {
+                0 => *file = open(self.below(5)),
+                1 => *file = file.try_clone().unwrap(),
+                2 => self.note("seek", file.seek(SeekFrom::Start(3))),
+                3 => self.note("flock", Ok(file.try_lock().is_ok())),
+                4..=11 if lock.l_type != libc::F_UNLCK as libc::c_short => {
+                    self.note(("query", request), lock_range(file, libc::F_OFD_GETLK, lock));
+                }
+                _ => self.note(("lock", request), lock_range(file, libc::F_OFD_SETLK, lock)),
+            }
+        }
+    }
+
     fn tcp(&mut self) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
@@ -201,6 +231,16 @@ fn allocate(file: &File, offset: u64) -> io::Result<()> {
     if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
+/// Runs a locking command of `fcntl`, and returns the fields of the lock afterwards.
+#[allow(unsafe_code)]
+fn lock_range(file: &File, command: i32, mut lock: libc::flock) -> io::Result<impl Debug + use<>> {
+    // SAFETY: the pointer is to the structure that these commands take.
+    if unsafe { libc::fcntl(file.as_raw_fd(), command, &raw mut lock) } != 0 {
+        return Err(io::Error::last_os_error());
+    }
+    Ok((lock.l_type, lock.l_whence, lock.l_start, lock.l_len, lock.l_pid))
+}
+
 /// Reads a file through a private mapping.
 #[allow(unsafe_code)]
 fn map(file: &File) -> io::Result<Vec<u8>> {
@@ -225,6 +265,7 @@ fn results(layer: Layer, seed: u64, root: &Path, patience: Duration) -> Vec<Stri
     let mut script = Script { state: seed, results: Vec::new(), patience };
     match layer {
         Layer::Files => script.files(root),
+        Layer::Locks => script.locks(root),
         Layer::Tcp => script.tcp(),
         Layer::Udp => script.udp(),
         Layer::Pair => script.pair(),
@@ -280,6 +321,11 @@ fn compare(layer: Layer) {
 #[test]
 fn files_behave_like_real_ones() {
     compare(Layer::Files);
+}
+
+#[test]
+fn range_locks_behave_like_real_ones() {
+    compare(Layer::Locks);
 }
 
 #[test]

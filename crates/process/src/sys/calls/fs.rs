@@ -4,6 +4,7 @@ use libc::*;
 
 use super::{Pointer, REALTIME_START, gather, scatter, unknown};
 use crate::kernel::fs::{Path, Status};
+use crate::kernel::locks::RangeLock;
 use crate::kernel::{Kernel, Result, errno, unsupported};
 
 const BLOCK: usize = 4096;
@@ -66,6 +67,29 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         }
         _ => unknown(number),
     }
+}
+
+/// Answers the `fcntl` commands for the locks of open file descriptions.
+pub(super) fn lock_range(kernel: &mut Kernel, fd: i32, command: i32, argument: usize) -> Result {
+    let Some(mut lock) = Pointer(argument).read::<flock>() else { return errno(EFAULT) };
+    let wanted = kernel.range_request(fd, &lock)?;
+    if command != F_OFD_GETLK {
+        return kernel.lock_range(fd, wanted, command == F_OFD_SETLKW);
+    }
+    if wanted.kind == F_UNLCK {
+        // The result depends on the version of Linux.
+        return unsupported("`F_OFD_GETLK` with `F_UNLCK`");
+    }
+    match kernel.range_conflict(fd, &wanted)? {
+        Some(RangeLock { kind, bytes }) => {
+            let length = if bytes.end == u64::MAX { 0 } else { bytes.end - bytes.start };
+            (lock.l_type, lock.l_whence, lock.l_pid) = (kind as _, SEEK_SET as _, -1);
+            (lock.l_start, lock.l_len) = (bytes.start as _, length as _);
+        }
+        None => lock.l_type = F_UNLCK as _,
+    }
+    Pointer(argument).write(lock);
+    Ok(0)
 }
 
 fn at<'a>(directory: usize, path: usize) -> Result<Path<'a>> {

@@ -90,6 +90,9 @@ fn control(kernel: &mut Kernel, fd: i32, command: i32, argument: usize) -> Resul
             Pointer(argument).write(F_UNLCK as c_short);
             Ok(0)
         }
+        F_OFD_GETLK | F_OFD_SETLK | F_OFD_SETLKW => {
+            super::fs::lock_range(kernel, fd, command, argument)
+        }
         _ => unsupported(format!("the `fcntl` command {command}")),
     }
 }

@@ -1,0 +1,48 @@
+//! The byte-range locks of one open file description (`F_OFD_SETLK`).
+
+use std::ops::Range;
+
+use libc::{F_UNLCK, F_WRLCK};
+
+/// A lock, or a request for one.
+#[derive(Clone)]
+pub(crate) struct RangeLock {
+    /// `F_RDLCK`, `F_WRLCK` or `F_UNLCK`.
+    pub kind: i32,
+    /// The end is `u64::MAX` if the lock extends to the end of the file, however much it grows.
+    pub bytes: Range<u64>,
+}
+
+/// Disjoint locks in ascending order. Adjacent ones differ in kind.
+#[derive(Default)]
+pub(super) struct RangeLocks(Vec<RangeLock>);
+
+impl RangeLocks {
+    /// Returns the first lock that keeps another description from getting `wanted`.
+    pub fn conflict(&self, wanted: &RangeLock) -> Option<&RangeLock> {
+        self.0.iter().find(|held| {
+            let overlaps =
+                held.bytes.start < wanted.bytes.end && wanted.bytes.start < held.bytes.end;
+            overlaps && wanted.kind != F_UNLCK && [held.kind, wanted.kind].contains(&F_WRLCK)
+        })
+    }
+
+    /// Locks or unlocks a range, in place of any locks on it.
+    pub fn set(&mut self, new: RangeLock) {
+        let Range { start, end } = new.bytes;
+        let outside = self.0.drain(..).flat_map(|RangeLock { kind, bytes }| {
+            [bytes.start..bytes.end.min(start), bytes.start.max(end)..bytes.end]
+                .map(|bytes| RangeLock { kind, bytes })
+        });
+        self.0 = outside.chain([new]).collect();
+        self.0.retain(|it| it.kind != F_UNLCK && !it.bytes.is_empty());
+        self.0.sort_by_key(|it| it.bytes.start);
+        self.0.dedup_by(|next, previous| {
+            let joins = previous.kind == next.kind && previous.bytes.end == next.bytes.start;
+            if joins {
+                previous.bytes.end = next.bytes.end;
+            }
+            joins
+        });
+    }
+}

@@ -1,0 +1,33 @@
+//! Runs checks and prints their results. The environment variables `RUNS` and `SEED` turn a short
+//! simulation into a long campaign.
+
+use splitbrain::Scenario;
+use splitbrain::engine::Saved;
+use splitbrain::testing::Checked;
+
+/// Simulates `runs` runs from seed 1, unless `RUNS` or `SEED` is set.
+pub fn simulate<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Checked<P> {
+    let checked = scenario.simulate(number("RUNS", runs), number("SEED", 1));
+    println!("{}: {} runs, {} steps", scenario.name, checked.covered.runs, checked.covered.steps);
+    print_counterexample(checked)
+}
+
+/// Explores the scenario to the end, or to the first violation.
+pub fn explore<P: Saved>(scenario: &Scenario<P>) -> Checked<P> {
+    let checked = scenario.explore();
+    println!("{}: {} states", scenario.name, checked.covered.states);
+    print_counterexample(checked)
+}
+
+fn print_counterexample<P: Saved>(checked: Checked<P>) -> Checked<P> {
+    if let Some(story) = checked.story() {
+        println!("{}", story.to_text());
+    }
+    checked
+}
+
+fn number(name: &str, default: u64) -> u64 {
+    let Some(text) = std::env::var_os(name) else { return default };
+    let number = text.to_str().and_then(|it| it.parse().ok());
+    number.unwrap_or_else(|| panic!("{name} must be a number, not {text:?}"))
+}

@@ -1,0 +1,187 @@
+//! Three `raft-node` servers of raft-rust, as published: Raft over blocking TCP sockets, with a
+//! BitCask log on disk. One client writes increasing numbers to a key, and another reads it.
+
+include!(concat!(env!("OUT_DIR"), "/raft_node.rs"));
+
+use std::fs::{self, File};
+use std::time::Duration;
+
+use raft_rust::net::run_client_request;
+use raft_rust::raft::kv::{self, Command};
+use raft_rust::{Request, Response};
+use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::{Goal, Held, Invariant, NodeId, Nothing, Observed, Scenario, Units, broken, data};
+use splitbrain_process::{Host, Output, Process, Program};
+
+const HOSTS: [&str; 5] = ["s1", "s2", "s3", "writer", "reader"];
+const PAUSE: Duration = Duration::from_millis(300);
+
+#[data(Copy, Saved)]
+struct Store {
+    /// Whether the log file exists durably before the server first starts.
+    prepares_log: bool,
+    /// The number of entries after which a server takes a snapshot.
+    snapshot_threshold: u32,
+}
+
+#[data(Copy, Saved)]
+enum Event {
+    Writing(u64),
+    Written(u64),
+    Reading,
+    Read(u64),
+}
+
+impl Program for Store {
+    type Input = Nothing;
+    type Event = Event;
+
+    fn run(self, host: Host<Self>) {
+        match host.name() {
+            "writer" => write(&host),
+            "reader" => read(&host),
+            _ => {
+                if self.prepares_log {
+                    fs::create_dir_all("/data").unwrap();
+                    File::options().create(true).append(true).open("/data/bitcask.log").unwrap();
+                    File::open("/data").unwrap().sync_all().unwrap();
+                }
+                raft_node::start();
+            }
+        }
+    }
+
+    /// Without arguments, `raft-node` reads `config/node1.yaml`.
+    fn files(&self, host: &str) -> Vec<(String, Vec<u8>)> {
+        let Some(id) = host.strip_prefix('s') else { return Vec::new() };
+        let peers = ["1", "2", "3"].into_iter().filter(|peer| *peer != id);
+        let peers: Vec<_> =
+            peers.map(|it| format!("{{id: {it}, addr: '192.0.2.{it}:7000'}}")).collect();
+        let config = format!(
+            "node: {{id: {id}, listen: '0.0.0.0:7000', data_dir: /data}}\n\
+             peers: [{}]\n\
+             options: {{snapshot_threshold: {}}}\n",
+            peers.join(", "),
+            self.snapshot_threshold
+        );
+        vec![("/config/node1.yaml".into(), config.into())]
+    }
+
+    fn describe(_: u16, mut payload: &[u8]) -> Option<String> {
+        use raft_rust::net::{WireMsg, read_msg};
+        let mut messages = Vec::new();
+        while !payload.is_empty() {
+            messages.push(match read_msg(&mut payload).ok()? {
+                WireMsg::Raft(it) => format!("term {} {:?}", it.term, it.message),
+                WireMsg::Client { request, .. } => format!("{request:?}"),
+                WireMsg::ClientReply { response, .. } => format!("{response:?}"),
+            });
+        }
+        Some(messages.join(", "))
+    }
+}
+
+/// Sends a request to one server after another, until one answers it.
+fn call(host: &Host<Store>, server: &mut u8, request: Request) -> kv::Response {
+    loop {
+        let address = (host.address(NodeId(*server)), 7000).into();
+        match run_client_request(address, request.clone(), Duration::from_secs(1)) {
+            Ok(Response::Read(bytes) | Response::Write(bytes)) => {
+                return kv::decode(&bytes).unwrap();
+            }
+            Ok(other) => panic!("unexpected response: {other:?}"),
+            Err(_) => *server = (*server + 1) % 3,
+        }
+        std::thread::sleep(PAUSE);
+    }
+}
+
+fn write(host: &Host<Store>) {
+    let (client_id, mut server) = (uuid::Uuid::new_v4(), 0);
+    for seq in 1.. {
+        std::thread::sleep(PAUSE);
+        host.emit(Event::Writing(seq));
+        let command = kv::encode(&Command::Put { key: "x".into(), value: seq.to_string() });
+        // The session makes retries safe.
+        call(host, &mut server, Request::WriteSession { client_id, seq, command });
+        host.emit(Event::Written(seq));
+    }
+}
+
+fn read(host: &Host<Store>) {
+    let mut server = 1;
+    loop {
+        std::thread::sleep(PAUSE);
+        host.emit(Event::Reading);
+        let request = Request::Read(kv::encode(&Command::Get { key: "x".into() }));
+        match call(host, &mut server, request) {
+            kv::Response::Get(it) => host.emit(Event::Read(it.map_or(0, |it| it.parse().unwrap()))),
+            other => panic!("unexpected response: {other:?}"),
+        }
+    }
+}
+
+/// With one writer of increasing values, linearizability reduces to these bounds.
+#[data]
+#[derive(Default)]
+struct Bounds {
+    started: u64,
+    /// The greatest value of a completed write or read.
+    completed: u64,
+    /// `completed` at the start of the current read.
+    least: u64,
+}
+
+fn linearizable(bounds: &mut Bounds, seen: &Observed<'_, Process<Store>>) -> Held {
+    let Observed::Event { event: Output::Event(event), .. } = seen else { return Ok(()) };
+    let allowed = bounds.least..=bounds.started;
+    match *event {
+        Event::Writing(value) => bounds.started = value,
+        Event::Reading => bounds.least = bounds.completed,
+        Event::Read(value) if !allowed.contains(&value) => {
+            return broken(format!("a read returned {value}, which is not in {allowed:?}"));
+        }
+        Event::Written(value) | Event::Read(value) => {
+            bounds.completed = bounds.completed.max(value);
+        }
+    }
+    Ok(())
+}
+
+fn scenario(name: &str, store: Store, kinds: FaultKinds) -> Scenario<Process<Store>> {
+    let written = Goal::event("written", "A write completes.", |it| {
+        matches!(it, Output::Event(Event::Written(_)))
+    });
+    Process::scenario(name, store, &HOSTS)
+        .may_crash([0, 1, 2].map(NodeId))
+        .storm(Storm::default().fault_kinds(kinds).lasts(10.s(), 120.s()).progress(written))
+        .invariant(Invariant::history(
+            "linearizable",
+            "A read returns the last completed write, or a later one.",
+            Bounds::default(),
+            linearizable,
+        ))
+        .goal(Goal::event("read", "A written value is read.", |it| {
+            matches!(it, Output::Event(Event::Read(1..)))
+        }))
+}
+
+const POWER: FaultKinds = FaultKinds { power: true, waves: true, ..FaultKinds::ALL };
+
+#[test]
+fn the_store_is_linearizable_despite_faults() {
+    let store = Store { prepares_log: true, snapshot_threshold: 1000 };
+    campaign::simulate(&scenario("store", store, POWER), 20).assert_holds();
+}
+
+#[test]
+fn snapshots() {
+    let store = Store { prepares_log: true, snapshot_threshold: 3 };
+    campaign::simulate(&scenario("snapshots", store, POWER), 20).assert_holds();
+}
+
+#[test]
+fn unprepared() {
+    let store = Store { prepares_log: false, snapshot_threshold: 1000 };
+    campaign::simulate(&scenario("new-log", store, POWER), 20).assert_holds();
+}
