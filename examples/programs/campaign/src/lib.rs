@@ -1,5 +1,8 @@
 //! Runs checks and prints their results. The environment variables `RUNS` and `SEED` turn a short
-//! simulation into a long campaign.
+//! simulation into a long campaign. `TIME_LIMIT` stops each check after that many seconds, which
+//! makes it inconclusive unless it has found a violation.
+
+use std::time::Duration;
 
 use splitbrain::Scenario;
 use splitbrain::engine::Saved;
@@ -7,14 +10,14 @@ use splitbrain::testing::Checked;
 
 /// Simulates `runs` runs from seed 1, unless `RUNS` or `SEED` is set.
 pub fn simulate<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Checked<P> {
-    let checked = scenario.simulate(number("RUNS", runs), number("SEED", 1));
+    let checked = scenario.simulate_within(number("RUNS", runs), number("SEED", 1), time_limit());
     println!("{}: {} runs, {} steps", scenario.name, checked.covered.runs, checked.covered.steps);
     print_counterexample(checked)
 }
 
 /// Explores the scenario to the end, or to the first violation.
 pub fn explore<P: Saved>(scenario: &Scenario<P>) -> Checked<P> {
-    let checked = scenario.explore();
+    let checked = scenario.explore_within(time_limit());
     println!("{}: {} states", scenario.name, checked.covered.states);
     print_counterexample(checked)
 }
@@ -24,6 +27,13 @@ fn print_counterexample<P: Saved>(checked: Checked<P>) -> Checked<P> {
         println!("{}", story.to_text());
     }
     checked
+}
+
+fn time_limit() -> Duration {
+    match number("TIME_LIMIT", 0) {
+        0 => Duration::MAX,
+        seconds => Duration::from_secs(seconds),
+    }
 }
 
 fn number(name: &str, default: u64) -> u64 {

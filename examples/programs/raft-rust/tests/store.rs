@@ -22,6 +22,9 @@ struct Store {
     prepares_log: bool,
     /// The number of entries after which a server takes a snapshot.
     snapshot_threshold: u32,
+    /// Whether a leader steps down when it does not hear from a majority.
+    check_quorum: bool,
+    pre_vote: bool,
 }
 
 #[data(Copy, Saved)]
@@ -60,9 +63,11 @@ impl Program for Store {
         let config = format!(
             "node: {{id: {id}, listen: '0.0.0.0:7000', data_dir: /data}}\n\
              peers: [{}]\n\
-             options: {{snapshot_threshold: {}}}\n",
+             options: {{snapshot_threshold: {}, check_quorum: {}, pre_vote: {}}}\n",
             peers.join(", "),
-            self.snapshot_threshold
+            self.snapshot_threshold,
+            self.check_quorum,
+            self.pre_vote
         );
         vec![("/config/node1.yaml".into(), config.into())]
     }
@@ -168,20 +173,28 @@ fn scenario(name: &str, store: Store, kinds: FaultKinds) -> Scenario<Process<Sto
 
 const POWER: FaultKinds = FaultKinds { power: true, waves: true, ..FaultKinds::ALL };
 
+const BASIC: Store =
+    Store { prepares_log: true, snapshot_threshold: 0, check_quorum: false, pre_vote: false };
+
 #[test]
 fn the_store_is_linearizable_despite_faults() {
-    let store = Store { prepares_log: true, snapshot_threshold: 1000 };
-    campaign::simulate(&scenario("store", store, POWER), 20).assert_holds();
+    campaign::simulate(&scenario("store", BASIC, POWER), 20).assert_holds();
 }
 
 #[test]
 fn snapshots() {
-    let store = Store { prepares_log: true, snapshot_threshold: 3 };
-    campaign::simulate(&scenario("snapshots", store, POWER), 20).assert_holds();
+    campaign::simulate(&scenario("snapshots", Store { snapshot_threshold: 3, ..BASIC }, POWER), 20)
+        .assert_holds();
 }
 
 #[test]
 fn unprepared() {
-    let store = Store { prepares_log: false, snapshot_threshold: 1000 };
-    campaign::simulate(&scenario("new-log", store, POWER), 20).assert_holds();
+    campaign::simulate(&scenario("new-log", Store { prepares_log: false, ..BASIC }, POWER), 20)
+        .assert_holds();
+}
+
+#[test]
+fn prevote() {
+    campaign::simulate(&scenario("pre-vote", Store { pre_vote: true, ..BASIC }, POWER), 20)
+        .assert_holds();
 }

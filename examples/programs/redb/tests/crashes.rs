@@ -14,7 +14,11 @@ fn a_commit_survives_a_crash_at_every_point() {
     campaign::explore(&scenario(Journal { creates_atomically: true })).assert_holds();
 }
 
+/// `Database::create` sizes the file before it writes the magic number, and later refuses a file
+/// without one. No data is lost, but the application cannot start until the file is removed.
 #[test]
-fn a_crash_during_creation() {
-    campaign::explore(&scenario(Journal { creates_atomically: false })).assert_holds();
+fn a_crash_during_creation_leaves_a_file_that_cannot_be_opened() {
+    let checked = campaign::explore(&scenario(Journal { creates_atomically: false }));
+    let reason = &checked.assert_violates("no-panic").reason;
+    assert!(reason.contains("magic number mismatch"), "{reason}");
 }

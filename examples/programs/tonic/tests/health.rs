@@ -124,8 +124,18 @@ fn concurrent_calls_get_their_own_answers_and_the_channel_recovers() {
 
 #[test]
 fn one_call_is_answered_correctly_in_every_schedule() {
-    let checked = campaign::explore(&scenario(Health::CheckOnce));
-    checked.assert_holds();
+    campaign::explore(&scenario(Health::CheckOnce)).assert_holds();
+}
+
+#[test]
+fn traces_show_the_grpc_method() {
+    let silent = Invariant::history("silent", "Nothing is emitted.", (), |(), seen| match seen {
+        Observed::Event { .. } => broken("the client has its answer"),
+        _ => Ok(()),
+    });
+    let checked = campaign::explore(&scenario(Health::CheckOnce).invariant(silent));
+    let text = checked.story().unwrap().to_text();
+    assert!(text.contains("/grpc.health.v1.Health/Check"), "{text}");
 }
 
 #[test]
@@ -138,6 +148,4 @@ fn a_stream_with_keepalive_recovers() {
 fn a_stream_without_keepalive_hangs_after_a_power_failure() {
     let checked = campaign::simulate(&scenario(Health::Watch { keepalive: false }), 100);
     checked.assert_violates("answered");
-    let text = checked.story().unwrap().to_text();
-    assert!(text.contains("/grpc.health.v1.Health/Watch"), "{text}");
 }

@@ -3,16 +3,18 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use chitchat::transport::UdpTransport;
-use chitchat::{Chitchat, ChitchatId, spawn_chitchat};
+use chitchat::{Chitchat, ChitchatId, KeyChangeEvent, spawn_chitchat};
 use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{
     Goal, Held, Invariant, Node, NodeId, Nodes, Observed, Scenario, To, Units, broken, data,
 };
 use splitbrain_process::{Host, Output, Process, Program};
+use tokio::sync::Notify;
 
 pub const INTERVAL: Duration = Duration::from_secs(1);
 /// How long tombstones are kept. It is short, so that they are collected within a run.
@@ -53,6 +55,10 @@ impl Program for Gossip {
         let id = ChitchatId::new(host.name().to_string(), generation, address(host.id()));
         let config = super::config(id, address(NodeId(0)));
         let handle = spawn_chitchat(config, Vec::new(), &UdpTransport).await.unwrap();
+        let changed = Arc::new(Notify::new());
+        let notifier = changed.clone();
+        let listener = move |_: KeyChangeEvent<'_>| notifier.notify_one();
+        handle.chitchat().lock().await.subscribe_event("", listener).forever();
         let mut edits = if host.id() == NodeId(0) { self.first_edits } else { Vec::new() };
         let (mut ticks, mut reported) = (tokio::time::interval(INTERVAL), Reported::default());
         loop {
@@ -68,6 +74,8 @@ impl Program for Gossip {
             update.await;
             tokio::select! {
                 edit = host.input() => edits.push(edit),
+                () = changed.notified() => {}
+                // Deletions and changes of membership are not announced.
                 _ = ticks.tick() => {}
             }
         }
@@ -151,7 +159,7 @@ fn scenario(name: &str, gossip: Gossip, hosts: &[&'static str]) -> Scenario<Clus
             if it.owner.starts_with("a/"))
     };
     Process::scenario(name, gossip, hosts)
-        .timer("ticks", |_| true, Firing::Times(1))
+        .timer("ticks", |_| true, Firing::Turns(vec![NodeId(0)]))
         .invariant(Invariant::history(
             "monotonic",
             "A copy never returns to an earlier version, except in a reset.",

@@ -31,6 +31,6 @@ fn random_edits_panic_chitchat() {
 /// <https://github.com/cberner/redb/issues/642>
 #[test]
 fn redb_cannot_reopen_after_a_crash() {
-    let scenario = journal::scenario(journal::Journal { creates_atomically: true });
+    let scenario = journal::scenario(journal::Journal { creates_atomically: false });
     assert_panics(&campaign::explore(&scenario), "entered unreachable code", 20);
 }

@@ -17,6 +17,6 @@ fn chitchat_survives_random_edits() {
 
 #[test]
 fn redb_reopens_after_a_crash_at_every_point() {
-    let scenario = journal::scenario(journal::Journal { creates_atomically: true });
+    let scenario = journal::scenario(journal::Journal { creates_atomically: false });
     campaign::explore(&scenario).assert_holds();
 }

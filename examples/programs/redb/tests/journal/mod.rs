@@ -106,15 +106,17 @@ fn atomic((): &mut (), seen: &Observed<'_, Store>) -> Held {
     }
 }
 
-/// A search appends one entry, which makes the file grow, and crashes once. A simulation appends
+/// A search appends one entry and crashes once. A simulation appends
 /// entries of many sizes, and crashes repeatedly.
 pub fn scenario(journal: Journal) -> Scenario<Store> {
     let storm = Storm::default()
         .fault_kinds(FaultKinds { crashes: true, power: true, waves: true, ..FaultKinds::NONE })
-        .lasts(2.s(), 5.s())
-        .clients(1, |_, _, k| (k < 12).then(|| (To::Any, Append { bytes: 10 << (k % 4 * 5) })));
+        .lasts(20.s(), 5.s())
+        .clients(1, |_, _, k| (k < 40).then(|| (To::Any, Append { bytes: 10 << (k % 3 * 5) })));
     Process::scenario("journal", journal, &["store"])
-        .client([(To::Any, Append { bytes: 600_000 })])
+        .client([(To::Any, Append { bytes: 10 })])
+        // The store reads inputs only when it is idle, so earlier ones would only add states.
+        .input_guard(|nodes, node, _| nodes[node.index()].timers.is_empty())
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
         .storm(storm)
         .invariant(Invariant::history("durable", "Commits survive crashes.", 0, durable))
