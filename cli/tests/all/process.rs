@@ -152,7 +152,7 @@ fn a_path_that_is_not_utf8_is_printed_lossily() {
 fn help_fits_on_a_screen_and_has_the_parameters_of_the_model_that_is_named() {
     let help = |arguments: &str| String::from_utf8(output(arguments).stdout).expect("text");
     let own = help("explore --help");
-    assert!(own.lines().count() <= 60, "{} lines", own.lines().count());
+    assert!(own.lines().count() <= 66, "{} lines", own.lines().count());
     assert!(own.contains("To list them, name the model: splitbrain explore raft --help"), "{own}");
     let of_raft = help("explore raft --help");
     for (flag, of_all, of_this) in

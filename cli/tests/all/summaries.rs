@@ -4,6 +4,19 @@ use serde_json::Value;
 
 use super::{splitbrain, toy};
 
+/// The short forms in the JSON report of `check raft`, and what its text says instead.
+const REWORDED: [(&str, &str); 9] = [
+    ("set links: any order, any loss, any number of copies", "lose or duplicate any message"),
+    ("no faults", "no crashes"),
+    ("in turns at n0, n1", "only at n0, then at n1"),
+    ("in turns at n0", "only once, at n0"),
+    ("after 8 steps", "starts after 8 scripted steps"),
+    ("perhaps not tested", "may hold trivially"),
+    (" (their monitors recorded nothing)", ""),
+    ("within at most", "always becomes true, in the worst case after"),
+    ("with the messages in flight delivered or all lost", "even if all messages still in flight"),
+];
+
 fn unwrapped(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
@@ -23,7 +36,9 @@ fn check_raft_takes_at_most_30_lines_and_has_every_bound_and_note() {
         let lists = [&check["system"][bounds], &check["untested"], &check["recovery"]];
         for text in lists.into_iter().filter_map(Value::as_array).flatten() {
             for part in text.as_str().expect("text").split("; ") {
-                assert!(summary.contains(part), "`{part}` is not in {summary}");
+                let reword = |part: String, (short, long): &(&str, &str)| part.replace(short, long);
+                let part = REWORDED.iter().fold(part.to_string(), reword);
+                assert!(summary.contains(&part), "`{part}` is not in {summary}");
             }
         }
     }
@@ -61,6 +76,24 @@ fn a_failure_starts_with_its_reason_diagram_and_replay_command() {
         let places = parts.map(|part| out.find(part).unwrap_or_else(|| panic!("{part}: {out}")));
         assert!(places.is_sorted(), "{out}");
     }
+}
+
+#[test]
+fn the_reason_of_a_simulated_failure_is_that_of_its_shrunk_trace() {
+    let command = "simulate lock --bug no-fencing --first-run 18 --runs 1 --no-save";
+    let report: Value =
+        serde_json::from_str(&splitbrain(&format!("{command} --json")).1).expect("JSON");
+    let shrunk = report["failure"]["counterexample"]["reason"].as_str().expect("a reason");
+    assert!(!report["verdict"].to_string().contains(shrunk), "shrinking changes the reason");
+    let out = unwrapped(&splitbrain(command).1);
+    assert!(out.contains(&format!("violated tokens-never-decrease: {shrunk} trace ")), "{out}");
+}
+
+#[test]
+fn a_simulation_warns_of_parameters_that_bound_only_exploration() {
+    let (_, out, _) = splitbrain("simulate raft --runs 1 --crashes 2 --check-quorum 1 --nodes 5");
+    assert!(out.contains("--crashes 2 is a bound for exploration"), "{out}");
+    assert_eq!(out.matches("is a bound for exploration").count(), 1, "{out}");
 }
 
 #[test]
