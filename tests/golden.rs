@@ -5,7 +5,10 @@ use std::path::Path;
 /// Asserts that a file in the repository contains `found`. With `GOLDENS=write`, writes it first.
 #[track_caller]
 pub fn golden(file: &str, found: &str) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(file);
+    // Packages at several depths include this file.
+    let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+    let root = folders.find(|it| it.join("tests/golden.rs").exists()).expect("the repository");
+    let path = root.join(file);
     if std::env::var("GOLDENS").is_ok_and(|what| what == "write") {
         std::fs::write(&path, found).expect("the golden is written");
     }

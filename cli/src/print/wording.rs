@@ -11,6 +11,7 @@ pub(crate) fn bounds(bounds: &[String]) -> Vec<String> {
     let reword = |bound: &String| match bound.as_str() {
         // Set links lose and duplicate messages without a fault budget.
         "no faults" if lossy => "no crashes".to_string(),
+        "all timers never fire" => "no timer fires".to_string(),
         other => {
             turns(other).or_else(|| prefix(other)).or_else(|| clocks(other)).unwrap_or_else(|| {
                 other.replace(
@@ -94,7 +95,7 @@ pub(crate) fn recovery(results: &[String]) -> Vec<String> {
 
 /// Rewords the reason for an inconclusive verdict.
 pub(crate) fn why(why: &str) -> String {
-    why.replacen(" states allowed", " states allowed (the last batch may exceed the limit)", 1)
+    why.replacen(" states allowed", " states allowed (the search stops shortly after that)", 1)
 }
 
 #[cfg(test)]

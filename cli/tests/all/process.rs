@@ -198,6 +198,7 @@ fn limits_end_with_what_was_covered() {
         let text = String::from_utf8_lossy(&ended.stdout);
         assert_eq!(ended.status.code(), Some(3), "{arguments}: {text}");
         assert!(text.contains(why), "{arguments}: {text}");
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains("every schedule of up to"), "{arguments}: {text}");
     }
 }
