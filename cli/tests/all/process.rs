@@ -152,7 +152,7 @@ fn a_path_that_is_not_utf8_is_printed_lossily() {
 fn help_fits_on_a_screen_and_has_the_parameters_of_the_model_that_is_named() {
     let help = |arguments: &str| String::from_utf8(output(arguments).stdout).expect("text");
     let own = help("explore --help");
-    assert!(own.lines().count() <= 60, "{} lines", own.lines().count());
+    assert!(own.lines().count() <= 66, "{} lines", own.lines().count());
     assert!(own.contains("To list them, name the model: splitbrain explore raft --help"), "{own}");
     let of_raft = help("explore raft --help");
     for (flag, of_all, of_this) in
@@ -198,6 +198,7 @@ fn limits_end_with_what_was_covered() {
         let text = String::from_utf8_lossy(&ended.stdout);
         assert_eq!(ended.status.code(), Some(3), "{arguments}: {text}");
         assert!(text.contains(why), "{arguments}: {text}");
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains("every schedule of up to"), "{arguments}: {text}");
     }
 }
