@@ -35,7 +35,7 @@ impl Summary {
         notes.extend(report.system.progress.iter().map(|(name, _, within)| {
             ("after faults", format!("`{name}` becomes true within {within}"))
         }));
-        notes.extend(labelled("note", &wording::notes(&report.untested)));
+        notes.extend(labelled("note", &wording::notes(&simulate::notes(report))));
         let (runs, steps) = (of(report.runs, "run"), of(report.tally.steps, "step"));
         let size = format!("{runs} (seed {}), {steps}", report.seed);
         Summary { system: report.system.clone(), simulated: true, size, notes }

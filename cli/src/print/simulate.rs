@@ -59,7 +59,7 @@ pub(crate) fn simulated(
         page.list("goals", &goals(&report.goals, report.runs), ", ");
     }
     page.row("bug code", &marks(report));
-    page.list("note", &wording::notes(&report.untested), " · ");
+    page.list("note", &wording::notes(&notes(report)), " · ");
     if !beside.unserved.is_empty() {
         page.whole_row("such a run", beside.unserved);
     }
@@ -68,6 +68,17 @@ pub(crate) fn simulated(
     if style.details {
         page.row("fingerprint", &report.digest);
     }
+}
+
+/// Returns what qualifies the verdict: what may not have been tested, and each refinement whose
+/// fairness was not checked.
+pub(super) fn notes(report: &SimulateReport) -> Vec<String> {
+    let mut notes = report.untested.clone();
+    if let Verdict::Holds { covered } = &report.verdict {
+        let parts = covered.split("; ").filter(|part| part.ends_with("safety only"));
+        notes.extend(parts.map(str::to_string));
+    }
+    notes
 }
 
 /// The warning for a scenario that is meant for exploration and does not hold in simulation.
