@@ -122,7 +122,6 @@ fn perform(session: &Session<'_>, command: &str) -> Result<(), String> {
     let ran = Command::new(splitbrain_cli::benchmarks::cargo())
         .args(words.skip(1))
         .env("GOLDENS", "write")
-        .env("THOROUGH", "1")
         // Some of the tests that write files are compiled only in thorough mode.
         .env("THOROUGH", "1")
         .stdin(Stdio::null())
