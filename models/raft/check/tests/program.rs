@@ -12,22 +12,22 @@ fn run(arguments: &[&str]) -> (i32, String, String) {
     (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
 }
 
+/// `.ci/run` runs the program with its default number of runs.
 #[test]
-fn every_quick_scenario_holds_and_the_report_fits_on_a_screen() {
-    let (code, out, _) = run(&[]);
+fn the_report_is_that_of_the_command_line_and_fits_on_a_screen() {
+    let (code, out, _) = run(&["--runs", "20"]);
     assert_eq!(code, 0, "{out}");
-    assert!(out.lines().count() <= 30 && out.lines().all(|line| line.len() <= 100), "{out}");
+    let fits = |line: &str| line.chars().count() <= 100;
+    assert!(out.lines().count() <= 30 && out.lines().all(fits), "{out}");
 
-    let (checks, bounds) = out.split_once("Bounds and assumptions:").unwrap();
+    // Each program ends with its own hint.
+    let report = |text: &str| text.trim_end().rsplit_once('\n').unwrap().0.to_string();
+    let expected = include_str!("../../../../cli/tests/goldens/check-raft.txt");
+    assert_eq!(report(&out), report(expected));
     for info in RaftModel.scenarios() {
-        let is_its = |line: &&str| line.starts_with(&format!("{} ", info.name));
-        let held = checks.lines().filter(is_its).filter(|line| line.contains(" holds: ")).count();
+        let held = out.matches(&format!("✓ raft {}, ", info.name)).count();
         assert_eq!(held, usize::from(info.engine != Engine::ExploreDeep), "{}: {out}", info.name);
     }
-    for shared in ["3 nodes (except retry, storm-5)", "heartbeats never fire"] {
-        assert_eq!(bounds.matches(shared).count(), 1, "{shared}: {out}");
-    }
-    assert!(bounds.contains("2 nodes") && bounds.contains("unordered links"), "{out}");
 }
 
 #[test]
@@ -46,7 +46,13 @@ fn bad_arguments_are_usage_errors() {
 
     let (code, out, error) = run(&["forgot-vote", "double-vote"]);
     assert_eq!((code, out.as_str()), (2, ""));
-    assert!(error.contains("at most one argument"), "{error}");
+    assert!(error.contains("one known bug"), "{error}");
+
+    for runs in ["0", "many"] {
+        let (code, out, error) = run(&["--runs", runs]);
+        assert_eq!((code, out.as_str()), (2, ""));
+        assert!(error.contains("a positive number"), "{error}");
+    }
 }
 
 #[test]
