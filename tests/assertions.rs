@@ -165,7 +165,7 @@ fn a_file_whose_steps_no_longer_replay_does_not_prove_a_fix() {
     let first = shifted.steps.iter().position(arrives).expect("a message arrives");
     shifted.steps.insert(first + 1, shifted.steps[first].clone());
     for (name, file, words) in [
-        ("without-cause", without_cause, "says nothing any more: step 1"),
+        ("without-cause", without_cause, "the file is stale: step 1"),
         ("shifted", shifted, "another run of 6 steps still violates `one-leader`"),
     ] {
         let folder = folder(name);

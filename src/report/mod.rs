@@ -3,6 +3,9 @@
 pub(crate) mod found;
 pub(crate) mod recheck;
 mod replayed_file;
+// Shared by the command line and `check-raft`.
+#[doc(hidden)]
+pub mod wording;
 
 pub use recheck::Recheck;
 pub use replayed_file::{ReplayOutcome, ReplayReport};

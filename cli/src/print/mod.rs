@@ -23,12 +23,12 @@ pub(crate) mod shrink;
 pub(crate) mod simulate;
 #[cfg(feature = "histories")]
 mod timeline;
-pub(crate) mod wording;
 
 use splitbrain::Verdict;
 use splitbrain::catalog::Parameter;
 use splitbrain::explain::Story;
 use splitbrain::report::SystemReport;
+pub(crate) use splitbrain::report::wording;
 
 /// The width of a page.
 const WIDTH: usize = 100;

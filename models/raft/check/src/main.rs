@@ -12,6 +12,7 @@ use std::process::ExitCode;
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
+use splitbrain::report::wording;
 use splitbrain::simulate::Campaign;
 use splitbrain::{Evidence, Omission, Verdict};
 use splitbrain_raft::RaftModel;
@@ -75,14 +76,14 @@ fn check_all(runs: u64, out: &mut dyn Write) -> Result<u8> {
             let campaign = Campaign { threads: threads(), ..Campaign::new(runs, SEED) };
             let report = MODEL.simulate(&request, &campaign, None, &mut Undisturbed)?;
             check.add("faults", [report::fault_kinds(&report.tally)]);
-            check.add("note", report.untested);
+            check.add("note", wording::notes(&report.untested));
             let (runs, steps) = (count(report.runs, "run"), count(report.tally.steps, "step"));
             (report.verdict, format!("{runs} (seed {SEED}), {steps}"))
         } else {
             let limits = Limits { threads: threads(), ..Limits::default() };
             let report = MODEL.explore(&request, &limits, &mut Undisturbed)?;
-            check.add("after faults", report.recovery);
-            check.add("note", report.untested);
+            check.add("after faults", wording::recovery(&report.recovery));
+            check.add("note", wording::notes(&report.untested));
             let states = count(report.states as u64, "state");
             (report.verdict, format!("{states}, depth {}", report.depth))
         };

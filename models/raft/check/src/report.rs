@@ -4,7 +4,7 @@
 use std::io::{self, Write};
 
 use splitbrain::Verdict;
-use splitbrain::report::SystemReport;
+use splitbrain::report::{SystemReport, wording};
 use splitbrain::simulate::Tally;
 
 /// The width at which the report is wrapped.
@@ -21,15 +21,16 @@ pub(crate) struct Check {
 
 impl Check {
     pub(crate) fn new(system: &SystemReport, simulated: bool) -> Check {
-        let mut bounds = if simulated { &system.assumptions } else { &system.bounds }.clone();
-        if let Some((goal, _, within)) = system.progress.as_ref().filter(|_| simulated) {
-            bounds.push(format!("{goal} within {within} after faults stop"));
-        }
+        let bounds = if simulated { &system.assumptions } else { &system.bounds };
+        let mut bounds = wording::bounds(bounds);
         let first = bounds.remove(0);
         let (nodes, links) = first.split_once("; ").expect("the nodes and the links come first");
         let (name, nodes) = (system.scenario.clone(), nodes.to_string());
         let mut check = Check { name, simulated, nodes, facts: Vec::new() };
         check.add("bounds", [links.to_string()].into_iter().chain(bounds));
+        if let Some((goal, _, within)) = system.progress.as_ref().filter(|_| simulated) {
+            check.add("after faults", [format!("`{goal}` becomes true within {within}")]);
+        }
         check
     }
 
@@ -88,7 +89,7 @@ pub(crate) fn print_shared(checks: &[Check], out: &mut dyn Write) -> io::Result<
             }
         }
         for (number, (scope, mut texts)) in rows.into_iter().enumerate() {
-            texts[0] = format!("{scope}: {}", texts[0]);
+            texts[0] = format!("in {scope}: {}", texts[0]);
             print_list(&format!("  {:14}", if number == 0 { label } else { "" }), &texts, out)?;
         }
     }
@@ -98,11 +99,13 @@ pub(crate) fn print_shared(checks: &[Check], out: &mut dyn Write) -> io::Result<
 /// Names the checks that have a bound or a note.
 fn scope(checks: &[Check], text: &str) -> String {
     let (with, without): (Vec<_>, Vec<_>) = checks.iter().partition(|check| check.has(text));
-    let names = |checks: &[&Check]| Vec::from_iter(checks.iter().map(|it| &*it.name)).join(", ");
+    let names = |checks: &[&Check]| {
+        Vec::from_iter(checks.iter().map(|it| format!("`{}`", it.name))).join(", ")
+    };
     if without.is_empty() {
-        "all".to_string()
+        "all checks".to_string()
     } else if checks.iter().all(|it| it.has(text) == (it.simulated == with[0].simulated)) {
-        with[0].engine().to_string()
+        if with[0].simulated { "simulation" } else { "exploration" }.to_string()
     } else if without.len() < with.len() {
         format!("all but {}", names(&without))
     } else {

@@ -6,7 +6,7 @@
 const SET_LINKS: &str = "set links: any order, any loss, any number of copies";
 
 /// Rewords the bounds of one check.
-pub(crate) fn bounds(bounds: &[String]) -> Vec<String> {
+pub fn bounds(bounds: &[String]) -> Vec<String> {
     let lossy = bounds.first().is_some_and(|first| first.ends_with(SET_LINKS));
     let reword = |bound: &String| match bound.as_str() {
         // Set links lose and duplicate messages without a fault budget.
@@ -26,7 +26,7 @@ pub(crate) fn bounds(bounds: &[String]) -> Vec<String> {
 
 /// Returns whether a bound is a budget of faults, timeouts or inputs that does not limit a
 /// simulation with these `assumptions`.
-pub(crate) fn is_exploration_budget(bound: &str, assumptions: &[String]) -> bool {
+pub fn is_exploration_budget(bound: &str, assumptions: &[String]) -> bool {
     let is_fault = |part: &str| {
         let kind = part.trim_start_matches(|it: char| it.is_ascii_digit());
         let kinds = [" crash", " restart", " wiped disk", " drop", " duplicate"];
@@ -68,7 +68,7 @@ fn clocks(bound: &str) -> Option<String> {
 }
 
 /// Rewords the notes on invariants that may not have been tested.
-pub(crate) fn notes(notes: &[String]) -> Vec<String> {
+pub fn notes(notes: &[String]) -> Vec<String> {
     let untested = |note: &str| {
         let names = note.strip_prefix("perhaps not tested: ")?;
         if let Some(name) = names.strip_suffix(" (its monitor recorded nothing)") {
@@ -81,7 +81,7 @@ pub(crate) fn notes(notes: &[String]) -> Vec<String> {
 }
 
 /// Rewords the results of the checks of recovery after faults stop.
-pub(crate) fn recovery(results: &[String]) -> Vec<String> {
+pub fn recovery(results: &[String]) -> Vec<String> {
     let reword = |result: &String| {
         result
             .replacen("` within at most ", "` always becomes true, in the worst case after ", 1)
@@ -94,15 +94,15 @@ pub(crate) fn recovery(results: &[String]) -> Vec<String> {
 }
 
 /// Rewords the reason for an inconclusive verdict.
-pub(crate) fn why(why: &str) -> String {
+pub fn why(why: &str) -> String {
     why.replacen(" states allowed", " states allowed (the search stops shortly after that)", 1)
 }
 
 #[cfg(test)]
 mod tests {
-    use splitbrain::{Faults, Firing, Links, NodeId};
-
     use super::*;
+    use crate::settings::Firing;
+    use crate::{Faults, Links, NodeId};
 
     #[test]
     fn the_engines_own_descriptions_are_recognised() {
