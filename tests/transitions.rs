@@ -6,12 +6,23 @@
 mod commit_by_messages;
 #[path = "../examples/die_hard.rs"]
 mod die_hard;
+#[allow(dead_code, reason = "the gallery uses the rest")]
 #[path = "../models/gallery/src/ewd998.rs"]
 mod ewd998;
 #[path = "../examples/one_value.rs"]
 mod one_value;
+#[allow(dead_code, reason = "the gallery uses the rest")]
 #[path = "../models/gallery/src/paxos_commit.rs"]
 mod paxos_commit;
+#[allow(dead_code, reason = "the gallery uses the rest")]
+#[path = "../models/gallery/src/sets.rs"]
+mod sets;
+#[allow(dead_code, reason = "the gallery uses the rest")]
+#[path = "../models/gallery/src/termination.rs"]
+mod termination;
+#[allow(dead_code, reason = "the gallery uses the rest")]
+#[path = "../models/gallery/src/transaction_commit.rs"]
+mod transaction_commit;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::{Hash, Hasher};

@@ -9,7 +9,7 @@
 
 use splitbrain::{Enabled, Fairness, Mapping, Scenario, StateStorage, Transitions, data};
 
-use crate::termination::{self, Termination};
+use super::termination::{self, Termination};
 
 /// A ring with the given number of machines.
 #[data(Saved)]

@@ -6,7 +6,7 @@
 
 use splitbrain::{Enabled, Mapping, Scenario, SmallSet, StateStorage, Transitions, data};
 
-use crate::transaction_commit::TransactionCommit;
+use super::transaction_commit::TransactionCommit;
 
 const ACCEPTORS: u8 = 3;
 /// Any two of the three are a majority.

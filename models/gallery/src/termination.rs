@@ -6,7 +6,7 @@
 
 use splitbrain::{Enabled, Fairness, Transitions, data};
 
-use crate::sets::subsets;
+use super::sets::subsets;
 
 #[data(Saved)]
 pub struct Termination {

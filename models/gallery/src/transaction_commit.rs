@@ -5,7 +5,7 @@
 
 use splitbrain::{Enabled, Transitions, data};
 
-use crate::paxos_commit::Manager::{self, Aborted, Committed, Prepared, Working};
+use super::paxos_commit::Manager::{self, Aborted, Committed, Prepared, Working};
 
 #[data(Saved)]
 pub struct TransactionCommit {
