@@ -59,6 +59,7 @@ macro_rules! links {
                 "regression tests" => "regression-tests.md",
                 "simulation" => "simulation.md",
                 "transactions" => "serialize.md",
+                "unmodified" => "unmodified-programs.md",
                 "verdicts" => "verdicts.md",
                 "write-ahead log" => "models/write_ahead_log.md",
                 "your crate" => "your-crate.md",

@@ -14,10 +14,7 @@ pub fn bounds(bounds: &[String]) -> Vec<String> {
         "all timers never fire" => "no timer fires".to_string(),
         other => {
             turns(other).or_else(|| prefix(other)).or_else(|| clocks(other)).unwrap_or_else(|| {
-                other.replace(
-                    SET_LINKS,
-                    "links may reorder, lose or duplicate any message (set links)",
-                )
+                other.replace(SET_LINKS, "links may reorder, lose or duplicate any message")
             })
         }
     };
@@ -95,7 +92,7 @@ pub fn recovery(results: &[String]) -> Vec<String> {
 
 /// Rewords the reason for an inconclusive verdict.
 pub fn why(why: &str) -> String {
-    why.replacen(" states allowed", " states allowed (the search stops shortly after that)", 1)
+    why.replacen(" states allowed", " states allowed (a search may overshoot slightly)", 1)
 }
 
 #[cfg(test)]
@@ -114,7 +111,7 @@ mod tests {
         assert_eq!(
             bounds(&[links, turns(&[0]), turns(&[0, 1]), Faults::NONE.to_string()]),
             [
-                "3 nodes; links may reorder, lose or duplicate any message (set links)",
+                "3 nodes; links may reorder, lose or duplicate any message",
                 "elections fire only once, at n0",
                 "elections fire only at n0, then at n1",
                 "no crashes",

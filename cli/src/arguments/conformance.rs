@@ -37,7 +37,7 @@ pub(crate) struct CheckLog {
     /// entry of the form FIELD=VALUE instead skips every line in which FIELD has that value
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
     pub(crate) ignore: Vec<String>,
-    /// Allow the model at most N steps that the log does not show before each line of the log
+    /// Allow at most N unlogged steps of the model between two lines of the log
     #[arg(long, value_name = "N")]
     pub(crate) unlogged: Option<u32>,
     /// Give up after trying N steps of the model without matching another line of the log [default:
@@ -61,8 +61,8 @@ pub(crate) struct GenTests {
     /// others that have the same nodes and protocol settings]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(crate) scenario: Vec<String>,
-    /// Explore at most N states of each scenario. N also limits the steps of a random search for
-    /// tests in which a message arrives long after it was sent
+    /// Explore at most N states of each scenario. A random search of at most N steps then adds
+    /// tests with long-delayed messages
     #[arg(long, value_name = "N", default_value_t = Covering::STATES as u64)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
     pub(crate) states: u64,

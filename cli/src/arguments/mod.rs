@@ -234,8 +234,8 @@ pub(crate) struct Explore {
     /// Check only this invariant
     #[arg(long, value_name = "INVARIANT")]
     pub(crate) only: Option<String>,
-    /// Find up to N different counterexamples for each violated invariant. Two are different if
-    /// their reasons, messages, timers or faults are
+    /// Find up to N different counterexamples for each violated invariant. Two count as
+    /// different if they differ in the failure message or in their messages, timers or faults
     #[arg(long, alias = "ways", value_name = "N")]
     pub(crate) distinct: Option<usize>,
     /// The number of threads, which does not affect the result [default: 1]

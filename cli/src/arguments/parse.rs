@@ -167,7 +167,9 @@ fn with_parameters_of_named_model(
                     return arg;
                 };
                 match own.iter().find(|one| one.name == name) {
-                    Some(one) => arg.help(in_words(one)).help_heading("Parameters of the model"),
+                    Some(one) => arg.help(in_words(one)).help_heading(
+                        "Parameters of the model (a scenario may set other defaults)",
+                    ),
                     None => arg.hide(true),
                 }
             })

@@ -169,7 +169,9 @@ impl Overview {
             0 if checks.len() > 1 => "all checks".to_string(),
             _ if by_engine(false) => "exploration".to_string(),
             _ if by_engine(true) => "simulation".to_string(),
-            fewer if (1..checks.len()).contains(&fewer) => format!("all but {}", names(&others)),
+            fewer if (1..checks.len()).contains(&fewer) => {
+                format!("every scenario but {}", names(&others))
+            }
             _ => names(checks),
         }
     }

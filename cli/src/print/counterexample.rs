@@ -12,7 +12,7 @@ use super::{Page, of, wording};
 fn minimality(counterexample: &CounterexampleReport) -> String {
     match &counterexample.minimality {
         Minimality::Shortest { .. } => {
-            "the shortest possible within the following bounds".to_string()
+            "a search within the following bounds found none shorter".to_string()
         }
         Minimality::LocallyMinimal if counterexample.plan.is_some() => {
             "with a shrunk fault plan".to_string()

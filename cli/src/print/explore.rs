@@ -22,12 +22,16 @@ pub(crate) fn explored(
     }
     system(page, &report.system, style);
     page.list("bounds", &wording::bounds(&report.system.bounds), " · ");
-    page.list("bounds hit", &wording::bounds(&report.cut), " · ");
+    let mut hit = wording::bounds(&report.cut);
+    if let Some(first) = hit.first_mut() {
+        first.insert_str(0, "relax these to explore more: ");
+    }
+    page.list("bounds hit", &hit, " · ");
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals), ", ");
     }
     page.list("after faults", &wording::recovery(&report.recovery), " · ");
-    page.row("bug code", &marks(report));
+    page.row("planted bug", &marks(report));
     page.list("note", &wording::notes(&notes(report)), " · ");
     let waypoints = report.waypoints.iter();
     let waypoints =
@@ -161,8 +165,10 @@ fn goals(goals: &[(String, Option<u32>)]) -> Vec<String> {
 
 /// Reports how often the marked lines of a bug ran, which shows whether the check reached them.
 fn marks(report: &ExploreReport) -> String {
-    let parts =
-        report.marks.iter().map(|(mark, times)| format!("{mark} ran {}", of(*times, "time")));
+    let parts = report
+        .marks
+        .iter()
+        .map(|(mark, times)| format!("the faulty code of {mark} ran {}", of(*times, "time")));
     let parts: Vec<String> = parts.collect();
     match (parts.is_empty(), &report.system.bug) {
         (true, Some(_)) => "never reached".to_string(),

@@ -58,7 +58,7 @@ pub(crate) fn simulated(
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals, report.runs), ", ");
     }
-    page.row("bug code", &marks(report));
+    page.row("planted bug", &marks(report));
     page.list("note", &wording::notes(&notes(report)), " · ");
     if !beside.unserved.is_empty() {
         page.whole_row("such a run", beside.unserved);
@@ -256,7 +256,7 @@ fn goals(goals: &[(String, u64)], runs: u64) -> Vec<String> {
 /// Reports how often the marked lines of a bug ran, which shows whether the check reached them.
 fn marks(report: &SimulateReport) -> String {
     let parts = report.marks.iter().map(|(mark, (runs, times))| {
-        format!("{mark} ran {} in {}", of(*times, "time"), of(*runs, "run"))
+        format!("the faulty code of {mark} ran {} in {}", of(*times, "time"), of(*runs, "run"))
     });
     let parts: Vec<String> = parts.collect();
     match (parts.is_empty(), &report.system.bug) {

@@ -46,7 +46,7 @@ fn check_raft_takes_at_most_30_lines_and_has_every_bound_and_note() {
         }
     }
     assert!(
-        summary.contains("in all but `crash`: links may reorder, lose or duplicate"),
+        summary.contains("in every scenario but `crash`: links may reorder, lose or duplicate"),
         "{summary}"
     );
 }

@@ -35,13 +35,13 @@ impl fmt::Display for Process {
 #[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
 #[non_exhaustive]
 pub enum OkFalse {
-    /// The outcome is unknown
+    /// Any operation: it may or may not have taken effect
     Unknown,
-    /// The operation had no effect
+    /// Any operation: it had no effect
     Failed,
-    /// A read or dequeue found nothing; a cas, acquire or release was refused
+    /// Read or dequeue: it found nothing. Cas, acquire or release: it was refused
     Missing,
-    /// A cas, acquire or release was refused; other operations do not use the field
+    /// Cas, acquire or release: it was refused. Any other operation: ignore the field
     Unused,
 }
 

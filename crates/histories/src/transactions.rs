@@ -50,8 +50,8 @@ pub enum Level {
     StrongSnapshotIsolation,
     /// Each snapshot includes the earlier transactions of its process
     StrongSessionSnapshotIsolation,
-    /// Like serializable, but a transaction need not see its own writes. This is stronger than what
-    /// most databases call repeatable read
+    /// The formal definition, not that of most databases: no cycle of dependencies between
+    /// transactions that read and write single keys
     RepeatableRead,
     /// Each sees all or none of the writes of another
     ReadAtomic,

@@ -61,8 +61,8 @@ pub(super) const ELECTIONS: Parameter = Parameter {
 };
 pub(super) const TURNS: Parameter = Parameter {
     name: "turns",
-    about: "The order in which servers time out and start elections, as digits, where 1 stands for \
-            n0: 121 means n0, then n1, then n0. 0 allows any order.",
+    about: "One digit per election timeout, naming its server (1 = n0, 2 = n1). For example, `121` \
+            means n0, then n1, then n0. `0` allows any order.",
     default: 0,
     range: 0..=999_999_999,
 };
@@ -76,8 +76,8 @@ pub(super) const COMMANDS: Parameter = Parameter {
 };
 pub(super) const AT: Parameter = Parameter {
     name: "at",
-    about: "The server that receives each command, as digits, where 1 stands for n0: 12 sends the \
-            first command to n0 and the second to n1. 0 sends them to any leader.",
+    about: "One digit per command, naming its server (1 = n0, 2 = n1). For example, `12` sends the \
+            first command to n0 and the second to n1. `0` sends them to any leader.",
     default: 0,
     range: 0..=999_999_999,
 };

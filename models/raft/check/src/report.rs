@@ -107,7 +107,7 @@ fn scope(checks: &[Check], text: &str) -> String {
     } else if checks.iter().all(|it| it.has(text) == (it.simulated == with[0].simulated)) {
         if with[0].simulated { "simulation" } else { "exploration" }.to_string()
     } else if without.len() < with.len() {
-        format!("all but {}", names(&without))
+        format!("every scenario but {}", names(&without))
     } else {
         names(&with)
     }
