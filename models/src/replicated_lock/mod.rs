@@ -1,4 +1,4 @@
-//! The lock service of [`lock`](crate::lock), replicated by [Raft](crate::raft), so that it
+//! The lock service of [`lock`], replicated by [Raft](crate::raft), so that it
 //! survives the loss of its leader.
 //!
 //! The first nodes are servers, the last one is the store that the lock protects, and the others
@@ -32,7 +32,7 @@
 //! another has ended.
 //!
 //! None of this protects the store from a write that is sent in time but arrives late. Fencing
-//! tokens do, as in [`lock`](crate::lock). They keep increasing across failovers, because their
+//! tokens do, as in [`lock`]. They keep increasing across failovers, because their
 //! counter is replicated.
 //!
 //! Reads carry tokens too. Otherwise the store would learn of a new holder only at its first write,
