@@ -207,8 +207,8 @@ impl TransitionStates<'_> {
         if is_last && successors > 0 {
             self.findings.cut.insert(Bound::Depth);
         }
-        if self.mapped_steps.is_some() && !is_last {
-            self.check_steps(at, successors)?;
+        if self.mapped_steps.is_some() && (!is_last || self.liveness.is_some()) {
+            self.check_steps(at, successors, is_last)?;
         }
         if let Some(check) = &mut self.liveness {
             match check.begin_state(&mut *self.space, successors) {
@@ -233,12 +233,13 @@ impl TransitionStates<'_> {
     }
 
     /// Checks the refinements and the predicates on steps, on every step of an expanded state.
-    fn check_steps(&mut self, at: usize, successors: usize) -> Result<(), String> {
+    /// At the depth limit, it checks only the steps that the liveness graph includes.
+    fn check_steps(&mut self, at: usize, successors: usize, is_last: bool) -> Result<(), String> {
         let Some(mut steps) = self.mapped_steps.take() else { return Ok(()) };
         self.space.read(at, self.here.world.nodes[0].make_mut().state.as_any_mut());
         steps.start_from(self.scenario, &self.here);
         for successor in 0..successors {
-            if !self.space.changes_state(successor) {
+            if !self.space.changes_state(successor) || is_last && self.target(successor).is_none() {
                 continue;
             }
             let node = self.here.world.nodes[0].make_mut().state.as_any_mut();

@@ -12,6 +12,7 @@ use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, NO_PANIC, Violati
 use crate::shrink::Standing;
 use crate::shrink::standing::{around, contains, is_led_to, may_depend_on_samples, walk_near};
 use crate::simulate::{Campaign, Rerun, simulate};
+use crate::system::behaviour::UNFAIR_TO_SPEC;
 use crate::system::replay::{Replay, replay};
 use crate::system::starts::starts_in;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -249,6 +250,10 @@ impl<'a> Hunt<'a> {
             if !contains(&bounded, trace) {
                 self.unproved.get_or_insert("no search could contain the trace".to_string());
             }
+            if let Some(why) = self.unproved.as_ref().filter(|_| self.is_about_liveness()) {
+                let why = format!("{why}, and a sample cannot check liveness");
+                return Break(HuntEnd::Blocked(Omission::liveness(&file.invariant, &why)));
+            }
             if self.unproved.is_some() {
                 let walks = self.runs().min(MOST_WALKS);
                 let Ok(walked) = walk_near(&bounded, trace, &file.invariant, walks) else {
@@ -274,6 +279,15 @@ impl<'a> Hunt<'a> {
             // The scenario may not be made for simulation, which ignores its budgets.
             FoundBy::Explore | FoundBy::Hand => Continue(()),
         }
+    }
+
+    /// Returns whether the file violates a temporal property, or the fairness of a specification.
+    fn is_about_liveness(&self) -> bool {
+        let Hunt { file, declared, .. } = *self;
+        declared.find_invariant(&file.invariant).is_some_and(|it| {
+            it.kind() == InvariantKind::Temporal
+                || it.refinement().is_some() && file.reason.starts_with(UNFAIR_TO_SPEC)
+        })
     }
 
     /// Returns whether the trace may depend on samples. A fix can change what its steps choose, so it is

@@ -17,6 +17,9 @@ use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::verdict::Omission;
 
+/// How the reason begins if a lasso violates the fairness of a specification.
+pub(crate) const UNFAIR_TO_SPEC: &str = "the specification's";
+
 /// The violation of a liveness property by a trace.
 pub(crate) struct LivenessViolation {
     pub(crate) violation: Violation,
@@ -174,11 +177,11 @@ fn unmet(claim: &ClaimLabels, since: Option<usize>) -> String {
         ClaimForm::AlwaysEventually => "the condition eventually stays false".to_string(),
         ClaimForm::EventuallyAlways => "the condition is false infinitely often".to_string(),
         ClaimForm::WeaklyFair => {
-            return format!("the specification's {label} stays enabled, but is not taken");
+            return format!("{UNFAIR_TO_SPEC} {label} stays enabled, but is not taken");
         }
         ClaimForm::StronglyFair => {
             return format!(
-                "the specification's {label} is enabled infinitely often, but is not taken"
+                "{UNFAIR_TO_SPEC} {label} is enabled infinitely often, but is not taken"
             );
         }
     };

@@ -11,7 +11,7 @@ use splitbrain::explore::{Exploration, Limits, explore, ways};
 use splitbrain::play::Play;
 use splitbrain::settings::Firing;
 use splitbrain::shrink::{Effort, Minimality, shrink};
-use splitbrain::testing::{assert_fixed, assert_reproduces};
+use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{Act, NodeId, Observer, Progress, Scenario, Step, Temporal, Transitions};
 
 use graph::{Edge, Fair, Form, Graph};
@@ -267,4 +267,32 @@ fn a_refinement_must_keep_the_fairness_of_its_specification() {
     let unsafe_step = refines(Fair::weak(1), &[(0, 0, 2), (1, 0, 2)]).explore();
     assert_says(&unsafe_step.assert_violates("p").reason, "the last step changes", "from 0 to 1");
     assert!(unsafe_step.story().expect("a trace").remarks.is_empty());
+}
+
+#[test]
+fn a_refinement_checks_a_step_back_from_the_depth_limit() {
+    let spec = Graph::new(&LINE[..1], &[Fair::weak(0)], 0);
+    let back = Graph::new(&[(0, 0, 1), (1, 0, 0)], &[Fair::weak(0)], 0);
+    let verdict = back.scenario(&Form::Refines(spec)).depth(1).explore().verdict;
+    assert_says(verdict, "violated", "from 1 to 0");
+}
+
+#[test]
+fn a_sample_does_not_show_that_a_lasso_is_fixed() {
+    let line = |last: u8| {
+        let edges: Vec<Edge> = (0..last).map(|from| (from, 0, from + 1)).collect();
+        Graph::new(&edges, &[Fair::weak(0)], 7)
+    };
+    for form in [Form::Eventually, Form::Refines(line(7))] {
+        let folder = tempfile::tempdir().expect("a folder");
+        let checked = line(1).scenario(&form).explore();
+        checked.assert_violates("p").save(&folder.path().join("lasso.json")).expect("it is saved");
+        // The dead end has only moved beyond the limit on states.
+        let effort = Recheck::default().states(3).accept_sample();
+        let fixed = || assert_fixed_with(folder.path(), &[line(6).scenario(&form)], effort);
+        let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(fixed));
+        let panic = panic.expect_err("it is not fixed");
+        let message = panic.downcast_ref::<String>().expect("a message");
+        assert_says(message, "", "a sample cannot check liveness");
+    }
 }
