@@ -6,6 +6,7 @@ mod boundary;
 mod determinism;
 mod failures;
 mod isolation;
+mod pitfalls;
 mod planted;
 mod real_kernel;
 mod semantics;
