@@ -177,11 +177,11 @@ impl Machine {
             Body::Tcp { connection, server, tcp } => (connection, server, tcp),
         };
         let arrived = self.transport.receive(self.incarnation, (from, connection, server), tcp);
-        for (connection, segment) in arrived {
-            if self.is_running() {
-                self.deliver(Stimulus::Segment(from, connection, segment), context);
-            } else if let Segment::Connect { .. } | Segment::Accept | Segment::Data { .. } = segment
-            {
+        if self.is_running() && !arrived.is_empty() {
+            return self.deliver(Stimulus::Segments(from, connection, arrived), context);
+        }
+        for segment in arrived {
+            if let Segment::Connect { .. } | Segment::Accept | Segment::Data { .. } = segment {
                 self.transport.send(from, connection, Segment::Abort);
             }
         }

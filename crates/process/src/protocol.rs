@@ -257,7 +257,8 @@ impl<P: Program> Protocol for Process<P> {
         Some(format!(
             "a wiped node reuses the identities of its connections; \
              one order of threads, tasks and `select!` branches; one sequence of random numbers; \
-             no split reads or writes; no retransmission of a dropped segment; writes torn only in \
+             no split reads or writes; writes of different steps are never merged for a waiting \
+             reader; no retransmission of a dropped segment; writes torn only in \
              the middle; crashes only while all threads wait; a timeout covers up to \
              {WAKEUPS_PER_STEP} wake-ups that have no effect; a node's clock advances only by its \
              own timers; late deliveries per process: at most {}, each 1 ms before a wake-up",

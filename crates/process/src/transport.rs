@@ -35,7 +35,7 @@ struct Unacknowledged {
 }
 
 /// The segments that are ready for the process, in order.
-pub(crate) type Arrived = Vec<(Connection, Segment)>;
+pub(crate) type Arrived = Vec<Segment>;
 
 #[data(Default)]
 pub(crate) struct Transport {
@@ -102,7 +102,7 @@ impl Transport {
                     end.server = end.server.or(server);
                     let mut next = Some(segment);
                     while let Some(segment) = next {
-                        arrived.push((connection, segment));
+                        arrived.push(segment);
                         end.received += 1;
                         next = self.early.remove(&(connection, end.server, end.received));
                     }
@@ -121,7 +121,7 @@ impl Transport {
             (Tcp::Reset, Some(end)) if end.server == server => {
                 end.is_reset = true;
                 self.unacknowledged.retain(|it| it.connection != connection);
-                arrived.push((connection, Segment::Abort));
+                arrived.push(Segment::Abort);
             }
             // These belong to another incarnation.
             (Tcp::Ack(_) | Tcp::Reset, _) => {}

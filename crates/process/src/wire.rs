@@ -33,7 +33,8 @@ pub(crate) struct Boot {
 #[derive(Serialize, Deserialize, Debug)]
 pub(crate) enum Stimulus {
     Boot(Box<Boot>),
-    Segment(NodeId, Connection, Segment),
+    /// The segments that one packet made ready. No thread runs between them.
+    Segments(NodeId, Connection, Vec<Segment>),
     Datagram(NodeId, Datagram),
     Input(Vec<u8>),
     /// The oldest pending `fsync` completes.

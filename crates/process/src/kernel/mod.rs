@@ -131,7 +131,9 @@ impl Kernel {
     fn apply(&mut self, stimulus: Stimulus) {
         match stimulus {
             Stimulus::Boot(_) => unreachable!("a process boots once"),
-            Stimulus::Segment(from, connection, it) => self.receive_segment(from, connection, it),
+            Stimulus::Segments(from, connection, segments) => {
+                segments.into_iter().for_each(|it| self.receive_segment(from, connection, it));
+            }
             Stimulus::Datagram(from, datagram) => self.receive_datagram(from, datagram),
             Stimulus::Input(input) => self.inputs.push_back(input),
             Stimulus::Synced => self.fs.finish_sync(),
