@@ -12,7 +12,7 @@ use splitbrain::{NodeId, Span};
 
 use crate::files::{Files, Image, PowerFailure, ROOT};
 use crate::history::{self, History};
-use crate::packet::{Body, Segment};
+use crate::packet::{Body, Connection, Segment};
 use crate::protocol::{Settings, Timer};
 use crate::transport::Transport;
 use crate::wire::{Boot, Effect, End, Entry, Reply, Request, Stimulus};
@@ -32,6 +32,8 @@ pub struct Machine {
     history: Option<History>,
     files: Arc<Files>,
     transport: Transport,
+    /// The connections that are reset if the process ends.
+    resets: Vec<Connection>,
     /// Differs for each process of this node.
     incarnation: u64,
     /// Whether steps have times, as in a simulation and its replays.
@@ -95,6 +97,7 @@ impl Machine {
             history: None,
             files: Arc::new(Files::new(image)),
             transport: Transport::new(is_timed),
+            resets: Vec::new(),
             incarnation: 0,
             is_timed,
             now: 0,
@@ -146,8 +149,9 @@ impl Machine {
     }
 
     /// Finishes the crash as a power failure: connections vanish, and unsynced writes may be lost.
-    pub(crate) fn lose_power(&mut self, failure: &mut dyn PowerFailure) {
-        self.transport = Transport::new(self.is_timed);
+    pub(crate) fn lose_power(&mut self, failure: &mut dyn PowerFailure, settings: &Settings) {
+        self.resets.clear();
+        self.transport.lose_power(settings.buffer);
         Arc::make_mut(&mut self.files).lose_power(failure);
     }
 
@@ -159,7 +163,7 @@ impl Machine {
 
     fn end_process(&mut self) {
         self.history = None;
-        self.transport.close_all();
+        self.transport.close_all(&std::mem::take(&mut self.resets));
         Arc::make_mut(&mut self.files).cancel_syncs();
     }
 
@@ -238,7 +242,7 @@ impl Machine {
 
     fn run(&mut self, stimulus: Stimulus, late: u8, context: &mut Context<'_>) {
         let (history, reply) = self.ask(stimulus, late, context);
-        (self.history, self.now) = (Some(history), reply.now);
+        (self.history, self.now, self.resets) = (Some(history), reply.now, reply.resets);
         if let Some(end) = &reply.end {
             check_end(end, &reply.effects, &context.settings.hosts[context.me.index()]);
         }

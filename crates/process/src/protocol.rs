@@ -196,7 +196,7 @@ impl<P: Program> Protocol for Process<P> {
         let mut machine = crashed.crashed();
         machine.read_time(out.choices());
         if out.lost_power() {
-            machine.lose_power(out);
+            machine.lose_power(out, &self.settings);
             self.boot(&mut machine, out);
         } else {
             self.handle(&mut machine, out, Machine::kill);

@@ -21,6 +21,8 @@ struct Endpoint {
     server: Option<u64>,
     sent: u32,
     received: u32,
+    /// The number of bytes received that no window update has covered, until the peer closes.
+    window_used: u32,
     /// Whether this end has sent its FIN.
     is_finished: bool,
     is_reset: bool,
@@ -64,6 +66,9 @@ impl Transport {
         let position = end.sent;
         end.sent += 1;
         end.is_finished |= matches!(segment, Segment::Finish | Segment::Abort);
+        if let Segment::Window(bytes) = segment {
+            end.window_used = end.window_used.saturating_sub(bytes);
+        }
         if self.retransmits {
             let segment = segment.clone();
             self.unacknowledged.push(Unacknowledged { connection, position, segment, ticks: 0 });
@@ -102,6 +107,11 @@ impl Transport {
                     end.server = end.server.or(server);
                     let mut next = Some(segment);
                     while let Some(segment) = next {
+                        match &segment {
+                            Segment::Data { bytes, .. } => end.window_used += bytes.0.len() as u32,
+                            Segment::Finish | Segment::Abort => end.window_used = 0,
+                            _ => {}
+                        }
                         arrived.push(segment);
                         end.received += 1;
                         next = self.early.remove(&(connection, end.server, end.received));
@@ -151,19 +161,47 @@ impl Transport {
     }
 
     /// Closes all established connections, as the kernel does when a process ends.
-    pub fn close_all(&mut self) {
-        let open =
-            self.endpoints.iter().filter(|(_, end)| end.server.is_some() && !end.is_finished);
-        let open: Vec<_> = open.map(|(connection, end)| (end.peer, *connection)).collect();
-        for (peer, connection) in open {
-            self.send(peer, connection, Segment::Finish);
+    pub fn close_all(&mut self, resets: &[Connection]) {
+        let established = self.endpoints.iter().filter(|(_, end)| end.server.is_some());
+        let last = established.filter_map(|(connection, end)| match resets.contains(connection) {
+            true => Some((end.peer, *connection, Segment::Abort)),
+            false => (!end.is_finished).then_some((end.peer, *connection, Segment::Finish)),
+        });
+        for (peer, connection, segment) in last.collect::<Vec<_>>() {
+            self.send(peer, connection, segment);
         }
+    }
+
+    /// Forgets all connections, except that it resets those whose peer may have no window left.
+    ///
+    /// Such a peer sends nothing that would get a reset. Linux would send zero-window probes, but
+    /// with a timer for those, two writers that block each other would never be quiescent.
+    pub fn lose_power(&mut self, buffer: u32) {
+        self.endpoints.retain(|connection, end| {
+            let is_update = |it: &Unacknowledged| {
+                it.connection == *connection && matches!(it.segment, Segment::Window(_))
+            };
+            !end.is_reset
+                && (end.window_used >= buffer || self.unacknowledged.iter().any(is_update))
+        });
+        self.unacknowledged.retain(|it| self.endpoints.contains_key(&it.connection));
+        self.early.clear();
+        self.owed.clear();
+        self.close_all(&self.endpoints.keys().copied().collect::<Vec<_>>());
     }
 }
 
 impl Endpoint {
     fn new(peer: NodeId, server: Option<u64>) -> Endpoint {
-        Endpoint { peer, server, sent: 0, received: 0, is_finished: false, is_reset: false }
+        Endpoint {
+            peer,
+            server,
+            sent: 0,
+            received: 0,
+            window_used: 0,
+            is_finished: false,
+            is_reset: false,
+        }
     }
 
     /// Returns whether a segment that names this incarnation of the server may belong here.

@@ -90,6 +90,8 @@ pub(crate) struct Reply {
     pub deadline: Option<u64>,
     /// The number of deadlines that the step skipped to.
     pub wakeups: u8,
+    /// The connections that are reset, and not just closed, if the process ends now.
+    pub resets: Vec<Connection>,
     pub end: Option<End>,
 }
 

@@ -171,7 +171,8 @@ impl Kernel {
             self.log(b"\n");
         }
         let deadline = self.threads.deadline().filter(|_| end.is_none());
-        Reply { effects: self.take_effects(), now: self.now, deadline, wakeups: self.wakeups, end }
+        let (effects, resets) = (self.take_effects(), self.resets_on_exit());
+        Reply { effects, now: self.now, deadline, wakeups: self.wakeups, resets, end }
     }
 
     pub fn report(&mut self, effect: Effect) {

@@ -8,7 +8,7 @@ use std::net::SocketAddrV4;
 use libc::*;
 use splitbrain::NodeId;
 
-use super::descriptors::Id;
+use super::descriptors::{Id, Object};
 use super::http2::Http2;
 use super::sockets::{Socket, State, overlap, with_source};
 use super::threads::Wait;
@@ -333,6 +333,31 @@ impl Kernel {
             }
             State::Fresh | State::Udp { .. } => {}
         }
+    }
+
+    /// Returns the connections to other nodes that `close_socket` would reset.
+    pub(super) fn resets_on_exit(&self) -> Vec<Connection> {
+        let socket = |id: Id| match &self.table.descriptions[id].as_ref()?.object {
+            Object::Socket(socket) => Some(socket),
+            _ => None,
+        };
+        let mut resets = Vec::new();
+        let mut add = |state: &State| {
+            if let State::Stream(stream) = state
+                && stream.is_connected()
+                && stream.end.peer != self.me
+            {
+                resets.push(stream.end.connection);
+            }
+        };
+        for it in (0..self.table.descriptions.len()).filter_map(socket) {
+            if let State::Listening(queue) = &it.state {
+                queue.iter().filter_map(|id| socket(*id)).for_each(|it| add(&it.state));
+            } else if it.resets_on_close || it.unread() > 0 {
+                add(&it.state);
+            }
+        }
+        resets
     }
 
     /// Returns the effects of the step, with data split into segments and HTTP/2 decoded.
