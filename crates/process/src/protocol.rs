@@ -256,7 +256,8 @@ impl<P: Program> Protocol for Process<P> {
     fn leaves_out(&self) -> Option<String> {
         Some(format!(
             "a wiped node reuses the identities of its connections; \
-             one order of threads, tasks and `select!` branches; one sequence of random numbers; \
+             one order of threads, tasks, `select!` branches and directory entries; \
+             one sequence of random numbers; \
              no split reads or writes; writes of different steps are never merged for a waiting \
              reader; no retransmission of a dropped segment; writes torn only in \
              the middle; crashes only while all threads wait; a timeout covers up to \

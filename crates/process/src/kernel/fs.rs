@@ -35,8 +35,8 @@ impl FileSystem {
 pub(super) struct OpenFile {
     inode: u32,
     offset: usize,
-    /// In a directory, the last name that was listed. Unlike an index, it survives removals.
-    listed: Option<String>,
+    /// In a directory, the rank and name last listed. Unlike an index, they survive removals.
+    listed: Option<(u64, String)>,
     /// `LOCK_SH`, `LOCK_EX` or `LOCK_UN`.
     lock: i32,
     /// These are independent of `lock`.
@@ -354,12 +354,14 @@ impl Kernel {
         while dots < 2 && add([".", ".."][dots], inode, true) {
             dots += 1;
         }
-        for (name, child) in entries {
-            if dots == 2 && listed.as_ref().is_none_or(|last| name > last) {
+        let mut entries: Vec<_> = entries.iter().map(|it| (self.rank(it.0), it.0, it.1)).collect();
+        entries.sort_unstable();
+        for (rank, name, child) in entries {
+            if dots == 2 && listed.as_ref().is_none_or(|last| (rank, name) > (last.0, &last.1)) {
                 if !add(name, *child, self.is_directory(*child)) {
                     break;
                 }
-                listed = Some(name.clone());
+                listed = Some((rank, name.clone()));
             }
         }
         let file = self.file(fd)?;

@@ -201,6 +201,11 @@ impl Kernel {
         }
     }
 
+    /// Returns the place of a name in a directory listing. As on ext4, it is a seeded hash.
+    fn rank(&self, name: &str) -> u64 {
+        name.bytes().fold(0, |rank, byte| Random::of([self.seed.into(), rank, byte.into()]).next())
+    }
+
     /// Returns where to split `length` bytes, if at all. A quarter of the seeds split, so that most
     /// counterexamples have whole messages.
     fn split_point(&mut self, length: usize) -> Option<usize> {
