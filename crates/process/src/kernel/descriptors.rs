@@ -89,6 +89,11 @@ impl Kernel {
         self.threads.notify();
     }
 
+    /// Returns whether a call on this description waits until it is ready.
+    pub(super) fn blocks(&self, id: Id, may_wait: bool) -> bool {
+        may_wait && self.table.get(id).flags & O_NONBLOCK == 0
+    }
+
     /// Turns `EAGAIN` into waiting, unless the descriptor or the call is non-blocking.
     pub(super) fn or_block<T>(
         &mut self,
@@ -96,8 +101,7 @@ impl Kernel {
         (may_wait, timeout): (bool, Option<u64>),
         result: Result<T>,
     ) -> Result<T> {
-        let blocks = may_wait && self.table.get(id).flags & O_NONBLOCK == 0;
-        if blocks && matches!(result, Err(Stop::Errno(EAGAIN))) {
+        if self.blocks(id, may_wait) && matches!(result, Err(Stop::Errno(EAGAIN))) {
             self.wait(Wait::Io, timeout)?;
         }
         result

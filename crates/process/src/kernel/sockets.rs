@@ -235,8 +235,7 @@ impl Kernel {
         let (id, socket) = (self.table.id(fd)?, self.socket(fd)?);
         if !socket.is_udp() {
             let waiting = (flags & MSG_DONTWAIT == 0, socket.send_timeout);
-            let result = self.write_stream(id, bytes);
-            return self.or_block(id, waiting, result);
+            return self.send_on_stream(id, bytes, waiting);
         }
         let to = to.or(socket.peer).ok_or(Stop::Errno(EDESTADDRREQ))?;
         if bytes.len() > LARGEST_DATAGRAM {

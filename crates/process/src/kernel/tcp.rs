@@ -12,7 +12,7 @@ use super::descriptors::{Id, Object};
 use super::http2::Http2;
 use super::sockets::{Socket, State, overlap, with_source};
 use super::threads::Wait;
-use super::{Kernel, Result, errno};
+use super::{Kernel, Result, Stop, errno};
 use crate::packet::{Bytes, Connection, Segment, address};
 use crate::wire::Effect;
 
@@ -270,7 +270,30 @@ impl Kernel {
         Ok(length)
     }
 
-    pub(super) fn write_stream(&mut self, id: Id, bytes: &[u8]) -> Result {
+    /// A blocking write returns only after the last byte, an error or its timeout.
+    pub(super) fn send_on_stream(
+        &mut self,
+        id: Id,
+        bytes: &[u8],
+        waiting: (bool, Option<u64>),
+    ) -> Result {
+        let mut written = self.threads.current().call.written;
+        if written > 0 && self.socket_at(id).error != 0 {
+            // The next call reports the error.
+            return Ok(written);
+        }
+        let result = self.write_stream(id, &bytes[written..]);
+        written += result.as_ref().unwrap_or(&0);
+        self.threads.current().call.written = written;
+        let is_short = result.is_ok() && written < bytes.len();
+        let result = if is_short && self.blocks(id, waiting.0) { errno(EAGAIN) } else { result };
+        match self.or_block(id, waiting, result) {
+            Ok(_) | Err(Stop::Errno(_)) if written > 0 => Ok(written),
+            result => result,
+        }
+    }
+
+    fn write_stream(&mut self, id: Id, bytes: &[u8]) -> Result {
         let may_split = self.table.get(id).flags & O_NONBLOCK != 0;
         let split = self.split_point(bytes.len()).filter(|_| may_split);
         let socket = self.socket_at(id);

@@ -31,6 +31,8 @@ pub(crate) struct Call {
     pub has_waited: bool,
     until: Option<u64>,
     is_woken: bool,
+    /// The number of bytes that a write to a stream has copied.
+    pub written: usize,
     /// The number of the `fsync` that it waits for, and its result afterwards.
     pub sync: Option<(u64, usize)>,
 }
