@@ -15,6 +15,7 @@ use crate::wire::{Stimulus, WAKEUPS_PER_STEP};
 /// What searches and simulations both assume.
 const ASSUMPTIONS: &str = "that threads switch only at system calls, that computing takes no time, \
     that clocks have no offset, drift or jumps, \
+    that a program that keeps the result of `take_hook` calls it from its own panic hook, \
     that nodes use neither `rdtsc`, `rdrand` nor the vDSO directly, that TCP has no keepalive and \
     never gives up, that peers notice a killed process only at its restart, and that directory \
     changes, and the writes to each file, reach the disk in order";

@@ -91,7 +91,27 @@ pub(super) fn prepare() {
         }
         HAS_FSGSBASE.store(getauxval(AT_HWCAP2) & 2 != 0, Relaxed);
     }
-    std::panic::set_hook(Box::new(|panic| {
+    install_panic_hook();
+}
+
+/// Installs the panic hook again when the program drops it, as `set_hook` does after unlocking.
+struct HookGuard;
+
+impl Drop for HookGuard {
+    fn drop(&mut self) {
+        if !std::thread::panicking() {
+            install_panic_hook();
+        }
+    }
+}
+
+/// Makes a panic in any thread or task end the node.
+fn install_panic_hook() {
+    // The current hook may own another guard, so dropping it could recurse forever.
+    std::mem::forget(std::panic::take_hook());
+    let guard = HookGuard;
+    std::panic::set_hook(Box::new(move |panic| {
+        let _owned = &guard;
         let text = panic.payload().downcast_ref::<String>().map(String::as_str);
         let message = text.or(panic.payload().downcast_ref::<&str>().copied()).unwrap_or("a panic");
         let place = panic.location().map_or(String::new(), |it| format!(" in {}", short(it)));
