@@ -94,15 +94,19 @@ impl Kernel {
         may_wait && self.table.get(id).flags & O_NONBLOCK == 0
     }
 
-    /// Turns `EAGAIN` into waiting, unless the descriptor or the call is non-blocking.
+    /// Turns `EAGAIN` into waiting, unless the descriptor or the call is non-blocking. Then it
+    /// counts as a poll.
     pub(super) fn or_block<T>(
         &mut self,
         id: Id,
         (may_wait, timeout): (bool, Option<u64>),
         result: Result<T>,
     ) -> Result<T> {
-        if self.blocks(id, may_wait) && matches!(result, Err(Stop::Errno(EAGAIN))) {
-            self.wait(Wait::Io, timeout)?;
+        if matches!(result, Err(Stop::Errno(EAGAIN))) {
+            match self.blocks(id, may_wait) {
+                true => self.wait(Wait::Io, timeout)?,
+                false => self.wait_in_poll(Some(0))?,
+            }
         }
         result
     }
