@@ -14,11 +14,14 @@ use crate::wire::{Stimulus, WAKEUPS_PER_STEP};
 
 /// What searches and simulations both assume.
 const ASSUMPTIONS: &str = "that threads switch only at system calls, that computing takes no time, \
-    that clocks have no offset, drift or jumps, \
-    that a program that keeps the result of `take_hook` calls it from its own panic hook, \
+    that clocks have no offset, drift or jumps, that a node crashes only while all its threads \
+    wait, that a program that keeps the result of `take_hook` calls it from its own panic hook, \
     that nodes use neither `rdtsc`, `rdrand` nor the vDSO directly, that TCP has no keepalive and \
-    never gives up, that peers notice a killed process only at its restart, and that directory \
-    changes, and the writes to each file, reach the disk in order";
+    never gives up, that a reset discards no data that was already written, that no connection \
+    keeps `bind` from its port (as with `SO_REUSEADDR`), that there are no ICMP errors, that any \
+    write to a nearly full pipe may be split, that peers notice a killed process only at its \
+    restart and a wiped node only when they send data, and that directory changes, and the writes \
+    to each file, reach the disk in order";
 
 /// A [`Program`] as a protocol. Most scenarios start with [`Process::scenario`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -258,10 +261,9 @@ impl<P: Program> Protocol for Process<P> {
         Some(format!(
             "a wiped node reuses the identities of its connections; \
              one order of threads, tasks, `select!` branches and directory entries; \
-             one sequence of random numbers; \
-             no split reads or writes; writes of different steps are never merged for a waiting \
-             reader; no retransmission of a dropped segment; writes torn only in \
-             the middle; crashes only while all threads wait; a timeout covers up to \
+             one sequence of random numbers; no split reads or writes; writes of different steps \
+             are never merged for a waiting reader; no retransmission of a dropped segment; \
+             writes torn only in the middle; a timeout covers up to \
              {WAKEUPS_PER_STEP} wake-ups that have no effect; a node's clock advances only by its \
              own timers; late deliveries per process: at most {}, each 1 ms before a wake-up",
             self.settings.late_deliveries

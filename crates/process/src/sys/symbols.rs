@@ -111,6 +111,26 @@ unsafe extern "C" fn sched_getcpu() -> isize {
     if node::is_node() { 0 } else { original!(sched_getcpu(0usize)) }
 }
 
+/// glibc reads the clock for this without calling the replaced `clock_gettime`.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn timespec_get(time: usize, base: usize) -> isize {
+    const TIME_UTC: c_int = 1;
+    if !node::is_node() {
+        return original!(timespec_get(time, base));
+    }
+    if base as c_int != TIME_UTC {
+        return 0;
+    }
+    answer(SYS_clock_gettime, [CLOCK_REALTIME as usize, time, 0, 0, 0, 0]);
+    TIME_UTC as isize
+}
+
+/// Returns the CPU time of the process. In a node, computing takes no time.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn clock() -> isize {
+    if node::is_node() { 0 } else { original!(clock(0usize)) }
+}
+
 /// Resolves the host names of the cluster. No resolver is asked.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getaddrinfo(name: usize, service: usize, hints: usize, list: usize) -> isize {
