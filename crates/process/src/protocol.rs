@@ -18,10 +18,10 @@ const ASSUMPTIONS: &str = "that threads switch only at system calls, that comput
     wait, that a program that keeps the result of `take_hook` calls it from its own panic hook, \
     that nodes use neither `rdtsc`, `rdrand` nor the vDSO directly, that TCP has no keepalive and \
     never gives up, that a reset discards no data that was already written, that no connection \
-    keeps `bind` from its port (as with `SO_REUSEADDR`), that there are no ICMP errors, that any \
-    write to a nearly full pipe may be split, that peers notice a killed process only at its \
-    restart and a wiped node only when they send data, and that directory changes, and the writes \
-    to each file, reach the disk in order";
+    keeps `bind` from its port (as with `SO_REUSEADDR`), that there are no ICMP errors, that a \
+    waiting reader runs as soon as data arrives, that any write to a nearly full pipe may be \
+    split, that peers notice a killed process only at its restart and a wiped node only when they \
+    send data, and that directory changes, and the writes to each file, reach the disk in order";
 
 /// A [`Program`] as a protocol. Most scenarios start with [`Process::scenario`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]

@@ -202,7 +202,8 @@ fn an_exit_with_unread_data_resets_the_connection() {
 fn a_blocked_writer_fails_after_either_kind_of_crash() {
     let sentence = "The client ends once the server has.";
     let woken = Invariant::<Process<Case>>::quiescent("woken", sentence, |_, nodes| {
-        let is_stuck = !nodes[0].state.is_running() && nodes[1].state.is_running();
+        let has_ended = nodes[0].up && !nodes[0].state.is_running();
+        let is_stuck = has_ended && nodes[1].state.is_running();
         if is_stuck { broken("the client still waits") } else { Ok(()) }
     });
     let scenario = case(Case::NeverReads)
