@@ -211,7 +211,8 @@ fn a_blocked_writer_fails_after_either_kind_of_crash() {
         .may_crash([NodeId(0)])
         .invariant(woken);
     scenario.explore().assert_holds();
-    scenario.simulate(50, 1).assert_holds();
+    let lossy = Faults { crashes: 1, restarts: 1, drops: 1, ..Faults::NONE };
+    scenario.faults(lossy).simulate(50, 1).assert_holds();
 }
 
 #[test]
