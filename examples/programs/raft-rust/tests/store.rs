@@ -22,9 +22,6 @@ struct Store {
     prepares_log: bool,
     /// The number of entries after which a server takes a snapshot.
     snapshot_threshold: u32,
-    /// Whether a leader steps down when it does not hear from a majority.
-    check_quorum: bool,
-    pre_vote: bool,
 }
 
 #[data(Copy, Saved)]
@@ -63,11 +60,9 @@ impl Program for Store {
         let config = format!(
             "node: {{id: {id}, listen: '0.0.0.0:7000', data_dir: /data}}\n\
              peers: [{}]\n\
-             options: {{snapshot_threshold: {}, check_quorum: {}, pre_vote: {}}}\n",
+             options: {{snapshot_threshold: {}}}\n",
             peers.join(", "),
-            self.snapshot_threshold,
-            self.check_quorum,
-            self.pre_vote
+            self.snapshot_threshold
         );
         vec![("/config/node1.yaml".into(), config.into())]
     }
@@ -171,34 +166,50 @@ fn scenario(name: &str, store: Store, kinds: FaultKinds) -> Scenario<Process<Sto
         }))
 }
 
-const POWER: FaultKinds = FaultKinds { power: true, waves: true, ..FaultKinds::ALL };
+const CRASHES: FaultKinds =
+    FaultKinds { crashes: true, power: true, waves: true, ..FaultKinds::NONE };
 
-const BASIC: Store =
-    Store { prepares_log: true, snapshot_threshold: 0, check_quorum: false, pre_vote: false };
+/// The threshold is the default of `raft-node`, which these runs do not reach.
+const STORE: Store = Store { prepares_log: true, snapshot_threshold: 1000 };
 
-#[test]
-#[ignore = "fails with raft-rust 0.1.2; the failure is not analysed yet"]
-fn the_store_is_linearizable_despite_faults() {
-    campaign::simulate(&scenario("store", BASIC, POWER), 20).assert_holds();
+#[track_caller]
+fn assert_panics(scenario: &Scenario<Process<Store>>, messages: &[&str]) {
+    let checked = campaign::simulate(scenario, 100);
+    let reason = &checked.assert_violates("no-panic").reason;
+    assert!(messages.iter().all(|it| reason.contains(it)), "{reason}");
 }
 
 #[test]
-#[ignore = "fails with raft-rust 0.1.2; the failure is not analysed yet"]
-fn snapshots() {
-    campaign::simulate(&scenario("snapshots", Store { snapshot_threshold: 3, ..BASIC }, POWER), 20)
-        .assert_holds();
+fn the_store_is_linearizable_without_faults() {
+    campaign::simulate(&scenario("no-faults", STORE, FaultKinds::NONE), 3).assert_holds();
 }
 
 #[test]
-#[ignore = "fails with raft-rust 0.1.2; the failure is not analysed yet"]
-fn unprepared() {
-    campaign::simulate(&scenario("new-log", Store { prepares_log: false, ..BASIC }, POWER), 20)
-        .assert_holds();
+fn the_store_is_linearizable_despite_crashes() {
+    campaign::simulate(&scenario("crashes", STORE, CRASHES), 10).assert_holds();
 }
 
+/// A leader that steps down adopts the new term first, and then aborts the requests that followers
+/// have forwarded. The abort is therefore not dropped as stale, and if its receiver has become a
+/// candidate or the leader, it panics.
 #[test]
-#[ignore = "fails with raft-rust 0.1.2; the failure is not analysed yet"]
-fn prevote() {
-    campaign::simulate(&scenario("pre-vote", Store { pre_vote: true, ..BASIC }, POWER), 20)
-        .assert_holds();
+fn a_deposed_leader_panics_its_successor() {
+    let scenario = scenario("pauses", STORE, FaultKinds { pauses: true, ..FaultKinds::NONE });
+    assert_panics(&scenario, &["unexpected message", "ClientResponse", "Abort"]);
+}
+
+/// To send the first entry after a snapshot, the leader reads the entry before it, which the
+/// snapshot has removed. This needs no fault.
+#[test]
+fn the_leader_panics_after_a_snapshot() {
+    let store = Store { snapshot_threshold: 2, ..STORE };
+    assert_panics(&scenario("snapshots", store, FaultKinds::NONE), &["missing base entry"]);
+}
+
+/// `raft-node` syncs its log, but not the directory in which it has created the log. A power
+/// failure can therefore remove the whole file.
+#[test]
+fn power_failures_lose_a_new_log_and_its_acknowledged_writes() {
+    let store = Store { prepares_log: false, ..STORE };
+    campaign::simulate(&scenario("new-log", store, CRASHES), 100).assert_violates("linearizable");
 }
