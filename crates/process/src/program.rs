@@ -105,7 +105,8 @@ impl<P: Program> Host<P> {
     /// Emits an event. Invariants and goals see it as [`Output::Event`].
     ///
     /// # Panics
-    /// If the event cannot be serialized as JSON, or is read back as another value, as `Some(())` is.
+    /// If the event cannot be serialized as JSON, or is read back as another value, as
+    /// `Some(())` is.
     pub fn emit(&self, event: P::Event) {
         let json = to_json(&event);
         let read: P::Event = from_json(&json);

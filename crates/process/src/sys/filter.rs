@@ -49,7 +49,8 @@ pub(super) fn install() -> Result<(), Box<dyn Error>> {
     Ok(seccompiler::apply_filter(&BpfProgram::try_from(filter)?)?)
 }
 
-/// Makes one of [`OWN_CALLS`] in the real kernel, with 0 as its fourth argument. Errors are negative.
+/// Makes one of [`OWN_CALLS`] in the real kernel, with 0 as its fourth argument. Errors are
+/// negative.
 ///
 /// # Safety
 /// The arguments must be valid for the call.
