@@ -33,7 +33,8 @@ pub(crate) struct Boot {
 #[derive(Serialize, Deserialize, Debug)]
 pub(crate) enum Stimulus {
     Boot(Box<Boot>),
-    Segment(NodeId, Connection, Segment),
+    /// The segments that one packet made ready. No thread runs between them.
+    Segments(NodeId, Connection, Vec<Segment>),
     Datagram(NodeId, Datagram),
     Input(Vec<u8>),
     /// The oldest pending `fsync` completes.
@@ -89,6 +90,8 @@ pub(crate) struct Reply {
     pub deadline: Option<u64>,
     /// The number of deadlines that the step skipped to.
     pub wakeups: u8,
+    /// The connections that are reset, and not just closed, if the process ends now.
+    pub resets: Vec<Connection>,
     pub end: Option<End>,
 }
 

@@ -89,16 +89,24 @@ impl Kernel {
         self.threads.notify();
     }
 
-    /// Turns `EAGAIN` into waiting, unless the descriptor or the call is non-blocking.
+    /// Returns whether a call on this description waits until it is ready.
+    pub(super) fn blocks(&self, id: Id, may_wait: bool) -> bool {
+        may_wait && self.table.get(id).flags & O_NONBLOCK == 0
+    }
+
+    /// Turns `EAGAIN` into waiting, unless the descriptor or the call is non-blocking. Then it
+    /// counts as a poll.
     pub(super) fn or_block<T>(
         &mut self,
         id: Id,
         (may_wait, timeout): (bool, Option<u64>),
         result: Result<T>,
     ) -> Result<T> {
-        let blocks = may_wait && self.table.get(id).flags & O_NONBLOCK == 0;
-        if blocks && matches!(result, Err(Stop::Errno(EAGAIN))) {
-            self.wait(Wait::Io, timeout)?;
+        if matches!(result, Err(Stop::Errno(EAGAIN))) {
+            match self.blocks(id, may_wait) {
+                true => self.wait(Wait::Io, timeout)?,
+                false => self.wait_in_poll(Some(0))?,
+            }
         }
         result
     }
