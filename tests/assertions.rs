@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 use election::scenario;
 use serde::{Deserialize, Serialize};
 use splitbrain::counterexample::Counterexample;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::testing::{assert_fixed, assert_reproduces};
-use splitbrain::{Act, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Undisturbed, Units};
+use splitbrain::{Act, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units};
 
 #[test]
 fn three_votes_of_four_elect_one_leader() {

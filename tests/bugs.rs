@@ -11,11 +11,12 @@
 
 use std::collections::BTreeMap;
 
+use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, BugInfo, Request};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
-use splitbrain::{Undisturbed, Verdict};
 
 use super::each::with_each;
 use super::{BUGS as PAGE, catalog, deep, thorough};

@@ -1,7 +1,7 @@
 //! The same seed gives the same bytes, on any number of threads and in any build or version.
 
-use splitbrain::Undisturbed;
 use splitbrain::catalog::{AnyModel, Request};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;

@@ -3,11 +3,11 @@
 
 use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::conformance::Log;
+use splitbrain::engine::{Observer, Progress, Undisturbed};
 use splitbrain::explore::{Fingerprint, Limits, Searched, Symmetry};
 use splitbrain::report::{ExploreReport, ReplayOutcome, SimulateReport};
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Books, Campaign, Guidance, Plans, Preset};
-use splitbrain::{Observer, Progress, Undisturbed};
 
 use super::catalog;
 use super::large::assert_alike_in_every_way;

@@ -12,12 +12,10 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use splitbrain::catalog::{AnyModel, Engine, Request};
+use splitbrain::engine::{DiskUse, Observer, Progress, Undisturbed};
 use splitbrain::explore::{Exploration, Limits, Peers, Searched, explore};
 use splitbrain::report::ExploreReport;
-use splitbrain::{
-    DiskUse, NodeId, Nothing, Observer, Outbox, Progress, Protocol, Scenario, Undisturbed, Units,
-    data,
-};
+use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 
 use super::each::with_each;
 use super::{most_states, thorough};

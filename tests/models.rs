@@ -1,10 +1,11 @@
 //! Every model in the catalog passes its simulations and its small scenarios, in which our search
 //! and Stateright's count the same.
 
+use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine, Request};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::simulate::Campaign;
-use splitbrain::{Undisturbed, Verdict};
 
 use super::each::with_each;
 use super::{catalog, most_states, thorough};

@@ -3,11 +3,11 @@
 
 use serde::{Deserialize, Serialize};
 use splitbrain::catalog::{AnyModel, Engine, Request};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{DeadMail, Exploration, Fingerprint, Limits, Searched, explore};
 use splitbrain::report::ExploreReport;
 use splitbrain::{
-    Faults, Goal, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, Undisturbed, Units,
-    Verdict, broken,
+    Faults, Goal, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, Units, Verdict, broken,
 };
 
 use super::each::with_each;

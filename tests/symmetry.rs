@@ -5,11 +5,13 @@
 mod declared;
 
 use splitbrain::catalog::{AnyModel, Engine, Request};
+use splitbrain::engine::{Observer, Progress, Undisturbed};
 use splitbrain::explore::{Exploration, Limits, Symmetry, explore};
 use splitbrain::report::ExploreReport;
+use splitbrain::settings::Firing;
 use splitbrain::{
-    Calm, Firing, Goal, Invariant, Node, NodeId, Nodes, Nothing, Observed, Observer, Outbox,
-    Progress, Protocol, Scenario, Undisturbed, Units, Verdict, broken, data,
+    Calm, Goal, Invariant, Node, NodeId, Nodes, Nothing, Observed, Outbox, Protocol, Scenario,
+    Units, Verdict, broken, data,
 };
 
 use super::deep;

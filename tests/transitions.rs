@@ -31,15 +31,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use splitbrain::counterexample::Counterexample;
-use splitbrain::engine::{Observer, Progress};
+use splitbrain::engine::{Observer, Progress, Undisturbed};
 use splitbrain::explain::tell;
 use splitbrain::explore::{Exploration, Limits, Searched, explore, oracle, ways};
 use splitbrain::play::Play;
 use splitbrain::settings::Firing;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{
-    Compact, Enabled, NodeId, Protocol, Scenario, SmallSet, StateStorage, Transitions, Undisturbed,
-    broken, data,
+    Compact, Enabled, NodeId, Protocol, Scenario, SmallSet, StateStorage, Transitions, broken, data,
 };
 
 const ONE_MANAGER: paxos_commit::PaxosCommit =

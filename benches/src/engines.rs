@@ -3,9 +3,10 @@
 use serde::{Deserialize, Serialize};
 use splitbrain::InvariantKind;
 use splitbrain::catalog::{Model, build};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::oracle::Oracle;
 use splitbrain::explore::{Exploration, Limits};
-use splitbrain::{Protocol, Scenario, Undisturbed};
+use splitbrain::{Protocol, Scenario};
 use splitbrain_models::lock::LockModel;
 use splitbrain_models::raft::RaftModel;
 

@@ -7,8 +7,9 @@ use std::process::Command;
 
 use clap::Parser;
 use golden::golden;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Exploration, Limits, explore};
-use splitbrain::{Protocol, Scenario, Undisturbed};
+use splitbrain::{Protocol, Scenario};
 use splitbrain_workshop::engines::{Engine, search};
 use splitbrain_workshop::measure::Outcome;
 use splitbrain_workshop::rows::{Row, differences};

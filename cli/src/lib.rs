@@ -46,8 +46,9 @@ use std::ffi::OsString;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
+use splitbrain::Scenario;
 use splitbrain::catalog::{Catalog, Scenarios};
-use splitbrain::{Saved, Scenario};
+use splitbrain::engine::Saved;
 
 use session::Session;
 

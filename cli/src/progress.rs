@@ -7,12 +7,11 @@ use std::time::Duration;
 
 #[cfg(feature = "progress-bar")]
 use indicatif::{ProgressBar, ProgressStyle};
-use splitbrain::engine::Interrupt;
+use splitbrain::engine::{DiskUse, Interrupt, Observer, Progress};
 use splitbrain::explore::estimate;
 use splitbrain::simulate::Books;
 use splitbrain::testing::Cutoff;
 use splitbrain::testing::memory::{allowed, resident};
-use splitbrain::{DiskUse, Observer, Progress};
 
 use crate::arguments::ResourceLimits;
 use crate::campaign_file::CampaignFile;

@@ -1,8 +1,9 @@
 //! Logs of the honest nodes of a cluster with a Byzantine node.
 
 use splitbrain::conformance::{Log, follow, log_of};
+use splitbrain::engine::walk;
 use splitbrain::liars::WithLiars;
-use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, walk};
+use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 
 /// Remembers the last number received, and broadcasts it when its timer fires.
 #[data(Copy, Saved)]

@@ -1,10 +1,9 @@
 //! Logs of a node that has a clock, counts its restarts, and forwards the texts that it receives.
 
 use splitbrain::conformance::{Followed, Log};
+use splitbrain::settings::Clocks;
 use splitbrain::simulate::Storm;
-use splitbrain::{
-    Clocks, Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Verdict, data,
-};
+use splitbrain::{Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Verdict, data};
 
 #[data(Saved)]
 struct Diary {

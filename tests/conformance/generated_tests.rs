@@ -8,11 +8,12 @@ use splitbrain::catalog::build;
 use splitbrain::conformance::{
     Covering, Handlers, Response, Stimulus, Suite, System, TestStep, cover,
 };
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::coverage::Sort;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::simulate::Storm;
 use splitbrain::testing::assert_reproduces;
-use splitbrain::{Links, Scenario, Undisturbed};
+use splitbrain::{Links, Scenario};
 use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
 
 use super::raft;

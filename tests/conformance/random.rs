@@ -10,7 +10,8 @@ use proptest::test_runner::{TestCaseResult, TestRunner};
 use serde_json::Value;
 use splitbrain::conformance::{Followed, Handlers, Log, cover, log_of};
 use splitbrain::counterexample::Counterexample;
-use splitbrain::{Replay, Scenario, Step, Verdict, replay, walk};
+use splitbrain::engine::{Replay, replay, walk};
+use splitbrain::{Scenario, Step, Verdict};
 
 use super::{by_node, lines_of, reduced, text_of};
 use crate::random_protocols::table::{Table, scenarios};

@@ -3,9 +3,10 @@
 use serde_json::{Value, json};
 use splitbrain::catalog::{Engine, Request};
 use splitbrain::conformance::{Followed, Log, log_of};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::simulate::{Campaign, simulate};
-use splitbrain::{Invariant, Undisturbed, Verdict, broken};
+use splitbrain::{Invariant, Verdict, broken};
 
 use super::{by_node, lines_of, raft, reduced, text_of};
 use crate::catalog;

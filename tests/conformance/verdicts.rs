@@ -5,11 +5,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use serde_json::{Value, json};
 use splitbrain::catalog::build;
 use splitbrain::conformance::{Followed, Log, follow};
+use splitbrain::settings::Clocks;
 use splitbrain::simulate::Storm;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{
-    Calm, Clocks, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, To, Verdict, broken,
-    data,
+    Calm, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, To, Verdict, broken, data,
 };
 use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
 

@@ -2,12 +2,14 @@
 //! and clients repeat their inputs.
 
 use serde::{Deserialize, Serialize};
+use splitbrain::engine::{Observer, Progress, Undisturbed};
+use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
     Books, Campaign, FaultKinds, Plans, Preset, Simulation, Storm, simulate,
 };
 use splitbrain::{
-    Clocks, Faults, Held, Invariant, Links, NodeId, Nothing, Observed, Observer, Outbox, Progress,
-    Protocol, Scenario, To, Undisturbed, Units, broken,
+    Faults, Held, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, To,
+    Units, broken,
 };
 
 use super::beacon::{Beacon, beacons};

@@ -2,12 +2,10 @@
 
 use std::cell::Cell;
 
+use splitbrain::engine::{Observer, Progress, Shared, Undisturbed};
 use splitbrain::shrink::{Effort, shrink};
 use splitbrain::simulate::{Books, Campaign, FaultKinds, Simulation, Storm, Until, simulate};
-use splitbrain::{
-    Goal, Invariant, Node, NodeId, Observed, Observer, Progress, Scenario, Shared, Undisturbed,
-    Units, Verdict, broken,
-};
+use splitbrain::{Goal, Invariant, Node, NodeId, Observed, Scenario, Units, Verdict, broken};
 
 use super::beacon::{Beacon, Heard, beacons};
 use super::measures::shop;

@@ -1,10 +1,11 @@
 //! A counter driven only by its timer: what its states include, and where runs end.
 
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Limits, explore, oracle, reference};
 use splitbrain::report::CounterexampleReport;
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{
-    Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Undisturbed, Units, broken, data,
+    Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units, broken, data,
 };
 
 /// Counts to three and starts again. The field is the shortest delay of its first timer; later ones

@@ -1,12 +1,14 @@
 //! Deferred messages (`Protocol::defers`), tested on a receiver that accepts numbers in order.
 
 use super::beacon::calm;
+use splitbrain::engine::{Undisturbed, follow_all};
 use splitbrain::explore::{DeadMail, Exploration, Limits, explore, oracle};
 use splitbrain::play::Play;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{Campaign, Fault, Plan, TimedFault, record, simulate};
 use splitbrain::{
-    Act, ClientId, Faults, Firing, Goal, Invariant, Links, NodeId, Nodes, Nothing, Observed,
-    Outbox, Protocol, Scenario, Step, To, Undisturbed, Units, Verdict, broken, follow_all,
+    Act, ClientId, Faults, Goal, Invariant, Links, NodeId, Nodes, Nothing, Observed, Outbox,
+    Protocol, Scenario, Step, To, Units, Verdict, broken,
 };
 
 const SENDER: NodeId = NodeId(0);

@@ -1,12 +1,13 @@
 //! Disks: what is written, what is synced, and what a crash leaves.
 
+use splitbrain::engine::{Undisturbed, Written, follow_all};
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::simulate::{
     Campaign, Fault, FaultKinds, Plan, Plans, Simulation, Storm, record, simulate,
 };
 use splitbrain::{
     Act, ClientId, Disk, Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario,
-    Step, To, Undisturbed, Units, Verdict, Written, broken, follow_all,
+    Step, To, Units, Verdict, broken,
 };
 
 const A: NodeId = NodeId(0);

@@ -2,11 +2,13 @@
 //! is reported.
 
 use super::puppet::{Note, Order, Puppet};
+use splitbrain::engine::{Observer, Progress, Replay, Undisturbed, replay};
 use splitbrain::explore::{Exploration, Limits, explore, oracle};
+use splitbrain::settings::{Firing, NO_PANIC};
 use splitbrain::simulate::{Campaign, FaultKinds, Storm, simulate};
 use splitbrain::{
-    Firing, Goal, Invariant, NO_PANIC, NodeId, Nothing, Observed, Observer, Outbox, Progress,
-    Protocol, Replay, Scenario, To, Undisturbed, Units, Verdict, broken, replay,
+    Goal, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, To, Units, Verdict,
+    broken,
 };
 
 const A: NodeId = NodeId(0);

@@ -5,11 +5,12 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use super::commit::{TwoPhase, with_participants};
 use super::puppet::{AGAIN, Note, Order, Puppet};
+use splitbrain::engine::{Observer, Progress, Replay, Undisturbed, replay};
 use splitbrain::explore::{Exploration, Limits, explore, reach, way};
+use splitbrain::settings::{Bound, DETERMINISTIC, Firing, NO_PANIC};
 use splitbrain::{
-    Act, Bound, ClientId, DETERMINISTIC, Faults, Firing, Goal, Invariant, Links, NO_PANIC, NodeId,
-    Nothing, Observer, Outbox, Progress, Protocol, Replay, Scenario, Step, To, Undisturbed,
-    Verdict, broken, replay,
+    Act, ClientId, Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario,
+    Step, To, Verdict, broken,
 };
 
 const A: NodeId = NodeId(0);
@@ -275,7 +276,7 @@ fn only_bounds_that_were_reached_are_reported() {
 
 #[test]
 fn states_beyond_the_constraint_are_checked_but_not_expanded() {
-    let below_two = |_: &Puppet, world: &splitbrain::World<Puppet>| {
+    let below_two = |_: &Puppet, world: &splitbrain::engine::World<Puppet>| {
         world.nodes.iter().all(|node| node.state.kept < 2)
     };
     let slow = [(A, Order::Keep(1)), (A, Order::Keep(2)), (A, Order::Keep(3))];
@@ -485,7 +486,7 @@ fn a_nondeterministic_handler_is_reported_with_both_results() {
 #[test]
 fn an_invalid_scenario_is_refused_with_advice() {
     let twice = || Invariant::node("same", "It holds.", |_: &Puppet, _, _| Ok(()));
-    let clocks = |of: Vec<NodeId>, apart| splitbrain::Clocks {
+    let clocks = |of: Vec<NodeId>, apart| splitbrain::settings::Clocks {
         of,
         until: 5,
         apart,

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use splitbrain::engine::Undisturbed;
+use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
     Campaign, Entry, FaultKinds, Guidance, Guided, Plan, Plans, Preset, Simulation, Storm, run,
     simulate,
 };
-use splitbrain::{
-    Clocks, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Undisturbed, Units, broken,
-};
+use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, broken};
 
 /// A node that climbs one rung at each restart and emits its height. It falls to the ground if it
 /// runs for long.

@@ -4,13 +4,15 @@
 use std::collections::BTreeSet;
 
 use splitbrain::counterexample::Counterexample;
+use splitbrain::engine::{Replay, Undisturbed, follow_all};
 use splitbrain::explore::{Exploration, Limits, explore, oracle};
 use splitbrain::liars::{TimerOrLie, WithLiars, honest};
 use splitbrain::play::Play;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{Storm, plan_of, record};
 use splitbrain::{
-    Act, Calm, Faults, Firing, Goal, Held, Invariant, Links, NodeId, Nodes, Outbox, Protocol,
-    Replay, Scenario, Step, To, Undisturbed, Units, broken, data, follow_all,
+    Act, Calm, Faults, Goal, Held, Invariant, Links, NodeId, Nodes, Outbox, Protocol, Scenario,
+    Step, To, Units, broken, data,
 };
 
 /// A node believes the first number that it receives, and forwards a number that it gets as input.

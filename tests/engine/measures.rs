@@ -1,13 +1,13 @@
 //! Client-side measurements of runs with explicit plans.
 
 use serde::{Deserialize, Serialize};
+use splitbrain::engine::Undisturbed;
 use splitbrain::simulate::{
     Campaign, Fault, FaultKinds, Measured, Measures, Plan, Plans, Simulation, Slice, Storm,
     Workload, run, simulate,
 };
 use splitbrain::{
-    ClientId, Goal, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, To, Undisturbed,
-    Units,
+    ClientId, Goal, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, To, Units,
 };
 
 use super::simulation::with_faults;

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use splitbrain::settings::Clocks;
 use splitbrain::{
-    Clocks, Disk, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, Units,
-    broken,
+    Disk, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, Units, broken,
 };
 
 use super::mistakes::{BEAT, Beat, SOURCE, Said, any_fault};

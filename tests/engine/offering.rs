@@ -1,11 +1,12 @@
 //! Inputs that depend on all messages sent (`Scenario::global_input_guard`), as the leader's
 //! actions do in the TLA+ specification of Paxos Commit.
 
+use splitbrain::engine::{Undisturbed, follow_all};
 use splitbrain::explore::{Limits, explore, oracle};
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{
     Act, ClientId, Goal, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Scenario,
-    Step, To, Undisturbed, Verdict, broken, follow_all,
+    Step, To, Verdict, broken,
 };
 
 /// n0 leads. Each node sends its input to n0 once. n0 never accepts a message, so all of them stay

@@ -4,12 +4,13 @@ use proptest::strategy::ValueTree;
 
 use super::beacon::{Beacon, beacons, calm};
 use super::simulation::{hears_on, with_clocks};
+use splitbrain::engine::Undisturbed;
 use splitbrain::simulate::{
     Campaign, Fault, FaultKinds, Keeps, Link, Loss, Network, Plan, PlanTree, Plans, Preset,
     Simulation, SpecialLink, Tally, TimedFault, Topology, plan_of, plan_under, record, run,
     simulate,
 };
-use splitbrain::{NodeId, Scenario, Span, Undisturbed, Units};
+use splitbrain::{NodeId, Scenario, Span, Units};
 
 const A: NodeId = NodeId(0);
 

@@ -3,13 +3,15 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use splitbrain::counterexample::Counterexample;
+use splitbrain::engine::Undisturbed;
 use splitbrain::report::ExploreReport;
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::testing::{Checked, assert_fixed, assert_reproduces};
 use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{
-    Act, Firing, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, To,
-    Undisturbed, Units, Verdict, broken, data,
+    Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, To, Units, Verdict,
+    broken, data,
 };
 use tempfile::TempDir;
 

@@ -4,11 +4,10 @@ use std::path::Path;
 
 use super::puppet::{AGAIN, Order, Puppet};
 use splitbrain::counterexample::{Counterexample, FileError, FoundBy, write_whole};
+use splitbrain::engine::{Replay, replay};
 use splitbrain::report::{ReplayOutcome, ReplayReport};
 use splitbrain::shrink::Minimality;
-use splitbrain::{
-    Act, ClientId, Faults, Invariant, Links, NodeId, Replay, Scenario, Step, To, broken, replay,
-};
+use splitbrain::{Act, ClientId, Faults, Invariant, Links, NodeId, Scenario, Step, To, broken};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);

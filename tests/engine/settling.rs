@@ -1,10 +1,11 @@
 //! `Invariant::converges`, which runs one fault-free continuation from every reachable state.
 
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::simulate::{Campaign, FaultKinds, Storm, simulate};
 use splitbrain::{
-    Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Undisturbed,
-    Units, Verdict, broken,
+    Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Units,
+    Verdict, broken,
 };
 
 /// n0 sends n1 one request, and optionally retries until it has the answer.
@@ -73,7 +74,7 @@ impl Protocol for Caller {
 fn scenario(retries: bool) -> Scenario<Caller> {
     Scenario::new("caller", Caller { retries }, 2)
         .client([(To::Node(NodeId(0)), ())])
-        .timer("retries", |()| true, splitbrain::Firing::Times(1))
+        .timer("retries", |()| true, splitbrain::settings::Firing::Times(1))
         .invariant(Invariant::converges("answered", "Who asked is answered.", 2.s(), |_, nodes| {
             match nodes[0].state {
                 Call::Waiting => broken("n0 waits for its answer"),
@@ -265,7 +266,7 @@ impl Protocol for Counting {
 fn a_continuation_runs_for_twenty_thousand_events() {
     let explored = |last| {
         let scenario = Scenario::new("counting", Counting { last }, 1)
-            .timer("counts", |_| true, splitbrain::Firing::Times(1))
+            .timer("counts", |_| true, splitbrain::settings::Firing::Times(1))
             .invariant(Invariant::converges(
                 "ends",
                 "It comes to the last.",

@@ -4,13 +4,13 @@ use super::beacon::{Beacon, Beat, beacons, calm};
 use super::puppet::{Note, Order, Puppet};
 use proptest::strategy::ValueTree;
 use splitbrain::catalog::Request;
+use splitbrain::engine::{Replay, Undisturbed, replay};
 use splitbrain::shrink::{Effort, Minimality, Origin, Shrunk, shrink};
 use splitbrain::simulate::{
     Campaign, ClockError, Fault, Latency, Plan, PlanTree, TimedFault, record, run, simulate,
 };
 use splitbrain::{
-    Act, ClientId, Faults, Invariant, NodeId, Observed, Replay, Scenario, Step, To, Undisturbed,
-    Units, broken, replay,
+    Act, ClientId, Faults, Invariant, NodeId, Observed, Scenario, Step, To, Units, broken,
 };
 
 const A: NodeId = NodeId(0);

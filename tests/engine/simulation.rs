@@ -4,14 +4,15 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use super::beacon::{BEAT, Beacon, Heard, Memory, beacons, calm};
 use splitbrain::InvariantKind;
+use splitbrain::engine::{Replay, Shared, Undisturbed, World, follow_all, replay};
+use splitbrain::settings::{Clocks, DETERMINISTIC};
 use splitbrain::simulate::{
     Campaign, ClockError, Fault, FaultKinds, Latency, Outcome, Plan, Simulation, Storm, Tally,
     TimedFault, record, run, simulate,
 };
 use splitbrain::{
-    Act, Clocks, DETERMINISTIC, Goal, Invariant, Links, Node, NodeId, Nothing, Observed, Outbox,
-    Protocol, Replay, Scenario, Shared, Span, Step, Undisturbed, Units, Verdict, World, broken,
-    data, follow_all, replay,
+    Act, Goal, Invariant, Links, Node, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span,
+    Step, Units, Verdict, broken, data,
 };
 
 const A: NodeId = NodeId(0);

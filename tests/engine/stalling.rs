@@ -5,8 +5,10 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use splitbrain::counterexample::{Counterexample, FoundBy};
+use splitbrain::engine::{Replay, Undisturbed};
 use splitbrain::explain::{Ending, Moment, tell_run};
 use splitbrain::report::{ReplayOutcome, ReplayReport, SimulateReport};
+use splitbrain::settings::Clocks;
 use splitbrain::shrink::{Effort, Minimality, Origin, shrink_run};
 use splitbrain::simulate::{
     Campaign, ClockError, Fault, FaultKinds, Latency, Later, Plan, Plans, Preset, Rerun, Storm,
@@ -14,8 +16,8 @@ use splitbrain::simulate::{
 };
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{
-    Clocks, Goal, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Replay, Scenario,
-    Undisturbed, Units, Verdict, Violation,
+    Goal, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Units, Verdict,
+    Violation,
 };
 
 const A: NodeId = NodeId(0);

@@ -2,10 +2,10 @@
 //! use.
 
 use serde::{Deserialize, Serialize};
+use splitbrain::engine::{Replay, Undisturbed, follow_all, replay};
 use splitbrain::explore::{Limits, explore, oracle, reference};
 use splitbrain::{
-    Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Replay, Scenario, Step, Undisturbed,
-    Units, broken, follow_all, replay,
+    Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, broken,
 };
 
 /// Each node starts with a random number and sends it to the next node, which keeps the larger one.

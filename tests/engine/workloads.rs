@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use splitbrain::engine::{Undisturbed, follow_all};
+use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
     Arrivals, Asked, Campaign, FaultKinds, Keys, Latency, Outcome, Plan, PlanTree, Plans, Retries,
     Spacing, Storm, Workload, plan_of, record, run, simulate,
 };
 use splitbrain::{
-    Act, ClientId, Clocks, Node, NodeId, Nothing, Outbox, Protocol, Scenario, Span, To,
-    Undisturbed, Units, follow_all,
+    Act, ClientId, Node, NodeId, Nothing, Outbox, Protocol, Scenario, Span, To, Units,
 };
 
 use proptest::strategy::ValueTree;

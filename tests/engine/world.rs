@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::puppet::{AGAIN, Note, Order, Puppet};
+use splitbrain::engine::{Replay, Situation, Undisturbed, follow_all, replay};
 use splitbrain::explore::{Limits, explore};
-use splitbrain::{
-    Bound, Clocks, Faults, Firing, Links, NO_PANIC, NodeId, Replay, Scenario, Situation, Step, To,
-    Undisturbed, Units, Verdict, follow_all, replay,
-};
+use splitbrain::settings::{Bound, Clocks, Firing, NO_PANIC};
+use splitbrain::{Faults, Links, NodeId, Scenario, Step, To, Units, Verdict};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);

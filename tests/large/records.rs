@@ -5,8 +5,9 @@ use std::hash::Hasher;
 
 use rustc_hash::FxHasher;
 use serde_json::{Value, json};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Limits, explore};
-use splitbrain::{Invariant, Node, Undisturbed, broken};
+use splitbrain::{Invariant, Node, broken};
 
 use super::{Counting, Impatient, contents, counting, kept_in};
 
@@ -40,7 +41,7 @@ impl Interrupted {
         it
     }
 
-    fn search(&self, observer: &mut dyn splitbrain::Observer) -> Result<usize, String> {
+    fn search(&self, observer: &mut dyn splitbrain::engine::Observer) -> Result<usize, String> {
         let low = Invariant::node("low", "Stays below 2.", |_, _, node: &Node<Counting>| {
             if node.state < 2 { Ok(()) } else { broken("it is 2") }
         });

@@ -8,9 +8,10 @@ use std::fmt::Debug;
 use serde::de::value::Error as Misread;
 use serde::de::{DeserializeOwned, IntoDeserializer};
 use splitbrain::catalog::{BugInfo, Engine, Model, build};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::simulate::{Campaign, Simulation, simulate};
-use splitbrain::{Protocol, Scenario, Undisturbed};
+use splitbrain::{Protocol, Scenario};
 
 /// Values for parameters.
 pub type Settings<'a> = &'a [(&'a str, u64)];

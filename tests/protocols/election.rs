@@ -4,7 +4,8 @@ mod invariants;
 
 use super::common::{self, Counts, Settings};
 use splitbrain::catalog::Model;
-use splitbrain::{Act, ClientId, NodeId, Replay, Scenario, Step, replay};
+use splitbrain::engine::{Replay, replay};
+use splitbrain::{Act, ClientId, NodeId, Scenario, Step};
 use splitbrain_models::election::{Bug, Election, ElectionModel, Input, Message, bully};
 
 fn scenario(name: &str, settings: Settings<'_>) -> Scenario<Election> {

@@ -3,9 +3,10 @@
 mod invariants;
 
 use super::common::{self, Settings, only, up_to};
+use splitbrain::Node;
 use splitbrain::catalog::Model;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Limits, way};
-use splitbrain::{Node, Undisturbed};
 use splitbrain_models::paxos::{Bug, Paxos, PaxosModel, Phase, State, Value};
 
 /// The state limit of these searches.

@@ -22,11 +22,11 @@
 
 use std::collections::BTreeSet;
 
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::invariants::Agreement;
 use splitbrain::{
     Goal, Invariant, Links, NodeId, Nodes, Observed, Outbox, Protocol, Scenario, Span, To,
-    Undisturbed,
 };
 
 const ACCEPTORS: usize = 3;

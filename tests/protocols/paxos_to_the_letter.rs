@@ -4,7 +4,9 @@
 //! The model's acceptor promises what it accepts, and so need not compare. With the bug
 //! `no-bump-on-accept` it does neither. These tests separate the two halves of that bug.
 
-use splitbrain::{Embeds, Firing, Links, NodeId, Outbox, Protocol, Scenario};
+use splitbrain::engine::Embeds;
+use splitbrain::settings::Firing;
+use splitbrain::{Links, NodeId, Outbox, Protocol, Scenario};
 use splitbrain_models::paxos::{
     Bug, Event, Message, Paxos, PaxosModel, Propose, State, Timer, Vote,
 };

@@ -3,9 +3,10 @@
 mod reads;
 
 use super::common::{self, Counts};
+use splitbrain::Span;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::simulate::{Campaign, Plan, Plans, simulate};
-use splitbrain::{Span, Undisturbed};
 use splitbrain_models::raft::RaftExtensionsModel;
 
 #[test]

@@ -4,7 +4,8 @@ mod changes;
 
 use super::common::{self, Settings, only};
 use splitbrain::explore::Limits;
-use splitbrain::{ClientId, Clocks, Firing, Goal, Links, NodeId, Observed, Scenario, To, Units};
+use splitbrain::settings::{Clocks, Firing};
+use splitbrain::{ClientId, Goal, Links, NodeId, Observed, Scenario, To, Units};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{
     Change, Event, Input, Options, Raft, RaftMembershipModel, Reads, Timer, linearizability,

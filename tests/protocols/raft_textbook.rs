@@ -3,7 +3,9 @@
 use super::common;
 use splitbrain::catalog::Model;
 use splitbrain::conformance::Log;
-use splitbrain::{Embeds, Firing, Links, NodeId, Nothing, Outbox, Protocol, Scenario, data};
+use splitbrain::engine::Embeds;
+use splitbrain::settings::Firing;
+use splitbrain::{Links, NodeId, Nothing, Outbox, Protocol, Scenario, data};
 use splitbrain_models::raft_textbook::{
     Bug, Event, Message, RaftTextbook, RaftTextbookModel, Role, Server, Timer,
 };

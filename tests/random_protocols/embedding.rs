@@ -4,12 +4,11 @@ use super::table::{Table, claims, scenarios, with_a_sink};
 use proptest::prelude::*;
 use serde::{Deserialize, Serialize};
 use splitbrain::InvariantKind;
+use splitbrain::engine::{Embeds, Flight, Undisturbed, World};
 use splitbrain::explore::{Exploration, Limits, explore};
+use splitbrain::settings::{Lane, TimerRule, Timers};
 use splitbrain::simulate::{Campaign, simulate};
-use splitbrain::{
-    Act, Embeds, Flight, Invariant, Lane, Links, NodeId, Outbox, Protocol, Scenario, Step,
-    TimerRule, Timers, Undisturbed, Units, World,
-};
+use splitbrain::{Act, Invariant, Links, NodeId, Outbox, Protocol, Scenario, Step, Units};
 
 /// A shell that runs a random protocol on the first nodes and nothing on the others.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]

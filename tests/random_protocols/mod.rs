@@ -11,15 +11,15 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseResult;
 use splitbrain::InvariantKind;
+use splitbrain::engine::{Replay, Undisturbed, follow_all, replay, walk};
 use splitbrain::explore::oracle;
 use splitbrain::explore::{
     DeadMail, Exploration, Fingerprint, Limits, Searched, explore, reference,
 };
+use splitbrain::settings::Firing;
 use splitbrain::shrink::{Effort, shrink};
 use splitbrain::simulate::{Campaign, simulate};
-use splitbrain::{
-    Firing, Links, NodeId, Replay, Scenario, Step, Undisturbed, Verdict, follow_all, replay, walk,
-};
+use splitbrain::{Links, NodeId, Scenario, Step, Verdict};
 use table::{Table, claims, scenarios, to_everybody, with_a_sink};
 
 /// Larger spaces take longer and add little.

@@ -4,9 +4,9 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::subsequence;
 use serde::{Deserialize, Serialize};
+use splitbrain::settings::{Clocks, Firing};
 use splitbrain::{
-    Clocks, Faults, Firing, Goal, Invariant, Links, NodeId, Observed, Outbox, Protocol, Scenario,
-    To, Units, broken,
+    Faults, Goal, Invariant, Links, NodeId, Observed, Outbox, Protocol, Scenario, To, Units, broken,
 };
 
 /// The number of states, messages, timers and inputs in a random protocol.

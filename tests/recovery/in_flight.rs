@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use splitbrain::counterexample::Counterexample;
-use splitbrain::engine::Replay;
+use splitbrain::engine::{Replay, Undisturbed};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{
     Calm, Faults, Held, Invariant, Links, NodeId, Nodes, Nothing, Outbox, Protocol, Scenario,
-    Terms, Undisturbed, Units, Verdict, data,
+    Terms, Units, Verdict, data,
 };
 
 use super::protocols::{Commit, FIRST, Party};

@@ -10,12 +10,12 @@ mod witnesses;
 
 use lock::Lock;
 use protocols::{Behind, Commit, FIRST, Ill, Party, Ring, Trap, Vote};
+use splitbrain::engine::Undisturbed;
 use splitbrain::explain::tell;
 use splitbrain::explore::{Exploration, Fingerprint, Limits, explore};
 use splitbrain::settings::Firing;
 use splitbrain::{
-    Calm, Faults, Held, Invariant, Links, NodeId, Nodes, Protocol, Scenario, Undisturbed, Verdict,
-    broken,
+    Calm, Faults, Held, Invariant, Links, NodeId, Nodes, Protocol, Scenario, Verdict, broken,
 };
 
 const CRASH: Faults = Faults { crashes: 1, ..Faults::NONE };

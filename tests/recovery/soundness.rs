@@ -1,10 +1,12 @@
 //! Limits, reductions and simulated faults must not turn a recovery check into a wrong verdict.
 
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Limits, explore};
+use splitbrain::settings::Firing;
 use splitbrain::simulate::{Campaign, FaultKinds, Storm, simulate};
 use splitbrain::{
-    Calm, Faults, Firing, Goal, Held, Invariant, Links, NodeId, Nodes, Nothing, Outbox, Protocol,
-    Scenario, Terms, Undisturbed, Units, data,
+    Calm, Faults, Goal, Held, Invariant, Links, NodeId, Nodes, Nothing, Outbox, Protocol, Scenario,
+    Terms, Units, data,
 };
 
 use super::protocols::{FIRST, Trap};

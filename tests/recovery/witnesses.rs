@@ -2,14 +2,13 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use splitbrain::engine::{Replay, replay};
+use splitbrain::engine::{Replay, Undisturbed, replay};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::settings::Firing;
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{
-    Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Terms, Undisturbed, Units,
-    data,
+    Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Terms, Units, data,
 };
 
 use super::{both, recovers, said, when};

@@ -4,15 +4,14 @@
 mod graph;
 mod random_graphs;
 
-use splitbrain::Undisturbed;
 use splitbrain::counterexample::Counterexample;
-use splitbrain::engine::{Replay, replay};
+use splitbrain::engine::{Observer, Progress, Replay, Undisturbed, replay};
 use splitbrain::explore::{Exploration, Limits, explore, ways};
 use splitbrain::play::Play;
 use splitbrain::settings::Firing;
 use splitbrain::shrink::{Effort, Minimality, shrink};
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
-use splitbrain::{Act, NodeId, Observer, Progress, Scenario, Step, Temporal, Transitions};
+use splitbrain::{Act, NodeId, Scenario, Step, Temporal, Transitions};
 
 use graph::{Edge, Fair, Form, Graph};
 

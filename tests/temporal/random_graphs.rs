@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use splitbrain::engine::{Replay, follow_all, replay};
+use splitbrain::engine::{Replay, Undisturbed, follow_all, replay};
 use splitbrain::explore::{Found, Limits, explore};
-use splitbrain::{Act, Scenario, Undisturbed, Verdict};
+use splitbrain::{Act, Scenario, Verdict};
 
 use super::graph::{Edge, Fair, Form, Graph, States, has};
 

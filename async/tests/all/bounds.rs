@@ -4,9 +4,9 @@ use std::future::pending;
 use std::process::Command;
 
 use futures::FutureExt;
-use splitbrain::settings::NO_PANIC;
+use splitbrain::settings::{Firing, NO_PANIC};
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Firing, Invariant, NodeId, Nothing, Scenario, Verdict, broken, data};
+use splitbrain::{Invariant, NodeId, Nothing, Scenario, Verdict, broken, data};
 use splitbrain_async::tokio::sync::{mpsc, oneshot};
 use splitbrain_async::tokio::task::{spawn, spawn_blocking, yield_now};
 use splitbrain_async::tokio::time::{Duration, sleep, timeout};

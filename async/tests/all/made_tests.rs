@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use splitbrain::conformance::serde_json::json;
 use splitbrain::conformance::{Handlers, Response, Stimulus, System, TestStep};
-use splitbrain::{Faults, Firing, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
+use splitbrain::settings::Firing;
+use splitbrain::{Faults, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 use splitbrain_async::tokio::time::timeout;
 use splitbrain_async::{Async, Ends, Net, Service};
 

@@ -1,8 +1,9 @@
 //! Merging of histories.
 
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::settings::NO_PANIC;
-use splitbrain::{Invariant, NodeId, Nothing, Undisturbed, data};
+use splitbrain::{Invariant, NodeId, Nothing, data};
 use splitbrain_async::{Async, Net, Service};
 
 use crate::tickets::shop::{self, Tickets};

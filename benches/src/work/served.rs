@@ -10,10 +10,9 @@
 //!
 //! Not modelled: clients that give up. Loss is covered by messages that are never delivered.
 
+use splitbrain::engine::Data;
 use splitbrain::invariants::{Linearizable, Register, RegisterOperation, RegisterOutput};
-use splitbrain::{
-    Data, Goal, Held, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario,
-};
+use splitbrain::{Goal, Held, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario};
 
 use super::history::WholeHistory;
 

@@ -7,8 +7,8 @@ use clap::builder::{PossibleValuesParser, Resettable, Str};
 use clap::{Arg, Command};
 use clap_complete::Shell;
 use splitbrain::catalog::{AnyModel, Engine, Request};
+use splitbrain::settings::{DETERMINISTIC, NO_PANIC};
 use splitbrain::simulate::Preset;
-use splitbrain::{DETERMINISTIC, NO_PANIC};
 
 use crate::session::{Problem, Session, exit};
 

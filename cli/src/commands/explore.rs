@@ -183,7 +183,7 @@ pub(super) fn known_invariant(
     engine: Engine,
 ) -> Result<(), Problem> {
     let system = model.describe(request)?;
-    let built_in = [splitbrain::NO_PANIC, splitbrain::DETERMINISTIC];
+    let built_in = [splitbrain::settings::NO_PANIC, splitbrain::settings::DETERMINISTIC];
     let own = system.invariants.iter().map(|(name, ..)| name.as_str());
     let progress = system.progress.iter().map(|(name, ..)| name.as_str());
     let progress = progress.filter(|_| engine == Engine::Simulate);

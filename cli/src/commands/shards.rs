@@ -8,8 +8,9 @@ use std::time::Duration;
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Error, Request};
 use splitbrain::counterexample::read;
+use splitbrain::engine::{Observer, Progress};
 use splitbrain::simulate::{Books, Campaign};
-use splitbrain::{Evidence, Observer, Omission, Progress, Violation};
+use splitbrain::{Evidence, Omission, Violation};
 
 use super::Answer;
 use crate::arguments::{ResourceLimits, Simulate};

@@ -14,9 +14,9 @@ use std::thread;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use splitbrain::catalog::Catalog;
+use splitbrain::engine::{Observer, Progress};
 use splitbrain::explore::Limits;
 use splitbrain::play::{PAGE, Play};
-use splitbrain::{Observer, Progress};
 
 use crate::progress::Stopwatch;
 use crate::session::Problem;

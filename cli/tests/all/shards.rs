@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use splitbrain::Undisturbed;
 use splitbrain::catalog::{AnyModel, Request};
+use splitbrain::engine::Undisturbed;
 use splitbrain::simulate::Campaign;
 use tempfile::tempdir;
 

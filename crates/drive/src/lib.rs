@@ -58,7 +58,7 @@
 //! - **A timer** fires after a random delay within its range, or later if the node is busy.
 //! - **The clock** is the system clock, in ticks since 1970 ([`Driver::tick`]). It never goes
 //!   backward while the node runs. If the protocol assumes bounded skew
-//!   ([`Clocks::apart`](splitbrain::Clocks::apart)), the operator must ensure it.
+//!   ([`Clocks::apart`](splitbrain::settings::Clocks::apart)), the operator must ensure it.
 //! - **Messages and states are read back as they were written**, including `Some(None)`, which
 //!   plain JSON loses. Each is deserialized once before it is sent or saved. If serde would change
 //!   it, the node stops with an error. Only what serialization leaves out is lost: fields with
@@ -150,7 +150,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
         })
     }
 
-    /// Sets the length of a clock tick, as [`Clocks::tick`](splitbrain::Clocks::tick) does for
+    /// Sets the length of a clock tick, as [`Clocks::tick`](splitbrain::settings::Clocks::tick) does for
     /// simulations. Both default to one second.
     pub fn tick(mut self, tick: Span) -> Driver<P> {
         self.tick = tick;

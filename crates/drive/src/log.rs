@@ -5,8 +5,9 @@ use std::io::{self, Error, Write};
 use std::path::PathBuf;
 
 use splitbrain::conformance::{Response, Stimulus};
+use splitbrain::engine::Occurrence;
 use splitbrain::serde::Serialize;
-use splitbrain::{Effects, NodeId, Occurrence, Protocol, RawNode};
+use splitbrain::{Effects, NodeId, Protocol, RawNode};
 
 /// Formats a step, given its node, stimulus, clock and effects.
 type Lines<P> =

@@ -8,9 +8,11 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread;
 use std::time::Duration;
 
+use splitbrain::engine::Occurrence;
 use splitbrain::serde::Serialize;
 use splitbrain::serde::de::DeserializeOwned;
-use splitbrain::{Delay, Effects, NodeId, Occurrence, Protocol, RawNode, Span};
+use splitbrain::settings::Delay;
+use splitbrain::{Effects, NodeId, Protocol, RawNode, Span};
 
 use crate::file::File;
 use crate::links::{WAITING, deliver, line};

@@ -13,7 +13,7 @@ pub mod yrs;
 
 use splitbrain::catalog::{Ask, BugInfo, Catalog, Engine, Model, Parameter, ScenarioInfo};
 use splitbrain::engine::Saved;
-use splitbrain::foreign::{Progress, Replica, Shows, log_invariants, something_committed};
+use splitbrain::foreign::{Replica, ReplicaEvent, Shows, log_invariants, something_committed};
 use splitbrain::{Outbox, Protocol, Scenario, Units};
 
 /// Returns the catalog of adapters, for `cargo run --release --features command-line`.
@@ -74,7 +74,7 @@ impl Bounds {
 /// Returns a scenario with the invariants and the goal of a replicated log.
 pub fn replicated_log<P>(name: &str, protocol: P, nodes: usize) -> Scenario<P>
 where
-    P: Protocol<State: Shows, Event = Progress>,
+    P: Protocol<State: Shows, Event = ReplicaEvent>,
 {
     let scenario = Scenario::new(name, protocol, nodes).goal(something_committed());
     log_invariants().into_iter().fold(scenario, Scenario::invariant)
@@ -85,7 +85,7 @@ where
 /// that they heard from a leader or granted a vote.
 pub fn finish_step<P>(before: &Replica, now: &Replica, heard: bool, out: &mut Outbox<P>)
 where
-    P: Protocol<Timer = (), Event = Progress>,
+    P: Protocol<Timer = (), Event = ReplicaEvent>,
 {
     match now.leads {
         true => out.set_timer((), 50.ms()),

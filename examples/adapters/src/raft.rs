@@ -4,7 +4,7 @@
 use raft::eraftpb::{Entry, HardState, Message, MessageType};
 use raft::storage::MemStorage;
 use raft::{Config, RawNode, StateRole};
-use splitbrain::foreign::{Keyed, Machine, Progress, Replayed, Replica, Shows};
+use splitbrain::foreign::{Keyed, Machine, Replayed, Replica, ReplicaEvent, Shows};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{NodeId, Outbox, Protocol, Scenario, To, Units, data};
 
@@ -159,7 +159,7 @@ impl Protocol for Raft {
     type Message = Keyed<Message>;
     type Timer = ();
     type Input = ();
-    type Event = Progress;
+    type Event = ReplicaEvent;
 
     fn start(&self, out: &mut Outbox<Self>) -> Replayed<Server> {
         self.boot(Disk::default(), out)

@@ -5,7 +5,7 @@
 //! of its own term, so the majorities of two leaders can be disjoint.
 
 use raft_io::{Action, Event, MemoryLog, Message, RaftConfig, RaftLog, RaftNode};
-use splitbrain::foreign::{Keyed, Machine, Progress, Replayed, Replica, Shows};
+use splitbrain::foreign::{Keyed, Machine, Replayed, Replica, ReplicaEvent, Shows};
 use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{NodeId, Outbox, Protocol, Scenario, To, Units, data};
 
@@ -113,7 +113,7 @@ impl Protocol for RaftIo {
     type Message = Keyed<Message>;
     type Timer = ();
     type Input = Input;
-    type Event = Progress;
+    type Event = ReplicaEvent;
 
     fn start(&self, out: &mut Outbox<Self>) -> Replayed<Server> {
         self.boot(MemoryLog::new(), out)

@@ -33,7 +33,9 @@ fn the_picture_shows_the_counterexample() {
 }
 
 use noraft::{Action, ClusterConfig, Log, LogEntries, LogPosition, NodeGeneration, Term};
-use splitbrain::foreign::{Keyed, Progress, Replica, Shows, log_invariants, something_committed};
+use splitbrain::foreign::{
+    Keyed, Replica, ReplicaEvent, Shows, log_invariants, something_committed,
+};
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, settings::Firing};
 
 #[data(Copy, Saved)]
@@ -50,7 +52,7 @@ impl Protocol for Noraft {
     type Message = Keyed<noraft::Message>;
     type Timer = Timeout;
     type Input = Nothing;
-    type Event = Progress;
+    type Event = ReplicaEvent;
 
     fn start(&self, out: &mut Outbox<Self>) -> Keyed<Server> {
         let mut members = ClusterConfig::new();

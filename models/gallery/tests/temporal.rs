@@ -3,9 +3,10 @@
 //! original modules.
 
 use splitbrain::catalog::Request;
+use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
-use splitbrain::{Enabled, Scenario, Transitions, Undisturbed, Verdict, data};
+use splitbrain::{Enabled, Scenario, Transitions, Verdict, data};
 use splitbrain_gallery::catalog;
 use splitbrain_gallery::ewd840::{Action, Ewd840, State};
 

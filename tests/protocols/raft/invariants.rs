@@ -1,6 +1,7 @@
 //! Raft's invariants on single states and events.
 
-use splitbrain::{ClientId, Node, NodeId, Observed, Shared};
+use splitbrain::engine::Shared;
+use splitbrain::{ClientId, Node, NodeId, Observed};
 use splitbrain_models::parts::machine::{Add, Applied, Request, Serial, Total};
 use splitbrain_models::raft::{
     Configuration, Entry, Event, Index, Leader, Log, Payload, Raft, Role, State, Stored, Term,

@@ -1,6 +1,7 @@
 //! A Raft server with a bug that violates no invariant.
 
-use splitbrain::{Effects, Embeds, NodeId, Outbox, Protocol, RawNode, Summary, data};
+use splitbrain::engine::Embeds;
+use splitbrain::{Effects, NodeId, Outbox, Protocol, RawNode, Summary, data};
 use splitbrain_models::parts::machine::{Add, Total};
 use splitbrain_models::raft::{Event, Index, Input, Message, Role, State, Timer};
 

@@ -5,7 +5,9 @@ use std::path::Path;
 
 use splitbrain::catalog::build;
 use splitbrain::conformance::{Followed, Handlers, Log, cover, log_of};
-use splitbrain::{ClientId, Faults, Firing, Replay, Scenario, To, Units, replay, walk};
+use splitbrain::engine::{Replay, replay, walk};
+use splitbrain::settings::Firing;
+use splitbrain::{ClientId, Faults, Scenario, To, Units};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{self, Input, Raft, RaftModel, Timer, Timing};
 

@@ -1,6 +1,6 @@
 //! The adapter that all versions share. Each version supplies `handle` and `restart`.
 
-use splitbrain::foreign::{Keyed, Progress, Replica, Shows};
+use splitbrain::foreign::{Keyed, Replica, ReplicaEvent, Shows};
 use splitbrain::settings::Firing;
 use splitbrain::simulate::Storm;
 use splitbrain::{Faults, NodeId, Outbox, Protocol, Scenario, To, Units, data};
@@ -123,7 +123,7 @@ impl Protocol for Noraft {
     type Message = Keyed<noraft::Message>;
     type Timer = Timer;
     type Input = (); // a command: the crate identifies commands by their log positions
-    type Event = Progress;
+    type Event = ReplicaEvent;
 
     fn start(&self, out: &mut Outbox<Self>) -> Keyed<Server> {
         let mut members = noraft::ClusterConfig::new();

@@ -7,7 +7,8 @@ use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::storage::{Entry, NoSnapshot, StopSign, Storage, StorageResult};
 use omnipaxos::{ClusterConfig, OmniPaxos, OmniPaxosConfig, ServerConfig};
 use splitbrain::foreign::{
-    Keyed, Machine, Progress, Replayed, Replica, Shows, something_committed, state_machine_safety,
+    Keyed, Machine, Replayed, Replica, ReplicaEvent, Shows, something_committed,
+    state_machine_safety,
 };
 use splitbrain::simulate::Storm;
 use splitbrain::{Faults, NodeId, Outbox, Protocol, Scenario, To, Units, data};
@@ -186,7 +187,7 @@ impl Protocol for OmniPaxosCrate {
     type Message = Keyed<Message>;
     type Timer = ();
     type Input = Command;
-    type Event = Progress;
+    type Event = ReplicaEvent;
 
     fn start(&self, out: &mut Outbox<Self>) -> Replayed<Server> {
         out.set_timer((), 50.ms()..60.ms());
