@@ -63,11 +63,10 @@ fn retries_are_safe() {
 #[test]
 fn retries_are_safe_over_both_versions_despite_crashes() {
     for http2 in [false, true] {
-        scenario(Shop { deduplicates: true, http2, orders: 5 })
+        let scenario = scenario(Shop { deduplicates: true, http2, orders: 5 })
             .faults(Faults { crashes: 1, restarts: 1, drops: 1, duplicates: 1, ..Faults::NONE })
-            .may_crash([splitbrain::NodeId(0)])
-            .simulate(50, 1)
-            .assert_holds();
+            .may_crash([splitbrain::NodeId(0)]);
+        campaign::simulate(&scenario, 50).assert_holds();
     }
 }
 

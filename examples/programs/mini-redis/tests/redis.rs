@@ -94,11 +94,11 @@ fn scenario(redis: Redis, hosts: &[&'static str]) -> Scenario<Process<Redis>> {
 
 #[test]
 fn clients_read_their_writes_under_all_faults() {
-    scenario(Redis { rounds: u32::MAX, keeps_connection: false }, &["redis", "a", "b"])
+    let redis = Redis { rounds: u32::MAX, keeps_connection: false };
+    let scenario = scenario(redis, &["redis", "a", "b"])
         .faults(Faults { crashes: 1, restarts: 1, drops: 1, duplicates: 1, ..Faults::NONE })
-        .may_crash([splitbrain::NodeId(0)])
-        .simulate(100, 1)
-        .assert_holds();
+        .may_crash([splitbrain::NodeId(0)]);
+    campaign::simulate(&scenario, 100).assert_holds();
 }
 
 #[test]

@@ -184,18 +184,20 @@ fn the_store_is_linearizable_without_faults() {
     campaign::simulate(&scenario("no-faults", STORE, FaultKinds::NONE), 3).assert_holds();
 }
 
+/// A crash can also cause an election with a forwarded request in flight, so a long campaign may
+/// find the panic of the next test.
 #[test]
 fn the_store_is_linearizable_despite_crashes() {
     campaign::simulate(&scenario("crashes", STORE, CRASHES), 10).assert_holds();
 }
 
-/// A leader that steps down adopts the new term first, and then aborts the requests that followers
-/// have forwarded. The abort is therefore not dropped as stale, and if its receiver has become a
-/// candidate or the leader, it panics.
+/// A follower forwards a request to the leader and then starts an election. Candidates and leaders
+/// panic on a response of their own term, and there are two ways to get one: a pre-vote does not
+/// increase the term, and a deposed leader adopts the new term before it aborts its requests.
 #[test]
-fn a_deposed_leader_panics_its_successor() {
+fn a_late_response_to_a_forwarded_request_panics_a_server() {
     let scenario = scenario("pauses", STORE, FaultKinds { pauses: true, ..FaultKinds::NONE });
-    assert_panics(&scenario, &["unexpected message", "ClientResponse", "Abort"]);
+    assert_panics(&scenario, &["unexpected message", "ClientResponse"]);
 }
 
 /// To send the first entry after a snapshot, the leader reads the entry before it, which the

@@ -188,7 +188,7 @@ pub fn random_edits() -> Scenario<Cluster> {
     scenario("edits", Gossip { first_edits: Vec::new() }, &["a", "b", "c"]).storm(storm)
 }
 
-/// One of two members deletes a key, and one datagram is duplicated. This is small enough to search.
+/// One of two members deletes a key, and one datagram is duplicated. It is small enough to search.
 pub fn one_deletion() -> Scenario<Cluster> {
     let first_edits = vec![Edit::Set(0, 0), Edit::Set(1, 1), Edit::Delete(1)];
     let mut scenario = scenario("deletion", Gossip { first_edits }, &["a", "b"])

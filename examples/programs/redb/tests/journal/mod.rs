@@ -106,8 +106,8 @@ fn atomic((): &mut (), seen: &Observed<'_, Store>) -> Held {
     }
 }
 
-/// A search appends one entry and crashes once. A simulation appends
-/// entries of many sizes, and crashes repeatedly.
+/// A search appends one entry and crashes once. A simulation appends entries of many sizes, and
+/// crashes repeatedly.
 pub fn scenario(journal: Journal) -> Scenario<Store> {
     let storm = Storm::default()
         .fault_kinds(FaultKinds { crashes: true, power: true, waves: true, ..FaultKinds::NONE })
