@@ -261,7 +261,7 @@ fn a_run_is_made_by_keyboard_alone() {
     browser.ask("void find('leader-elected'); moves.cancel()");
     browser.until("$('note').textContent === 'The search was cancelled.'");
     browser.ask("find('two-leaders-at-once-that-is-no-goal')");
-    browser.until("/^No way was found/.test($('note').textContent)");
+    browser.until("/^No path was found/.test($('note').textContent)");
     browser.ends_without_errors();
 }
 

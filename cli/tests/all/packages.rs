@@ -49,15 +49,18 @@ fn every_published_package_has_a_self_contained_readme() {
         }
         pages += 1;
     }
-    assert_eq!(pages, 11);
+    assert_eq!(pages, 12);
 }
 
-/// Collects the Markdown and Rust files. The adapters are a separate workspace.
+/// Collects the Markdown and Rust files. The adapters and the programs are separate workspaces.
 fn texts(folder: &Path, into: &mut Vec<(String, String)>) {
     for entry in fs::read_dir(folder).expect("a folder") {
         let path = entry.expect("an entry").path();
         let name = path.file_name().expect("a name").to_string_lossy().into_owned();
-        if path.is_dir() && !name.starts_with('.') && !["target", "adapters"].contains(&&*name) {
+        if path.is_dir()
+            && !name.starts_with('.')
+            && !["target", "adapters", "programs"].contains(&&*name)
+        {
             texts(&path, into);
         } else if name.ends_with(".md") || name.ends_with(".rs") {
             into.push((path.display().to_string(), fs::read_to_string(&path).expect("text")));

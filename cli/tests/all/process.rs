@@ -241,6 +241,24 @@ fn distinct_counterexamples_are_printed_and_saved() {
     }
 }
 
+/// Waits until a process catches SIGTERM. Without `/proc`, it can only wait for a fixed time.
+#[cfg(unix)]
+fn wait_for_signal_handler(id: u32) {
+    const SIGTERM: u64 = 1 << 14;
+    let caught = || {
+        let status = std::fs::read_to_string(format!("/proc/{id}/status")).ok()?;
+        let mask = status.lines().find_map(|line| line.strip_prefix("SigCgt:"))?;
+        u64::from_str_radix(mask.trim(), 16).ok()
+    };
+    for _ in 0..6_000 {
+        if caught().is_none_or(|mask| mask & SIGTERM != 0) {
+            break;
+        }
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    std::thread::sleep(Duration::from_millis(700));
+}
+
 #[cfg(unix)]
 #[test]
 fn an_interrupted_search_reports_what_it_covered() {
@@ -250,7 +268,7 @@ fn an_interrupted_search_reports_what_it_covered() {
             .stderr(Stdio::null())
             .spawn()
             .expect("it runs");
-        std::thread::sleep(Duration::from_millis(700));
+        wait_for_signal_handler(child.id());
         let sent = Command::new("kill").args([signal, &child.id().to_string()]).status();
         assert!(sent.expect("kill runs").success());
         let mut text = String::new();
