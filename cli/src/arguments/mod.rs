@@ -73,7 +73,7 @@ pub(crate) enum Command {
     Show(Show),
     /// Explore and simulate all scenarios of a model, or find one of its known bugs
     Check(Check),
-    /// Find every known bug by exploration and by simulation, and count the work
+    /// Find every known bug by exploration and by simulation, and say how long each took
     Bugs(Bugs),
     /// Check every schedule of one scenario, breadth first
     Explore(Explore),
@@ -355,8 +355,8 @@ pub(crate) struct Shrink {
     /// Write the result to PATH, which may be FILE itself [default: next to FILE, as .shrunk.json]
     #[arg(long, value_name = "PATH")]
     pub(crate) out: Option<PathBuf>,
-    /// Try at most N shorter traces. For a liveness failure from simulation, each attempt is a
-    /// whole run and counts as 100 tries
+    /// Try at most N shorter traces. For a liveness failure from simulation, try at most N/100,
+    /// because each needs a whole run
     #[arg(long, value_name = "N")]
     pub(crate) tries: Option<u64>,
     /// Search at most N states for a shorter trace

@@ -50,8 +50,7 @@ pub enum Level {
     StrongSnapshotIsolation,
     /// Each snapshot includes the earlier transactions of its process
     StrongSessionSnapshotIsolation,
-    /// The formal definition, not that of most databases: no cycle of dependencies between
-    /// transactions that read and write single keys
+    /// The formal definition, which is stronger than that of most databases: nearly serializable
     RepeatableRead,
     /// Each sees all or none of the writes of another
     ReadAtomic,

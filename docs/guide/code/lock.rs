@@ -15,7 +15,7 @@ enum Message {
 }
 
 impl Protocol for Lock {
-    type State = bool; // Per node: the server has granted the lock; a client holds it.
+    type State = bool; // On the server: the lock is granted. On a client: it holds the lock.
     type Message = Message;
     type Timer = Nothing;
     type Input = Nothing;
