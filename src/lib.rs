@@ -88,8 +88,8 @@
 //! [vacuous](Verdict::Vacuous). Neither is a pass.
 //!
 //! Exploration lets a pending timer fire at any moment, so safety may depend on a clock
-//! ([`Outbox::now`]) but never on a timer's delay. For liveness, see [`Invariant::recovers`] and
-//! [`simulate::Storm::progress`].
+//! ([`Outbox::now`]) but never on a timer's delay. For liveness, see [`Invariant::recovers`],
+//! [`simulate::Storm::progress`] and, for transition systems, [`Scenario::temporal`].
 //!
 //! # Coming from TLA+ or Stateright
 //!
@@ -102,7 +102,9 @@
 //! | | `Actor`, `Out` | [`Protocol`], [`Outbox`] |
 //! | `INVARIANT` | `Property::always` | [`Invariant`], [`Scenario::always`] |
 //! | | `Property::sometimes` | [`Goal`], [`Scenario::sometimes`] |
-//! | liveness under fairness | `Property::eventually` | [`Invariant::recovers`] |
+//! | `PROPERTY` | `Property::eventually` | [`Scenario::temporal`], [`Invariant::recovers`] |
+//! | `WF`, `SF` | | [`Fairness`] |
+//! | `INSTANCE` | | [`Scenario::refines`] |
 //! | `CONSTRAINT` | `within_boundary` | [`Scenario::constraint`] |
 //! | `CHECK_DEADLOCK` | | [`Scenario::never_deadlocks`] |
 //!
@@ -189,6 +191,7 @@ pub use protocol::raw::{Effects, RawNode};
 pub use protocol::step::{Act, Step};
 pub use protocol::time::{Span, Units};
 pub use protocol::transitions::compact::Compact;
+pub use protocol::transitions::fair_actions::Fairness;
 pub use protocol::transitions::small_set::SmallSet;
 pub use protocol::transitions::storage::StateStorage;
 pub use protocol::transitions::{Enabled, Transitions};
@@ -196,6 +199,8 @@ pub use protocol::{ClientId, NodeId, Nothing, Outbox, Protocol, Summary, Terms};
 pub use scenario::budget::Faults;
 pub use scenario::calm::Calm;
 pub use scenario::invariant::{Goal, Invariant, InvariantKind, Observed, Violation};
+pub use scenario::refinement::Mapping;
+pub use scenario::temporal::Temporal;
 pub use scenario::{Scenario, To};
 pub use verdict::{Evidence, Omission, Verdict};
 
@@ -213,6 +218,7 @@ pub mod compact {
 /// replicated log, and [`documents`](foreign::documents) a CRDT.
 pub mod foreign {
     pub use crate::protocol::foreign::{Keyed, Machine, Replayed};
+    pub use crate::scenario::append_only_log::{AppendOnlyLog, Commit};
     pub use crate::scenario::document::{Document, Documents, documents};
     pub use crate::scenario::replica::{
         Replica, ReplicaEvent, Shows, log_invariants, something_committed, state_machine_safety,

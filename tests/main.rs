@@ -39,8 +39,10 @@ mod random_protocols;
 mod readme;
 #[cfg(thorough)]
 mod recovery;
+mod refinement;
 #[cfg(thorough)]
 mod symmetry;
+mod temporal;
 #[cfg(thorough)]
 mod transitions;
 

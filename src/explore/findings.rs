@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::explore::coverage::Coverage;
+use crate::explore::liveness::LivenessFindings;
 use crate::explore::order::steadiest;
 use crate::explore::recovery::{Recovered, recovered};
 use crate::explore::{Exploration, Found, Limits, Searched};
@@ -13,6 +14,7 @@ use crate::scenario::invariant::{Scope, Violation};
 use crate::system::calm::numbered::NumberedParts;
 use crate::system::calm::{Recovery, Show};
 use crate::system::monitors::Shown;
+use crate::system::refinement::{CheckedBy, qualify_refinements};
 use crate::system::replay;
 use crate::system::settle::lines_while_settling;
 use crate::system::situation::Situation;
@@ -126,6 +128,7 @@ pub(super) struct Findings<S> {
     pub(super) unreduced: Vec<usize>,
     /// The coverage, if it was requested and is available.
     pub(super) coverage: Option<Coverage>,
+    pub(super) liveness: LivenessFindings,
 }
 
 impl<S> Findings<S> {
@@ -143,6 +146,7 @@ impl<S> Findings<S> {
             unmoved: Vec::new(),
             unreduced: Vec::new(),
             coverage: None,
+            liveness: LivenessFindings::default(),
         }
     }
 
@@ -161,6 +165,7 @@ impl<S> Findings<S> {
             unmoved: self.unmoved,
             unreduced: self.unreduced,
             coverage: self.coverage,
+            liveness: self.liveness,
         }
     }
 
@@ -507,7 +512,12 @@ fn evidence(
                 Some(_) => " after the named prefix and waypoints",
             };
             evidence.covered = format!("{within}{after}: {size}{odds}");
+            let asked = scenario.temporal_names(limits.only.as_deref());
+            findings.liveness.add_to(&mut evidence, &asked);
         }
+    }
+    if matches!(ended, Ended::Exhausted) {
+        qualify_refinements(scenario, (CheckedBy::Exploration, &findings.unmoved), &mut evidence);
     }
     if let Some(last) = evidence.unreached.last_mut() {
         // A state that fingerprints missed may be the one that reaches it.

@@ -13,6 +13,8 @@ pub mod coverage;
 mod estimate;
 mod findings;
 mod interrupted;
+mod liveness;
+mod mapped_steps;
 #[cfg(feature = "stateright")]
 pub mod oracle;
 pub(crate) mod order;

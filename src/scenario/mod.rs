@@ -3,12 +3,14 @@
 //! - `rules`: timer bounds, input guards, clocks and state constraints.
 //! - `budget`: how many faults and timeouts exploration allows.
 //! - `invariant`: invariants and goals; `incremental`: faster checks for simulation.
+//! - `refinement`: mappings to a specification; `append_only_log`: a ready-made specification.
 //! - `calm`: the assumptions after faults stop.
 //! - `storm`: the fault and workload settings of a simulation.
 //! - `liars`: Byzantine nodes.
 //! - `replica`, `document`: ready-made checks for replicated logs and CRDTs.
-//! - `states`: the builder methods for transition systems.
+//! - `states`: the builder methods for transition systems; `temporal`: their liveness properties.
 
+pub(crate) mod append_only_log;
 pub(crate) mod budget;
 pub(crate) mod calm;
 mod deprecated;
@@ -16,10 +18,13 @@ pub(crate) mod document;
 pub(crate) mod incremental;
 pub(crate) mod invariant;
 pub(crate) mod liars;
+pub(crate) mod refinement;
 pub(crate) mod replica;
 pub(crate) mod rules;
 pub(crate) mod states;
+mod step_monitor;
 pub(crate) mod storm;
+pub(crate) mod temporal;
 
 use std::collections::BTreeMap;
 
@@ -490,7 +495,7 @@ impl<P: Protocol> Scenario<P> {
     /// assumption, the state constraint, or a recovery check on set links that cannot lose them
     /// all.
     pub(crate) fn looks_at_mail(&self) -> bool {
-        self.has_invariant(InvariantKind::World)
+        self.invariants.iter().any(Invariant::reads_messages)
             || self.offers_by_mail()
             || !self.patience.is_empty()
             || self.has_world_boundary()

@@ -38,6 +38,7 @@ use crate::scenario::Scenario;
 use crate::scenario::invariant::{NO_PANIC, Violation};
 use crate::shrink::fit::{Following, Rewriting, Texts};
 use crate::simulate::{Failure, Plan};
+use crate::system::behaviour::LivenessViolation;
 use crate::system::replay::{Replay, replay};
 use crate::system::starts::starts_in;
 use crate::system::untyped::{
@@ -184,6 +185,11 @@ fn shrink_trace(
     };
     let mut work = Shrinker::new(scenario, trace.to_vec(), violation, effort, observer);
     let minimality = work.until_interrupted(|work| {
+        // Removing steps would break the loop of a lasso, and exploration finds a short one.
+        if LivenessViolation::of(scenario, trace, Some(invariant)).is_some() {
+            work.stage("found");
+            return Minimality::AsFound;
+        }
         work.keep_first_failure();
         work.stage("found");
         work.fewer_nodes();

@@ -4,7 +4,7 @@ use splitbrain::Verdict;
 use splitbrain::explore::{DeadMail, Fingerprint, Searched, Symmetry};
 use splitbrain::report::ExploreReport;
 
-use super::{Page, Style, count, counterexample, headline, of, reasons, system};
+use super::{Page, Style, count, counterexample, headline, of, reasons, system, wording};
 
 /// Prints an exploration, with any counterexample first. `saved` has the path of each one.
 pub(crate) fn explored(
@@ -21,14 +21,14 @@ pub(crate) fn explored(
         page.row("searched", &searched(&report.searched));
     }
     system(page, &report.system, style);
-    page.list("bounds", &report.system.bounds, " · ");
-    page.list("cut off by", &report.cut, " · ");
+    page.list("bounds", &wording::bounds(&report.system.bounds), " · ");
+    page.list("bounds hit", &wording::bounds(&report.cut), " · ");
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals), ", ");
     }
-    page.list("after faults", &report.recovery, " · ");
-    page.row("bug lines", &marks(report));
-    page.list("note", &notes(report), " · ");
+    page.list("after faults", &wording::recovery(&report.recovery), " · ");
+    page.row("bug code", &marks(report));
+    page.list("note", &wording::notes(&notes(report)), " · ");
     let waypoints = report.waypoints.iter();
     let waypoints =
         waypoints.map(|(name, steps)| format!("{name} (after {})", of(*steps as u64, "step")));
@@ -39,11 +39,13 @@ pub(crate) fn explored(
 /// from an exact one with all reductions.
 pub(super) fn notes(report: &ExploreReport) -> Vec<String> {
     let mut notes = report.untested.clone();
-    if let Verdict::Holds { covered } | Verdict::Inconclusive { covered, .. } = &report.verdict
-        && report.searched.fingerprint.is_some()
-    {
-        // The odds of a missed state come last.
-        notes.extend(covered.rsplit("; ").next().map(str::to_string));
+    if let Verdict::Holds { covered } | Verdict::Inconclusive { covered, .. } = &report.verdict {
+        // The odds of a missed state, and what was assumed or left out for a named property.
+        // Recovery has a row of its own.
+        let parts = covered.split("; ").take_while(|part| !part.starts_with("after faults stop"));
+        let parts =
+            parts.filter(|part| part.starts_with('`') || part.starts_with("states compared"));
+        notes.extend(parts.map(str::to_string));
     }
     if let DeadMail::Refuted { why } = &report.searched.dead_mail {
         notes.push(format!("obsolete messages were kept, as Protocol::ignores is wrong: {why}"));
@@ -93,7 +95,10 @@ fn covered(report: &ExploreReport) -> String {
         (true, _) => "every schedule within the bounds".to_string(),
         (false, Verdict::Violated { .. }) => "up to the violation".to_string(),
         (false, _) => match report.completed {
-            Some(depth) => format!("every schedule of up to {}", of(u64::from(depth), "step")),
+            Some(depth) => format!(
+                "incomplete, but includes every schedule of up to {}",
+                of(u64::from(depth), "step")
+            ),
             None => "incomplete".to_string(),
         },
     };
@@ -156,7 +161,8 @@ fn goals(goals: &[(String, Option<u32>)]) -> Vec<String> {
 
 /// Reports how often the marked lines of a bug ran, which shows whether the check reached them.
 fn marks(report: &ExploreReport) -> String {
-    let parts = report.marks.iter().map(|(mark, times)| format!("{mark} {}", of(*times, "time")));
+    let parts =
+        report.marks.iter().map(|(mark, times)| format!("{mark} ran {}", of(*times, "time")));
     let parts: Vec<String> = parts.collect();
     match (parts.is_empty(), &report.system.bug) {
         (true, Some(_)) => "never reached".to_string(),

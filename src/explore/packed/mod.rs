@@ -15,6 +15,7 @@
 //!   parent. [`tree`] compresses wide keys, [`index`](mod@index) finds keys, [`found_states`]
 //!   selects their width, and [`frontier`] keeps unexpanded keys when only fingerprints are stored.
 //! - [`check`]: which states need their invariants and goals evaluated.
+//! - [`step_check`]: checking refinement mappings on every step.
 //! - [`candidates`] and [`level`]: expanding a level in batches; [`merge`]: committing a batch.
 //! - [`trace`]: rebuilding a trace.
 //! - [`symmetry`]: symmetry reduction and its proof.
@@ -45,6 +46,7 @@ mod place;
 mod rows;
 mod search;
 mod sleep;
+mod step_check;
 mod symmetry;
 mod tables;
 mod team;

@@ -13,7 +13,7 @@ use crate::protocol::Data;
 /// ```
 /// use splitbrain::foreign::{Machine, Replayed};
 ///
-/// A type from another crate, without any derives.
+/// /// A type from another crate, without any derives.
 /// struct Account {
 ///     balance: u64,
 /// }
@@ -25,7 +25,7 @@ use crate::protocol::Data;
 ///     }
 /// }
 ///
-/// The events that it handles.
+/// /// The events that it handles.
 /// #[splitbrain::data]
 /// enum Happens {
 ///     Withdraw(u64),

@@ -131,7 +131,9 @@ impl Kernel {
     fn apply(&mut self, stimulus: Stimulus) {
         match stimulus {
             Stimulus::Boot(_) => unreachable!("a process boots once"),
-            Stimulus::Segment(from, connection, it) => self.receive_segment(from, connection, it),
+            Stimulus::Segments(from, connection, segments) => {
+                segments.into_iter().for_each(|it| self.receive_segment(from, connection, it));
+            }
             Stimulus::Datagram(from, datagram) => self.receive_datagram(from, datagram),
             Stimulus::Input(input) => self.inputs.push_back(input),
             Stimulus::Synced => self.fs.finish_sync(),
@@ -169,7 +171,8 @@ impl Kernel {
             self.log(b"\n");
         }
         let deadline = self.threads.deadline().filter(|_| end.is_none());
-        Reply { effects: self.take_effects(), now: self.now, deadline, wakeups: self.wakeups, end }
+        let (effects, resets) = (self.take_effects(), self.resets_on_exit());
+        Reply { effects, now: self.now, deadline, wakeups: self.wakeups, resets, end }
     }
 
     pub fn report(&mut self, effect: Effect) {
@@ -196,6 +199,11 @@ impl Kernel {
                 self.line.clear();
             }
         }
+    }
+
+    /// Returns the place of a name in a directory listing. As on ext4, it is a seeded hash.
+    fn rank(&self, name: &str) -> u64 {
+        name.bytes().fold(0, |rank, byte| Random::of([self.seed.into(), rank, byte.into()]).next())
     }
 
     /// Returns where to split `length` bytes, if at all. A quarter of the seeds split, so that most

@@ -1,0 +1,138 @@
+//! Checks refinement mappings on initial states and steps, and qualifies the verdict.
+//!
+//! The abstract state is a function of the global state and the history variable, so no engine
+//! stores it. A step that the specification does not allow marks the refinement's monitor as
+//! violated, and is then reported, shrunk and replayed like a violation of any history invariant.
+
+pub(crate) mod along_run;
+
+use splitbrain_invariants::{Broken, Held};
+
+use crate::protocol::Protocol;
+use crate::protocol::cluster::World;
+use crate::protocol::node::{Panicked, asked};
+use crate::scenario::Scenario;
+use crate::scenario::invariant::{InvariantKind, Watch, held};
+use crate::scenario::refinement::{AbstractState, RefinementKind};
+use crate::verdict::Evidence;
+
+/// The abstract states that one state maps to, by monitor. A monitor has none if it is not a
+/// mapping of states, or is already violated.
+#[derive(PartialEq, Eq, Hash, Default)]
+pub(crate) struct MappedStates(Vec<Result<Option<Box<dyn AbstractState>>, Panicked>>);
+
+/// The result of checking the mappings, by index among the monitors.
+#[derive(Default)]
+pub(crate) struct MappingResults {
+    /// The monitors whose abstract state changed.
+    pub(crate) moved: Vec<usize>,
+    pub(crate) broken: Vec<(usize, Broken)>,
+}
+
+impl MappedStates {
+    pub(crate) fn of<P: Protocol>(protocol: &P, world: &World<P>, watches: &[Watch<P>]) -> Self {
+        let mut states = Vec::with_capacity(watches.len());
+        for Watch { monitor, broken } in watches {
+            states.push(match broken.is_none() && monitor.maps_states() {
+                true => asked(|| monitor.abstract_state(protocol, world)),
+                false => Ok(None),
+            });
+        }
+        MappedStates(states)
+    }
+
+    /// Checks that these are initial states of their specifications.
+    pub(crate) fn check_initial(&self) -> MappingResults {
+        let mut results = MappingResults::default();
+        for (at, state) in self.0.iter().enumerate() {
+            match state {
+                Ok(Some(state)) => results.add(at, asked(|| state.check_initial())),
+                Ok(None) => {}
+                Err(panicked) => results.add(at, Err(panicked.clone())),
+            }
+        }
+        results
+    }
+
+    /// Checks that each specification stutters or takes one step from here to `next`.
+    pub(crate) fn check_step(&self, next: &MappedStates) -> MappingResults {
+        let mut results = MappingResults::default();
+        for (at, states) in self.0.iter().zip(&next.0).enumerate() {
+            match states {
+                (Ok(Some(before)), Ok(Some(after))) if before != after => {
+                    results.moved.push(at);
+                    results.add(at, asked(|| before.check_step(&**after)));
+                }
+                (_, Ok(_)) => {}
+                (_, Err(panicked)) => results.add(at, Err(panicked.clone())),
+            }
+        }
+        results
+    }
+}
+
+impl MappingResults {
+    fn add(&mut self, at: usize, result: Result<Held, Panicked>) {
+        self.broken.extend(held(result).err().map(|broken| (at, broken)));
+    }
+
+    /// Marks the monitors of the violated refinements.
+    pub(crate) fn mark<P: Protocol>(&self, watches: &mut [Watch<P>]) {
+        for (at, broken) in &self.broken {
+            watches[*at].broken.get_or_insert_with(|| broken.clone());
+        }
+    }
+}
+
+/// Checks the mappings in an initial state, and marks those that are violated.
+pub(crate) fn check_initial_state<P: Protocol>(
+    scenario: &Scenario<P>,
+    world: &World<P>,
+    watches: &mut [Watch<P>],
+) {
+    if scenario.maps_states() {
+        MappedStates::of(&scenario.protocol, world, watches).check_initial().mark(watches);
+    }
+}
+
+/// Passes an action of a transition system to the monitors.
+pub(crate) fn see_action<P: Protocol>(watches: &mut [Watch<P>], action: &P::Timer) {
+    for watch in watches.iter_mut().filter(|watch| watch.broken.is_none()) {
+        watch.broken = held(asked(|| watch.monitor.see_action(action))).err();
+    }
+}
+
+/// What produced some [`Evidence`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CheckedBy {
+    Exploration,
+    Simulation,
+}
+
+/// States in `evidence` what was checked of each refinement. One whose monitor is in `unmoved`
+/// never changed its abstract state, which makes the verdict vacuous.
+pub(crate) fn qualify_refinements<P: Protocol>(
+    scenario: &Scenario<P>,
+    (by, unmoved): (CheckedBy, &[usize]),
+    evidence: &mut Evidence,
+) {
+    let monitors = scenario.invariants.iter().filter(|it| it.kind() == InvariantKind::History);
+    for (at, invariant) in monitors.enumerate() {
+        let (Some(_), name) = (invariant.refinement(), invariant.name) else { continue };
+        if unmoved.contains(&at) {
+            evidence.unreached.push(format!("a step that changes the abstract state of `{name}`"));
+        }
+        // Exploration checks the fairness under a mapping of a transition system's state, or
+        // reports that as an omission.
+        let is_complete = invariant.refinement() == Some(RefinementKind::State)
+            && (by == CheckedBy::Exploration || invariant.claims(&scenario.protocol).is_none());
+        if !is_complete {
+            evidence.covered += &format!("; `{name}`: safety only");
+        }
+        let maps_states = invariant.refinement().is_some_and(RefinementKind::maps_states);
+        if by == CheckedBy::Exploration && maps_states && scenario.nodes > 1 {
+            evidence.covered +=
+                &format!("; `{name}`: its mapping turns off symmetry reduction and sleep sets");
+        }
+    }
+}
