@@ -22,6 +22,8 @@ struct Store {
     prepares_log: bool,
     /// The number of entries after which a server takes a snapshot.
     snapshot_threshold: u32,
+    /// Whether a leader steps down when it does not hear from a majority.
+    check_quorum: bool,
 }
 
 #[data(Copy, Saved)]
@@ -60,9 +62,10 @@ impl Program for Store {
         let config = format!(
             "node: {{id: {id}, listen: '0.0.0.0:7000', data_dir: /data}}\n\
              peers: [{}]\n\
-             options: {{snapshot_threshold: {}}}\n",
+             options: {{snapshot_threshold: {}, check_quorum: {}}}\n",
             peers.join(", "),
-            self.snapshot_threshold
+            self.snapshot_threshold,
+            self.check_quorum
         );
         vec![("/config/node1.yaml".into(), config.into())]
     }
@@ -166,11 +169,12 @@ fn scenario(name: &str, store: Store, kinds: FaultKinds) -> Scenario<Process<Sto
         }))
 }
 
+const PAUSES: FaultKinds = FaultKinds { pauses: true, ..FaultKinds::NONE };
 const CRASHES: FaultKinds =
     FaultKinds { crashes: true, power: true, waves: true, ..FaultKinds::NONE };
 
-/// The threshold is the default of `raft-node`, which these runs do not reach.
-const STORE: Store = Store { prepares_log: true, snapshot_threshold: 1000 };
+/// The options are the defaults of `raft-node`. These runs do not reach the threshold.
+const STORE: Store = Store { prepares_log: true, snapshot_threshold: 1000, check_quorum: true };
 
 #[track_caller]
 fn assert_panics(scenario: &Scenario<Process<Store>>, messages: &[&str]) {
@@ -184,8 +188,7 @@ fn the_store_is_linearizable_without_faults() {
     campaign::simulate(&scenario("no-faults", STORE, FaultKinds::NONE), 3).assert_holds();
 }
 
-/// A crash can also cause an election with a forwarded request in flight, so a long campaign may
-/// find the panic of the next test.
+/// A crash can also delay a response, so a long campaign may find the panics of the next two tests.
 #[test]
 fn the_store_is_linearizable_despite_crashes() {
     campaign::simulate(&scenario("crashes", STORE, CRASHES), 10).assert_holds();
@@ -196,8 +199,18 @@ fn the_store_is_linearizable_despite_crashes() {
 /// increase the term, and a deposed leader adopts the new term before it aborts its requests.
 #[test]
 fn a_late_response_to_a_forwarded_request_panics_a_server() {
-    let scenario = scenario("pauses", STORE, FaultKinds { pauses: true, ..FaultKinds::NONE });
+    // Without `check_quorum`, the panic of the next test cannot come first.
+    let scenario = scenario("forwarding", Store { check_quorum: false, ..STORE }, PAUSES);
     assert_panics(&scenario, &["unexpected message", "ClientResponse"]);
+}
+
+/// A leader that does not hear from a majority steps down but keeps its term. It then panics on a
+/// late response to one of its appends or heartbeats. This needs no client.
+#[test]
+fn a_late_response_panics_a_leader_that_has_stepped_down() {
+    let storm = Storm::default().fault_kinds(PAUSES).lasts(10.s(), 2.s());
+    let scenario = Process::scenario("check-quorum", STORE, &HOSTS[..3]).storm(storm);
+    assert_panics(&scenario, &["unexpected message", "Response { match_index"]);
 }
 
 /// To send the first entry after a snapshot, the leader reads the entry before it, which the
