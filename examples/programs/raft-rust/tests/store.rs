@@ -217,7 +217,8 @@ fn a_late_response_panics_a_leader_that_has_stepped_down() {
 /// snapshot has removed. This needs no fault.
 #[test]
 fn the_leader_panics_after_a_snapshot() {
-    let store = Store { snapshot_threshold: 2, ..STORE };
+    // Without `check_quorum`, shrinking cannot arrive at the panic of the previous test.
+    let store = Store { snapshot_threshold: 2, check_quorum: false, ..STORE };
     assert_panics(&scenario("snapshots", store, FaultKinds::NONE), &["missing base entry"]);
 }
 
