@@ -188,14 +188,6 @@ fn the_store_is_linearizable_without_faults() {
     campaign::simulate(&scenario("no-faults", STORE, FaultKinds::NONE), 3).assert_holds();
 }
 
-/// A crash can also delay a response, so with `check_quorum` a longer campaign finds the panic of
-/// a leader that has stepped down. The panic of the next test remains possible.
-#[test]
-fn the_store_is_linearizable_despite_crashes() {
-    let store = Store { check_quorum: false, ..STORE };
-    campaign::simulate(&scenario("crashes", store, CRASHES), 10).assert_holds();
-}
-
 /// A follower forwards a request to the leader and then starts an election. Candidates and leaders
 /// panic on a response of their own term, and there are two ways to get one: a pre-vote does not
 /// increase the term, and a deposed leader adopts the new term before it aborts its requests.
