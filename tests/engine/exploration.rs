@@ -343,7 +343,7 @@ fn a_search_follows_its_waypoints_and_claims_only_what_comes_after_them() {
     assert_eq!(found.waypoints, [("1 is kept", 1)]);
     assert_eq!(found.found[0].trace.len(), 2);
     let verdict = all(&by(puppets(1, &[&slow]))).verdict.to_string();
-    assert!(verdict.starts_with("inconclusive: a search by waypoints covers only"), "{verdict}");
+    assert!(verdict.starts_with("inconclusive: a search with waypoints covers only"), "{verdict}");
     let slow = by(puppets(1, &[&slow]));
     for plain in [false, true] {
         let limits = Limits { plain, ..Limits::default() };

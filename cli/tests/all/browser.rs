@@ -292,7 +292,7 @@ fn a_link_a_file_and_a_recording_lead_there_and_back() {
     for step in 1..=8 {
         browser.go(" ", step);
     }
-    browser.until(&format!("{BROKEN} && $('sheet').innerText.includes('Here is the mistake')"));
+    browser.until(&format!("{BROKEN} && $('sheet').innerText.includes('Here is the bug')"));
     browser.go("Backspace", 7);
     browser.until("!view.steps.at(-1).broken.length");
 
@@ -363,7 +363,7 @@ fn a_stale_link_goes_as_far_as_it_fits() {
     let first = browser.ask("options[0].code");
     let link = format!("{}#{}.999z.0a", server.1, first.as_str().expect("a code"));
     browser.open(&link);
-    browser.until("at === 1 && /fits up to step 1/.test($('note').textContent)");
+    browser.until("at === 1 && /only up to step 1/.test($('note').textContent)");
     browser.ends_without_errors();
 }
 
