@@ -102,7 +102,7 @@ fn a_trace_that_runs_to_its_end_proves_nothing() {
 #[test]
 fn the_declared_cluster_is_searched_though_the_trace_needed_fewer_nodes() {
     let folder = found(&tanks(buggy(2), 1, 2).explore());
-    assert_fails_with("still breaks", || {
+    assert_fails_with("still violates", || {
         assert_fixed(&folder, &[tanks(Tank { from_node: 2, ..buggy(2) }, 3, 2)]);
     });
 }
@@ -117,7 +117,7 @@ fn a_search_that_could_not_contain_the_trace_is_no_proof() {
         [tanks(moved.clone(), 2, 1), tanks(moved.clone(), 1, 3), tanks(moved, 2, 3).depth(2)]
     {
         small.explore().assert_holds();
-        assert_fails_with("another run of 3 steps still breaks", || {
+        assert_fails_with("another run of 3 steps still violates", || {
             assert_fixed(&folder, std::slice::from_ref(&small))
         });
         assert_fixed(&folder, &[Scenario { protocol: FIXED, ..small }]);
@@ -131,7 +131,7 @@ fn a_timer_budget_that_excludes_the_trace_is_no_proof() {
     let once =
         dripping(Tank { from_node: 1, ..buggy(3) }).timer("drips", |()| true, Firing::Times(1));
     once.explore().assert_holds();
-    assert_fails_with("still breaks", || assert_fixed(&folder, &[once]));
+    assert_fails_with("still violates", || assert_fixed(&folder, &[once]));
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn a_sample_passes_only_if_it_is_accepted() {
         assert_fails_with(part, || assert_fixed_with(&folder, &endless(FIXED), effort));
     }
     assert_fixed_with(&folder, &endless(FIXED), effort.accept_sample());
-    assert_fails_with("still breaks", || {
+    assert_fails_with("still violates", || {
         assert_fixed_with(&folder, &endless(buggy(9)), effort.accept_sample());
     });
     let mut truncated = endless(FIXED);
