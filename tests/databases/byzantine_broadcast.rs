@@ -81,9 +81,9 @@ fn invalid_settings_are_refused() {
     common::are_refused(
         &Bracha,
         &[
-            ("split", &[("nodes", 4)], "`split` is about five nodes"),
-            ("lying-sender", &[("nodes", 3)], "3 nodes tolerate no liar"),
-            ("lying-sender", &[("surplus", 2)], "3 liars among 4 nodes"),
+            ("split", &[("nodes", 4)], "`split` needs five nodes"),
+            ("lying-sender", &[("nodes", 3)], "3 nodes tolerate no Byzantine node"),
+            ("lying-sender", &[("surplus", 2)], "3 Byzantine nodes of 4"),
         ],
     );
 }

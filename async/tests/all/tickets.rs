@@ -28,8 +28,7 @@ fn the_page_shows_what_a_failing_check_prints() {
     let fails = || scenario(Tickets { orders: 1, careful: false }).explore().assert_holds();
     let panic = catch_unwind(AssertUnwindSafe(fails)).expect_err("a careless shop does not hold");
     let report = *panic.downcast::<String>().expect("a panic with a message");
-    let (_, shown) = report.split_once('\n').expect("the scenario's line first");
-    let (shown, _) = shown.split_once("\n\nsaved").expect("where it is saved");
+    let (shown, _) = report.split_once("\n\nsaved").expect("where it is saved");
     let shown = format!("```text\n{shown}\n```");
     assert!(PAGE.contains(&shown), "the page does not show\n{shown}");
 }

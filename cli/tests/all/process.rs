@@ -275,7 +275,7 @@ fn an_interrupted_search_reports_what_it_covered() {
         child.stdout.take().expect("a pipe").read_to_string(&mut text).expect("text");
         assert_eq!(child.wait().expect("it ends").code(), Some(3), "{signal}: {text}");
         assert!(text.contains("interrupted by Ctrl-C"), "{signal}: {text}");
-        assert!(text.contains("states"), "{signal}: {text}");
+        assert!(text.contains(" state"), "{signal}: {text}");
     }
 }
 
