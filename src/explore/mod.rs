@@ -19,6 +19,7 @@ mod mapped_steps;
 pub mod oracle;
 pub(crate) mod order;
 mod packed;
+mod parallel;
 mod peers;
 mod reach;
 mod recovery;

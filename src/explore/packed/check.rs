@@ -123,7 +123,9 @@ impl CheckedParts {
         tables: &Tables,
         state: &CheckedState<'_, W>,
         goals_open: bool,
+        is_outside: bool,
     ) -> bool {
+        let tuples = if is_outside { &self.past_boundary } else { &self.tuples };
         let (node, nodes) = (state.node, tables.places.len());
         let ledger = state.key.field(state.layout.field(nodes)) as usize;
         if tables.panicked[ledger] {
@@ -137,7 +139,7 @@ impl CheckedParts {
             || tables.broken[watches] && !known(&self.watches, watches)
             || (self.by_nodes || goals_open)
                 && moved()
-                && !self.tuples.contains(state.locals(tables))
+                && !tuples.contains(state.locals(tables))
             || self.by_quiet
                 && is_quiet(tables, state.layout, state.key)
                 && (!self.quiet.contains(state.at_rest(tables))
@@ -167,9 +169,16 @@ impl CheckedParts {
         }
         if self.by_quiet && is_quiet(tables, state.layout, state.key) {
             news |= self.quiet.insert(state.at_rest(tables));
-            self.came_to_rest |= state.comes_to_rest(tables);
         }
         news || self.by_world
+    }
+
+    /// Returns whether the step to a state would set [`came_to_rest`](Self::came_to_rest).
+    pub(super) fn comes_to_rest<W: Word>(&self, tables: &Tables, state: &CheckedState<'_, W>) -> bool {
+        self.by_quiet
+            && !self.came_to_rest
+            && is_quiet(tables, state.layout, state.key)
+            && state.comes_to_rest(tables)
     }
 
     /// Frees the tuples. Any that recur are checked again.
@@ -198,7 +207,7 @@ pub(super) struct Tuples {
 impl Tuples {
     pub(super) fn new(nodes: usize) -> Tuples {
         let counts = vec![1; nodes];
-        let known = Visited::new(Layout::tight(&counts), 1);
+        let known = Visited::new(Layout::tight(&counts));
         Tuples { known, counts, wide: Pairs::default() }
     }
 
@@ -242,8 +251,8 @@ impl Tuples {
             .collect();
         let layout = Layout::tight(&counts);
         if layout.bits() <= u128::BITS {
-            let known = std::mem::replace(&mut self.known, Visited::new(Layout::tight(&[1]), 1));
-            self.known = known.repacked(layout);
+            let known = std::mem::replace(&mut self.known, Visited::new(Layout::tight(&[1])));
+            self.known = known.repacked(layout, 1);
             self.counts = counts;
         }
     }

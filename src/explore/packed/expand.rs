@@ -3,8 +3,9 @@
 //! A step changes the slot of its node, the slots of the receivers, the budget usage and the
 //! monitors. Each change is a table lookup, and the successor's key is the state's key with those
 //! fields replaced. This module knows nothing of the protocol and never changes the tables. It
-//! reports missing entries, and the expansion resumes once they are filled. Steps in the sleep set
-//! are counted but not taken.
+//! reports missing entries. If only the new value of a field is missing, the successor is emitted
+//! with a hole. Otherwise the state must be expanded again. Steps in the sleep set are counted but
+//! not taken.
 //!
 //! Terms from [`tables`](super::tables):
 //!
@@ -18,11 +19,13 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::explore::packed::candidates::Candidates;
 use crate::explore::packed::key::{Layout, Word};
+use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::sleep::Sleep;
 use crate::explore::packed::tables::{
-    ActionOutcome, Class, Extra, FORBIDDEN, IMPURE, LOOP, Miss, OUTSIDE, Offers, TICKS, Tables,
-    UNKNOWN, UNSEEN, VOID,
+    Action, ActionOutcome, Class, Extra, FORBIDDEN, IMPURE, LOOP, OUTSIDE, Offers, PlaceTable,
+    SlotHead, TICKS, Tables, UNKNOWN, UNSEEN, VOID,
 };
 use crate::explore::packed::values::number_of;
 use crate::scenario::budget::Bound;
@@ -33,21 +36,6 @@ pub(super) type Cut = [u64; 4];
 /// The bit of the state constraint in a [`Cut`].
 const BOUNDARY: u32 = number_of(Bound::Boundary);
 
-/// A receiver of successors.
-pub(super) trait Sink<W> {
-    /// Receives a successor with its sleep set. `step` holds the node, the action and the index of
-    /// the outcome.
-    fn add(&mut self, key: W, step: [u32; 3], sleep: Sleep<W>);
-}
-
-/// A sink that can roll back the successors of an incomplete expansion.
-pub(super) trait Successors<W>: Sink<W> {
-    /// Returns the number of successors so far.
-    fn count(&self) -> usize;
-    /// Removes the successors from index `from` on.
-    fn take_back(&mut self, from: usize);
-}
-
 /// The scratch space and the counters of one thread that expands states.
 #[derive(Debug, Default)]
 pub(super) struct Expander {
@@ -55,29 +43,14 @@ pub(super) struct Expander {
     held: Vec<u64>,
     /// The slowest and the second slowest clock.
     slowest: (u64, u64),
-    tuple: Option<u32>,
-    /// The table entries that were missing for the last state.
-    pub(super) misses: Vec<Miss>,
-    /// The next node to expand.
-    next: usize,
-    notes_here: Vec<u32>,
-    here: HereCounted,
+    /// The notes of the current state's steps.
+    notes: Vec<u32>,
+    /// The table entries that were missing.
+    pub(super) misses: Misses,
     pub(super) counted: ExpansionCounts,
     /// Whether a successor outside the constraint on nodes was emitted since this flag was last
     /// reset.
     pub(super) outsiders: bool,
-}
-
-/// The counters of the current state, for the nodes expanded so far.
-#[derive(Clone, Copy, Debug, Default)]
-struct HereCounted {
-    transitions: u64,
-    waiting: bool,
-    acts: bool,
-    impure: bool,
-    /// The number of notes.
-    notes: usize,
-    cut: Cut,
 }
 
 /// The counters over all expanded states.
@@ -117,16 +90,17 @@ impl ExpansionCounts {
 /// The result of expanding a state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum ExpansionResult {
-    /// Every successor was emitted. `acts` is whether any step was enabled, and `impure` whether a
-    /// handler was nondeterministic.
+    /// Every successor was emitted. With `only_acts`, `acts` is whether any step was enabled.
+    /// `impure` is whether a handler was nondeterministic.
     Whole { acts: bool, impure: bool },
-    /// The tables lack the entries in [`Expander::misses`]. The successors of earlier nodes remain
-    /// valid, and [`Expander::resume`] continues with the node that failed.
+    /// Some steps were left out, because the tables lack entries. Nothing was counted.
     Short,
 }
 
-/// A state being expanded.
-struct Here<'a, W> {
+/// The expansion of one state.
+struct Expansion<'a, W> {
+    expander: &'a mut Expander,
+    successors: &'a mut Candidates<W>,
     tables: &'a Tables,
     layout: &'a Layout,
     key: W,
@@ -137,6 +111,20 @@ struct Here<'a, W> {
     only_acts: bool,
     /// The nodes that may receive an input; see [`Tables::asking`].
     asks: u64,
+    /// The id of the tuple that the scenario's `offered` function reads, once it is looked up.
+    tuple: Option<u32>,
+    transitions: u64,
+    acts: bool,
+    impure: bool,
+    short: bool,
+}
+
+/// A node of the state being expanded.
+#[derive(Clone, Copy)]
+struct Acting<'a> {
+    node: usize,
+    slot: u32,
+    place: &'a PlaceTable,
 }
 
 impl Expander {
@@ -148,203 +136,68 @@ impl Expander {
         layout: &Layout,
         (key, sleep): (W, Sleep<W>),
         only_acts: bool,
-        sink: &mut impl Successors<W>,
-    ) -> ExpansionResult {
-        let nodes = tables.places.len();
-        self.slots.clear();
-        self.slots.extend((0..nodes).map(|at| key.field(layout.field(at))));
-        self.tuple = None;
-        self.here = HereCounted::default();
-        self.notes_here.clear();
-        self.next = 0;
-        self.misses.clear();
-        if tables.panicked[key.field(layout.field(nodes)) as usize] {
-            return ExpansionResult::Whole { acts: false, impure: false };
-        }
-        self.scan_mailboxes(tables);
-        self.resume(tables, layout, (key, sleep), only_acts, sink)
-    }
-
-    /// Continues an expansion after the missing table entries were filled.
-    pub(super) fn resume<W: Word>(
-        &mut self,
-        tables: &Tables,
-        layout: &Layout,
-        (key, sleep): (W, Sleep<W>),
-        only_acts: bool,
-        sink: &mut impl Successors<W>,
+        successors: &mut Candidates<W>,
     ) -> ExpansionResult {
         let nodes = tables.places.len();
         let ledger = key.field(layout.field(nodes));
-        let watches = key.field(layout.field(nodes + 1));
-        let asks = tables.asking[ledger as usize];
-        let mut here = Here { tables, layout, key, sleep, ledger, watches, only_acts, asks };
-        self.misses.clear();
-        while self.next < nodes {
-            let (before, count) = (self.here, sink.count());
-            if !only_acts && sleep.is_asleep(self.next) {
-                self.pass(&mut here, self.next, sink);
-            } else {
-                self.wake(&mut here, self.next, sink);
-            }
-            if !self.misses.is_empty() {
-                self.here = before;
-                self.notes_here.truncate(before.notes);
-                sink.take_back(count);
-                return ExpansionResult::Short;
-            }
-            self.here.notes = self.notes_here.len();
-            self.next += 1;
+        if tables.panicked[ledger as usize] {
+            return ExpansionResult::Whole { acts: false, impure: false };
         }
-        match tables.stands_for(layout, key) {
-            Ok(many) => self.count(many),
-            // Only trace reconstruction skips past the last node, and it needs no counts.
-            Err(_) if self.next > nodes => {}
-            Err(miss) => {
-                self.misses.push(miss);
-                return ExpansionResult::Short;
+        self.slots.resize(nodes, 0);
+        let (mut waiting, mut short) = (false, false);
+        let (fields, slots) = (&layout.fields()[..nodes], &mut self.slots[..nodes]);
+        for node in 0..nodes {
+            let slot = key.field(fields[node]);
+            let head = &tables.places[node].heads[slot as usize];
+            slots[node] = slot;
+            waiting |= head.waiting;
+            if head.actions == UNKNOWN {
+                let ledger = if only_acts { UNKNOWN } else { ledger };
+                self.misses.push(Miss::Actions { node: node as u8, slot, ledger });
+                short = true;
             }
         }
-        ExpansionResult::Whole { acts: self.here.acts, impure: self.here.impure }
-    }
-
-    /// Skips the node for which table entries were missing.
-    pub(super) fn skip(&mut self) {
-        self.next += 1;
-    }
-
-    /// Takes every step of a node.
-    #[inline]
-    fn wake<W: Word>(
-        &mut self,
-        here: &mut Here<'_, W>,
-        node: usize,
-        sink: &mut impl Successors<W>,
-    ) {
-        let slot = self.slots[node];
-        let head = &here.tables.places[node].heads[slot as usize];
-        if head.actions == UNKNOWN {
-            return self.misses.push(Miss::Actions { node: node as u32, slot });
-        }
-        self.here.waiting |= head.waiting;
-        let (early, late) = head.count;
-        for action in head.actions..head.actions + early {
-            self.take(here, node, action, sink);
-        }
-        if head.up && here.asks >> (node % 64) & 1 == 1 {
-            self.ask_all(here, node, true, sink);
-        }
-        for action in head.actions + early..head.actions + early + late {
-            self.take(here, node, action, sink);
-        }
-    }
-
-    /// Handles a sleeping node: counts the actions that are asleep, and takes the others.
-    #[inline]
-    fn pass<W: Word>(
-        &mut self,
-        here: &mut Here<'_, W>,
-        node: usize,
-        sink: &mut impl Successors<W>,
-    ) {
-        let slot = self.slots[node];
-        let place = &here.tables.places[node];
-        let head = &place.heads[slot as usize];
-        let base = here.sleep.base(here.layout, node);
-        if base != slot {
-            return self.pass_old(here, node, base, sink);
-        }
-        if head.actions == UNKNOWN {
-            // So far, only a symmetric image of this slot was expanded.
-            return self.misses.push(Miss::Actions { node: node as u32, slot });
-        }
-        if head.plain == UNKNOWN {
-            return self.misses.push(Miss::Plain { node: node as u32, slot });
-        }
-        self.here.waiting |= head.waiting;
-        self.here.transitions += u64::from(head.plain);
-        if head.voids {
-            self.here.cut[0] |= 1 << BOUNDARY;
-        }
-        let (early, late) = (head.special.0 as usize, head.special.1 as usize);
-        let specials = &place.specials[head.specials as usize..][..early + late];
-        for &action in &specials[..early] {
-            self.take_special(here, node, action, false, sink);
-        }
-        if head.up && here.asks >> (node % 64) & 1 == 1 {
-            self.ask_all(here, node, false, sink);
-        }
-        for &action in &specials[early..] {
-            self.take_special(here, node, action, false, sink);
-        }
-    }
-
-    /// Handles a sleeping node whose slot differs from its base: counts the actions of the base,
-    /// and takes the new ones.
-    fn pass_old<W: Word>(
-        &mut self,
-        here: &mut Here<'_, W>,
-        node: usize,
-        base: u32,
-        sink: &mut impl Successors<W>,
-    ) {
-        let slot = self.slots[node];
-        let place = &here.tables.places[node];
-        let (head, old) = (&place.heads[slot as usize], &place.heads[base as usize]);
-        if head.actions == UNKNOWN {
-            return self.misses.push(Miss::Actions { node: node as u32, slot });
-        }
-        if old.actions == UNKNOWN {
-            return self.misses.push(Miss::Actions { node: node as u32, slot: base });
-        }
-        self.here.waiting |= head.waiting;
-        // Both slots list their actions in the same order, and every action of the base is still
-        // enabled.
-        let early = (old.actions, old.actions + old.count.0);
-        let late = (early.1, early.1 + old.count.1);
-        let pass = |expander: &mut Expander,
-                    here: &mut Here<'_, W>,
-                    mut old: (u32, u32),
-                    actions: std::ops::Range<u32>,
-                    sink: &mut _| {
-            for number in actions {
-                let action = &place.actions[number as usize];
-                if old.0 < old.1 && place.actions[old.0 as usize].what == action.what {
-                    old.0 += 1;
-                    if action.count == 1 && (action.only.extra == 0 || action.only.extra == LOOP) {
-                        expander.here.transitions += 1;
-                    } else if action.only.extra == VOID {
-                        expander.here.cut[0] |= 1 << BOUNDARY;
-                    } else {
-                        expander.take_special(here, node, number, false, sink);
-                    }
-                } else {
-                    expander.take(here, node, number, sink);
-                }
-            }
-            assert_eq!(old.0, old.1, "what was possible still is");
+        let Some(many) = tables.stands_for(layout, key, &mut self.misses).filter(|_| !short) else {
+            return ExpansionResult::Short;
         };
-        let middle = head.actions + head.count.0;
-        pass(self, here, early, head.actions..middle, sink);
-        if head.up && here.asks >> (node % 64) & 1 == 1 {
-            self.ask_all(here, node, false, sink);
+        self.notes.clear();
+        if tables.apart.is_some() || tables.held_words > 0 {
+            self.scan_mailboxes(tables);
         }
-        pass(self, here, late, middle..middle + head.count.1, sink);
-    }
-
-    /// Adds the counters of this state to the totals, once for each of the `many` states that it
-    /// represents.
-    fn count(&mut self, many: u64) {
+        let mut here = Expansion {
+            expander: self,
+            successors,
+            tables,
+            layout,
+            key,
+            sleep: if only_acts { Sleep::none() } else { sleep },
+            ledger,
+            watches: key.field(layout.field(nodes + 1)),
+            only_acts,
+            asks: tables.asking[ledger as usize],
+            tuple: None,
+            transitions: 0,
+            acts: false,
+            impure: false,
+            short: false,
+        };
+        for node in 0..nodes {
+            let (slot, place) = (here.expander.slots[node], &tables.places[node]);
+            here.expand_node(Acting { node, slot, place });
+        }
+        let Expansion { transitions, acts, impure, short: false, .. } = here else {
+            return ExpansionResult::Short;
+        };
         let counted = &mut self.counted;
-        counted.transitions += many * self.here.transitions;
-        counted.quiet += many * u64::from(!self.here.waiting);
-        for note in self.notes_here.drain(..) {
+        counted.transitions += many * transitions;
+        counted.quiet += many * u64::from(!waiting);
+        for &note in &self.notes {
             if counted.notes.len() <= note as usize {
                 counted.notes.resize(note as usize + 1, 0);
             }
             counted.notes[note as usize] += many;
         }
-        counted.cut.iter_mut().zip(&self.here.cut).for_each(|(sum, more)| *sum |= more);
+        ExpansionResult::Whole { acts, impure }
     }
 
     /// Computes which timers the messages in flight hold back, and the two slowest clocks.
@@ -369,267 +222,8 @@ impl Expander {
         }
     }
 
-    /// Tries the next input of each client at a node.
-    #[inline]
-    fn ask_all<W: Word>(
-        &mut self,
-        here: &mut Here<'_, W>,
-        node: usize,
-        awake: bool,
-        sink: &mut impl Successors<W>,
-    ) {
-        let tables = here.tables;
-        let (first, count) = tables.asked[here.ledger as usize * self.slots.len() + node];
-        if count > 0 {
-            let open = &tables.open[first as usize..][..count as usize];
-            self.ask(here, node, open, awake, sink);
-        }
-    }
-
-    /// Tries the given inputs at a node.
-    fn ask<W: Word>(
-        &mut self,
-        here: &mut Here<'_, W>,
-        node: usize,
-        open: &[u32],
-        awake: bool,
-        sink: &mut impl Successors<W>,
-    ) {
-        let tables = here.tables;
-        for &input in open {
-            let slot = self.slots[node];
-            let place = &tables.places[node];
-            match place.inputs.get(place.heads[slot as usize].inputs, input) {
-                None => self.misses.push(Miss::Input { node: node as u32, slot, input }),
-                Some(0) => {}
-                Some(action) => match self.offered(tables, node, input) {
-                    None => self.misses.push(Miss::Offer { node: node as u32, input }),
-                    Some(true) => self.take_special(here, node, action - 1, awake, sink),
-                    Some(false) => {}
-                },
-            }
-        }
-    }
-
-    /// Returns whether an input is offered at a node now, or `None` if the tables do not know.
-    fn offered(&mut self, tables: &Tables, node: usize, input: u32) -> Option<bool> {
-        let Some(offers) = &tables.offers else {
-            return Some(true);
-        };
-        let said = match offers.about.get(input as usize) {
-            // No input is offered about a node that does not exist.
-            Some(&about) if about as usize >= self.slots.len() => return Some(false),
-            Some(&about) => offers.said.get(self.local(tables, about), input)?,
-            None => {
-                let tuple = self.tuple(tables, offers)?;
-                offers.said.get(tuple, node as u32 * offers.inputs + input)?
-            }
-        };
-        Some(said == 2)
-    }
-
-    /// Returns the local state of a node.
-    fn local(&self, tables: &Tables, node: u32) -> u32 {
-        tables.places[node as usize].heads[self.slots[node as usize] as usize].local
-    }
-
-    /// Returns the id of the tuple that the scenario's `offered` function reads. It is looked up
-    /// once per state.
-    fn tuple(&mut self, tables: &Tables, offers: &Offers) -> Option<u32> {
-        if self.tuple.is_none() {
-            self.tuple = match offers.by_mail {
-                true => offers.tuples.find(self.slots.iter().copied()),
-                false => offers.tuples.find(locals(tables, &self.slots)),
-            };
-        }
-        self.tuple
-    }
-
-    /// Takes one action, if its guard and the budgets allow it.
-    #[inline]
-    fn take<W: Word>(
-        &mut self,
-        here: &mut Here<'_, W>,
-        node: usize,
-        number: u32,
-        sink: &mut impl Successors<W>,
-    ) {
-        let action = &here.tables.places[node].actions[number as usize];
-        self.here.acts |= action.only.extra <= LOOP;
-        if action.only.extra == VOID {
-            self.here.cut[0] |= u64::from(!here.only_acts) << BOUNDARY;
-            return;
-        }
-        if action.only.extra == LOOP {
-            self.here.transitions += u64::from(!here.only_acts);
-            return;
-        }
-        if action.only.extra != 0 || action.count != 1 {
-            return self.take_special(here, node, number, true, sink);
-        }
-        if here.only_acts {
-            return;
-        }
-        let step = [node as u32, number, 0];
-        if let Some(key) = self.moved(here, node, &action.only) {
-            self.here.transitions += 1;
-            if key == here.key {
-                return;
-            }
-            let sleep = here.sleep.after_step(here.layout, here.key, node, Class::Free, 0);
-            sink.add(key, step, sleep);
-        }
-    }
-
-    /// Takes an action that has an extra or several outcomes. If it is asleep and `awake` is false,
-    /// it is only counted.
-    fn take_special<W: Word>(
-        &mut self,
-        here: &mut Here<'_, W>,
-        node: usize,
-        number: u32,
-        awake: bool,
-        sink: &mut impl Successors<W>,
-    ) {
-        let place = &here.tables.places[node];
-        let action = &place.actions[number as usize];
-        let extra = &here.tables.extras[action.only.extra as usize];
-        if extra.guard != 0 && self.is_held_back(here.tables, node, extra.guard) {
-            return;
-        }
-        let mut ledger = here.ledger;
-        if extra.cost != 0 {
-            match here.tables.costs.get(ledger, extra.cost) {
-                None => return self.misses.push(Miss::Cost { ledger, cost: extra.cost }),
-                Some(after) if after >= FORBIDDEN => {
-                    let bound = (after - FORBIDDEN) as usize;
-                    self.here.cut[bound / 64] |= 1 << (bound % 64);
-                    return;
-                }
-                Some(after) => ledger = after,
-            }
-        }
-        self.here.acts = true;
-        if here.only_acts {
-            return;
-        }
-        if action.count == 0 {
-            let slot = self.slots[node];
-            return self.misses.push(Miss::Outcomes { node: node as u32, slot, action: number });
-        }
-        let outcomes = match action.count {
-            1 => std::slice::from_ref(&action.only),
-            count => &place.outcomes[action.only.to as usize..][..count as usize],
-        };
-        // A step that leaves the monitors unchanged stays asleep until another step changes them.
-        let changes_monitors =
-            |extra: &Extra| match here.tables.observations.get(here.watches, extra.observed) {
-                Some(after) => after != here.watches,
-                None => true,
-            };
-        let asleep = !awake
-            && (here.sleep.has(node, extra.class)
-                || extra.class == Class::Seen
-                    && !extra.in_turn
-                    && here.sleep.has(node, Class::Known)
-                    && outcomes.iter().all(|moved| {
-                        let extra = &here.tables.extras[moved.extra as usize];
-                        extra.observed == 0 || !changes_monitors(extra)
-                    }));
-        for (nth, moved) in outcomes.iter().enumerate() {
-            let extra = &here.tables.extras[moved.extra as usize];
-            if asleep {
-                self.note(extra);
-                self.here.transitions += 1;
-            } else if let Some(key) = self.moved_with_extra(here, node, ledger, moved, extra) {
-                let step = [node as u32, number, nth as u32];
-                let (nodes, wakes) = (self.slots.len(), extra.wakes);
-                let watches = key.field(here.layout.field(nodes + 1));
-                let class = match extra.class {
-                    Class::Seen if watches == here.watches && !extra.in_turn => Class::Known,
-                    class => class,
-                };
-                let sleep = here.sleep.after_step(here.layout, here.key, node, class, wakes);
-                sink.add(key, step, sleep);
-            }
-        }
-    }
-
-    /// Returns the key with the slots that an outcome changes, or `None` if a table entry is
-    /// missing.
-    #[inline]
-    fn moved<W: Word>(
-        &mut self,
-        here: &Here<'_, W>,
-        node: usize,
-        moved: &ActionOutcome,
-    ) -> Option<W> {
-        let (tables, layout) = (here.tables, here.layout);
-        let mut key = here.key.flipped(layout.field(node), self.slots[node] ^ moved.to);
-        if moved.post != 0 {
-            let (first, count) = tables.posts[moved.post as usize];
-            for &(to, batch) in &tables.batches[first as usize..][..count as usize] {
-                let (slot, place) = (self.slots[to as usize], &tables.places[to as usize]);
-                let known = place.arrivals.get(place.heads[slot as usize].arrivals, batch);
-                let after = self.or_miss(known, Miss::Arrival { node: to, slot, batch })?;
-                key = key.flipped(layout.field(to as usize), slot ^ after);
-            }
-        }
-        Some(key)
-    }
-
-    /// Like [`moved`](Self::moved), but also updates the budget usage and the monitors.
-    fn moved_with_extra<W: Word>(
-        &mut self,
-        here: &mut Here<'_, W>,
-        node: usize,
-        mut ledger: u32,
-        moved: &ActionOutcome,
-        extra: &Extra,
-    ) -> Option<W> {
-        let (tables, layout, nodes) = (here.tables, here.layout, self.slots.len());
-        let mut key = self.moved(here, node, moved)?;
-        if extra.odd != 0 {
-            self.here.impure |= extra.odd & IMPURE != 0;
-            if let Some(cost) = extra.panic() {
-                let known = tables.costs.get(here.ledger, cost);
-                let miss = Miss::Cost { ledger: here.ledger, cost };
-                ledger = self.or_miss(known, miss)?;
-            }
-        }
-        key = key.flipped(layout.field(nodes), here.ledger ^ ledger);
-        if extra.observed != 0 {
-            let (watches, observed) = (here.watches, extra.observed);
-            let known = tables.observations.get(watches, observed);
-            let after = self.or_miss(known, Miss::Observed { watches, observed })?;
-            key = key.flipped(layout.field(nodes + 1), watches ^ after);
-        }
-        self.note(extra);
-        if extra.odd & OUTSIDE != 0 {
-            self.here.cut[0] |= 1 << BOUNDARY;
-            self.outsiders |= extra.odd & UNSEEN == 0;
-            return (extra.odd & UNSEEN == 0).then_some(key);
-        }
-        self.here.transitions += 1;
-        Some(key)
-    }
-
-    #[inline]
-    fn note(&mut self, extra: &Extra) {
-        if extra.note != 0 {
-            self.notes_here.push(extra.note);
-        }
-    }
-
-    #[inline]
-    fn or_miss(&mut self, known: Option<u32>, miss: Miss) -> Option<u32> {
-        if known.is_none() {
-            self.misses.push(miss);
-        }
-        known
-    }
-
     /// Returns whether a message in flight holds back a timer, or another clock holds back a tick.
+    #[inline]
     fn is_held_back(&self, tables: &Tables, node: usize, guard: u32) -> bool {
         if guard == TICKS {
             let clock = tables.places[node].clocks[self.slots[node] as usize];
@@ -640,6 +234,299 @@ impl Expander {
         }
         let guard = &tables.guards[guard as usize * tables.held_words..];
         guard.iter().zip(&self.held).any(|(guard, held)| guard & held != 0)
+    }
+}
+
+impl<'a, W: Word> Expansion<'a, W> {
+    /// Takes the steps of a node that are awake, and counts the others.
+    #[inline(always)]
+    fn expand_node(&mut self, at: Acting<'a>) {
+        let head = &at.place.heads[at.slot as usize];
+        let mut base = None;
+        if self.sleep.is_asleep(at.node) {
+            let slot = self.sleep.base(self.layout, at.node);
+            if slot == at.slot {
+                return self.pass(at, head);
+            }
+            // The actions of the base are unknown if only a symmetric image of it was expanded.
+            base = Some(&at.place.heads[slot as usize]).filter(|base| base.actions != UNKNOWN);
+        }
+        // Both slots list their actions in the same order, and every action of the base is still
+        // enabled.
+        let actions = |head: &SlotHead| {
+            &at.place.actions[head.actions as usize..][..(head.count.0 + head.count.1) as usize]
+        };
+        let mut asleep = base.map_or(&[][..], actions);
+        let (mut number, middle) = (head.actions, head.actions + head.count.0);
+        let asks = self.asks_at(at, head);
+        for action in actions(head) {
+            if asks && number == middle {
+                self.ask(at, head, base.is_none());
+            }
+            let is_asleep = asleep.first().is_some_and(|old| old.what == action.what);
+            asleep = &asleep[usize::from(is_asleep)..];
+            self.take(at, number, action, !is_asleep);
+            number += 1;
+        }
+        if asks && number == middle {
+            self.ask(at, head, base.is_none());
+        }
+        assert!(asleep.is_empty(), "the actions of a base stay enabled");
+    }
+
+    /// Handles a node that sleeps in its base: counts the plain actions, and examines the others.
+    #[inline(always)]
+    fn pass(&mut self, at: Acting<'a>, head: &SlotHead) {
+        self.transitions += u64::from(head.plain);
+        if head.voids {
+            self.cut(BOUNDARY);
+        }
+        let (first, (early, late)) = (head.specials, head.special);
+        for special in first..first + early {
+            self.take_special(at, at.place.specials[special as usize], false);
+        }
+        if self.asks_at(at, head) {
+            self.ask(at, head, false);
+        }
+        for special in first + early..first + early + late {
+            self.take_special(at, at.place.specials[special as usize], false);
+        }
+    }
+
+    /// Returns whether a client may send its next input to a node.
+    #[inline(always)]
+    fn asks_at(&self, at: Acting<'a>, head: &SlotHead) -> bool {
+        self.asks >> (at.node % 64) & 1 == 1 && head.up
+    }
+
+    /// Tries the next input of each client at a node.
+    fn ask(&mut self, at: Acting<'a>, head: &SlotHead, awake: bool) {
+        let (node, slot) = (at.node as u8, at.slot);
+        let tables = self.tables;
+        let (first, count) = tables.asked[self.ledger as usize * tables.places.len() + at.node];
+        for &input in &tables.open[first as usize..][..count as usize] {
+            match at.place.inputs.get(head.inputs, input) {
+                None => self.miss(Miss::Input { node, slot, input }),
+                Some(0) => {}
+                Some(action) => match self.offered(at.node, input) {
+                    None => {
+                        self.expander.misses.push_offer(node, input, &self.expander.slots);
+                        self.short = true;
+                    }
+                    Some(true) => self.take_special(at, action - 1, awake),
+                    Some(false) => {}
+                },
+            }
+        }
+    }
+
+    /// Returns whether an input is offered at a node now, or `None` if the tables do not know.
+    #[inline]
+    fn offered(&mut self, node: usize, input: u32) -> Option<bool> {
+        let Some(offers) = &self.tables.offers else {
+            return Some(true);
+        };
+        let said = match offers.about.get(input as usize) {
+            Some(&about) => {
+                // No input is offered about a node that does not exist.
+                let Some(&slot) = self.expander.slots.get(about as usize) else {
+                    return Some(false);
+                };
+                let local = self.tables.places[about as usize].heads[slot as usize].local;
+                offers.said.get(local, input)?
+            }
+            None => offers.said.get(self.tuple(offers)?, node as u32 * offers.inputs + input)?,
+        };
+        Some(said == 2)
+    }
+
+    /// Returns the id of the tuple that the scenario's `offered` function reads.
+    fn tuple(&mut self, offers: &Offers) -> Option<u32> {
+        if self.tuple.is_none() {
+            let slots = &self.expander.slots;
+            self.tuple = match offers.by_mail {
+                true => offers.tuples.find(slots.iter().copied()),
+                false => offers.tuples.find(locals(self.tables, slots)),
+            };
+        }
+        self.tuple
+    }
+
+    /// Takes one action, if its guard and the budgets allow it. If it is asleep and `awake` is
+    /// false, it is only counted.
+    #[inline(always)]
+    fn take(&mut self, at: Acting<'a>, number: u32, action: &Action, awake: bool) {
+        let extra = action.only.extra;
+        if extra > LOOP || action.count != 1 {
+            return self.take_special(at, number, awake);
+        }
+        if self.only_acts {
+            self.acts = true;
+            return;
+        }
+        if extra == VOID {
+            return self.cut(BOUNDARY);
+        }
+        self.transitions += 1;
+        if awake && extra != LOOP {
+            let key = self.moved(at, number, 0, &action.only);
+            let sleep = self.sleep.after_step(self.layout, self.key, at.node, Class::Free, 0);
+            self.successors.add(key, [at.node as u32, number, 0], sleep);
+        }
+    }
+
+    /// Like [`take`](Self::take), for an action that has an extra or several outcomes.
+    #[inline(never)]
+    fn take_special(&mut self, at: Acting<'a>, number: u32, awake: bool) {
+        let tables = self.tables;
+        let action = &at.place.actions[number as usize];
+        let extra = &tables.extras[action.only.extra as usize];
+        if extra.guard != 0 && self.expander.is_held_back(tables, at.node, extra.guard) {
+            return;
+        }
+        let mut ledger = self.ledger;
+        if extra.cost != 0 {
+            match tables.costs.get(ledger, extra.cost) {
+                None => return self.miss(Miss::Cost { ledger, cost: extra.cost }),
+                Some(after) if after >= FORBIDDEN => return self.cut(after - FORBIDDEN),
+                Some(after) => ledger = after,
+            }
+        }
+        if self.only_acts {
+            self.acts = true;
+            return;
+        }
+        if action.count == 0 {
+            return self.miss(Miss::Outcomes { node: at.node as u8, slot: at.slot, action: number });
+        }
+        let outcomes = at.place.outcomes_of(action);
+        if !awake && self.is_asleep(at.node, extra, outcomes) {
+            for outcome in outcomes {
+                self.note(&tables.extras[outcome.extra as usize]);
+            }
+            self.transitions += outcomes.len() as u64;
+            return;
+        }
+        for nth in 0..outcomes.len() {
+            self.take_outcome(at, (number, nth as u32), &outcomes[nth], ledger);
+        }
+    }
+
+    /// Returns whether an action of a sleeping node is asleep.
+    #[inline(always)]
+    fn is_asleep(&self, node: usize, extra: &Extra, outcomes: &[ActionOutcome]) -> bool {
+        if self.sleep.has(node, extra.class) {
+            return true;
+        }
+        // A step that leaves the monitors unchanged stays asleep until another step changes them.
+        if extra.class != Class::Seen || extra.in_turn || !self.sleep.has(node, Class::Known) {
+            return false;
+        }
+        for outcome in outcomes {
+            let (tables, watches) = (self.tables, self.watches);
+            let observed = tables.extras[outcome.extra as usize].observed;
+            if observed != 0 && tables.observations.get(watches, observed) != Some(watches) {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Takes the outcome `nth` of an action. `ledger` is the budget usage after its cost.
+    #[inline(always)]
+    fn take_outcome(
+        &mut self,
+        at: Acting<'a>,
+        (number, nth): (u32, u32),
+        outcome: &ActionOutcome,
+        mut ledger: u32,
+    ) {
+        let (tables, layout, nodes) = (self.tables, self.layout, self.tables.places.len());
+        let extra = &tables.extras[outcome.extra as usize];
+        self.note(extra);
+        if extra.odd != 0 {
+            self.impure |= extra.odd & IMPURE != 0;
+            if let Some(cost) = extra.panic() {
+                let Some(after) = tables.costs.get(self.ledger, cost) else {
+                    return self.miss(Miss::Cost { ledger: self.ledger, cost });
+                };
+                ledger = after;
+            }
+            if extra.odd & OUTSIDE != 0 {
+                self.cut(BOUNDARY);
+                if extra.odd & UNSEEN != 0 {
+                    return;
+                }
+                self.expander.outsiders = true;
+            }
+        }
+        self.transitions += u64::from(extra.odd & OUTSIDE == 0);
+        let key = self.moved(at, number, nth, outcome);
+        let mut key = key.flipped(layout.field(nodes), self.ledger ^ ledger);
+        let mut changes_monitors = false;
+        if extra.observed != 0 {
+            let (watches, observed) = (self.watches, extra.observed);
+            let after = tables.observations.get(watches, observed);
+            changes_monitors = after != Some(watches);
+            match after {
+                Some(after) => key = key.flipped(layout.field(nodes + 1), watches ^ after),
+                None => self.hole(Miss::Observed { watches, observed }),
+            }
+        }
+        let class = match extra.class {
+            Class::Seen if !changes_monitors && !extra.in_turn => Class::Known,
+            class => class,
+        };
+        let sleep = self.sleep.after_step(layout, self.key, at.node, class, extra.wakes);
+        self.successors.add(key, [at.node as u32, number, nth], sleep);
+    }
+
+    /// Returns the key with the slots that the outcome `nth` of an action changes.
+    #[inline(always)]
+    fn moved(&mut self, at: Acting<'a>, action: u32, nth: u32, outcome: &ActionOutcome) -> W {
+        let (tables, layout, mut key) = (self.tables, self.layout, self.key);
+        match outcome.to {
+            UNKNOWN => self.hole(Miss::Target { node: at.node as u8, slot: at.slot, action, nth }),
+            to => key = key.flipped(layout.field(at.node), at.slot ^ to),
+        }
+        if outcome.post != 0 {
+            let (first, count) = tables.posts[outcome.post as usize];
+            for &(to, batch) in &tables.batches[first as usize..][..count as usize] {
+                let (slot, place) = (self.expander.slots[to as usize], &tables.places[to as usize]);
+                match place.arrivals.get(place.heads[slot as usize].arrivals, batch) {
+                    Some(after) => key = key.flipped(layout.field(to as usize), slot ^ after),
+                    None => self.hole(Miss::Arrival { node: to as u8, slot, batch }),
+                }
+            }
+        }
+        key
+    }
+
+    #[inline(always)]
+    fn note(&mut self, extra: &Extra) {
+        if extra.note != 0 {
+            self.expander.notes.push(extra.note);
+        }
+    }
+
+    /// Records that the bound with this number excluded a step.
+    #[inline(always)]
+    fn cut(&mut self, bound: u32) {
+        self.expander.counted.cut[bound as usize / 64] |= 1 << (bound % 64);
+    }
+
+    /// Records an entry without which a step cannot be taken.
+    #[cold]
+    fn miss(&mut self, miss: Miss) {
+        self.expander.misses.push(miss);
+        self.short = true;
+    }
+
+    /// Records an entry without which a field of the next successor is unknown.
+    #[inline(never)]
+    fn hole(&mut self, miss: Miss) {
+        self.expander.misses.push(miss);
+        self.successors.add_hole(miss);
     }
 }
 

@@ -42,11 +42,11 @@ impl FoundStates {
 
     /// Returns an empty placeholder, for use while the states are moved out.
     pub(super) fn none() -> FoundStates {
-        FoundStates::Narrow(Visited::new(Layout::tight(&[1]), 1))
+        FoundStates::Narrow(Visited::new(Layout::tight(&[1])))
     }
 
     /// Stores the initial states, in a layout without spare room.
-    pub(super) fn first(states: &[(usize, Vec<u32>)], limits: &Limits) -> FoundStates {
+    pub(super) fn first(states: &[(usize, Vec<u32>)]) -> FoundStates {
         let (_, first) = &states[0];
         assert!(first.iter().all(|&id| id == 0), "the first values have id 0");
         let most = |field: usize| states.iter().map(|(_, ids)| ids[field] as usize + 1).max();
@@ -54,9 +54,9 @@ impl FoundStates {
         let layout = Layout::tight(&counts);
         if layout.bits() > FoundStates::WIDEST {
             // Expanding the first state will report that no key is wide enough.
-            return FoundStates::first(&states[..1], limits);
+            return FoundStates::first(&states[..1]);
         }
-        let mut visited = Visited::<Wide<8>>::new(layout, limits.threads);
+        let mut visited = Visited::<Wide<8>>::new(layout);
         for (_, ids) in states {
             visited.begin_with(visited.layout.pack(ids));
         }
@@ -69,15 +69,15 @@ impl FoundStates {
     }
 
     /// Removes all states, and keeps the layout.
-    pub(super) fn clear(&mut self, limits: &Limits) {
-        in_any_width!(self, visited => *visited = Visited::new(visited.layout.clone(), limits.threads));
+    pub(super) fn clear(&mut self) {
+        in_any_width!(self, visited => *visited = Visited::new(visited.layout.clone()));
     }
 
     /// Repacks the keys with the layout and the width of `others`.
-    pub(super) fn pack_like(&mut self, others: &FoundStates) {
+    pub(super) fn pack_like(&mut self, others: &FoundStates, threads: usize) {
         let (layout, width) = others.packing();
         if self.packing() != (layout, width) {
-            self.repack(layout.clone(), width, None);
+            self.repack(layout.clone(), width, None, threads);
         }
     }
 
@@ -113,17 +113,17 @@ impl FoundStates {
         tracing::debug!(bits = layout.bits(), width, "repacking keys");
         let fingerprint_bits =
             limits.fingerprint.map(|print| print.bits()).filter(|&bits| bits < width);
-        self.repack(layout, width, fingerprint_bits);
+        self.repack(layout, width, fingerprint_bits, limits.threads_for(states));
         true
     }
 
-    fn repack(&mut self, layout: Layout, width: u32, fingerprint_bits: Option<u32>) {
+    fn repack(&mut self, layout: Layout, width: u32, fingerprint_bits: Option<u32>, threads: usize) {
         let states = std::mem::replace(self, FoundStates::none());
         *self = in_any_width!(states, visited => match width {
-            u64::BITS => FoundStates::Narrow(again(visited, layout, fingerprint_bits)),
-            u128::BITS => FoundStates::Double(again(visited, layout, fingerprint_bits)),
-            <Wide<4>>::BITS => FoundStates::Wide(again(visited, layout, fingerprint_bits)),
-            _ => FoundStates::Widest(again(visited, layout, fingerprint_bits)),
+            u64::BITS => FoundStates::Narrow(again(visited, layout, fingerprint_bits, threads)),
+            u128::BITS => FoundStates::Double(again(visited, layout, fingerprint_bits, threads)),
+            <Wide<4>>::BITS => FoundStates::Wide(again(visited, layout, fingerprint_bits, threads)),
+            _ => FoundStates::Widest(again(visited, layout, fingerprint_bits, threads)),
         });
     }
 }
@@ -133,9 +133,10 @@ fn again<W: Word, V: Word>(
     visited: Visited<W>,
     layout: Layout,
     fingerprint_bits: Option<u32>,
+    threads: usize,
 ) -> Visited<V> {
     match fingerprint_bits {
-        Some(bits) => visited.printed(bits).repacked(layout),
-        None => visited.repacked(layout),
+        Some(bits) => visited.printed(bits, threads).repacked(layout, threads),
+        None => visited.repacked(layout, threads),
     }
 }

@@ -4,37 +4,35 @@
 //! numbers do not need yet, part of its hash. Lookups are batched: first all cells are read, then
 //! all keys that they point to, so that the cache misses overlap.
 //!
-//! The index is sharded by hash, with one shard per thread. Each thread scans all candidates of a
-//! batch in order, and inserts those of its shard. The new keys are then numbered in candidate
-//! order, so their numbers do not depend on the number of threads.
+//! Several threads insert the candidates of a batch at once, without locks. A new key first gets a
+//! provisional number from its position in the batch. Of two equal candidates, the lower position
+//! keeps the cell. The winners are then numbered in order, so their numbers do not depend on the
+//! number of threads. Every access is relaxed: a cell publishes no other data, and the threads are
+//! joined between the phases.
+
+use std::ops::Range;
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
+
+use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use crate::explore::packed::key::{KeyList, Narrow};
-use crate::explore::packed::team::together;
+use crate::explore::parallel;
 
 /// Finds keys by hash. The caller owns the keys and passes them in.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Index {
-    shards: Vec<Shard>,
-    /// The number of low bits of a cell that hold a key's number.
-    number_bits: u32,
+    /// 0 for an empty cell. Otherwise the number of a key plus 1, with part of its hash in the high
+    /// bits. They are allocated on first use.
+    cells: Vec<AtomicU32>,
+    /// The low bits of a cell, which hold the number.
+    numbers: u32,
     /// The number of keys at which it grows.
     most: usize,
 }
 
-/// The part of the index for one range of hashes.
-#[derive(Debug, Default)]
-struct Shard {
-    /// 0 for an empty cell. Otherwise the number of a key plus 1, with part of its hash in the high
-    /// bits.
-    cells: Vec<u32>,
-    /// The number of occupied cells.
-    len: usize,
-    /// The new keys of a batch: the index of each among the candidates, and its cell.
-    won: Vec<(u32, u32)>,
-}
-
 /// The number of lookups that overlap.
-const AT_ONCE: usize = 16;
+const AT_ONCE: usize = 32;
 
 /// The maximum load factor, in tenths.
 const FULL: usize = 8;
@@ -48,129 +46,98 @@ const SMALL: usize = 1 << 20;
 /// Below this capacity, the index doubles. Above it, it grows by half to save memory.
 const LARGE: usize = 1 << 25;
 
-/// The split of a cell into a number and hash bits.
-#[derive(Clone, Copy, Debug)]
-struct Tag {
-    number_bits: u32,
+/// The candidates of a batch: lists of keys, each with the flags of the keys to skip.
+struct Lists<'a, S> {
+    lists: &'a [(&'a [S], &'a [bool])],
+    /// By list: the provisional number of its first key.
+    firsts: Vec<usize>,
 }
 
-impl Tag {
-    /// Returns the hash bits of a cell. These are the low bits of the hash, because the high ones
-    /// select the cell.
+impl<S: Narrow> Lists<'_, S> {
+    /// Returns the list of a provisional number, and the index in it.
     #[inline]
-    fn of(self, hash: u64) -> u32 {
-        if self.number_bits == 32 { 0 } else { (hash as u32) << self.number_bits }
-    }
-
-    #[inline]
-    fn numbers(self) -> u32 {
-        u32::MAX >> (32 - self.number_bits)
+    fn position(&self, number: usize) -> (usize, usize) {
+        let list = self.firsts.partition_point(|first| *first <= number) - 1;
+        (list, number - self.firsts[list])
     }
 }
 
-/// Returns the shard of a hash, and its position within the shard.
-#[inline]
-fn shard_of(hash: u64, shards: usize) -> (usize, u64) {
-    let product = u128::from(hash) * shards as u128;
-    ((product >> 64) as usize, product as u64)
-}
-
-impl Shard {
-    fn for_keys(most: usize) -> Shard {
-        // Hashes are spread over the shards evenly, but not exactly so.
-        let most = most + 8 * most.isqrt() + 8;
-        // Write the zeros instead of allocating zeroed pages. A page that is read before it is
-        // written takes two faults, and the second stops every thread.
-        let mut cells = Vec::new();
-        cells.reserve_exact((most * 10).div_ceil(FULL));
-        cells.resize((most * 10).div_ceil(FULL), 0);
-        Shard { cells, len: 0, won: Vec::new() }
-    }
-
-    /// Returns the first cell to probe for a position within the shard.
-    #[inline]
-    fn home(&self, within: u64) -> usize {
-        ((u128::from(within) * self.cells.len() as u128) >> 64) as usize
-    }
-
-    /// Returns the number of the key that `is` accepts, or else the empty cell for it.
-    #[inline]
-    fn find(
-        &self,
-        tag: Tag,
-        hash: u64,
-        within: u64,
-        is: impl Fn(usize) -> bool,
-    ) -> Result<usize, usize> {
-        let (numbers, piece) = (tag.numbers(), tag.of(hash));
-        let mut at = self.home(within);
-        loop {
-            let cell = self.cells[at];
-            if cell == 0 {
-                return Err(at);
-            }
-            if cell & !numbers == piece {
-                let number = (cell & numbers) as usize - 1;
-                if is(number) {
-                    return Ok(number);
-                }
-            }
-            at += 1;
-            if at == self.cells.len() {
-                at = 0;
-            }
-        }
-    }
-
-    #[inline]
-    fn fill(&mut self, tag: Tag, at: usize, hash: u64, number: usize) {
-        self.cells[at] = tag.of(hash) | (number as u32 + 1);
-    }
-}
-
-/// The candidates of a batch, by worker, as one list.
-pub(super) struct CandidateLists<'a, S> {
-    pub(super) lists: &'a [&'a [S]],
-    pub(super) skipped: &'a (dyn Fn(usize) -> bool + Sync),
-}
-
-impl<S: Narrow> CandidateLists<'_, S> {
-    fn len(&self) -> usize {
-        self.lists.iter().map(|list| list.len()).sum()
-    }
-
-    fn key(&self, mut at: usize) -> S {
-        for list in self.lists {
-            match list.get(at) {
-                Some(key) => return *key,
-                None => at -= list.len(),
-            }
-        }
-        unreachable!("a place among the candidates")
-    }
+/// What inserting one list has done.
+#[derive(Default)]
+#[repr(align(128))]
+struct Claims {
+    /// The keys that got a cell: the index of each in the list, and the cell.
+    won: Vec<(u32, usize)>,
+    /// The provisional numbers of the keys of later lists that lost their cells to this one.
+    displaced: Vec<usize>,
+    /// The indices of the keys that lost their cells to earlier lists.
+    lost: Vec<u32>,
+    /// The final number of its first new key.
+    first: usize,
+    /// The indices of its new keys, and their encoding.
+    fresh: Vec<u32>,
+    encoded: Vec<u8>,
 }
 
 impl Index {
-    /// Creates an empty index with a shard for each thread. The cells are allocated on first use.
-    pub(super) fn new(threads: usize) -> Index {
-        let shards = (0..threads.max(1)).map(|_| Shard::default()).collect();
-        Index { shards, number_bits: 1, most: 0 }
+    /// Returns the first cell to probe for a hash.
+    #[inline]
+    fn home(&self, hash: u64) -> usize {
+        ((u128::from(hash) * self.cells.len() as u128) >> 64) as usize
     }
 
-    fn tag(&self) -> Tag {
-        Tag { number_bits: self.number_bits }
+    /// Returns the cell after `at`.
+    #[inline]
+    fn next(&self, at: usize) -> usize {
+        if at + 1 == self.cells.len() { 0 } else { at + 1 }
+    }
+
+    /// Returns the content of a key's cell. It has low bits of the hash, because the high ones
+    /// select the cell.
+    #[inline]
+    fn cell(&self, hash: u64, number: usize) -> u32 {
+        hash as u32 & !self.numbers | (number as u32 + 1)
+    }
+
+    /// Returns the number in a cell, if it is occupied and may belong to this hash.
+    #[inline]
+    fn number(&self, cell: u32, hash: u64) -> Option<usize> {
+        let number = cell ^ (hash as u32 & !self.numbers);
+        (cell != 0 && number <= self.numbers).then(|| number as usize - 1)
+    }
+
+    /// Writes to a cell that was empty. Returns `false` if another thread was faster, which is
+    /// possible only if the index is `shared`.
+    #[inline]
+    fn occupy(&self, at: usize, cell: u32, shared: bool) -> bool {
+        if shared {
+            return self.cells[at].compare_exchange(0, cell, Relaxed, Relaxed).is_ok();
+        }
+        self.cells[at].store(cell, Relaxed);
+        true
+    }
+
+    /// Returns the number of a key, or else the empty cell for it.
+    #[inline]
+    fn probe<S: Narrow>(&self, keys: &KeyList<S>, key: S) -> Result<usize, usize> {
+        let hash = key.hash();
+        let mut at = self.home(hash);
+        loop {
+            let cell = self.cells[at].load(Relaxed);
+            if cell == 0 {
+                return Err(at);
+            }
+            // The key list may have been truncated.
+            match self.number(cell, hash) {
+                Some(number) if number < keys.len() && keys.get(number) == key => return Ok(number),
+                _ => at = self.next(at),
+            }
+        }
     }
 
     /// Returns the number of a key, if it is present.
     pub(super) fn find<S: Narrow>(&self, keys: &KeyList<S>, key: S) -> Option<usize> {
-        if self.most == 0 {
-            return None;
-        }
-        let hash = key.hash();
-        let (shard, within) = shard_of(hash, self.shards.len());
-        // The key list may have been truncated.
-        let is = |number| number < keys.len() && keys.get(number) == key;
-        self.shards[shard].find(self.tag(), hash, within, is).ok()
+        if self.most == 0 { None } else { self.probe(keys, key).ok() }
     }
 
     /// Inserts a key. Returns its number as `Ok` if it is new, and as `Err` if it was present.
@@ -179,256 +146,223 @@ impl Index {
         keys: &mut KeyList<S>,
         key: S,
     ) -> Result<usize, usize> {
-        self.make_room(keys, 1);
-        let (hash, tag, number) = (key.hash(), self.tag(), keys.len());
-        let (shard, within) = shard_of(hash, self.shards.len());
-        let shard = &mut self.shards[shard];
-        match shard.find(tag, hash, within, |number| keys.get(number) == key) {
+        self.make_room(keys, 1, 1);
+        match self.probe(keys, key) {
             Ok(known) => Err(known),
             Err(at) => {
-                shard.fill(tag, at, hash, number);
-                shard.len += 1;
+                self.occupy(at, self.cell(key.hash(), keys.len()), false);
                 keys.push(key);
-                Ok(number)
+                Ok(keys.len() - 1)
             }
         }
     }
 
-    /// Inserts the new candidates in order, except skipped ones, and writes their indices to
-    /// `fresh`.
+    /// Inserts the new keys of all lists in order, and returns their indices in each list. Each list
+    /// comes with the flags of the keys to skip, which may be empty.
     pub(super) fn admit<S: Narrow>(
         &mut self,
         keys: &mut KeyList<S>,
-        lists: &CandidateLists<'_, S>,
-        fresh: &mut Vec<u32>,
-    ) {
-        self.make_room(keys, lists.len());
-        let (base, tag) = (keys.len(), self.tag());
-        let shards = self.shards.len();
-        let apart = lists.len() >= AT_ONCE * 16;
-        let known = &*keys;
-        together(apart, self.shards.iter_mut(), |at, shard: &mut Shard| {
-            shard.take_in((at, shards), tag, known, base, lists);
+        lists: &[(&[S], &[bool])],
+        threads: usize,
+    ) -> Vec<Vec<u32>> {
+        let (mut lists, mut end) = (Lists { lists, firsts: Vec::new() }, keys.len());
+        for (list, _) in lists.lists {
+            lists.firsts.push(end);
+            end += list.len();
+        }
+        self.make_room(keys, end - keys.len(), threads);
+        let mut all: Vec<Claims> = lists.lists.iter().map(|_| Claims::default()).collect();
+        parallel::for_each(threads, &mut all, &|list, claims| {
+            self.claim_cells(keys, &lists, list, threads > 1, claims);
         });
-        fresh.clear();
-        match &mut self.shards[..] {
-            [only] => fresh.extend(only.won.iter().map(|&(place, _)| place)),
-            several => number_in_order(several, lists.len(), fresh),
+        let mut first = keys.len();
+        for list in 0..all.len() {
+            for number in std::mem::take(&mut all[list].displaced) {
+                let (loser, at) = lists.position(number);
+                all[loser].lost.push(at as u32);
+            }
+            all[list].first = first;
+            first += all[list].won.len() - all[list].lost.len();
         }
-        if shards > 1 {
-            let numbers = tag.numbers();
-            let fresh = &*fresh;
-            together(apart, self.shards.iter_mut(), |_, shard: &mut Shard| {
-                let mut number = 0;
-                for &(place, cell) in &shard.won {
-                    while fresh[number] != place {
-                        number += 1;
-                    }
-                    let cell = &mut shard.cells[cell as usize];
-                    *cell = (*cell & !numbers) | ((base + number) as u32 + 1);
+        parallel::for_each(threads, &mut all, &|list, claims| {
+            self.number_winners(keys, lists.lists[list].0, claims);
+        });
+        all.iter().for_each(|claims| keys.append(&claims.encoded));
+        all.into_iter().map(|claims| claims.fresh).collect()
+    }
+
+    /// Gives a cell to each key of one list that is not stored, and that no earlier candidate has
+    /// claimed so far.
+    fn claim_cells<S: Narrow>(
+        &self,
+        keys: &KeyList<S>,
+        lists: &Lists<'_, S>,
+        list: usize,
+        shared: bool,
+        claims: &mut Claims,
+    ) {
+        let ((candidates, skipped), first) = (lists.lists[list], lists.firsts[list]);
+        claims.won.reserve(candidates.len());
+        let mut hashes = [0; AT_ONCE];
+        for start in (0..candidates.len()).step_by(AT_ONCE) {
+            let few = &candidates[start..candidates.len().min(start + AT_ONCE)];
+            for nth in 0..few.len() {
+                hashes[nth] = few[nth].hash();
+            }
+            self.prefetch(keys, &hashes[..few.len()]);
+            for nth in 0..few.len() {
+                let (key, hash, index) = (few[nth], hashes[nth], start + nth);
+                if skipped.get(index) == Some(&true) {
+                    continue;
                 }
-            });
+                let (own, mut at) = (self.cell(hash, first + index), self.home(hash));
+                loop {
+                    let cell = self.cells[at].load(Relaxed);
+                    if cell == 0 {
+                        if self.occupy(at, own, shared) {
+                            claims.won.push((index as u32, at));
+                            break;
+                        }
+                        continue;
+                    }
+                    match self.number(cell, hash) {
+                        Some(number) if number < keys.len() && keys.get(number) == key => break,
+                        Some(number) if number >= keys.len() => {
+                            let (other, position) = lists.position(number);
+                            if lists.lists[other].0[position] == key {
+                                self.contest(at, own, index, claims);
+                                break;
+                            }
+                        }
+                        _ => {}
+                    }
+                    at = self.next(at);
+                }
+            }
         }
-        fresh.iter().for_each(|&place| keys.push(lists.key(place as usize)));
+    }
+
+    /// Takes the cell of an equal candidate, if that comes later in the batch. The cells of equal
+    /// keys differ only in their numbers.
+    #[inline]
+    fn contest(&self, at: usize, own: u32, index: usize, claims: &mut Claims) {
+        if own < self.cells[at].load(Relaxed) {
+            let other = self.cells[at].fetch_min(own, Relaxed);
+            if own < other {
+                claims.displaced.push((other & self.numbers) as usize - 1);
+                claims.won.push((index as u32, at));
+            }
+        }
+    }
+
+    /// Gives the final numbers to the keys of a list that have kept their cells.
+    fn number_winners<S: Narrow>(&self, keys: &KeyList<S>, list: &[S], claims: &mut Claims) {
+        let Claims { won, lost, first, fresh, encoded, .. } = claims;
+        let mut is_lost = vec![false; if lost.is_empty() { 0 } else { list.len() }];
+        lost.iter().for_each(|&index| is_lost[index as usize] = true);
+        fresh.reserve(won.len());
+        encoded.reserve((won.len() + 1) * size_of::<S>());
+        for &(index, at) in &*won {
+            if is_lost.get(index as usize) != Some(&true) {
+                let key = list[index as usize];
+                self.cells[at].store(self.cell(key.hash(), *first + fresh.len()), Relaxed);
+                fresh.push(index);
+                keys.encode(key, encoded);
+            }
+        }
+    }
+
+    /// Reads the cells of some hashes, and then the keys that they point to.
+    #[inline]
+    fn prefetch<S: Narrow>(&self, keys: &KeyList<S>, hashes: &[u64]) {
+        let (mut cells, mut read) = ([0; AT_ONCE], 0);
+        for nth in 0..hashes.len() {
+            cells[nth] = self.cells[self.home(hashes[nth])].load(Relaxed);
+        }
+        for nth in 0..hashes.len() {
+            // Without a match, this reads the first key instead of taking an unpredictable branch.
+            let number = (cells[nth] ^ (hashes[nth] as u32 & !self.numbers)).wrapping_sub(1);
+            read |= keys.first_byte(if (number as usize) < keys.len() { number } else { 0 });
+        }
+        std::hint::black_box(read);
     }
 
     /// Reserves room for `more` keys.
-    fn make_room<S: Narrow>(&mut self, keys: &KeyList<S>, more: usize) {
+    fn make_room<S: Narrow>(&mut self, keys: &KeyList<S>, more: usize, threads: usize) {
         let needed = keys.len() + more;
-        if needed > self.most || self.is_crowded(more) {
-            self.build(keys, grown(self.most, needed));
+        if needed > self.most {
+            self.build(keys, grown(self.most, needed), threads);
         }
-    }
-
-    /// Returns whether a shard could fill up if it gets more than its share of `more` keys.
-    fn is_crowded(&self, more: usize) -> bool {
-        let share = more.div_ceil(self.shards.len()) + 8 * more.isqrt();
-        let full = |shard: &Shard| (shard.len + share) * 20 > shard.cells.len() * 19;
-        self.shards.len() > 1 && self.shards.iter().any(full)
     }
 
     /// Returns the size in bytes after `more` keys are added to `keys`.
     pub(super) fn bytes_with(&self, keys: usize, more: usize) -> usize {
         let needed = keys + more;
-        let grows = needed > self.most || self.is_crowded(more);
-        let most = if grows { grown(self.most, needed) } else { self.most };
+        let most = if needed > self.most { grown(self.most, needed) } else { self.most };
         most * 4 * 10 / FULL
     }
 
     /// Frees the cells. The index is unusable until it is rebuilt.
     pub(super) fn clear(&mut self) {
-        self.shards.fill_with(Shard::default);
+        self.cells = Vec::new();
     }
 
     /// Rebuilds the index for changed keys, with the same capacity.
-    pub(super) fn rebuild<S: Narrow>(&mut self, keys: &KeyList<S>) {
-        self.build(keys, self.most);
+    pub(super) fn rebuild<S: Narrow>(&mut self, keys: &KeyList<S>, threads: usize) {
+        self.build(keys, self.most, threads);
     }
 
     /// Builds the index for keys that were stored without it, with room for more.
-    pub(super) fn take_over<S: Narrow>(&mut self, keys: &KeyList<S>) {
-        self.build(keys, grown(keys.len(), FIRST));
+    pub(super) fn take_over<S: Narrow>(&mut self, keys: &KeyList<S>, threads: usize) {
+        self.build(keys, grown(keys.len(), FIRST), threads);
     }
 
     /// Builds the index with a capacity of `most` keys.
-    fn build<S: Narrow>(&mut self, keys: &KeyList<S>, most: usize) {
-        self.most = most;
-        self.number_bits = usize::BITS - most.max(1).leading_zeros();
-        assert!(self.number_bits <= 32, "fewer than 2^32 states");
-        let (count, tag) = (self.shards.len(), self.tag());
-        // Free the old cells first, to keep the peak memory low.
-        self.clear();
-        let apart = keys.len() >= 1 << 12;
-        together(apart, self.shards.iter_mut(), |at, shard: &mut Shard| {
-            *shard = Shard::for_keys(most.div_ceil(count));
-            shard.take_all((at, count), tag, keys);
+    fn build<S: Narrow>(&mut self, keys: &KeyList<S>, most: usize, threads: usize) {
+        self.allocate(most, threads);
+        let mut parts = vec![(); parallel::parts(threads)];
+        let each = keys.len().div_ceil(parts.len());
+        parallel::for_each(threads, &mut parts, &|part, ()| {
+            self.add_distinct(keys, part * each..keys.len().min((part + 1) * each), threads > 1);
         });
     }
-}
 
-impl Shard {
-    /// Inserts the new candidates that belong to this shard. Until they get their final numbers,
-    /// they are numbered by their position in `won`.
-    fn take_in<W: Narrow>(
-        &mut self,
-        mine: (usize, usize),
-        tag: Tag,
-        keys: &KeyList<W>,
-        base: usize,
-        lists: &CandidateLists<'_, W>,
-    ) {
-        self.won.clear();
-        let mut first = 0;
-        let mut few = Few::new();
-        for list in lists.lists {
-            for (at, &key) in list.iter().enumerate() {
-                let hash = key.hash();
-                let (shard, within) = shard_of(hash, mine.1);
-                if shard != mine.0 || (lists.skipped)(first + at) {
-                    continue;
-                }
-                if few.add((first + at) as u32, key, hash, within) {
-                    self.take_few(&mut few, tag, keys, base, lists);
-                }
-            }
-            first += list.len();
-        }
-        self.take_few(&mut few, tag, keys, base, lists);
-        self.len += self.won.len();
-    }
-
-    fn take_few<W: Narrow>(
-        &mut self,
-        few: &mut Few<W>,
-        tag: Tag,
-        keys: &KeyList<W>,
-        base: usize,
-        lists: &CandidateLists<'_, W>,
-    ) {
-        self.touch(few, tag, keys, base);
-        for at in 0..std::mem::take(&mut few.len) {
-            let (key, hash, within) = (few.keys[at], few.hashes[at], few.withins[at]);
-            let won = &self.won;
-            let found = self.find(tag, hash, within, |number| match number.checked_sub(base) {
-                None => keys.get(number) == key,
-                Some(new) => lists.key(won[new].0 as usize) == key,
-            });
-            if let Err(empty) = found {
-                self.fill(tag, empty, hash, base + self.won.len());
-                self.won.push((few.places[at], empty as u32));
-            }
+    /// Replaces the cells with empty ones for `most` keys.
+    fn allocate(&mut self, most: usize, threads: usize) {
+        let bits = usize::BITS - most.max(1).leading_zeros();
+        assert!(bits <= 32, "fewer than 2^32 states");
+        (self.most, self.numbers) = (most, u32::MAX >> (32 - bits));
+        // Free the old cells first, to keep the peak memory low.
+        self.clear();
+        // Write the zeros instead of allocating zeroed pages. A page that is read before it is
+        // written takes two faults, and the second stops every thread.
+        let cells = (most * 10).div_ceil(FULL) + 1;
+        if threads > 1 && most >= SMALL {
+            self.cells = (0..cells).into_par_iter().map(|_| AtomicU32::new(0)).collect();
+        } else {
+            self.cells.reserve_exact(cells);
+            self.cells.resize_with(cells, AtomicU32::default);
         }
     }
 
-    /// Prefetches the cells of some candidates, and then the keys that they point to.
-    #[inline]
-    fn touch<W: Narrow>(&self, few: &Few<W>, tag: Tag, keys: &KeyList<W>, base: usize) {
-        let mut cells = [0; AT_ONCE];
-        for (cell, &within) in cells.iter_mut().zip(&few.withins).take(few.len) {
-            *cell = self.cells[self.home(within)];
-        }
-        let mut read = W::default();
-        for (&cell, &hash) in cells.iter().zip(&few.hashes).take(few.len) {
-            if cell != 0 && cell & !tag.numbers() == tag.of(hash) {
-                let number = (cell & tag.numbers()) as usize - 1;
-                if number < base {
-                    let key = keys.get(number);
-                    if key != read {
-                        read = key;
-                    }
+    /// Inserts the keys with these numbers, which are distinct from all others.
+    fn add_distinct<S: Narrow>(&self, keys: &KeyList<S>, numbers: Range<usize>, shared: bool) {
+        let mut hashes = [0; AT_ONCE];
+        for start in numbers.clone().step_by(AT_ONCE) {
+            let (hashes, mut read) = (&mut hashes[..AT_ONCE.min(numbers.end - start)], 0);
+            for nth in 0..hashes.len() {
+                hashes[nth] = keys.get(start + nth).hash();
+            }
+            for &hash in &*hashes {
+                read |= self.cells[self.home(hash)].load(Relaxed);
+            }
+            std::hint::black_box(read);
+            for nth in 0..hashes.len() {
+                let (cell, mut at) = (self.cell(hashes[nth], start + nth), self.home(hashes[nth]));
+                while self.cells[at].load(Relaxed) != 0 || !self.occupy(at, cell, shared) {
+                    at = self.next(at);
                 }
             }
-        }
-        std::hint::black_box(read);
-    }
-
-    /// Inserts all keys that belong to this shard. The keys must be distinct.
-    fn take_all<W: Narrow>(&mut self, mine: (usize, usize), tag: Tag, keys: &KeyList<W>) {
-        let mut some = [(0, 0, 0); AT_ONCE];
-        let (mut len, mut read) = (0, 0);
-        for number in 0..keys.len() {
-            let hash = keys.get(number).hash();
-            let (shard, within) = shard_of(hash, mine.1);
-            if shard == mine.0 {
-                read |= self.cells[self.home(within)];
-                some[len] = (number, hash, within);
-                len += 1;
-            }
-            if len == AT_ONCE || number + 1 == keys.len() {
-                std::hint::black_box(read);
-                for &(number, hash, within) in &some[..std::mem::take(&mut len)] {
-                    let empty = self.find(tag, hash, within, |_| false);
-                    self.fill(tag, empty.expect_err("no key is there twice"), hash, number);
-                    self.len += 1;
-                }
-            }
-        }
-    }
-}
-
-/// A few candidates that are looked up together.
-struct Few<W> {
-    len: usize,
-    places: [u32; AT_ONCE],
-    keys: [W; AT_ONCE],
-    hashes: [u64; AT_ONCE],
-    withins: [u64; AT_ONCE],
-}
-
-impl<W: Narrow> Few<W> {
-    fn new() -> Few<W> {
-        Few {
-            len: 0,
-            places: [0; AT_ONCE],
-            keys: [W::default(); AT_ONCE],
-            hashes: [0; AT_ONCE],
-            withins: [0; AT_ONCE],
-        }
-    }
-
-    /// Adds a candidate, and returns whether the group is full.
-    #[inline]
-    fn add(&mut self, place: u32, key: W, hash: u64, within: u64) -> bool {
-        let at = self.len;
-        self.places[at] = place;
-        self.keys[at] = key;
-        self.hashes[at] = hash;
-        self.withins[at] = within;
-        self.len += 1;
-        self.len == AT_ONCE
-    }
-}
-
-/// Merges the shards' lists of new candidates into `fresh` in order, using a bit set.
-fn number_in_order(shards: &[Shard], places: usize, fresh: &mut Vec<u32>) {
-    let mut bits = vec![0_u64; places.div_ceil(64)];
-    for &(place, _) in shards.iter().flat_map(|shard| &shard.won) {
-        bits[place as usize / 64] |= 1 << (place % 64);
-    }
-    for (word, mut bits) in bits.into_iter().enumerate() {
-        while bits != 0 {
-            fresh.push(word as u32 * 64 + bits.trailing_zeros());
-            bits &= bits - 1;
         }
     }
 }

@@ -16,6 +16,12 @@ pub(super) struct Interned<T> {
     numbers: Numbers,
 }
 
+/// The number of a value, or its hash and the value if it was not interned when it was looked up.
+pub(super) enum Lookup<T> {
+    Known(u32),
+    New(u64, T),
+}
+
 /// A hash table from the hashes of values to their numbers.
 #[derive(Clone, Debug, Default)]
 struct Numbers {
@@ -51,9 +57,30 @@ impl<T: Hash + Eq> Interned<T> {
         self.numbers.find(FxBuildHasher.hash_one(value), &is_it)
     }
 
+    /// Does the part of interning a value that needs no write access.
+    pub(super) fn look_up(&self, value: T) -> Lookup<T> {
+        let hash = FxBuildHasher.hash_one(&value);
+        let is_it = |number: u32| self.values[number as usize] == value;
+        match self.numbers.find(hash, &is_it) {
+            Some(known) => Lookup::Known(known),
+            None => Lookup::New(hash, value),
+        }
+    }
+
+    /// Interns a value that was looked up, and returns its number and whether it is new.
+    pub(super) fn resolve(&mut self, lookup: Lookup<T>) -> (u32, bool) {
+        match lookup {
+            Lookup::Known(number) => (number, false),
+            Lookup::New(hash, value) => self.add_hashed(hash, value),
+        }
+    }
+
     /// Interns a value, and returns its number and whether it is new.
     pub(super) fn add(&mut self, value: T) -> (u32, bool) {
-        let hash = FxBuildHasher.hash_one(&value);
+        self.add_hashed(FxBuildHasher.hash_one(&value), value)
+    }
+
+    fn add_hashed(&mut self, hash: u64, value: T) -> (u32, bool) {
         let is_it = |number: u32| self.values[number as usize] == value;
         if let Some(known) = self.numbers.find(hash, &is_it) {
             return (known, false);

@@ -8,8 +8,10 @@
 //! Two states are equal exactly if their keys are, so no verdict depends on a hash.
 
 use std::fmt::Debug;
+use std::ops::Range;
 
 use crate::explore::packed::tree::Tree;
+use crate::explore::parallel;
 
 /// An integer that holds a key.
 pub(super) trait Word: Copy + Eq + Default + Debug + Send + Sync + 'static {
@@ -35,7 +37,7 @@ pub(super) trait Word: Copy + Eq + Default + Debug + Send + Sync + 'static {
     /// are returned without a copy.
     fn all_folded<'a>(
         words: &'a [Self],
-        skipped: &dyn Fn(usize) -> bool,
+        skipped: &[bool],
         tree: &mut Tree,
         room: &'a mut Vec<Self::Stored>,
     ) -> &'a [Self::Stored];
@@ -45,6 +47,10 @@ pub(super) trait Word: Copy + Eq + Default + Debug + Send + Sync + 'static {
     fn put(self, bytes: usize, to: &mut Vec<u8>);
     /// Builds a word from its low bytes.
     fn got(bytes: &[u8]) -> Self;
+    /// Builds a word from the first `len` bytes.
+    fn leading(bytes: &[u8], len: usize) -> Self {
+        Self::got(&bytes[..len])
+    }
 }
 
 /// A word that is stored directly, in as few bytes as its layout needs.
@@ -100,7 +106,7 @@ macro_rules! word {
             #[inline]
             fn all_folded<'a>(
                 words: &'a [Self],
-                _: &dyn Fn(usize) -> bool,
+                _: &[bool],
                 _: &mut Tree,
                 _: &'a mut Vec<Self>,
             ) -> &'a [Self] {
@@ -112,7 +118,17 @@ macro_rules! word {
             }
             #[inline]
             fn put(self, bytes: usize, to: &mut Vec<u8>) {
-                to.extend_from_slice(&self.to_le_bytes()[..bytes]);
+                // Copying a fixed number of bytes needs no call.
+                let end = to.len() + bytes;
+                to.extend_from_slice(&self.to_le_bytes());
+                to.truncate(end);
+            }
+            #[inline]
+            fn leading(bytes: &[u8], len: usize) -> Self {
+                match bytes.first_chunk() {
+                    Some(whole) => <$word>::from_le_bytes(*whole).joined(8 * len as u32, 0),
+                    None => Self::got(&bytes[..len]),
+                }
             }
             #[inline]
             fn got(bytes: &[u8]) -> Self {
@@ -254,8 +270,11 @@ impl Layout {
     /// Converts a key to another layout.
     #[inline]
     pub(super) fn again<W: Word, V: Word>(&self, key: W, to: &Layout) -> V {
-        let fields = self.fields.iter().zip(&to.fields);
-        fields.fold(V::default(), |again, (&from, &to)| again.flipped(to, key.field(from)))
+        let (to, mut again) = (&to.fields[..self.fields.len()], V::default());
+        for at in 0..to.len() {
+            again = again.flipped(to[at], key.field(self.fields[at]));
+        }
+        again
     }
 
     /// Returns a fingerprint of `bits` bits that is independent of the layout: the XOR of a hash of
@@ -317,6 +336,7 @@ impl<W: Narrow> KeyList<W> {
     }
 
     /// Returns the number of keys.
+    #[inline]
     pub(super) fn len(&self) -> usize {
         self.len
     }
@@ -328,6 +348,12 @@ impl<W: Narrow> KeyList<W> {
         W::read(&self.bytes[at * self.stride..], self.stride)
     }
 
+    /// Returns the first byte of the key with number `at`, or 0. Reading it prefetches the key.
+    #[inline]
+    pub(super) fn first_byte(&self, at: u32) -> u8 {
+        self.bytes.get(at as usize * self.stride).copied().unwrap_or(0)
+    }
+
     /// Adds a key.
     pub(super) fn push(&mut self, key: W) {
         let at = self.len * self.stride;
@@ -337,6 +363,20 @@ impl<W: Narrow> KeyList<W> {
         }
         key.write(&mut self.bytes[at..]);
         self.len += 1;
+    }
+
+    /// Encodes a key for [`append`](Self::append).
+    #[inline]
+    pub(super) fn encode(&self, key: W, to: &mut Vec<u8>) {
+        key.put(self.stride, to);
+    }
+
+    /// Adds encoded keys.
+    pub(super) fn append(&mut self, encoded: &[u8]) {
+        self.bytes.truncate(self.len * self.stride);
+        self.bytes.extend_from_slice(encoded);
+        self.len += encoded.len() / self.stride;
+        self.bytes.resize(self.bytes.len() + Self::WORD, 0);
     }
 
     /// Keeps only the first `len` keys.
@@ -355,10 +395,44 @@ impl<W: Narrow> KeyList<W> {
         keys
     }
 
+    /// Like [`changed`](Self::changed), on several threads.
+    pub(super) fn changed_in_parallel<V: Narrow>(
+        self,
+        stride: usize,
+        threads: usize,
+        again: impl Fn(W) -> V + Sync,
+    ) -> KeyList<V> {
+        let mut keys = KeyList::new(stride);
+        keys.len = self.len;
+        keys.bytes = encode_all(self.len, stride, threads, &|numbers, encoded| {
+            numbers.for_each(|at| again(self.get(at)).put(stride, encoded));
+        });
+        keys.append(&[]);
+        keys
+    }
+
     /// Returns the size in bytes after `more` keys are added.
     pub(super) fn bytes_with(&self, more: usize) -> usize {
         (self.len + more) * self.stride + Self::WORD
     }
+}
+
+/// Returns the encodings of `count` values of `size` bytes each. `encode` appends those of a range.
+pub(super) fn encode_all(
+    count: usize,
+    size: usize,
+    threads: usize,
+    encode: &(dyn Fn(Range<usize>, &mut Vec<u8>) + Sync),
+) -> Vec<u8> {
+    const AT_ONCE: usize = 1 << 12;
+    let mut bytes = vec![0; count * size];
+    let mut parts: Vec<&mut [u8]> = bytes.chunks_mut(AT_ONCE * size).collect();
+    parallel::for_each(threads, &mut parts, &|nth, part| {
+        let mut encoded = Vec::with_capacity(part.len() + size_of::<u128>());
+        encode(nth * AT_ONCE..count.min((nth + 1) * AT_ONCE), &mut encoded);
+        part.copy_from_slice(&encoded);
+    });
+    bytes
 }
 
 #[cfg(test)]

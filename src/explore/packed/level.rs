@@ -1,38 +1,37 @@
 //! The main loop: expands each level batch by batch, in the order of the reference search.
 //!
-//! A batch is a range of states of one depth, and is processed in three phases:
+//! A batch is a range of states of one depth. It is split among [workers](super::team), and goes
+//! through these phases:
 //!
-//! - expand each state to the keys of its successors;
-//! - look up those keys, and store the new ones as the next states;
-//! - check the new states in order.
+//! 1. Expand each state to the keys of its successors, [fill](super::fill) in the table entries
+//!    that were missing, and repeat until none are.
+//! 2. With symmetry reduction, make the keys canonical in the same way.
+//! 3. Look up the keys, and [commit](super::merge) the new ones as the next states.
 //!
-//! If the search ends inside a batch, the rest of the batch is rolled back, so that the results
-//! match those of a state-by-state search. All three phases run in parallel. Filling the tables and
-//! recording findings do not.
+//! Each phase runs in parallel. No id, and so no result, depends on the number of threads.
 
 use std::io;
 use std::ops::Range;
 
 use crate::explore::Limits;
 use crate::explore::findings::{Ended, Findings};
-use crate::explore::packed::candidates::{Candidates, Every, Finder, Outsiders};
 use crate::explore::packed::check::{CheckedParts, Tuples, goals_of_nodes};
-use crate::explore::packed::expand::{ExpansionCounts, ExpansionResult, Successors};
+use crate::explore::packed::expand::ExpansionCounts;
 use crate::explore::packed::found_states::{EARLY, FoundStates, in_any_width};
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::large::archive::Archive;
+use crate::explore::packed::large::lockstep::misses_of_all;
 use crate::explore::packed::large::window::OpenWindow;
-use crate::explore::packed::merge::Batch;
 use crate::explore::packed::parents::Parents;
-use crate::explore::packed::sleep::Sleep;
 use crate::explore::packed::step_check::StepCheck;
-use crate::explore::packed::tables::{Miss, Tables};
-use crate::explore::packed::team::{Worker, together};
+use crate::explore::packed::tables::Tables;
+use crate::explore::packed::team::Worker;
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
+use crate::explore::parallel;
+use crate::explore::peers::Peers;
 use crate::observer::{Observer, Progress};
-use crate::scenario::budget::Bound;
 use crate::system::untyped::AnyScenario;
 use crate::words::many;
 
@@ -42,8 +41,8 @@ pub(super) const BATCH: usize = 1 << 14;
 /// The most states that the index can number, leaving room for the successors of a batch.
 pub(super) const MOST_IN_MEMORY: usize = u32::MAX as usize - 1000 * BATCH;
 
-/// The smallest number of states that is worth several threads.
-const APART: usize = 1 << 9;
+/// The smallest number of states or successors that is worth several threads.
+const PARALLEL_FROM: usize = 64;
 
 /// The tables are measured again when the number of states has grown by one part in this many.
 pub(super) const MEASURED_BY: usize = 8;
@@ -120,18 +119,17 @@ impl From<io::Error> for Halt {
 }
 
 /// Buffers that are reused from batch to batch.
-pub(super) struct BatchRoom<W> {
-    pub(super) team: Vec<Worker<W>>,
-    outsiders: Outsiders<W>,
-    fresh: Vec<u32>,
+pub(super) struct BatchRoom<'p, W> {
+    team: Vec<Worker<W>>,
     /// The number of states in memory at which a batch ends early.
     most: Option<usize>,
+    /// The other processes, if they fill their tables together with this one.
+    peers: Option<&'p dyn Peers>,
 }
 
-impl<W: Word> BatchRoom<W> {
-    pub(super) fn new(limits: &Limits, most: Option<usize>) -> BatchRoom<W> {
-        let team = (0..limits.threads.max(1)).map(|_| Worker::new()).collect();
-        BatchRoom { team, outsiders: Outsiders::default(), fresh: Vec::new(), most }
+impl<'p, W: Word> BatchRoom<'p, W> {
+    pub(super) fn new(most: Option<usize>, peers: Option<&'p dyn Peers>) -> BatchRoom<'p, W> {
+        BatchRoom { team: Vec::new(), most, peers }
     }
 }
 
@@ -155,7 +153,7 @@ impl<'a> Core<'a> {
             scenario,
             limits,
             tables,
-            states: FoundStates::first(&first, limits),
+            states: FoundStates::first(&first),
             parents: Parents::of_search(first.len()),
             first,
             checked_parts: CheckedParts::new(scenario),
@@ -312,7 +310,7 @@ impl Core<'_> {
         to: Option<usize>,
     ) -> Result<Option<Option<Ended>>, Halt> {
         let ends = |ended| Ok(Some(Some(ended)));
-        let mut room = BatchRoom::new(self.limits, self.limits.states);
+        let mut room = BatchRoom::new(self.limits.states, None);
         let spills =
             self.limits.spill.is_some() && self.limits.fingerprint.is_none() && to.is_none();
         while self.at < visited.len() {
@@ -374,34 +372,90 @@ impl Core<'_> {
         visited: &mut Visited<W>,
         values: &mut Values<'_>,
         end: usize,
-        room: &mut BatchRoom<W>,
-    ) -> Result<bool, String> {
-        let (team, renames) = (&mut room.team, self.tables.forms.is_some());
-        let fits = self.expand(visited, values, end, team)?
-            && (!renames || self.rename(&visited.layout, values, team)?);
+        room: &mut BatchRoom<'_, W>,
+    ) -> Result<bool, Halt> {
+        let fits = self.expand_batch(visited, values, end, room)?;
         if fits {
-            self.admit_batch(visited, values, end, room)?;
+            self.commit_batch(visited, values, room)?;
         }
         Ok(fits)
     }
 
-    /// Stores and checks the new successors of a batch.
-    pub(super) fn admit_batch<W: Word + std::hash::Hash>(
+    /// Finds the successors of the states from `self.at` to `end`, in canonical form. Returns
+    /// `false` if the ids have outgrown the layout.
+    pub(super) fn expand_batch<W: Word>(
+        &mut self,
+        visited: &Visited<W>,
+        values: &mut Values<'_>,
+        end: usize,
+        room: &mut BatchRoom<'_, W>,
+    ) -> Result<bool, Halt> {
+        let (layout, bottom) = (&visited.layout, self.is_bottom(self.depth));
+        let threads = self.threads(visited);
+        // Successors outside the state constraint are subtracted from the transitions, so all must
+        // be kept.
+        let keeps_duplicates = self.scenario.has_world_boundary();
+        room.team.resize_with(parallel::parts(threads), || Worker::new(keeps_duplicates));
+        let (first, states, parts) = (self.at, end - self.at, room.team.len());
+        for (nth, worker) in room.team.iter_mut().enumerate() {
+            worker.begin(first + nth * states / parts..first + (nth + 1) * states / parts);
+        }
+        let expand = |tables: &Tables, it: &mut Worker<W>| it.expand(tables, visited, bottom);
+        let fits = self.until_complete(layout, values, room, threads, &expand)?;
+        if !fits || self.tables.forms.is_none() {
+            return Ok(fits);
+        }
+        room.team.iter_mut().for_each(Worker::begin_renaming);
+        self.until_complete(layout, values, room, threads, &|tables, it| it.rename(tables, layout))
+    }
+
+    /// Stores and checks the new successors that [`expand_batch`](Self::expand_batch) has found.
+    ///
+    /// # Errors
+    /// Fails if the assumed symmetry does not hold.
+    pub(super) fn commit_batch<W: Word + std::hash::Hash>(
         &mut self,
         visited: &mut Visited<W>,
         values: &Values<'_>,
-        end: usize,
-        room: &mut BatchRoom<W>,
+        room: &mut BatchRoom<'_, W>,
     ) -> Result<(), String> {
-        let BatchRoom { team, outsiders, fresh, most } = room;
-        let outside = self.outside(visited, values, team, outsiders)?;
-        let base = visited.len();
-        let is_outside = |at: usize| outside.get(at).is_some_and(|outside| *outside);
-        let lists: Vec<_> = team.iter().map(|worker| &worker.candidates).collect();
-        visited.admit(&lists, &is_outside, fresh);
-        self.look(visited, team, fresh);
-        let batch = Batch { end, base, fresh, outside: &outside, most: *most };
-        self.commit(visited, values, team, &batch)
+        let successors = room.team.iter().map(|it| it.candidates.keys.len()).sum();
+        let threads = if successors < PARALLEL_FROM { 1 } else { self.threads(visited) };
+        self.commit(visited, values, &mut room.team, room.most, threads)
+    }
+
+    /// Returns the number of threads that the search uses at its current size.
+    fn threads<W: Word>(&self, visited: &Visited<W>) -> usize {
+        self.limits.threads_for(visited.len().max(if self.on_disk { self.len() } else { 0 }))
+    }
+
+    /// Runs `work` on all workers and fills in the entries that they miss, until none is missing.
+    /// Returns `false` if the ids have outgrown the layout.
+    fn until_complete<W: Word>(
+        &mut self,
+        layout: &Layout,
+        values: &mut Values<'_>,
+        room: &mut BatchRoom<'_, W>,
+        threads: usize,
+        work: &(dyn Fn(&Tables, &mut Worker<W>) + Sync),
+    ) -> Result<bool, Halt> {
+        loop {
+            let (tables, team) = (&self.tables, &mut room.team);
+            let unfinished = team.iter().map(Worker::unfinished).sum();
+            let now = if unfinished < PARALLEL_FROM { 1 } else { threads };
+            parallel::for_each(now, team, &|_, worker| work(tables, worker));
+            let own: Vec<_> = team.iter().map(|worker| &worker.expander.misses).collect();
+            let all = room.peers.map(|peers| misses_of_all(peers, values, tables, &own));
+            let all = all.transpose()?;
+            let lists = all.as_ref().map_or(own, |all| all.iter().collect());
+            if lists.iter().all(|misses| misses.is_empty()) {
+                return Ok(true);
+            }
+            values.fill(&mut self.tables, &lists, threads)?;
+            if !layout.holds(values.counts()) {
+                return Ok(false);
+            }
+        }
     }
 
     /// Returns the end of the level that contains `state`, in a search of `states` states.
@@ -483,176 +537,6 @@ impl Core<'_> {
     /// steps.
     pub(super) fn is_bottom(&self, depth: u32) -> bool {
         self.scenario.depth.is_some_and(|most| depth >= most)
-    }
-
-    /// Expands the states from `self.at` to `end`. Returns `false` if the ids have outgrown the
-    /// layout.
-    fn expand<W: Word>(
-        &mut self,
-        visited: &Visited<W>,
-        values: &mut Values<'_>,
-        end: usize,
-        team: &mut [Worker<W>],
-    ) -> Result<bool, String> {
-        team.iter_mut().for_each(Worker::clear);
-        let states = end - self.at;
-        let bottom = self.is_bottom(self.depth);
-        if bottom || states < APART || team.len() == 1 {
-            return self.expand_alone(visited, values, end, bottom, &mut team[0]);
-        }
-        self.expand_as_far_as_known(visited, end, team);
-        self.expand_left_over(visited, values, end, team)
-    }
-
-    /// Expands, in parallel, the states up to `end` for which no table entry is missing.
-    pub(super) fn expand_as_far_as_known<W: Word>(
-        &self,
-        visited: &Visited<W>,
-        end: usize,
-        team: &mut [Worker<W>],
-    ) {
-        let share = (end - self.at).div_ceil(team.len());
-        let part = |number: usize| {
-            let first = (self.at + number * share).min(end);
-            first..(first + share).min(end)
-        };
-        // Successors outside the state constraint are subtracted from the transitions, so all must
-        // be kept.
-        let every = self.scenario.has_world_boundary();
-        let tables = &self.tables;
-        together(true, team.iter_mut(), |number, worker| {
-            worker.expand(tables, visited, part(number), every);
-        });
-    }
-
-    /// Expands the states for which table entries were missing. Returns `false` if the ids have
-    /// outgrown the layout.
-    pub(super) fn expand_left_over<W: Word>(
-        &mut self,
-        visited: &Visited<W>,
-        values: &mut Values<'_>,
-        end: usize,
-        team: &mut [Worker<W>],
-    ) -> Result<bool, String> {
-        let share = (end - self.at).div_ceil(team.len());
-        let mut late = Candidates::none();
-        for (number, worker) in team.iter_mut().enumerate() {
-            if worker.left_over.is_empty() {
-                continue;
-            }
-            late.clear();
-            for at in std::mem::take(&mut worker.left_over) {
-                if !self.expand_one(visited, values, at, false, worker, &mut Every(&mut late))? {
-                    return Ok(false);
-                }
-                late.ends.push(late.keys.len());
-                worker.left_over.push(at);
-            }
-            worker.join((self.at + number * share).min(end), &late);
-        }
-        Ok(true)
-    }
-
-    /// Expands the states from `self.at` to `end` on one thread.
-    pub(super) fn expand_alone<W: Word>(
-        &mut self,
-        visited: &Visited<W>,
-        values: &mut Values<'_>,
-        end: usize,
-        bottom: bool,
-        worker: &mut Worker<W>,
-    ) -> Result<bool, String> {
-        let every = self.scenario.has_world_boundary();
-        let mut candidates = std::mem::replace(&mut worker.candidates, Candidates::none());
-        let mut fits = true;
-        for at in self.at..end {
-            fits = if bottom {
-                self.expand_one(visited, values, at, true, worker, &mut Finder::idle())?
-            } else if every {
-                self.expand_one(visited, values, at, false, worker, &mut Every(&mut candidates))?
-            } else {
-                self.expand_one(visited, values, at, false, worker, &mut candidates)?
-            };
-            if !fits {
-                break;
-            }
-            candidates.ends.push(candidates.keys.len());
-        }
-        candidates.impure.append(&mut worker.candidates.impure);
-        worker.candidates = candidates;
-        Ok(fits)
-    }
-
-    /// Expands one state, filling in missing table entries.
-    fn expand_one<W: Word, S: Successors<W>>(
-        &mut self,
-        visited: &Visited<W>,
-        values: &mut Values<'_>,
-        at: usize,
-        bottom: bool,
-        worker: &mut Worker<W>,
-        successors: &mut S,
-    ) -> Result<bool, String> {
-        let sleep = if bottom { Sleep::none() } else { visited.asleep.of(at) };
-        let here = (visited.keys.get(at), sleep);
-        let layout = &visited.layout;
-        let expander = &mut worker.expander;
-        let mut came = expander.expand(&self.tables, layout, here, bottom, successors);
-        loop {
-            match came {
-                ExpansionResult::Whole { acts, impure } => {
-                    if bottom && acts {
-                        self.findings.cut.insert(Bound::Depth);
-                    }
-                    worker.candidates.impure.extend(impure.then_some(at));
-                    return Ok(true);
-                }
-                ExpansionResult::Short => self.learn(layout, values, here.0, &expander.misses)?,
-            }
-            if !layout.holds(values.counts()) {
-                return Ok(false);
-            }
-            came = expander.resume(&self.tables, layout, here, bottom, successors);
-        }
-    }
-
-    /// Finds, in parallel, the new states of a batch that need a check.
-    fn look<W: Word>(&self, visited: &Visited<W>, team: &mut [Worker<W>], fresh: &[u32]) {
-        let goals_open = !self.goals_open.is_empty();
-        if !self.checked_parts.looks(&self.tables, goals_open) {
-            return;
-        }
-        let known = (&self.tables, &visited.layout, &self.checked_parts);
-        let (mut state, mut place, mut number) = (self.at, 0, 0);
-        let mut parts = Vec::new();
-        for worker in team {
-            let end = place + worker.candidates.keys.len();
-            let end_number = fresh.partition_point(|&fresh| (fresh as usize) < end);
-            let states = worker.candidates.ends.len();
-            parts.push((worker, state, place, number..end_number));
-            (state, place, number) = (state + states, end, end_number);
-        }
-        let apart = fresh.len() >= APART;
-        together(apart, parts.into_iter(), |_, (worker, state, place, numbers)| {
-            let first = numbers.start;
-            worker.look(known, (state, visited), (place, first), &fresh[numbers], goals_open);
-        });
-    }
-
-    /// Fills in the table entries that were missing for a state.
-    pub(super) fn learn<W: Word>(
-        &mut self,
-        layout: &Layout,
-        values: &mut Values<'_>,
-        key: W,
-        misses: &[Miss],
-    ) -> Result<(), String> {
-        layout.unpack(key, &mut self.ids);
-        let slots = &self.ids[..self.scenario.nodes];
-        for &miss in misses {
-            values.fill(&mut self.tables, miss, slots)?;
-        }
-        Ok(())
     }
 
     /// Returns the approximate size in bytes, excluding the states and the values.

@@ -8,7 +8,8 @@
 //!
 //! - [`tables`]: **slots**, and the tables of their transitions.
 //! - [`interned`] gives values ids; [`place`] and [`values`] hold the values.
-//! - [`calls`]: the actions of a slot, and the cached handler calls.
+//! - [`misses`]: missing table entries. [`fill`] computes them from the [`templates`] of each local
+//!   state, which come from the cached handler [`calls`].
 //! - [`key`]: a **key** is a state as one integer; [`wide`] holds keys of more than 128 bits.
 //! - [`sleep`]: sleep sets; [`expand`]: expanding a state by arithmetic on its key.
 //! - [`visited`] and [`parents`]: the visited set, which is also the queue, and each state's
@@ -16,12 +17,12 @@
 //!   selects their width, and [`frontier`] keeps unexpanded keys when only fingerprints are stored.
 //! - [`check`]: which states need their invariants and goals evaluated.
 //! - [`step_check`]: checking refinement mappings on every step.
-//! - [`candidates`] and [`level`]: expanding a level in batches; [`merge`]: committing a batch.
+//! - [`level`]: expanding a level in batches; [`team`] and [`candidates`]: the parts of a batch;
+//!   [`merge`]: committing a batch.
 //! - [`trace`]: rebuilding a trace.
 //! - [`symmetry`]: symmetry reduction and its proof.
 //! - [`obsolete_messages`]: discarding obsolete messages, and its proof.
 //! - [`mod@coverage`]: the coverage report.
-//! - [`team`]: parallel expansion.
 //! - [`large`]: checkpoints, spilling to disk, and distributed search.
 //! - [`rows`]: the underlying memo tables.
 //!
@@ -32,6 +33,7 @@ mod candidates;
 mod check;
 mod coverage;
 mod expand;
+mod fill;
 mod found_states;
 mod frontier;
 mod index;
@@ -40,6 +42,7 @@ mod key;
 pub(super) mod large;
 mod level;
 mod merge;
+mod misses;
 mod obsolete_messages;
 mod parents;
 mod place;
@@ -50,6 +53,7 @@ mod step_check;
 mod symmetry;
 mod tables;
 mod team;
+mod templates;
 mod trace;
 mod tree;
 mod values;

@@ -24,17 +24,33 @@ impl Parents {
     /// Records that the next expanded state had `children` new successors.
     #[inline]
     pub(super) fn push(&mut self, children: u32) {
-        for _ in 0..children {
-            self.bit(true);
+        let mut children = children as usize;
+        while children >= 64 {
+            self.add_bits(u64::MAX, 64);
+            children -= 64;
         }
-        self.bit(false);
+        self.add_bits((1 << children) - 1, children + 1);
         self.expanded += 1;
+    }
+
+    /// Appends the children of the next expanded states.
+    pub(super) fn append(&mut self, later: &Parents) {
+        for (word, &bits) in later.bits.iter().enumerate() {
+            self.add_bits(bits, (later.len - word * 64).min(64));
+        }
+        self.expanded += later.expanded;
+    }
+
+    /// Removes all expanded states.
+    pub(super) fn clear(&mut self) {
+        self.bits.clear();
+        (self.len, self.expanded) = (0, 0);
     }
 
     /// Records the parent of the next new state.
     pub(super) fn add_child_of(&mut self, parent: usize) {
         self.go_to(parent);
-        self.bit(true);
+        self.add_bits(1, 1);
     }
 
     /// Records that the states before `state` have no more children.
@@ -55,13 +71,20 @@ impl Parents {
         (state..self.first).map(|_| 0).chain(parents.skip(passed - children))
     }
 
+    /// Appends the lowest `count` bits of a word, from 1 to 64. Its other bits are zero.
     #[inline]
-    fn bit(&mut self, one: bool) {
-        if self.len.is_multiple_of(64) {
-            self.bits.push(0);
+    fn add_bits(&mut self, bits: u64, count: usize) {
+        let used = self.len % 64;
+        match self.bits.last_mut() {
+            Some(last) if used > 0 => {
+                *last |= bits << used;
+                if used + count > 64 {
+                    self.bits.push(bits >> (64 - used));
+                }
+            }
+            _ => self.bits.push(bits),
         }
-        *self.bits.last_mut().expect("a word") |= u64::from(one) << (self.len % 64);
-        self.len += 1;
+        self.len += count;
     }
 
     /// Returns the states on the path from an initial state to `state`, including both.
@@ -104,7 +127,9 @@ mod tests {
             let mut parents = Parents::of_search(first);
             let mut parent_of = vec![0; first];
             for (state, &count) in children.iter().enumerate() {
-                parents.push(count);
+                let mut later = Parents::default();
+                later.push(count);
+                parents.append(&later);
                 parent_of.extend((0..count).map(|_| state));
             }
             for state in 0..parent_of.len() {

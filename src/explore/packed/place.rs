@@ -2,12 +2,10 @@
 
 use std::sync::{Arc, OnceLock};
 
-use indexmap::IndexMap;
-use rustc_hash::FxBuildHasher;
-
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::rows::{Cells, RowSpan, Rows};
 use crate::explore::packed::tables::{PlaceTable, SlotHead};
+use crate::explore::packed::templates::id;
 use crate::lists::SharedSort;
 use crate::protocol::cluster::Flight;
 use crate::protocol::mail::{Letter, Links, Mailbox};
@@ -20,6 +18,8 @@ use crate::system::untyped::{AnyNode, AnyScenario, Value};
 type Pair = (u32, u32);
 
 /// The interned values of one node.
+// Different threads fill the tables of different nodes, which must not share a cache line.
+#[repr(align(128))]
 pub(super) struct NodeValues {
     me: NodeId,
     /// Local states: protocol state, timers, up or down, and clock.
@@ -31,13 +31,13 @@ pub(super) struct NodeValues {
     /// By mailbox: cached data about it.
     boxes: Vec<MailboxInfo>,
     /// Slots: the pairs without obsolete messages.
-    pub(super) slots: Interned<Pair>,
-    /// Maps a pair with obsolete messages to the slot without them.
-    cleaned: IndexMap<Pair, u32, FxBuildHasher>,
+    pub(super) slots: Vec<Pair>,
+    /// `(mailbox, local state) → slot`, which lacks any obsolete messages of the mailbox.
+    slot_ids: Cells,
     /// The messages that were discarded as obsolete in some local state.
     pub(super) discarded: Interned<u32>,
     /// The messages that one step sent to this node, as a mailbox.
-    batches: Interned<Mailbox<u32>>,
+    pub(super) batches: Interned<Mailbox<u32>>,
     /// `(mailbox, message) → mailbox` with one more copy.
     copies: Rows,
     /// `(mailbox, message) → mailbox` with one copy fewer.
@@ -50,6 +50,7 @@ pub(super) struct NodeValues {
 
 /// Cached data about a mailbox.
 struct MailboxInfo {
+    slots: RowSpan,
     takes: RowSpan,
     puts: RowSpan,
     /// The mailbox with messages in place of ids, built on first use.
@@ -66,8 +67,8 @@ impl NodeValues {
             letters: Interned::default(),
             mails: Interned::default(),
             boxes: Vec::new(),
-            slots: Interned::default(),
-            cleaned: IndexMap::default(),
+            slots: Vec::new(),
+            slot_ids: Cells::default(),
             discarded: Interned::default(),
             batches: Interned::default(),
             copies: Rows::default(),
@@ -79,7 +80,7 @@ impl NodeValues {
 
     /// Returns the local state and the mailbox of a slot.
     pub(super) fn parts(&self, slot: u32) -> Pair {
-        self.slots[slot]
+        self.slots[slot as usize]
     }
 
     pub(super) fn local(&self, local: u32) -> &Shared<AnyNode> {
@@ -107,12 +108,11 @@ impl NodeValues {
         Arc::clone(written)
     }
 
-    /// Returns the deliverable messages of a mailbox, sorted by content.
-    pub(super) fn deliverable(&self, links: Links, mail: u32) -> Vec<u32> {
-        let letters = self.mail(mail).deliverable(links);
-        let mut letters: Vec<u32> = letters.map(|letter| letter.message).collect();
+    /// Writes the deliverable messages of a mailbox to `letters`, sorted by content.
+    pub(super) fn deliverable(&self, links: Links, mail: u32, letters: &mut Vec<u32>) {
+        letters.clear();
+        letters.extend(self.mail(mail).deliverable(links).map(|letter| letter.message));
         letters.shared_sort_by(|&one, &other| self.letter(one).cmp(self.letter(other)));
-        letters
     }
 
     /// Returns whether `node` would handle a message now.
@@ -148,6 +148,7 @@ impl NodeValues {
         let (number, new) = self.mails.add(mail);
         if new {
             let mut known = MailboxInfo {
+                slots: RowSpan::default(),
                 takes: RowSpan::default(),
                 puts: RowSpan::default(),
                 written_out: OnceLock::new(),
@@ -171,36 +172,39 @@ impl NodeValues {
         local: u32,
         mail: u32,
     ) -> u32 {
-        if self.discards {
-            if let Some(known) = self.slots.find(&(local, mail)) {
-                return known;
-            }
-            if let Some(&known) = self.cleaned.get(&(local, mail)) {
-                return known;
-            }
-            let alive = self.without_obsolete(scenario, local, mail);
-            if alive != mail {
-                let slot = self.slot_of(scenario, table, local, alive);
-                self.cleaned.insert((local, mail), slot);
-                return slot;
-            }
+        if let Some(known) = self.slot_ids.get(self.boxes[mail as usize].slots, local) {
+            return known;
         }
-        let (slot, new) = self.slots.add((local, mail));
-        if new {
-            let node = self.local(local);
-            let mut letters = self.mail(mail).deliverable(scenario.links);
-            let waiting = letters.any(|letter| self.takes(scenario, node, letter.message));
-            let defers = node.up && !waiting && !self.mail(mail).is_empty();
-            let waiting = waiting || node.is_working(&scenario.protocol);
-            let outside = !scenario.includes_node(self.me, node);
-            let head = SlotHead::new(local, node.up, outside);
-            table.heads.push(SlotHead { waiting, defers, ..head });
-            if !scenario.clocks.of.is_empty() {
-                table.clocks.push(node.clock.unwrap_or(u64::MAX));
-            }
-            table.held.extend(self.boxes[mail as usize].held.iter());
-        }
+        let alive = if self.discards { self.without_obsolete(scenario, local, mail) } else { mail };
+        let slot = match alive == mail {
+            true => self.add_slot(scenario, table, local, mail),
+            false => self.slot_of(scenario, table, local, alive),
+        };
+        self.slot_ids.put(&mut self.boxes[mail as usize].slots, local, slot);
         slot
+    }
+
+    fn add_slot(
+        &mut self,
+        scenario: &AnyScenario,
+        table: &mut PlaceTable,
+        local: u32,
+        mail: u32,
+    ) -> u32 {
+        let node = self.local(local);
+        let mut letters = self.mail(mail).deliverable(scenario.links);
+        let waiting = letters.any(|letter| self.takes(scenario, node, letter.message));
+        let defers = node.up && !waiting && !self.mail(mail).is_empty();
+        let waiting = waiting || node.is_working(&scenario.protocol);
+        let outside = !scenario.includes_node(self.me, node);
+        let head = SlotHead::new(local, node.up, outside);
+        table.heads.push(SlotHead { waiting, defers, ..head });
+        if !scenario.clocks.of.is_empty() {
+            table.clocks.push(node.clock.unwrap_or(u64::MAX));
+        }
+        table.held.extend_from_slice(&self.boxes[mail as usize].held);
+        self.slots.push((local, mail));
+        id(self.slots.len() - 1)
     }
 
     /// Returns the mailbox without the messages that are obsolete in this local state.
@@ -268,11 +272,11 @@ impl NodeValues {
         &mut self,
         links: Links,
         from: NodeId,
-        sent: impl Iterator<Item = Value>,
+        sent: impl Iterator<Item = u32>,
     ) -> u32 {
         let mut batch = Mailbox::default();
-        for message in sent {
-            batch.put(links, from, self.letters.number_of(Letter { from, message }));
+        for letter in sent {
+            batch.put(links, from, letter);
         }
         self.batches.number_of(batch)
     }
@@ -300,7 +304,7 @@ impl NodeValues {
         let mails = self.mails.capacity()
             * (size_of::<Mailbox<u32>>() + 16 + size_of::<MailboxInfo>())
             + in_mails * size_of::<Letter<u32>>();
-        let pairs = (self.slots.capacity() + self.cleaned.capacity()) * 28;
+        let pairs = self.slots.capacity() * size_of::<Pair>() + self.slot_ids.bytes();
         let memos = self.takes.bytes() + self.copies.bytes() + self.puts.bytes();
         locals + letters + mails + pairs + memos
     }

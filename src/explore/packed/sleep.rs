@@ -22,7 +22,7 @@
 //! the base, the slot before the message arrived. The delivery is awake.
 
 use crate::explore::packed::frontier::Ahead;
-use crate::explore::packed::key::{Layout, Word};
+use crate::explore::packed::key::{Layout, Word, encode_all};
 use crate::explore::packed::tables::Class;
 
 /// The sleep set of a state.
@@ -59,23 +59,24 @@ pub(super) fn bits(node: usize, class: Class) -> u64 {
 
 impl<W: Word> Sleep<W> {
     /// Returns the sleep set with its nodes renamed. `renamed` maps a node and its base to the new
-    /// base.
-    pub(super) fn renamed<E>(
+    /// base, or to `None` to wake the node.
+    pub(super) fn renamed(
         &self,
         layout: &Layout,
         names: &[u8],
-        renamed: impl Fn(usize, u32) -> Result<u32, E>,
-    ) -> Result<Sleep<W>, E> {
+        renamed: impl Fn(usize, u32) -> Option<u32>,
+    ) -> Sleep<W> {
         let (mut nodes, mut bases) = (0, W::default());
         for (node, &to) in names.iter().enumerate() {
             let asleep = self.nodes >> node & EACH;
-            if asleep != 0 {
+            if asleep != 0
+                && let Some(base) = renamed(node, self.base(layout, node))
+            {
                 nodes |= asleep << to;
-                let base = renamed(node, self.base(layout, node))?;
                 bases = bases.flipped(layout.field(to.into()), base);
             }
         }
-        Ok(Sleep { nodes, bases })
+        Sleep { nodes, bases }
     }
 
     /// Serializes the sleep sets of several states.
@@ -169,38 +170,39 @@ impl Form {
     fn of(layout: &Layout) -> Form {
         let nodes = layout.nodes().min(NODES);
         let bases = layout.below(nodes).div_ceil(8) as usize;
-        Form { nodes, bytes: ((4 * nodes).div_ceil(8), bases) }
+        Form { nodes, bytes: ((4 * nodes).div_ceil(8).max(1), bases) }
     }
 
+    #[inline]
     fn size(self) -> usize {
-        (self.bytes.0 + self.bytes.1).max(1)
+        self.bytes.0 + self.bytes.1
     }
 
     /// Packs the bits of the existing nodes, class by class.
+    #[inline]
     fn packed(self, nodes: u64) -> u64 {
         let lane = |class: usize| (nodes >> (class * NODES) & EVERY) << (class * self.nodes);
-        (0..4).map(lane).fold(0, |all, lane| all | lane)
+        lane(0) | lane(1) | lane(2) | lane(3)
     }
 
+    #[inline]
     fn unpacked(self, packed: u64) -> u64 {
         let every = (1 << self.nodes) - 1;
         let lane = |class: usize| (packed >> (class * self.nodes) & every) << (class * NODES);
-        (0..4).map(lane).fold(0, |all, lane| all | lane)
+        lane(0) | lane(1) | lane(2) | lane(3)
     }
 
+    #[inline]
     fn write<W: Word>(self, sleep: &Sleep<W>, to: &mut Vec<u8>) {
-        let end = to.len() + self.size();
-        to.extend_from_slice(&self.packed(sleep.nodes).to_le_bytes()[..self.bytes.0]);
+        self.packed(sleep.nodes).put(self.bytes.0, to);
         sleep.bases.put(self.bytes.1, to);
-        to.resize(end, 0);
     }
 
+    /// Reads the sleep set at the start of `from`.
+    #[inline]
     fn read<W: Word>(self, from: &[u8]) -> Sleep<W> {
-        let (nodes, bases) = from.split_at(self.bytes.0);
-        let mut packed = [0; 8];
-        packed[..nodes.len()].copy_from_slice(nodes);
-        let nodes = self.unpacked(u64::from_le_bytes(packed));
-        Sleep { nodes, bases: W::got(&bases[..self.bytes.1]) }
+        let nodes = self.unpacked(u64::leading(from, self.bytes.0));
+        Sleep { nodes, bases: W::leading(&from[self.bytes.0..], self.bytes.1) }
     }
 }
 
@@ -228,24 +230,30 @@ impl<W: Word> Asleep<W> {
     /// Returns the sleep set of a state.
     #[inline]
     pub(super) fn of(&self, state: usize) -> Sleep<W> {
-        let (at, size) = ((state - self.first) * self.form.size(), self.form.size());
-        match self.now.get(at..at + size) {
-            Some(bytes) => self.form.read(bytes),
-            None => self.form.read(&self.next[at - self.now.len()..][..size]),
-        }
+        let at = (state - self.first) * self.form.size();
+        self.form.read(match at.checked_sub(self.now.len()) {
+            None => &self.now[at..],
+            Some(at) => &self.next[at..],
+        })
     }
 
-    /// Appends the sleep set of the next new state.
+    /// Encodes a sleep set for [`append`](Self::append).
     #[inline]
-    pub(super) fn push(&mut self, sleep: &Sleep<W>) {
-        self.form.write(sleep, &mut self.next);
+    pub(super) fn encode(&self, sleep: &Sleep<W>, to: &mut Vec<u8>) {
+        self.form.write(sleep, to);
+    }
+
+    /// Appends the encoded sleep sets of the next new states.
+    pub(super) fn append(&mut self, encoded: &[u8]) {
+        self.next.extend_from_slice(encoded);
     }
 
     /// Advances to the next state to expand, and frees the levels before it.
     pub(super) fn go_to(&mut self, state: usize) {
         if state >= self.first + self.now.len() / self.form.size() && !self.next.is_empty() {
             self.first += self.now.len() / self.form.size();
-            self.now = std::mem::take(&mut self.next);
+            std::mem::swap(&mut self.now, &mut self.next);
+            self.next.clear();
         }
     }
 
@@ -256,15 +264,15 @@ impl<W: Word> Asleep<W> {
     }
 
     /// Converts all sleep sets to another layout.
-    pub(super) fn again<V: Word>(self, from: &Layout, to: &Layout) -> Asleep<V> {
+    pub(super) fn again<V: Word>(self, from: &Layout, to: &Layout, threads: usize) -> Asleep<V> {
         let (old, form) = (self.form, Form::of(to));
         let level = |bytes: Vec<u8>| {
-            let mut again = Vec::with_capacity(bytes.len() / old.size() * form.size());
-            for bytes in bytes.chunks_exact(old.size()) {
-                let Sleep::<W> { nodes, bases } = old.read(bytes);
-                form.write(&Sleep::<V> { nodes, bases: from.again(bases, to) }, &mut again);
-            }
-            again
+            encode_all(bytes.len() / old.size(), form.size(), threads, &|states, encoded| {
+                for state in states {
+                    let Sleep::<W> { nodes, bases } = old.read(&bytes[state * old.size()..]);
+                    form.write(&Sleep::<V> { nodes, bases: from.again(bases, to) }, encoded);
+                }
+            })
         };
         let (first, now, next) = (self.first, level(self.now), level(self.next));
         Asleep { form, first, now, next, word: std::marker::PhantomData }
@@ -350,10 +358,10 @@ mod tests {
         let mut asleep = Asleep::new(&narrow);
         asleep.begin_with(Some(&Sleep::none()));
         assert!(same(&asleep.of(0), &Sleep::none()));
-        sleeps[1..4].iter().for_each(|sleep| asleep.push(sleep));
+        asleep.append(&Sleep::write_all(&narrow, &sleeps[1..4]));
         assert!((1..4).all(|at| same(&asleep.of(at), &sleeps[at])));
         asleep.go_to(1);
-        sleeps[4..].iter().for_each(|sleep| asleep.push(sleep));
+        asleep.append(&Sleep::write_all(&narrow, &sleeps[4..]));
         asleep.go_to(2);
         assert!((1..7).all(|at| same(&asleep.of(at), &sleeps[at])));
         assert_eq!(
@@ -362,7 +370,7 @@ mod tests {
             "64 bits for 16 nodes, and 48 for their bases"
         );
         let wide = Layout::tight(&[32; 20]);
-        let again = asleep.again::<u128>(&narrow, &wide);
+        let again = asleep.again::<u128>(&narrow, &wide, 2);
         for (at, sleep) in sleeps.iter().enumerate().skip(1) {
             let bases = |node| (again.of(at).base(&wide, node), sleep.base(&narrow, node));
             assert!((0..16).all(|node| bases(node).0 == bases(node).1));

@@ -5,12 +5,11 @@
 //! once for each combination of the parts that it reads, and the specification once for each pair
 //! of abstract states.
 
-use std::cell::RefCell;
 
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::explore::packed::candidates::Finder;
+use crate::explore::packed::candidates::Candidates;
 use crate::explore::packed::expand::{Expander, ExpansionResult};
 use crate::explore::packed::key::Word;
 use crate::explore::packed::level::Core;
@@ -115,22 +114,15 @@ impl Core<'_> {
         let Some(check) = &mut self.step_check else { return Ok(()) };
         check.limit_caches();
         let (layout, here) = (&visited.layout, visited.keys.get(at));
-        let successors = RefCell::new(Vec::new());
-        let collect = |key, _| {
-            successors.borrow_mut().push(key);
-            false
-        };
-        let mut sink = Finder { wanted: &collect, found: None };
-        let awake = (here, Sleep::none());
-        if check.expander.expand(&self.tables, layout, awake, false, &mut sink)
-            == ExpansionResult::Short
-        {
+        let (awake, mut successors) = ((here, Sleep::none()), Candidates::new());
+        let expanded = check.expander.expand(&self.tables, layout, awake, false, &mut successors);
+        if expanded == ExpansionResult::Short || !successors.holes.is_empty() {
             return Err("a step that the refinement mapping must see was skipped".to_string());
         }
         layout.unpack(here, &mut self.ids);
         let Some(from) = check.index_of(&self.tables, values, &self.ids) else { return Ok(()) };
         let mut found = Vec::new();
-        for key in successors.take() {
+        for key in successors.keys {
             layout.unpack(key, &mut self.ids);
             if let Some(to) = check.index_of(&self.tables, values, &self.ids) {
                 for violation in check.violations(self.scenario, from, to) {

@@ -4,11 +4,12 @@
 //! in flight to it. Nodes interact only through messages, so a global state is a tuple of slots,
 //! and the actions of a node are a function of its slot. The tables hold these functions for the
 //! slots seen so far. They contain no protocol values, and expansion reads nothing else. A missing
-//! entry is a [`Miss`], which [`Values`](super::values::Values) fills in.
+//! entry is a [`Miss`], which [`fill`](super::fill) resolves.
 //!
 //! Here, `ledger` is the id of a state's budget usage, and `watches` the id of its monitors.
 
 use crate::explore::packed::key::{Layout, Word};
+use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::rows::{Cells, RowSpan, Rows, Slim};
 use crate::explore::packed::symmetry::canonical::CanonicalForms;
 
@@ -74,6 +75,8 @@ pub(super) struct Offers {
 
 /// The tables of one node's slots.
 #[derive(Debug, Default, Hash)]
+// Different threads fill the tables of different nodes, which must not share a cache line.
+#[repr(align(128))]
 pub(super) struct PlaceTable {
     /// By slot.
     pub(super) heads: Vec<SlotHead>,
@@ -95,6 +98,18 @@ pub(super) struct PlaceTable {
     pub(super) clocks: Vec<u64>,
 }
 
+impl PlaceTable {
+    /// Returns the outcomes of an action, or none if they are not known yet.
+    #[inline]
+    pub(super) fn outcomes_of<'a>(&'a self, action: &'a Action) -> &'a [ActionOutcome] {
+        match action.count {
+            0 => &[],
+            1 => std::slice::from_ref(&action.only),
+            count => &self.outcomes[action.only.to as usize..][..count as usize],
+        }
+    }
+}
+
 /// The data of a slot that expansion reads first.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct SlotHead {
@@ -102,9 +117,9 @@ pub(super) struct SlotHead {
     pub(super) actions: u32,
     /// The number of actions before its inputs, and after them.
     pub(super) count: (u32, u32),
-    /// The number of transitions of its plain actions; [`UNKNOWN`] until it is needed.
+    /// The number of transitions of its plain actions.
     pub(super) plain: u32,
-    /// Its first special action, once the plain ones are counted.
+    /// Its first special action.
     pub(super) specials: u32,
     /// The number of special actions before its inputs, and after them.
     pub(super) special: (u32, u32),
@@ -132,7 +147,7 @@ impl SlotHead {
         SlotHead {
             actions: UNKNOWN,
             count: (0, 0),
-            plain: UNKNOWN,
+            plain: 0,
             specials: 0,
             special: (0, 0),
             arrivals: RowSpan::default(),
@@ -150,9 +165,10 @@ impl SlotHead {
 /// Something that can happen at a slot.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct Action {
-    /// Identifies the action across the slots of one node.
+    /// Identifies the action across the slots of one node; see
+    /// [`ActionKind`](super::templates::ActionKind).
     pub(super) what: u32,
-    /// The number of outcomes; 0 until it is first taken.
+    /// The number of outcomes; 0 until the handler is called.
     pub(super) count: u32,
     /// Its only outcome. If there are several, `to` is the index of the first in
     /// [`PlaceTable::outcomes`].
@@ -160,16 +176,17 @@ pub(super) struct Action {
 }
 
 impl Action {
-    /// Sets the outcomes.
-    pub(super) fn leads_to(&mut self, count: u32, only: ActionOutcome) {
-        (self.count, self.only) = (count, only);
+    /// Creates an action whose handler was not called yet. `conditions` is the id of the extra with
+    /// its cost and its guard.
+    pub(super) fn without_outcomes(what: u32, conditions: u32) -> Action {
+        Action { what, count: 0, only: ActionOutcome { to: UNKNOWN, post: 0, extra: conditions } }
     }
 }
 
 /// One outcome of an action.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct ActionOutcome {
-    /// The node's slot after it.
+    /// The node's slot after it; [`UNKNOWN`] until it is first taken.
     pub(super) to: u32,
     /// The id of what it sends to other nodes, or 0.
     pub(super) post: u32,
@@ -261,41 +278,43 @@ impl Extra {
 /// Added to a bound's number, in place of a ledger, if that bound forbids a cost.
 pub(super) const FORBIDDEN: u32 = u32::MAX - 0xFF;
 
-/// A table entry that expansion needs, and that is not filled in yet.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Miss {
-    /// The actions of a slot.
-    Actions { node: u32, slot: u32 },
-    /// The action of an input at a slot.
-    Input { node: u32, slot: u32, input: u32 },
-    /// The outcomes of an action.
-    Outcomes { node: u32, slot: u32, action: u32 },
-    /// The slot after a batch of messages arrives.
-    Arrival { node: u32, slot: u32, batch: u32 },
-    /// The budget usage after a cost.
-    Cost { ledger: u32, cost: u32 },
-    /// The monitors after an observation.
-    Observed { watches: u32, observed: u32 },
-    /// Which of a slot's actions are plain.
-    Plain { node: u32, slot: u32 },
-    /// Whether an input is offered at a node in the current state.
-    Offer { node: u32, input: u32 },
-    /// The kind of a slot, which is the same for all its images under renamings.
-    Kind { node: u32, slot: u32 },
-    /// The image of a slot under a renaming.
-    Renamed { node: u32, slot: u32, by: u16 },
-    /// The images of a ledger under all renamings.
-    Ledger { ledger: u32 },
-    /// The renamings that sort nodes whose kinds compare as in `pattern`.
-    Order { pattern: u32 },
-}
-
 impl Tables {
-    /// Returns the number of states that a stored state represents. It is 1 without symmetry
-    /// reduction.
+    /// Returns the field of a key that depends on an entry that was missing, and the bits that
+    /// change in it.
     #[inline]
-    pub(super) fn stands_for<W: Word>(&self, layout: &Layout, key: W) -> Result<u64, Miss> {
-        self.forms.as_ref().map_or(Ok(1), |forms| forms.stands_for(layout, key))
+    pub(super) fn change(&self, miss: Miss) -> (usize, u32) {
+        let (field, before, after) = match miss {
+            Miss::Target { node, slot, action, nth } => {
+                let place = &self.places[usize::from(node)];
+                let after = place.outcomes_of(&place.actions[action as usize])[nth as usize].to;
+                (usize::from(node), slot, (after != UNKNOWN).then_some(after))
+            }
+            Miss::Arrival { node, slot, batch } => {
+                let place = &self.places[usize::from(node)];
+                let after = place.arrivals.get(place.heads[slot as usize].arrivals, batch);
+                (usize::from(node), slot, after)
+            }
+            Miss::Observed { watches, observed } => {
+                (self.places.len() + 1, watches, self.observations.get(watches, observed))
+            }
+            _ => unreachable!("no field of a key depends on {miss:?}"),
+        };
+        (field, before ^ after.expect("the entry was filled in"))
+    }
+
+    /// Returns the number of states that a stored state represents, or records what is missing. It
+    /// is 1 without symmetry reduction.
+    #[inline]
+    pub(super) fn stands_for<W: Word>(
+        &self,
+        layout: &Layout,
+        key: W,
+        misses: &mut Misses,
+    ) -> Option<u64> {
+        match &self.forms {
+            None => Some(1),
+            Some(forms) => forms.stands_for(layout, key, misses),
+        }
     }
 
     /// Returns the size in bytes.

@@ -1,185 +1,167 @@
-//! Parallel expansion of a batch, with the same result as on one thread.
+//! The work on one part of a batch. The parts run in parallel, and change no shared table.
 //!
-//! Each worker expands a range of the batch's states without changing the tables. States that need
-//! a missing entry are left over, and one thread expands them afterwards. The successors are then
-//! joined in the order of their states, so state numbers and reports do not depend on the number of
-//! threads. Only slot ids might, and those are never reported.
+//! A part is a range of states, and its results are in the order of those states. Joining the parts
+//! in order therefore gives the same result however the batch was split.
 
-use crate::explore::packed::candidates::{Candidates, Every};
-use crate::explore::packed::check::{CheckedParts, CheckedState};
+use std::ops::Range;
+
+use indexmap::IndexSet;
+use rustc_hash::FxBuildHasher;
+
+use crate::explore::packed::candidates::{Candidates, Origin};
 use crate::explore::packed::expand::{Expander, ExpansionResult};
 use crate::explore::packed::key::{Layout, Word};
+use crate::explore::packed::merge::NewStates;
+use crate::explore::packed::sleep::Sleep;
+use crate::explore::packed::symmetry::canonical::CanonicalState;
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::visited::Visited;
 
-/// The buffers of one thread.
+/// One part of a batch, with buffers that are reused from batch to batch.
+// Different threads write to different workers, which must not share a cache line.
+#[repr(align(128))]
 pub(super) struct Worker<W> {
+    pub(super) states: Range<usize>,
     pub(super) expander: Expander,
-    /// The successors of its states, in order.
+    /// The successors of its states. Once all are expanded, they are in the order of the states.
     pub(super) candidates: Candidates<W>,
-    /// The states for which table entries were missing.
-    pub(super) left_over: Vec<usize>,
-    /// The new states that need a check, by index among the new states of the batch.
-    pub(super) news: Vec<u32>,
-    /// By successor: how many states it represents. Empty without symmetry reduction.
-    pub(super) stand_for: Vec<u8>,
-    /// Scratch space for [`join`](Self::join).
-    joined: Candidates<W>,
+    /// By state: the range of its successors.
+    pub(super) spans: Vec<(u32, u32)>,
+    /// The states that wait for table entries, or later the successors that wait for their images.
+    waiting: Vec<u32>,
+    /// Whether a state was expanded after a later one.
+    unordered: bool,
+    /// Scratch space for ordering the successors.
+    ordered: Candidates<W>,
+    /// Whether a state at the depth bound has an enabled step.
+    pub(super) acts: bool,
+    /// The states in which a nondeterministic handler ran.
+    pub(super) impure: Vec<usize>,
+    /// By successor: whether it is outside the state constraint. It may be empty if none is.
+    pub(super) outside: Vec<bool>,
+    /// A cache of successors that are outside a constraint on global states.
+    pub(super) outsiders: IndexSet<W, FxBuildHasher>,
+    /// Why the constraint is not symmetric, if it is not.
+    pub(super) asymmetry: Option<String>,
+    pub(super) new: NewStates,
 }
 
 impl<W: Word> Worker<W> {
-    pub(super) fn new() -> Worker<W> {
+    /// Creates a worker. Unless `keeps_duplicates` is set, it may leave out repeated successors.
+    pub(super) fn new(keeps_duplicates: bool) -> Worker<W> {
         Worker {
+            states: 0..0,
             expander: Expander::default(),
-            candidates: Candidates::new(),
-            left_over: Vec::new(),
-            news: Vec::new(),
-            stand_for: Vec::new(),
-            joined: Candidates::new(),
+            candidates: match keeps_duplicates {
+                true => Candidates::new(),
+                false => Candidates::without_recent_duplicates(),
+            },
+            spans: Vec::new(),
+            waiting: Vec::new(),
+            unordered: false,
+            ordered: Candidates::new(),
+            acts: false,
+            impure: Vec::new(),
+            outside: Vec::new(),
+            outsiders: IndexSet::default(),
+            asymmetry: None,
+            new: NewStates::default(),
         }
     }
 
-    /// Clears the data of the last batch.
-    pub(super) fn clear(&mut self) {
+    /// Starts on these states.
+    pub(super) fn begin(&mut self, states: Range<usize>) {
         self.candidates.clear();
-        self.left_over.clear();
-        self.news.clear();
+        self.spans.clear();
+        self.spans.resize(states.len(), (0, 0));
+        self.waiting.clear();
+        self.waiting.extend(0..states.len() as u32);
+        self.impure.clear();
+        self.outside.clear();
         self.expander.counted.clear();
+        (self.states, self.unordered, self.acts) = (states, false, false);
         self.expander.outsiders = false;
     }
 
-    /// Expands these states, and leaves over those for which table entries are missing.
-    pub(super) fn expand(
-        &mut self,
-        tables: &Tables,
-        visited: &Visited<W>,
-        states: std::ops::Range<usize>,
-        every: bool,
-    ) {
-        let Worker { expander, candidates, left_over, .. } = self;
-        for at in states {
-            let from = candidates.keys.len();
-            let here = (visited.keys.get(at), visited.asleep.of(at));
-            let layout = &visited.layout;
-            let came = match every {
-                true => expander.expand(tables, layout, here, false, &mut Every(candidates)),
-                false => expander.expand(tables, layout, here, false, candidates),
-            };
-            match came {
-                ExpansionResult::Whole { impure, .. } => {
-                    candidates.impure.extend(impure.then_some(at))
+    /// Returns the number of states or successors that are not finished.
+    pub(super) fn unfinished(&self) -> usize {
+        self.waiting.len() + self.candidates.holes.len()
+    }
+
+    /// Expands as many states as the tables allow, and records the entries that are missing. At the
+    /// depth bound, which `bottom` indicates, it only looks for enabled steps.
+    pub(super) fn expand(&mut self, tables: &Tables, visited: &Visited<W>, bottom: bool) {
+        let Worker { expander, candidates, waiting, .. } = self;
+        let layout = &visited.layout;
+        expander.misses.clear();
+        candidates.patch(tables, layout);
+        let mut still_waiting = 0;
+        for nth in 0..waiting.len() {
+            let (state, first) = (waiting[nth], candidates.keys.len());
+            let at = self.states.start + state as usize;
+            let sleep = if bottom { Sleep::none() } else { visited.asleep.of(at) };
+            candidates.state = at as u32;
+            match expander.expand(tables, layout, (visited.keys.get(at), sleep), bottom, candidates)
+            {
+                ExpansionResult::Whole { acts, impure } => {
+                    self.spans[state as usize] = (first as u32, candidates.keys.len() as u32);
+                    self.acts |= acts;
+                    if impure {
+                        self.impure.push(at);
+                    }
                 }
                 ExpansionResult::Short => {
-                    candidates.take_back(from);
-                    left_over.push(at);
+                    candidates.take_back(first);
+                    waiting[still_waiting] = state;
+                    still_waiting += 1;
                 }
             }
-            candidates.ends.push(candidates.keys.len());
+        }
+        waiting.truncate(still_waiting);
+        self.unordered |= still_waiting > 0;
+        if self.unfinished() == 0 && std::mem::take(&mut self.unordered) {
+            self.order_successors();
         }
     }
 
-    /// Merges `late`, the successors of the left-over states, into the others in state order.
-    /// `first` is this worker's first state.
-    pub(super) fn join(&mut self, first: usize, late: &Candidates<W>) {
-        self.joined.clear();
-        let mut left_over = self.left_over.iter().enumerate().peekable();
-        for state in 0..self.candidates.ends.len() {
-            match left_over.next_if(|(_, at)| **at == first + state) {
-                Some((late_at, _)) => self.joined.add(late, late_at),
-                None => self.joined.add(&self.candidates, state),
+    /// Puts the successors in the order of their states.
+    fn order_successors(&mut self) {
+        let Worker { candidates, ordered, .. } = self;
+        ordered.clear();
+        for span in &mut self.spans {
+            let first = ordered.keys.len() as u32;
+            for at in span.0 as usize..span.1 as usize {
+                ordered.keys.push(candidates.keys[at]);
+                ordered.origins.push(candidates.origins[at]);
             }
+            *span = (first, ordered.keys.len() as u32);
         }
-        self.joined.impure.extend(self.candidates.impure.iter().chain(&late.impure));
-        self.candidates.swap(&mut self.joined);
+        std::mem::swap(&mut candidates.keys, &mut ordered.keys);
+        std::mem::swap(&mut candidates.origins, &mut ordered.origins);
     }
 
-    /// Finds the new states that need a check among this worker's candidates.
-    ///
-    /// `fresh` lists its new candidates. `place` is the index of its first candidate in the batch,
-    /// and `number` the index of its first new state among the new states.
-    pub(super) fn look(
-        &mut self,
-        (tables, layout, checked_parts): (&Tables, &Layout, &CheckedParts),
-        (first, visited): (usize, &Visited<W>),
-        (place, number): (usize, usize),
-        fresh: &[u32],
-        goals_open: bool,
-    ) {
-        let mut from = 0;
-        for (nth, &fresh) in fresh.iter().enumerate() {
-            let at = fresh as usize - place;
-            while self.candidates.ends[from] <= at {
-                from += 1;
-            }
-            let before = visited.keys.get(first + from);
-            let (key, node) = (self.candidates.keys[at], usize::from(self.candidates.via[at]));
-            let state = CheckedState { layout, key, before, node };
-            if checked_parts.may_need_check(tables, &state, goals_open) {
-                self.news.push((number + nth) as u32);
-            }
-        }
-    }
-}
-
-/// Calls `work` on each item: in parallel if `apart` is set, and otherwise in order.
-pub(super) fn together<T: Send>(
-    apart: bool,
-    things: impl ExactSizeIterator<Item = T>,
-    work: impl Fn(usize, T) + Sync,
-) {
-    if !apart || things.len() < 2 {
-        things.enumerate().for_each(|(at, thing)| work(at, thing));
-        return;
-    }
-    let work = &work;
-    rayon::in_place_scope(|scope| {
-        let mut things = things.enumerate();
-        let first = things.next();
-        for (at, thing) in things {
-            scope.spawn(move |_| work(at, thing));
-        }
-        if let Some((at, thing)) = first {
-            work(at, thing);
-        }
-    });
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::explore::packed::sleep::Sleep;
-
-    #[test]
-    fn each_thing_is_worked_on_once_by_its_number() {
-        for apart in [false, true] {
-            for count in 0..5 {
-                let mut things = vec![0; count];
-                together(apart, things.iter_mut(), |at, thing: &mut usize| *thing += at + 1);
-                assert_eq!(things, (1..=count).collect::<Vec<_>>());
-            }
-        }
+    /// Starts to replace the successors with their canonical forms.
+    pub(super) fn begin_renaming(&mut self) {
+        self.waiting.extend(0..self.candidates.keys.len() as u32);
     }
 
-    #[test]
-    fn successors_of_states_left_over_come_where_they_belong() {
-        let mut worker = Worker::<u64>::new();
-        let list = |of: &mut Candidates<u64>, keys: &[u64]| {
-            for &key in keys {
-                of.keys.push(key);
-                of.via.push(0);
-                of.sleep.push(Sleep::none());
-            }
-            of.ends.push(of.keys.len());
-        };
-        for keys in [&[1, 2][..], &[], &[5], &[]] {
-            list(&mut worker.candidates, keys);
-        }
-        worker.left_over = vec![11, 13];
-        let mut late = Candidates::new();
-        list(&mut late, &[3, 4]);
-        list(&mut late, &[6]);
-        worker.join(10, &late);
-        assert_eq!(worker.candidates.keys, [1, 2, 3, 4, 5, 6]);
-        assert_eq!(worker.candidates.ends, [2, 4, 5, 6]);
+    /// Renames as many successors as the tables allow, and records the entries that are missing.
+    pub(super) fn rename(&mut self, tables: &Tables, layout: &Layout) {
+        let forms = tables.forms.as_ref().expect("symmetry reduction is in use");
+        let (Candidates { keys, origins, .. }, misses) =
+            (&mut self.candidates, &mut self.expander.misses);
+        misses.clear();
+        self.waiting.retain(|&at| {
+            let Some(CanonicalState { key, by, stands_for }) =
+                forms.canonical_form(layout, keys[at as usize], misses)
+            else {
+                return true;
+            };
+            let Origin { sleep, node, .. } = origins[at as usize];
+            let (node, stands_for) = (forms.group.node(by, node.into()) as u8, stands_for as u8);
+            (keys[at as usize], origins[at as usize]) =
+                (key, Origin { sleep, node, stands_for, by });
+            false
+        });
     }
 }

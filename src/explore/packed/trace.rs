@@ -8,11 +8,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::explore::packed::candidates::Finder;
-use crate::explore::packed::expand::{Expander, ExpansionResult};
+use crate::explore::packed::candidates::Candidates;
+use crate::explore::packed::expand::Expander;
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::large::window::Untraced;
 use crate::explore::packed::level::Core;
+use crate::explore::packed::misses::Misses;
 use crate::explore::packed::sleep::Sleep;
 use crate::explore::packed::symmetry::canonical::CanonicalState;
 use crate::explore::packed::tables::{IMPURE, UNKNOWN};
@@ -26,6 +27,7 @@ pub(super) struct StepNumbers {
     pub(super) node: usize,
     /// The node's slot before the step.
     pub(super) slot: u32,
+    /// The action, as in [`Action::what`](super::tables::Action::what).
     pub(super) action: u32,
     /// The index of the action's outcome, or [`UNCHOSEN`].
     pub(super) nth: u32,
@@ -53,14 +55,10 @@ impl Core<'_> {
     pub(super) fn blame<W: Word>(&mut self, visited: &Visited<W>, values: &Values<'_>, at: usize) {
         let is_impure = |_, [node, action, nth]: [u32; 3]| {
             let place = &self.tables.places[node as usize];
-            let action = place.actions[action as usize];
-            let extra = match action.count {
-                1 => action.only.extra,
-                _ => place.outcomes[(action.only.to + nth) as usize].extra,
-            };
+            let extra = place.outcomes_of(&place.actions[action as usize])[nth as usize].extra;
             self.tables.extras[extra as usize].odd & IMPURE != 0
         };
-        let Some((_, step)) = self.seek(&visited.layout, visited.keys.get(at), is_impure) else {
+        let Some((_, step)) = self.seek(&visited.layout, visited.keys.get(at), &is_impure) else {
             return;
         };
         let violation = values.impurity(step);
@@ -77,7 +75,7 @@ impl Core<'_> {
         (from, key): (usize, W),
     ) {
         let is_it = |next, _| self.stored_as(&visited.layout, next).is_some_and(|it| it.0 == key);
-        match self.seek(&visited.layout, visited.keys.get(from), is_it) {
+        match self.seek(&visited.layout, visited.keys.get(from), &is_it) {
             Some((_, step)) => self.trace(visited, violation, from, step),
             None => self.lose(violation),
         }
@@ -129,7 +127,7 @@ impl Core<'_> {
     /// Returns the canonical form of a state, and the renaming that produces it.
     fn stored_as<W: Word>(&self, layout: &Layout, key: W) -> Option<(W, u16)> {
         let Some(forms) = &self.tables.forms else { return Some((key, 0)) };
-        let CanonicalState { key, by, .. } = forms.canonical_form(layout, key).ok()?;
+        let CanonicalState { key, by, .. } = forms.canonical_form(layout, key, &mut Misses::default())?;
         Some((key, by))
     }
 
@@ -163,7 +161,7 @@ impl Core<'_> {
         for nth in 0..length {
             let is_next =
                 |key, _| self.stored_as(layout, key).is_some_and(|(key, _)| is_next(nth, key));
-            let (key, step) = self.seek(layout, here, is_next)?;
+            let (key, step) = self.seek(layout, here, &is_next)?;
             steps.push(StepNumbers { by: names, ..step });
             let (stored, by) = self.stored_as(layout, key)?;
             here = stored;
@@ -179,20 +177,22 @@ impl Core<'_> {
         &self,
         layout: &Layout,
         from: W,
-        wanted: impl Fn(W, [u32; 3]) -> bool,
+        wanted: &dyn Fn(W, [u32; 3]) -> bool,
     ) -> Option<(W, StepNumbers)> {
-        let mut finder = Finder { wanted: &wanted, found: None };
         // This also tries steps that were asleep. Their missing table entries can be skipped,
         // because they lead to states that were already known.
+        let mut successors = Candidates::with_steps();
         let here = (from, Sleep::none());
-        let mut expander = Expander::default();
-        let mut came = expander.expand(&self.tables, layout, here, false, &mut finder);
-        while came == ExpansionResult::Short && finder.found.is_none() {
-            expander.skip();
-            came = expander.resume(&self.tables, layout, here, false, &mut finder);
+        Expander::default().expand(&self.tables, layout, here, false, &mut successors);
+        let Candidates { keys, steps, holes, .. } = successors;
+        for (at, (key, step @ [node, action, nth])) in (0..).zip(keys.into_iter().zip(steps?)) {
+            if holes.iter().all(|(hole, _)| *hole != at) && wanted(key, step) {
+                let node = node as usize;
+                let action = self.tables.places[node].actions[action as usize].what;
+                let slot = from.field(layout.field(node));
+                return Some((key, StepNumbers { node, slot, action, nth, by: 0 }));
+            }
         }
-        let (key, [node, action, nth]) = finder.found?;
-        let slot = from.field(layout.field(node as usize));
-        Some((key, StepNumbers { node: node as usize, slot, action, nth, by: 0 }))
+        None
     }
 }

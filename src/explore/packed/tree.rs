@@ -40,7 +40,7 @@ struct Numbered<S> {
 
 impl<S: Narrow> Default for Numbered<S> {
     fn default() -> Self {
-        Numbered { values: KeyList::new(size_of::<S>()), index: Index::new(1) }
+        Numbered { values: KeyList::new(size_of::<S>()), index: Index::default() }
     }
 }
 

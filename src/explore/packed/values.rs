@@ -1,29 +1,29 @@
-//! The values that ids refer to, and the code that fills in missing table entries.
+//! The values that ids refer to.
 //!
 //! A handler's result is cached by local state and cause, because it does not depend on the
 //! mailbox, the budgets, the monitors or other nodes. Handlers are called through [`Node::happen`],
-//! and their effects are applied by the same [`Mailbox`], [`Ledger`] and [`Audience`] as in `World`
-//! and `Situation`.
+//! and their effects are applied by the same [`Mailbox`], [`Ledger`] and `Audience` as in `World` and
+//! `Situation`.
 
 use std::sync::Arc;
 
-use crate::explore::packed::interned::Interned;
-use crate::explore::packed::large::miss_log::log_miss;
+use crate::explore::packed::interned::{Interned, Lookup};
 use crate::explore::packed::place::{NodeValues, held_words};
 use crate::explore::packed::rows::Rows;
 use crate::explore::packed::symmetry::proof::{ValueImages, input_renamed};
 use crate::explore::packed::tables::{
-    Class, Extra, FORBIDDEN, IMPURE, Miss, OUTSIDE, Offers, PlaceTable, Tables, UNKNOWN, UNSEEN,
+    Class, Extra, FORBIDDEN, IMPURE, OUTSIDE, Offers, PlaceTable, Tables, UNKNOWN, UNSEEN,
 };
+use crate::explore::packed::templates::{ActionKind, Templates};
 use crate::explore::packed::trace::{StepNumbers, UNCHOSEN};
 use crate::protocol::node::Panicked;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::budget::{Bound, Charge, Ledger};
 use crate::scenario::{Offered, To};
-use crate::system::monitors::{Audience, Shown};
+use crate::system::monitors::Shown;
 use crate::system::situation::{MailFate, Situation};
 use crate::system::untyped::{
-    AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value,
+    AnyAct, AnyNode, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value,
 };
 
 /// The interned values of one search.
@@ -50,7 +50,6 @@ pub(super) struct Values<'a> {
     pub(super) handler_calls: u64,
     /// The nondeterministic handler calls: the local state, the step, and the difference.
     pub(super) impure: Vec<(u32, AnyStep, String)>,
-    pub(super) out: AnyOutbox,
     /// The images of values under renamings, if symmetry reduction is in use.
     pub(super) names: Option<ValueImages>,
     /// The table misses since the last checkpoint, if the search writes checkpoints.
@@ -69,8 +68,7 @@ pub(super) struct Calls {
     /// By call: the start and length of its range in `answers`.
     pub(super) ranges: Vec<(u32, u32)>,
     pub(super) answers: Vec<HandlerAnswer>,
-    /// By action: what it does.
-    pub(super) actions: Vec<ActionKind>,
+    pub(super) templates: Templates,
 }
 
 /// The cause of a handler call.
@@ -84,15 +82,6 @@ pub(super) enum Cause {
     Input(u32),
     /// A tick, a crash or a restart.
     Other(AnyAct),
-}
-
-/// What an action does to the slot.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum ActionKind {
-    /// A message is delivered, dropped or duplicated.
-    Letter(MailFate, u32),
-    /// A handler is called for the cause with this id, which is not a message.
-    Call(u32),
 }
 
 /// The result of a handler call for one combination of choices.
@@ -167,7 +156,6 @@ impl<'a> Values<'a> {
             inputs: inputs.collect(),
             handler_calls: 0,
             impure: Vec::new(),
-            out: scenario.outbox(),
             names: None,
             miss_log: None,
         };
@@ -222,7 +210,7 @@ impl<'a> Values<'a> {
             ids.push(place.slot_of(self.scenario, &mut tables.places[at], local, mail));
         }
         ids.push(self.ledger(tables, Arc::clone(ledger), panicked.clone()));
-        ids.push(self.watch(tables, Arc::clone(watches)));
+        ids.push(self.watch(tables, self.watches.look_up(Arc::clone(watches))));
         ids
     }
 
@@ -256,85 +244,12 @@ impl<'a> Values<'a> {
         AnyWorld { nodes, mail }
     }
 
-    /// Fills in a missing table entry.
-    ///
-    /// # Errors
-    /// Fails if the assumed symmetry does not hold.
-    pub(super) fn fill(
-        &mut self,
-        tables: &mut Tables,
-        miss: Miss,
-        slots: &[u32],
-    ) -> Result<(), String> {
-        if let Some(miss_log) = &mut self.miss_log {
-            log_miss(miss, slots, miss_log);
-        }
-        match miss {
-            Miss::Actions { node, slot } => {
-                if tables.places[node as usize].heads[slot as usize].actions == UNKNOWN {
-                    self.find_actions(tables, node as usize, slot)?;
-                }
-            }
-            Miss::Input { node, slot, input } => {
-                let table = &tables.places[node as usize];
-                if table.inputs.get(table.heads[slot as usize].inputs, input).is_none() {
-                    let action = self.input_action(tables, node as usize, slot, input)?;
-                    let table = &mut tables.places[node as usize];
-                    table.inputs.put(&mut table.heads[slot as usize].inputs, input, action);
-                }
-            }
-            Miss::Outcomes { node, slot, action } => {
-                if tables.places[node as usize].actions[action as usize].count == 0 {
-                    self.find_outcomes(tables, node as usize, slot, action)?;
-                }
-            }
-            Miss::Arrival { node, slot, batch } => {
-                let table = &mut tables.places[node as usize];
-                if table.arrivals.get(table.heads[slot as usize].arrivals, batch).is_none() {
-                    let place = &mut self.places[node as usize];
-                    let (local, mail) = place.parts(slot);
-                    let mail = place.filled(self.scenario, mail, batch);
-                    let after = place.slot_of(self.scenario, table, local, mail);
-                    let row = &mut table.heads[slot as usize].arrivals;
-                    table.arrivals.put(row, batch, after);
-                }
-            }
-            Miss::Plain { node, slot } => {
-                if tables.places[node as usize].heads[slot as usize].plain == UNKNOWN {
-                    self.find_plain(tables, node as usize, slot);
-                }
-            }
-            Miss::Cost { ledger, cost } => {
-                if tables.costs.get(ledger, cost).is_none() {
-                    let after = self.charged(tables, ledger, cost);
-                    tables.costs.put(ledger, cost, after);
-                }
-            }
-            Miss::Observed { watches, observed } => match self.names {
-                Some(_) if tables.observations.get(watches, observed).is_none() => {
-                    self.observe_under_renamings(tables, watches, observed)?;
-                }
-                _ => {
-                    self.seen_from(tables, watches, observed);
-                }
-            },
-            Miss::Offer { node, input } => self.find_offer(tables, node as usize, input, slots)?,
-            Miss::Kind { node, slot } => self.find_kind(tables, node as usize, slot),
-            Miss::Renamed { node, slot, by } => self.find_image(tables, node as usize, slot, by)?,
-            Miss::Ledger { ledger } => self.find_ledgers(tables, ledger)?,
-            Miss::Order { pattern } => {
-                tables.forms.as_mut().expect("symmetry reduction is in use").find_order(pattern);
-            }
-        }
-        Ok(())
-    }
-
     /// Returns the step for a cause at a node, without choices.
     pub(super) fn seen_step(&self, me: NodeId, what: u32) -> AnyStep {
         AnyStep::new(me, self.act_of(me, &self.calls[me.index()].causes[what]))
     }
 
-    fn act_of(&self, me: NodeId, what: &Cause) -> AnyAct {
+    pub(super) fn act_of(&self, me: NodeId, what: &Cause) -> AnyAct {
         match what {
             Cause::Letter(letter) => {
                 let letter = self.places[me.index()].letter(*letter);
@@ -362,23 +277,20 @@ impl<'a> Values<'a> {
         let StepNumbers { node: at, slot, action, nth, .. } = step;
         let me = NodeId::at(at);
         let calls = &self.calls[at];
-        let what = match calls.actions[action as usize] {
-            ActionKind::Letter(MailFate::Deliver, letter) => {
-                let what = calls.causes.find(&Cause::Letter(letter));
-                what.expect("a message that was delivered")
-            }
-            ActionKind::Letter(fate, letter) => {
-                let letter = self.places[at].letter(letter);
-                return AnyStep::new(me, fate.of(letter.from, letter.message.clone()));
-            }
-            ActionKind::Call(what) => what,
-        };
+        let kind = ActionKind::of(action);
+        if let ActionKind::Letter(fate, letter) = kind
+            && kind.is_link_fault()
+        {
+            let letter = self.places[at].letter(letter);
+            return AnyStep::new(me, fate.of(letter.from, letter.message.clone()));
+        }
+        let what = self.cause_of(at, kind).and_then(|cause| calls.causes.find(&cause));
+        let what = what.expect("an action that was taken");
         if nth == UNCHOSEN {
             return self.seen_step(me, what);
         }
         let (local, _) = self.places[at].parts(slot);
-        let known = calls.known.get(local, what).expect("an action that was taken");
-        let (first, _) = calls.ranges[known as usize];
+        let (first, _) = calls.results(local, what);
         let choices = calls.answers[(first + nth) as usize].choices.to_vec();
         AnyStep { choices, ..self.seen_step(me, what) }
     }
@@ -423,7 +335,7 @@ impl<'a> Values<'a> {
     }
 
     /// Returns the budget usage after a cost, or the bound that forbids it.
-    fn charged(&mut self, tables: &mut Tables, ledger: u32, cost: u32) -> u32 {
+    pub(super) fn charged(&mut self, tables: &mut Tables, ledger: u32, cost: u32) -> u32 {
         let (spent, _) = self.ledgers[ledger].clone();
         let (cost, step) = (&self.costs[cost], &self.charged_for[cost as usize]);
         if let Cost::Panicked(node, panicked) = cost {
@@ -474,32 +386,13 @@ impl<'a> Values<'a> {
         number
     }
 
-    /// Returns the monitors after an observation.
-    pub(super) fn seen_from(&mut self, tables: &mut Tables, watches: u32, observed: u32) -> u32 {
-        if let Some(known) = tables.observations.get(watches, observed) {
-            return known;
-        }
-        let after = self.seen(tables, watches, observed);
-        tables.observations.put(watches, observed, after);
-        after
-    }
-
-    fn seen(&mut self, tables: &mut Tables, watches: u32, observed: u32) -> u32 {
-        let Observation { node, act, events, local } = self.observations[observed].clone();
-        let mut after = self.watches[watches].as_ref().clone();
-        self.out.begin(node, None);
-        self.out.events = events;
-        // Monitors do not observe ticks, so a tick replaces a step of which only the events are
-        // observed.
-        let step = AnyStep::new(node, act.unwrap_or(AnyAct::Tick));
-        let state = self.places[node.index()].local(local);
-        Audience::new(&self.scenario.protocol, &[], &mut after, &mut Shown::default())
-            .attend(&step, state, &self.out);
-        self.watch(tables, Arc::new(after))
-    }
-
-    fn watch(&mut self, tables: &mut Tables, watches: Arc<Vec<AnyWatch>>) -> u32 {
-        let (number, new) = self.watches.add(watches);
+    /// Interns the states of the monitors.
+    pub(super) fn watch(
+        &mut self,
+        tables: &mut Tables,
+        watches: Lookup<Arc<Vec<AnyWatch>>>,
+    ) -> u32 {
+        let (number, new) = self.watches.resolve(watches);
         if new {
             let broken = self.watches[number].iter().any(|watch| watch.broken.is_some());
             tables.broken.push(broken);
@@ -531,7 +424,7 @@ impl<'a> Values<'a> {
     }
 
     /// Caches whether an input is offered at a node when the nodes are in these slots.
-    fn find_offer(
+    pub(super) fn find_offer(
         &mut self,
         tables: &mut Tables,
         at: usize,
@@ -583,7 +476,7 @@ impl<'a> Values<'a> {
         let places = self.places.iter().map(|place| place.bytes(sizes)).sum::<usize>();
         let calls = self.calls.iter().map(|calls| {
             calls.answers.capacity() * size_of::<HandlerAnswer>()
-                + calls.actions.capacity() * size_of::<ActionKind>()
+                + calls.templates.bytes()
                 + calls.known.bytes()
                 + calls.ranges.capacity() * 8
         });
@@ -601,8 +494,13 @@ impl Calls {
             known: Rows::default(),
             ranges: Vec::new(),
             answers: Vec::new(),
-            actions: Vec::new(),
+            templates: Templates::default(),
         }
+    }
+
+    /// Returns the start and the length of the range in `answers` of a call that was made.
+    pub(super) fn results(&self, local: u32, cause: u32) -> (u32, u32) {
+        self.ranges[self.known.get(local, cause).expect("the handler was called") as usize]
     }
 }
 

@@ -5,13 +5,12 @@
 //! state with a known fingerprint then counts as visited, and exact keys are kept only for
 //! unexpanded states.
 
-use crate::explore::packed::candidates::Candidates;
 use crate::explore::packed::frontier::Ahead;
-use crate::explore::packed::index::{CandidateLists, Index};
+use crate::explore::packed::index::Index;
 use crate::explore::packed::key::{KeyList, Layout, Word};
 use crate::explore::packed::sleep::{Asleep, Sleep};
-use crate::explore::packed::team::together;
 use crate::explore::packed::tree::Tree;
+use crate::explore::parallel;
 
 /// The states found so far, in keys of one width.
 #[derive(Debug)]
@@ -76,11 +75,11 @@ impl<W: Word> StoredAs<W> {
 }
 
 impl<W: Word> Visited<W> {
-    /// Creates an empty set, with an index shard for each thread.
-    pub(super) fn new(layout: Layout, threads: usize) -> Visited<W> {
+    /// Creates an empty set.
+    pub(super) fn new(layout: Layout) -> Visited<W> {
         let keys = StoredAs::new(&layout);
         let asleep = Asleep::new(&layout);
-        Visited { layout, keys, asleep, index: Index::new(threads) }
+        Visited { layout, keys, asleep, index: Index::default() }
     }
 
     /// Returns the number of states.
@@ -157,11 +156,11 @@ impl<W: Word> Visited<W> {
     }
 
     /// Indexes the restored states.
-    pub(super) fn index_all(&mut self) {
+    pub(super) fn index_all(&mut self, threads: usize) {
         let StoredAs::Exact { stored, .. } = &self.keys else {
             unreachable!("fingerprints never go to disk");
         };
-        self.index.take_over(stored);
+        self.index.take_over(stored, threads);
     }
 
     /// Returns the size of a key and its sleep set in bytes.
@@ -169,45 +168,31 @@ impl<W: Word> Visited<W> {
         self.layout.stride() + self.asleep.bytes_of_a_state()
     }
 
-    /// Inserts the new candidates in order, except skipped ones, and writes their indices to
-    /// `fresh`.
-    pub(super) fn admit(
-        &mut self,
-        lists: &[&Candidates<W>],
-        skipped: &(dyn Fn(usize) -> bool + Sync),
-        fresh: &mut Vec<u32>,
-    ) {
+    /// Inserts the new keys of all lists in order, and returns their indices in each list. Each list
+    /// comes with the flags of the keys to skip, which may be empty.
+    pub(super) fn admit(&mut self, lists: &[(&[W], &[bool])], threads: usize) -> Vec<Vec<u32>> {
         match &mut self.keys {
             StoredAs::Exact { stored, tree } => {
-                let mut rooms: Vec<Vec<W::Stored>> = lists.iter().map(|_| Vec::new()).collect();
-                let mut first = 0;
-                let folded: Vec<_> = lists
-                    .iter()
-                    .zip(&mut rooms)
-                    .map(|(list, room)| {
-                        let begin = first;
-                        first += list.keys.len();
-                        W::all_folded(&list.keys, &|at| skipped(begin + at), tree, room)
-                    })
-                    .collect();
-                self.index.admit(stored, &CandidateLists { lists: &folded, skipped }, fresh);
+                let (mut rooms, mut folded) = (vec![Vec::new(); lists.len()], Vec::new());
+                for (&(keys, skipped), room) in lists.iter().zip(&mut rooms) {
+                    folded.push((W::all_folded(keys, skipped, tree, room), skipped));
+                }
+                self.index.admit(stored, &folded, threads)
             }
             StoredAs::Prints { bits, prints, ahead } => {
-                let mut rooms: Vec<Vec<u128>> = lists.iter().map(|_| Vec::new()).collect();
+                let (mut rooms, mut printed) = (vec![Vec::new(); lists.len()], Vec::new());
                 let (bits, layout) = (*bits, &self.layout);
-                together(true, lists.iter().zip(&mut rooms), |_, (list, room)| {
-                    room.extend(list.keys.iter().map(|&key| layout.print(key, bits)));
+                parallel::for_each(threads, &mut rooms, &|at, room: &mut Vec<u128>| {
+                    *room = lists[at].0.iter().map(|&key| layout.print(key, bits)).collect();
                 });
-                let printed: Vec<&[u128]> = rooms.iter().map(|room| &room[..]).collect();
-                self.index.admit(prints, &CandidateLists { lists: &printed, skipped }, fresh);
-                let (mut list, mut first) = (0, 0);
-                for &place in &*fresh {
-                    while place as usize - first >= lists[list].keys.len() {
-                        first += lists[list].keys.len();
-                        list += 1;
-                    }
-                    ahead.push(lists[list].keys[place as usize - first]);
+                for (room, &(_, skipped)) in rooms.iter().zip(lists) {
+                    printed.push((&room[..], skipped));
                 }
+                let fresh = self.index.admit(prints, &printed, threads);
+                for (fresh, (keys, _)) in fresh.iter().zip(lists) {
+                    fresh.iter().for_each(|&at| ahead.push(keys[at as usize]));
+                }
+                fresh
             }
         }
     }
@@ -227,30 +212,35 @@ impl<W: Word> Visited<W> {
     }
 
     /// Converts the states to another layout.
-    pub(super) fn repacked<V: Word>(mut self, layout: Layout) -> Visited<V> {
+    pub(super) fn repacked<V: Word>(mut self, layout: Layout, threads: usize) -> Visited<V> {
         self.index.clear();
         let Visited { layout: old, keys, asleep, mut index } = self;
         let keys = match keys {
             StoredAs::Exact { stored, tree } => {
                 let mut new = Tree::default();
-                let again =
-                    |key| old.again::<W, V>(W::unfolded(key, &tree), &layout).folded(&mut new);
-                let stored = stored.changed(V::stride(&layout), again);
-                index.rebuild(&stored);
+                let again = |key| old.again::<W, V>(W::unfolded(key, &tree), &layout);
+                let stride = V::stride(&layout);
+                let stored = if const { V::BITS <= u128::BITS } {
+                    let narrow = |key| again(key).known(&new).expect("a narrow key needs no tree");
+                    stored.changed_in_parallel(stride, threads, narrow)
+                } else {
+                    stored.changed(stride, |key| again(key).folded(&mut new))
+                };
+                index.rebuild(&stored, threads);
                 StoredAs::Exact { stored, tree: new }
             }
             StoredAs::Prints { bits, prints, ahead } => {
-                index.rebuild(&prints);
+                index.rebuild(&prints, threads);
                 let ahead = ahead.changed(|key| old.again(key, &layout));
                 StoredAs::Prints { bits, prints, ahead }
             }
         };
-        let asleep = asleep.again(&old, &layout);
+        let asleep = asleep.again(&old, &layout, threads);
         Visited { layout, keys, asleep, index }
     }
 
     /// Replaces the stored keys with fingerprints of `bits` bits.
-    pub(super) fn printed(self, bits: u32) -> Visited<W> {
+    pub(super) fn printed(self, bits: u32, threads: usize) -> Visited<W> {
         let Visited { layout, keys, asleep, mut index } = self;
         let keys = match keys {
             StoredAs::Exact { stored, tree } => {
@@ -258,7 +248,7 @@ impl<W: Word> Visited<W> {
                 let ahead = asleep.like(|at| W::unfolded(stored.get(at), &tree));
                 let print = |key| layout.print(W::unfolded(key, &tree), bits);
                 let prints = stored.changed(bits.div_ceil(8) as usize, print);
-                index.rebuild(&prints);
+                index.rebuild(&prints, threads);
                 StoredAs::Prints { bits, prints, ahead }
             }
             printed @ StoredAs::Prints { .. } => printed,
@@ -282,25 +272,23 @@ mod tests {
         (0..count).map(step).collect()
     }
 
-    fn listed<W: Word>(keys: &[W]) -> Candidates<W> {
-        let mut list = Candidates::new();
-        list.keys.extend_from_slice(keys);
-        list
-    }
-
-    fn admit<W: Word>(visited: &mut Visited<W>, parts: &[&[W]], skipped: &[usize]) -> Vec<u32> {
-        let lists: Vec<_> = parts.iter().map(|part| listed(part)).collect();
-        let lists: Vec<_> = lists.iter().collect();
-        let mut fresh = Vec::new();
-        visited.admit(&lists, &|at| skipped.contains(&at), &mut fresh);
-        fresh
+    /// Admits each part on its own thread, and returns the indices of the new keys among all.
+    fn admit<W: Word>(visited: &mut Visited<W>, parts: &[&[W]], skipped: &[bool]) -> Vec<u32> {
+        let mut lists: Vec<_> = parts.iter().map(|part| (*part, &[][..])).collect();
+        lists[0].1 = skipped;
+        let (mut all, mut first) = (Vec::new(), 0);
+        for (fresh, part) in visited.admit(&lists, parts.len()).into_iter().zip(parts) {
+            all.extend(fresh.into_iter().map(|at| first + at));
+            first += part.len() as u32;
+        }
+        all
     }
 
     #[test]
     fn each_state_is_admitted_once_in_the_order_it_came_whatever_the_threads() {
         for threads in [1, 2, 3, 7] {
             let layout = Layout::tight(&[1 << 16, 1 << 16]);
-            let mut visited = Visited::<u64>::new(layout, threads);
+            let mut visited = Visited::<u64>::new(layout);
             let (mut known, mut order) = (BTreeSet::new(), Vec::new());
             for candidates in walk(60_000, 30_000).chunks(777) {
                 let expected: Vec<u32> = (0..candidates.len())
@@ -309,8 +297,9 @@ mod tests {
                     .collect();
                 order.extend(expected.iter().map(|&at| candidates[at as usize]));
                 let (one, other) = candidates.split_at(candidates.len() / 3);
-                assert_eq!(admit(&mut visited, &[one, &[], other], &[]), expected);
-                assert_eq!(admit(&mut visited, &[other, one], &[]), [0; 0]);
+                let parts: Vec<_> = candidates.chunks(candidates.len().div_ceil(threads)).collect();
+                assert_eq!(admit(&mut visited, &parts, &[]), expected);
+                assert_eq!(admit(&mut visited, &[other, &[], one], &[]), [0; 0]);
             }
             let all: Vec<u64> = (0..visited.len()).map(|at| visited.keys.get(at)).collect();
             assert_eq!(all, order);
@@ -324,8 +313,8 @@ mod tests {
 
     #[test]
     fn skipped_candidates_stay_out() {
-        let mut visited = Visited::<u128>::new(Layout::tight(&[1 << 30, 1 << 30, 1 << 30]), 2);
-        assert_eq!(admit(&mut visited, &[&[5, 6, 5], &[7]], &[1]), [0, 3]);
+        let mut visited = Visited::<u128>::new(Layout::tight(&[1 << 30, 1 << 30, 1 << 30]));
+        assert_eq!(admit(&mut visited, &[&[5, 6, 5], &[7]], &[false, true]), [0, 3]);
         assert!(visited.contains(5) && visited.contains(7) && !visited.contains(6));
     }
 
@@ -335,12 +324,12 @@ mod tests {
         let layout = Layout::tight(&[1 << 32, 1 << 32, 1 << 32, 1 << 31, 1 << 32, 1 << 32]);
         let keys: Vec<Wide<4>> =
             (0..5_000).map(|at| layout.pack(&[&ids(at)[..], &[at % 3, at % 7]].concat())).collect();
-        let mut visited = Visited::<Wide<4>>::new(layout.clone(), 2);
+        let mut visited = Visited::<Wide<4>>::new(layout.clone());
         assert!(!visited.contains(keys[0]));
         assert_eq!(admit(&mut visited, &[&keys[..9], &keys[9..]], &[]).len(), 5_000);
         assert_eq!(admit(&mut visited, &[&keys], &[]), [0; 0]);
         let wider = Layout::tight(&[1 << 32; 6]);
-        let visited = visited.repacked::<Wide<8>>(wider.clone());
+        let visited = visited.repacked::<Wide<8>>(wider.clone(), 2);
         for (at, &key) in keys.iter().enumerate() {
             let key = layout.again(key, &wider);
             assert!(visited.contains(key) && visited.looks_like(at, key));
@@ -353,13 +342,13 @@ mod tests {
         for (bits, lost) in [(128, false), (64, false), (8, true)] {
             let layout = Layout::tight(&[200, 300]);
             let keys: Vec<u64> = (0..5_000).map(|at| layout.pack(&[at % 200, at / 200])).collect();
-            let mut visited = Visited::<u64>::new(layout.clone(), 2);
+            let mut visited = Visited::<u64>::new(layout.clone());
             visited.begin_with(0);
-            let mut visited = visited.printed(bits);
+            let mut visited = visited.printed(bits, 2);
             let fresh = admit(&mut visited, &[&keys[..77], &keys[77..]], &[]);
             assert_eq!(fresh.len() < 4_999, lost, "{} at {bits} bits", fresh.len());
             let wide = Layout::tight(&[1 << 32, 1 << 31]);
-            let visited = visited.repacked::<u128>(wide.clone());
+            let visited = visited.repacked::<u128>(wide.clone(), 2);
             assert!(keys.iter().all(|&key| visited.contains(layout.again(key, &wide))));
             for (nth, place) in fresh.into_iter().enumerate() {
                 let key = layout.again(keys[place as usize], &wide);
@@ -371,12 +360,12 @@ mod tests {
     #[test]
     fn states_stay_known_in_another_layout() {
         let narrow = Layout::tight(&[200, 300]);
-        let mut visited = Visited::<u64>::new(narrow.clone(), 2);
+        let mut visited = Visited::<u64>::new(narrow.clone());
         let ids = |at: u32| [at % 200, at / 200];
         let candidates: Vec<u64> = (0..50_000).map(|at| narrow.pack(&ids(at))).collect();
         admit(&mut visited, &[&candidates], &[]);
         let wide = Layout::tight(&[1 << 32, 1 << 31]);
-        let visited = visited.repacked::<u128>(wide.clone());
+        let visited = visited.repacked::<u128>(wide.clone(), 2);
         assert!((0..50_000).all(|at| visited.contains(wide.pack(&ids(at)))));
         assert!(!visited.contains(wide.pack(&[199, 1_000])));
     }

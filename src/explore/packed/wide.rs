@@ -80,12 +80,12 @@ impl<const N: usize> Word for Wide<N> {
 
     fn all_folded<'a>(
         words: &'a [Self],
-        skipped: &dyn Fn(usize) -> bool,
+        skipped: &[bool],
         tree: &mut Tree,
         room: &'a mut Vec<u64>,
     ) -> &'a [u64] {
         let words = words.iter().enumerate();
-        room.extend(words.map(|(at, word)| if skipped(at) { 0 } else { tree.fold(&word.0) }));
+        room.extend(words.map(|(at, word)| if skipped.get(at) == Some(&true) { 0 } else { tree.fold(&word.0) }));
         room
     }
 

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use crate::explore::coverage::{MOST, Sort, reading};
 use crate::explore::packed::place::NodeValues;
 use crate::explore::packed::tables::{Tables, UNKNOWN};
-use crate::explore::packed::values::{ActionKind, Cause, HandlerAnswer, Values};
+use crate::explore::packed::templates::ActionKind;
+use crate::explore::packed::values::{Cause, HandlerAnswer, Values};
 use crate::protocol::NodeId;
 use crate::protocol::mail::Links;
 use crate::scenario::budget::{Faults, Ledger};
@@ -270,7 +271,7 @@ fn node_snapshot(values: &Values<'_>, tables: &Tables, at: usize) -> NodeCoverag
         mailbox_count: place.mails.len(),
         causes: causes.collect(),
         calls: call_snapshots(values, at),
-        faults: fault_snapshots(values, tables, at),
+        faults: fault_snapshots(tables, at),
     }
 }
 
@@ -299,16 +300,16 @@ fn call_snapshots(values: &Values<'_>, at: usize) -> Vec<CallSnapshot> {
 }
 
 /// Returns the losses and duplications of messages at one node.
-fn fault_snapshots(values: &Values<'_>, tables: &Tables, at: usize) -> Vec<(u32, bool)> {
+fn fault_snapshots(tables: &Tables, at: usize) -> Vec<(u32, bool)> {
     let place = &tables.places[at];
     let mut snapshot = Vec::new();
     for head in place.heads.iter().filter(|head| head.actions != UNKNOWN) {
         let actions = head.actions..head.actions + head.count.0;
         for action in actions.filter(|action| place.actions[*action as usize].count > 0) {
-            match values.calls[at].actions[action as usize] {
+            match ActionKind::of(place.actions[action as usize].what) {
                 ActionKind::Letter(MailFate::Drop, _) => snapshot.push((head.local, true)),
                 ActionKind::Letter(MailFate::Duplicate, _) => snapshot.push((head.local, false)),
-                ActionKind::Letter(MailFate::Deliver, _) | ActionKind::Call(_) => {}
+                ActionKind::Letter(MailFate::Deliver, _) | ActionKind::Input(_) | ActionKind::Call(_) => {}
             }
         }
     }

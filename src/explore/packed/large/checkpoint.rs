@@ -278,7 +278,7 @@ impl Core<'_> {
     ) -> io::Result<Option<String>> {
         let archive = self.archive.as_ref().expect("an archive");
         let all = 0..archive.len();
-        self.states.clear(self.limits);
+        self.states.clear();
         let tables = self.bytes() + values.bytes();
         // With a folder to spill to, the caller has checked that they fit.
         let most = self.limits.bytes.filter(|_| self.limits.spill.is_none());
@@ -299,7 +299,7 @@ impl Core<'_> {
             }
         }
         self.parents.go_to(self.at);
-        in_any_width!(&mut self.states, visited => visited.index_all());
+        in_any_width!(&mut self.states, visited => visited.index_all(self.limits.threads_for(visited.len())));
         self.on_disk = false;
         Ok(None)
     }

@@ -7,55 +7,71 @@ use std::hash::{Hash, Hasher};
 
 use rustc_hash::FxHasher;
 
-use crate::explore::packed::large::encoding::{put_number, try_number};
-use crate::explore::packed::tables::{Miss, Tables};
+use crate::explore::packed::interned::Interned;
+use crate::explore::packed::large::encoding::{put_number, put_part, try_number, try_part};
+use crate::explore::packed::misses::{Miss, Misses};
+use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
 use crate::protocol::node::asked;
 
-/// Appends a miss to the log. `slots` are the nodes' slots when it occurred.
-pub(crate) fn log_miss(miss: Miss, slots: &[u32], to: &mut Vec<u8>) {
-    let (numbers, slots): (&[u32], &[u32]) = match miss {
-        Miss::Actions { node, slot } => (&[0, node, slot], &[]),
-        Miss::Input { node, slot, input } => (&[1, node, slot, input], &[]),
-        Miss::Outcomes { node, slot, action } => (&[2, node, slot, action], &[]),
-        Miss::Arrival { node, slot, batch } => (&[3, node, slot, batch], &[]),
-        Miss::Cost { ledger, cost } => (&[4, ledger, cost], &[]),
-        Miss::Observed { watches, observed } => (&[5, watches, observed], &[]),
-        Miss::Plain { node, slot } => (&[6, node, slot], &[]),
-        Miss::Offer { node, input } => (&[7, node, input], slots),
-        Miss::Kind { node, slot } => (&[8, node, slot], &[]),
-        Miss::Renamed { node, slot, by } => (&[9, node, slot, by.into()], &[]),
-        Miss::Ledger { ledger } => (&[10, ledger], &[]),
-        Miss::Order { pattern } => (&[11, pattern], &[]),
-    };
-    numbers.iter().chain(slots).for_each(|number| put_number(*number as usize, to));
-}
-
-/// Reads the next miss, and the slots if its entry depends on them. Returns `None` if it is
-/// malformed.
-fn try_miss(bytes: &mut &[u8], slots: &mut [u32]) -> Option<Miss> {
-    let mut next = || u32::try_from(try_number(bytes)?).ok();
-    let miss = match next()? {
-        0 => Miss::Actions { node: next()?, slot: next()? },
-        1 => Miss::Input { node: next()?, slot: next()?, input: next()? },
-        2 => Miss::Outcomes { node: next()?, slot: next()?, action: next()? },
-        3 => Miss::Arrival { node: next()?, slot: next()?, batch: next()? },
-        4 => Miss::Cost { ledger: next()?, cost: next()? },
-        5 => Miss::Observed { watches: next()?, observed: next()? },
-        6 => Miss::Plain { node: next()?, slot: next()? },
-        7 => Miss::Offer { node: next()?, input: next()? },
-        8 => Miss::Kind { node: next()?, slot: next()? },
-        9 => Miss::Renamed { node: next()?, slot: next()?, by: next()?.try_into().ok()? },
-        10 => Miss::Ledger { ledger: next()? },
-        11 => Miss::Order { pattern: next()? },
-        _ => return None,
-    };
-    if let Miss::Offer { .. } = miss {
-        for slot in slots {
-            *slot = next()?;
+/// Appends misses that are filled together to the log, without duplicates.
+pub(crate) fn log_misses(lists: &[&Misses], nodes: usize, to: &mut Vec<u8>) {
+    let (mut logged, mut part) = (Interned::default(), Vec::new());
+    for list in lists {
+        for &miss in list.iter() {
+            let mut of_state: &[u32] = &[];
+            let numbers: &[u32] = match miss {
+                Miss::Offer { node, input, slots } => {
+                    of_state = &list.slots[slots as usize..][..nodes];
+                    &[0, node.into(), input]
+                }
+                _ if !logged.add(miss).1 => continue,
+                Miss::Actions { node, slot, ledger } => &[1, node.into(), slot, ledger],
+                Miss::Input { node, slot, input } => &[2, node.into(), slot, input],
+                Miss::Outcomes { node, slot, action } => &[3, node.into(), slot, action],
+                Miss::Target { node, slot, action, nth } => &[4, node.into(), slot, action, nth],
+                Miss::Arrival { node, slot, batch } => &[5, node.into(), slot, batch],
+                Miss::Renamed { node, slot, by } => &[6, node.into(), slot, by.into()],
+                Miss::Cost { ledger, cost } => &[7, ledger, cost],
+                Miss::Observed { watches, observed } => &[8, watches, observed],
+                Miss::Ledger { ledger } => &[9, ledger],
+                Miss::Order { pattern } => &[10, pattern],
+            };
+            numbers.iter().chain(of_state).for_each(|it| put_number(*it as usize, &mut part));
         }
     }
-    Some(miss)
+    put_part(&part, to);
+}
+
+/// Reads what one call of [`log_misses`] wrote. Returns `None` if it is malformed.
+pub(super) fn try_misses(log: &mut &[u8], nodes: usize) -> Option<Misses> {
+    let (mut bytes, mut misses) = (try_part(log)?, Misses::default());
+    while !bytes.is_empty() {
+        let mut next = || u32::try_from(try_number(&mut bytes)?).ok();
+        let kind = next()?;
+        let node = if kind <= 6 { next().filter(|it| (*it as usize) < nodes)? as u8 } else { 0 };
+        let miss = match kind {
+            0 => {
+                let input = next()?;
+                let slots: Option<Vec<u32>> = (0..nodes).map(|_| next()).collect();
+                misses.push_offer(node, input, &slots?);
+                continue;
+            }
+            1 => Miss::Actions { node, slot: next()?, ledger: next()? },
+            2 => Miss::Input { node, slot: next()?, input: next()? },
+            3 => Miss::Outcomes { node, slot: next()?, action: next()? },
+            4 => Miss::Target { node, slot: next()?, action: next()?, nth: next()? },
+            5 => Miss::Arrival { node, slot: next()?, batch: next()? },
+            6 => Miss::Renamed { node, slot: next()?, by: next()?.try_into().ok()? },
+            7 => Miss::Cost { ledger: next()?, cost: next()? },
+            8 => Miss::Observed { watches: next()?, observed: next()? },
+            9 => Miss::Ledger { ledger: next()? },
+            10 => Miss::Order { pattern: next()? },
+            _ => return None,
+        };
+        misses.push(miss);
+    }
+    Some(misses)
 }
 
 impl Values<'_> {
@@ -74,12 +90,11 @@ impl Values<'_> {
         miss_log: &mut &[u8],
         bytes: usize,
     ) -> bool {
-        let mut slots = vec![0; self.places.len()];
         let rest = miss_log.len().saturating_sub(bytes);
         while miss_log.len() > rest {
-            let Some(miss) = try_miss(miss_log, &mut slots) else { return false };
+            let Some(misses) = try_misses(miss_log, self.places.len()) else { return false };
             // If an earlier entry has changed, a miss may refer to an id that does not exist.
-            if !matches!(asked(|| self.fill(tables, miss, &slots)), Ok(Ok(()))) {
+            if !matches!(asked(|| self.fill(tables, &[&misses], 1)), Ok(Ok(()))) {
                 return false;
             }
         }

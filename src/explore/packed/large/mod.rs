@@ -13,7 +13,7 @@ mod block;
 mod checkpoint;
 mod encoding;
 pub(crate) mod identity;
-mod lockstep;
+pub(super) mod lockstep;
 pub(super) mod miss_log;
 mod owned;
 mod rounds;
@@ -147,7 +147,7 @@ impl Core<'_> {
     }
 
     fn free_memory(&mut self) {
-        self.states.clear(self.limits);
+        self.states.clear();
         (self.parents, self.measured) = (Parents::default(), (0, 0));
         if self.limits.bytes.is_some_and(|most| self.checked_parts.bytes() > most / 8) {
             self.checked_parts.forget_tuples();

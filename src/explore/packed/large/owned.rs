@@ -4,7 +4,6 @@
 use std::io;
 
 use crate::explore::Limits;
-use crate::explore::packed::candidates::Candidates;
 use crate::explore::packed::found_states::{FoundStates, in_any_width};
 use crate::explore::packed::key::{Layout, Word, folded};
 use crate::explore::packed::large::encoding::{read_keys, write_keys};
@@ -40,6 +39,7 @@ impl ByOwner {
 /// The states that this worker owns.
 pub(super) struct OwnedStates {
     states: FoundStates,
+    threads: usize,
     /// The number of states when the tables were last measured, and their size in bytes.
     measured: (usize, usize),
 }
@@ -49,7 +49,8 @@ impl OwnedStates {
     pub(super) fn new(fields: usize, limits: &Limits) -> OwnedStates {
         let layout = Layout::tight(&vec![1; fields]);
         OwnedStates {
-            states: FoundStates::Narrow(Visited::new(layout, limits.threads)),
+            states: FoundStates::Narrow(Visited::new(layout)),
+            threads: limits.threads,
             measured: (0, 0),
         }
     }
@@ -57,15 +58,15 @@ impl OwnedStates {
     /// Inserts lists of keys that are packed like `window`. Returns 1 for each key that was known,
     /// and 0 for each new one.
     pub(super) fn admit(&mut self, window: &FoundStates, lists: &[Vec<u8>]) -> Vec<Vec<u8>> {
-        self.states.pack_like(window);
+        self.states.pack_like(window, self.threads);
         in_any_width!(&mut self.states, visited => {
-            let list = |keys: &Vec<u8>| Candidates::of_keys(read_keys(keys, &visited.layout));
-            let lists: Vec<_> = lists.iter().map(list).collect();
-            let mut fresh = Vec::new();
-            visited.admit(&lists.iter().collect::<Vec<_>>(), &|_| false, &mut fresh);
-            let mut known = vec![1; lists.iter().map(|list| list.keys.len()).sum()];
-            fresh.iter().for_each(|place| known[*place as usize] = 0);
-            lists.iter().map(|list| known.drain(..list.keys.len()).collect()).collect()
+            let keys: Vec<_> = lists.iter().map(|it| read_keys(it, &visited.layout)).collect();
+            let lists: Vec<_> = keys.iter().map(|keys| (&keys[..], &[][..])).collect();
+            let mut known: Vec<_> = keys.iter().map(|keys| vec![1; keys.len()]).collect();
+            for (fresh, known) in visited.admit(&lists, self.threads).iter().zip(&mut known) {
+                fresh.iter().for_each(|at| known[*at as usize] = 0);
+            }
+            known
         })
     }
 

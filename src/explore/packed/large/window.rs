@@ -121,12 +121,12 @@ impl Core<'_> {
         states: Range<usize>,
         blocks: &mut dyn Iterator<Item = io::Result<(usize, StateBlock)>>,
     ) -> io::Result<()> {
-        self.states.clear(self.limits);
+        self.states.clear();
         for block in blocks {
             let (first, block) = block?;
             in_any_width!(&mut self.states, visited => block.load(first, &states, 0, visited));
         }
-        in_any_width!(&mut self.states, visited => visited.index_all());
+        in_any_width!(&mut self.states, visited => visited.index_all(self.limits.threads_for(visited.len())));
         (self.at, self.parents) = (0, Parents::of_search(states.len()));
         self.window = Some(OpenWindow { states, untraced: Vec::new(), at_rest: Vec::new() });
         Ok(())
@@ -147,7 +147,7 @@ impl Core<'_> {
     ) -> Result<Option<Option<String>>, Halt> {
         let (opened, archived) = (self.opened_with(), self.len());
         let most = self.limits.states.map(|most| most - archived + opened.len());
-        let mut room = BatchRoom::new(self.limits, most);
+        let mut room = BatchRoom::new(most, None);
         loop {
             let end = opened.len().min(self.at + BATCH);
             if !self.take_batch(visited, values, end, &mut room)? {

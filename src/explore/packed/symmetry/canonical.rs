@@ -6,14 +6,14 @@
 
 use std::sync::Arc;
 
-use crate::explore::packed::interned::Interned;
 use crate::explore::packed::key::{Layout, Word};
+use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::rows::Rows;
 use crate::explore::packed::sleep::Sleep;
 use crate::explore::packed::symmetry::MOST_NODES;
 use crate::explore::packed::symmetry::group::Group;
 use crate::explore::packed::symmetry::orbits::Orbits;
-use crate::explore::packed::tables::{Miss, UNKNOWN};
+use crate::explore::packed::tables::UNKNOWN;
 
 /// The ids of a state: a slot for each node, the budget usage and the monitors.
 type Ids = [u32; MOST_NODES + 2];
@@ -22,15 +22,39 @@ type Ids = [u32; MOST_NODES + 2];
 #[derive(Debug)]
 pub(crate) struct CanonicalForms {
     pub(crate) group: Arc<Group>,
-    /// By node and slot: its kind.
-    kinds: Vec<Vec<u32>>,
-    /// By node: `(slot, renaming) → slot`.
-    images: Vec<Rows>,
+    pub(crate) nodes: Vec<NodeForms>,
     pub(crate) ledgers: Orbits,
     pub(crate) watches: Orbits,
-    /// The orderings of the nodes' kinds that occurred. `orders` has the renamings that sort each.
-    patterns: Interned<u32>,
+    /// `(0, ordering of the nodes' kinds) → index in orders`, which has the renamings that sort it.
+    patterns: Rows,
     orders: Vec<Box<[u16]>>,
+}
+
+/// The kinds and the images of one node's slots.
+#[derive(Debug, Default)]
+// Different threads fill the tables of different nodes, which must not share a cache line.
+#[repr(align(128))]
+pub(crate) struct NodeForms {
+    /// By slot.
+    pub(super) kinds: Vec<u64>,
+    /// `(slot, renaming) → slot`.
+    images: Rows,
+    /// `(mailbox, renaming) → mailbox`.
+    pub(super) mails: Rows,
+}
+
+impl NodeForms {
+    /// Returns the image of a slot under a renaming, if it is known.
+    #[inline]
+    fn image(&self, slot: u32, by: u16) -> Option<u32> {
+        if by == 0 { Some(slot) } else { self.images.get(slot, by.into()) }
+    }
+
+    pub(super) fn set_image(&mut self, slot: u32, by: u16, image: u32) {
+        if self.image(slot, by).is_none() {
+            self.images.put(slot, by.into(), image);
+        }
+    }
 }
 
 /// A state in canonical form.
@@ -42,57 +66,24 @@ pub(crate) struct CanonicalState<W> {
     pub(crate) stands_for: u64,
 }
 
-/// A state in canonical form, with its sleep set.
-pub(crate) type CanonicalWithSleep<W> = (CanonicalState<W>, Sleep<W>);
-
 impl CanonicalForms {
     pub(crate) fn new(group: Arc<Group>, nodes: usize) -> CanonicalForms {
         CanonicalForms {
             group,
-            kinds: vec![Vec::new(); nodes],
-            images: (0..nodes).map(|_| Rows::default()).collect(),
+            nodes: (0..nodes).map(|_| NodeForms::default()).collect(),
             ledgers: Orbits::of_all(),
             watches: Orbits::of_all(),
-            patterns: Interned::default(),
+            patterns: Rows::default(),
             orders: Vec::new(),
-        }
-    }
-
-    #[inline]
-    pub(crate) fn kind(&self, node: usize, slot: u32) -> Result<u32, Miss> {
-        match self.kinds[node].get(slot as usize) {
-            Some(&kind) if kind != UNKNOWN => Ok(kind),
-            _ => Err(Miss::Kind { node: node as u32, slot }),
-        }
-    }
-
-    pub(crate) fn set_kind(&mut self, node: usize, slot: u32, kind: u32) {
-        let kinds = &mut self.kinds[node];
-        if kinds.len() <= slot as usize {
-            kinds.resize(slot as usize + 1, UNKNOWN);
-        }
-        kinds[slot as usize] = kind;
-    }
-
-    /// Returns the image of a node's slot under a renaming.
-    #[inline]
-    pub(crate) fn image(&self, node: usize, slot: u32, by: u16) -> Result<u32, Miss> {
-        if by == 0 {
-            return Ok(slot);
-        }
-        let known = self.images[node].get(slot, by.into());
-        known.ok_or(Miss::Renamed { node: node as u32, slot, by })
-    }
-
-    pub(crate) fn set_image(&mut self, node: usize, slot: u32, by: u16, image: u32) {
-        if self.images[node].get(slot, by.into()).is_none() {
-            self.images[node].put(slot, by.into(), image);
         }
     }
 
     /// Computes the renamings that sort nodes whose kinds compare as in `pattern`.
     pub(crate) fn find_order(&mut self, pattern: u32) {
-        let nodes = self.kinds.len();
+        if self.patterns.get(0, pattern).is_some() {
+            return;
+        }
+        let nodes = self.nodes.len();
         let rank = |node: usize| pattern as usize / nodes.pow(node as u32) % nodes;
         let arranged = self.group.renamings().map(|renaming| {
             let mut there = vec![0; nodes];
@@ -102,111 +93,123 @@ impl CanonicalForms {
         let arranged: Vec<Vec<usize>> = arranged.collect();
         let least = arranged.iter().min().expect("the group has the identity");
         let order = (0..).zip(&arranged).filter(|(_, there)| *there == least).map(|(by, _)| by);
-        if self.patterns.add(pattern).1 {
-            self.orders.push(order.collect());
-        }
+        self.patterns.put(0, pattern, self.orders.len() as u32);
+        self.orders.push(order.collect());
     }
+
+    // The methods that take `misses` return `None` after they have recorded what is missing.
 
     /// Returns a renaming that makes a state canonical, and the number of renamings that do.
     #[inline]
-    fn least<W: Word>(&self, layout: &Layout, key: W) -> Result<(u16, usize), Miss> {
-        let nodes = layout.nodes();
+    fn least<W: Word>(&self, layout: &Layout, key: W, misses: &mut Misses) -> Option<(u16, usize)> {
+        let nodes = self.nodes.len();
         let mut kinds = [0; MOST_NODES];
-        for (node, kind) in kinds[..nodes].iter_mut().enumerate() {
-            *kind = self.kind(node, key.field(layout.field(node)))?;
+        for node in 0..nodes {
+            kinds[node] = self.nodes[node].kinds[key.field(layout.field(node)) as usize];
         }
-        let kinds = &kinds[..nodes];
-        let rank = |kind: &u32| kinds.iter().filter(|other| *other < kind).count() as u32;
-        let pattern = kinds.iter().rev().fold(0, |all, kind| all * nodes as u32 + rank(kind));
-        let known = self.patterns.find(&pattern).ok_or(Miss::Order { pattern })?;
+        let mut pattern = 0;
+        for node in (0..nodes).rev() {
+            pattern *= nodes as u32;
+            for other in 0..nodes {
+                pattern += u32::from(kinds[other] < kinds[node]);
+            }
+        }
+        let Some(known) = self.patterns.get(0, pattern) else {
+            misses.push(Miss::Order { pattern });
+            return None;
+        };
         let order = &self.orders[known as usize];
         if let [only] = **order {
-            return Ok((only, 1));
+            return Some((only, 1));
         }
         let (mut least, mut by, mut same) = ([UNKNOWN; MOST_NODES + 2], 0, 0);
+        let mut complete = true;
         for &renaming in order {
-            let ids = self.ids(layout, key, renaming)?;
+            let Some(ids) = self.ids(layout, key, renaming, misses) else {
+                complete = false;
+                continue;
+            };
             if ids < least {
                 (least, by, same) = (ids, renaming, 0);
             }
             same += usize::from(ids == least);
         }
-        Ok((by, same))
+        complete.then_some((by, same))
     }
 
     /// Returns the ids of a state's image under a renaming.
     #[inline]
-    fn ids<W: Word>(&self, layout: &Layout, key: W, by: u16) -> Result<Ids, Miss> {
-        let (nodes, mut ids) = (layout.nodes(), [0; MOST_NODES + 2]);
+    fn ids<W: Word>(&self, layout: &Layout, key: W, by: u16, misses: &mut Misses) -> Option<Ids> {
+        let (nodes, mut ids) = (self.nodes.len(), [0; MOST_NODES + 2]);
+        let mut complete = true;
         for node in 0..nodes {
             let slot = key.field(layout.field(node));
-            ids[self.group.node(by, node)] = self.image(node, slot, by)?;
+            match self.nodes[node].image(slot, by) {
+                Some(image) => ids[self.group.node(by, node)] = image,
+                None => {
+                    misses.push(Miss::Renamed { node: node as u8, slot, by });
+                    complete = false;
+                }
+            }
         }
         let ledger = key.field(layout.field(nodes));
         if !self.ledgers.knows(0, ledger) {
-            return Err(Miss::Ledger { ledger });
+            misses.push(Miss::Ledger { ledger });
+            return None;
         }
         ids[nodes] = self.ledgers.image(&self.group, 0, ledger, by);
         let watches = key.field(layout.field(nodes + 1));
         ids[nodes + 1] = self.watches.image(&self.group, 0, watches, by);
-        Ok(ids)
+        complete.then_some(ids)
     }
 
     /// Returns the canonical form of a state.
-    #[inline]
     pub(crate) fn canonical_form<W: Word>(
         &self,
         layout: &Layout,
-        key: W,
-    ) -> Result<CanonicalState<W>, Miss> {
-        let (by, same) = self.least(layout, key)?;
-        let stands_for = (self.group.len() / same) as u64;
-        let key = match by {
-            0 => key,
-            _ => layout.pack(&self.ids(layout, key, by)?[..layout.nodes() + 2]),
-        };
-        Ok(CanonicalState { key, by, stands_for })
+        mut key: W,
+        misses: &mut Misses,
+    ) -> Option<CanonicalState<W>> {
+        let (by, same) = self.least(layout, key, misses)?;
+        if by != 0 {
+            let ids = self.ids(layout, key, by, misses)?;
+            key = W::default();
+            for field in 0..self.nodes.len() + 2 {
+                key = key.flipped(layout.field(field), ids[field]);
+            }
+        }
+        Some(CanonicalState { key, by, stands_for: (self.group.len() / same) as u64 })
     }
 
     /// Returns the number of states that a stored state represents.
-    #[inline]
-    pub(crate) fn stands_for<W: Word>(&self, layout: &Layout, key: W) -> Result<u64, Miss> {
-        let (_, same) = self.least(layout, key)?;
-        Ok((self.group.len() / same) as u64)
-    }
-
-    /// Returns the canonical form of a state, with its renamed sleep set.
-    #[inline]
-    pub(crate) fn canonical_with_sleep<W: Word>(
+    pub(crate) fn stands_for<W: Word>(
         &self,
         layout: &Layout,
         key: W,
-        sleep: &Sleep<W>,
-    ) -> Result<CanonicalWithSleep<W>, Miss> {
-        let least = self.canonical_form(layout, key)?;
-        let sleep = self.asleep(layout, sleep, least.by)?;
-        Ok((least, sleep))
+        misses: &mut Misses,
+    ) -> Option<u64> {
+        let (_, same) = self.least(layout, key, misses)?;
+        Some((self.group.len() / same) as u64)
     }
 
-    /// Returns the image of a sleep set under a renaming.
-    fn asleep<W: Word>(
+    /// Returns the image of a sleep set under a renaming. A node wakes up if the image of its base
+    /// is not known, which only costs time.
+    pub(crate) fn renamed_sleep<W: Word>(
         &self,
         layout: &Layout,
         sleep: &Sleep<W>,
         by: u16,
-    ) -> Result<Sleep<W>, Miss> {
+    ) -> Sleep<W> {
         match by {
-            0 => Ok(*sleep),
+            0 => *sleep,
             _ => sleep.renamed(layout, &self.group.renaming(by).nodes, |node, slot| {
-                self.image(node, slot, by)
+                self.nodes[node].image(slot, by)
             }),
         }
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.kinds.iter().map(|kinds| kinds.capacity() * 4).sum::<usize>()
-            + self.images.iter().map(Rows::bytes).sum::<usize>()
-            + self.ledgers.bytes()
-            + self.watches.bytes()
+        let bytes = |it: &NodeForms| it.kinds.capacity() * 8 + it.images.bytes() + it.mails.bytes();
+        self.nodes.iter().map(bytes).sum::<usize>() + self.ledgers.bytes() + self.watches.bytes()
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Symmetry need not be declared. [`proof`] evaluates handlers, monitors and invariants under every
 //! renaming, which both derives the images of a state and proves the symmetry. [`group`] holds the
-//! renamings, and [`orbits`] the images of ids. Each state is stored in its [`canonical`] form and
-//! counted for all states that it represents, so the reported counts equal those of an unreduced
+//! renamings, [`orbits`] the images of ids, and [`images`] those of slots. Each state is stored in
+//! its [`canonical`] form and counted for all states that it represents, so the reported counts equal those of an unreduced
 //! search.
 //!
 //! Short searches detect the symmetric nodes, one pair at a time. If the proof fails later, the
@@ -12,6 +12,7 @@
 mod asymmetry;
 pub(super) mod canonical;
 pub(super) mod group;
+mod images;
 mod matching;
 pub(super) mod orbits;
 pub(super) mod proof;
@@ -20,12 +21,10 @@ mod recovery_proof;
 use crate::explore::findings::by_waypoints;
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::level::Core;
+use crate::explore::packed::misses::Misses;
 use crate::explore::packed::search::Packed;
-use crate::explore::packed::sleep::Sleep;
 use crate::explore::packed::symmetry::asymmetry::Asymmetry;
-use crate::explore::packed::symmetry::canonical::{CanonicalState, CanonicalWithSleep};
 use crate::explore::packed::symmetry::group::{Group, Renaming, exchanges};
-use crate::explore::packed::team::Worker;
 use crate::explore::packed::values::Values;
 use crate::explore::{Exploration, Limits, Symmetry};
 use crate::observer::{DiskUse, Observer, Progress, Undisturbed};
@@ -254,56 +253,6 @@ pub(super) fn asked_for(scenario: &AnyScenario, limits: &Limits) -> Option<Group
 }
 
 impl Core<'_> {
-    /// Replaces each successor of a batch with its canonical form. Returns `false` if the ids have
-    /// outgrown the layout.
-    pub(super) fn rename<W: Word>(
-        &mut self,
-        layout: &Layout,
-        values: &mut Values<'_>,
-        team: &mut [Worker<W>],
-    ) -> Result<bool, String> {
-        for worker in team {
-            let candidates = &mut worker.candidates;
-            worker.stand_for.clear();
-            for at in 0..candidates.keys.len() {
-                let least =
-                    self.least(layout, values, candidates.keys[at], &candidates.sleep[at])?;
-                let Some((CanonicalState { key, by, stands_for }, sleep)) = least else {
-                    return Ok(false);
-                };
-                let forms = self.tables.forms.as_ref().expect("symmetry reduction is in use");
-                let node = forms.group.node(by, usize::from(candidates.via[at]));
-                candidates.keys[at] = key;
-                candidates.via[at] = node as u8;
-                candidates.sleep[at] = sleep;
-                worker.stand_for.push(stands_for as u8);
-            }
-        }
-        Ok(true)
-    }
-
-    /// Returns the canonical form of a state with its sleep set, or `None` if the ids have outgrown
-    /// the layout.
-    #[inline(always)]
-    pub(super) fn least<W: Word>(
-        &mut self,
-        layout: &Layout,
-        values: &mut Values<'_>,
-        key: W,
-        sleep: &Sleep<W>,
-    ) -> Result<Option<CanonicalWithSleep<W>>, String> {
-        loop {
-            let forms = self.tables.forms.as_ref().expect("symmetry reduction is in use");
-            match forms.canonical_with_sleep(layout, key, sleep) {
-                Ok(renamed) => return Ok(Some(renamed)),
-                Err(miss) => values.fill(&mut self.tables, miss, &[])?,
-            }
-            if !layout.holds(values.counts()) {
-                return Ok(None);
-            }
-        }
-    }
-
     /// Returns the number of states that a stored state represents.
     pub(super) fn stands_for<W: Word>(
         &mut self,
@@ -312,9 +261,10 @@ impl Core<'_> {
         key: W,
     ) -> Result<u64, String> {
         loop {
-            match self.tables.stands_for(layout, key) {
-                Ok(many) => return Ok(many),
-                Err(miss) => values.fill(&mut self.tables, miss, &[])?,
+            let mut misses = Misses::default();
+            match self.tables.stands_for(layout, key, &mut misses) {
+                Some(many) => return Ok(many),
+                None => values.fill(&mut self.tables, &[&misses], 1)?,
             }
         }
     }

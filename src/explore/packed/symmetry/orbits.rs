@@ -33,6 +33,11 @@ impl Orbits {
         self.of[node].get(number as usize).is_some_and(|(orbit, _)| *orbit != UNKNOWN)
     }
 
+    /// Returns the orbit of an id whose images are known.
+    pub(crate) fn orbit(&self, node: usize, number: u32) -> u32 {
+        self.of[node][number as usize].0
+    }
+
     /// Returns the image of an id under a renaming.
     #[inline]
     pub(crate) fn image(&self, group: &Group, node: usize, number: u32, by: u16) -> u32 {

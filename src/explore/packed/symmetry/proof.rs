@@ -12,21 +12,21 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::explore::packed::interned::Interned;
-use crate::explore::packed::rows::Rows;
+use crate::explore::packed::calls::Call;
 use crate::explore::packed::symmetry::canonical::CanonicalForms;
 use crate::explore::packed::symmetry::group::{Group, Renaming};
 use crate::explore::packed::symmetry::matching::{names_a_node, timer_image, timers_match};
 use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::Tables;
+use crate::explore::packed::templates::ActionKind;
 use crate::explore::packed::trace::{StepNumbers, UNCHOSEN};
-use crate::explore::packed::values::{ActionKind, Cause, HandlerAnswer, Values};
+use crate::explore::packed::values::{Cause, HandlerAnswer, Values};
 use crate::lists::{SharedSort, inserted};
 use crate::protocol::cluster::Flight;
-use crate::protocol::mail::{Letter, Links, Mailbox};
+use crate::protocol::mail::{Letter, Mailbox};
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::invariant::Violation;
-use crate::system::situation::{MailFate, Situation};
+use crate::system::situation::Situation;
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 
 /// The images of the interned values under every renaming.
@@ -35,17 +35,11 @@ pub(crate) struct ValueImages {
     pub(crate) locals: Orbits,
     pub(crate) letters: Orbits,
     observations: Orbits,
-    /// The kinds of slot, each given by its least image: node, local state and messages.
-    kinds: Interned<Vec<u32>>,
-    /// By node: the pairs of a local state and a message for which `defers` was already compared.
-    taken: Vec<Rows>,
 }
 
 impl ValueImages {
     pub(crate) fn bytes(&self) -> usize {
-        let taken = self.taken.iter().map(Rows::bytes).sum::<usize>();
-        let kinds = self.kinds.iter().map(|form| 32 + form.len() * 4).sum::<usize>();
-        self.locals.bytes() + self.letters.bytes() + self.observations.bytes() + taken + kinds
+        self.locals.bytes() + self.letters.bytes() + self.observations.bytes()
     }
 }
 
@@ -77,8 +71,6 @@ impl Values<'_> {
             locals: Orbits::of_nodes(nodes),
             letters: Orbits::of_nodes(nodes),
             observations: Orbits::of_all(),
-            kinds: Interned::default(),
-            taken: (0..nodes).map(|_| Rows::default()).collect(),
         };
         // The empty observation and the initial monitors are their own images.
         let same = |id: u32| vec![id; group.len()];
@@ -128,6 +120,7 @@ impl Values<'_> {
         }
         let ledger = ids[nodes];
         self.find_ledgers(tables, ledger)?;
+        self.fill_images(tables, &[], 1)?;
         let ledgers = &forms_of(tables).ledgers;
         let is_same = |by: u16| ledgers.image(&group, 0, ledger, by) == ledger;
         match (0..group.len() as u16).all(is_same) {
@@ -205,24 +198,26 @@ impl Values<'_> {
         }
     }
 
-    /// Calls a handler under every renaming, and learns the images of its results.
-    pub(crate) fn call_under_renamings(
-        &mut self,
-        tables: &mut Tables,
-        at: usize,
-        local: u32,
-        cause: u32,
-    ) -> Result<(), String> {
-        let group = Arc::clone(&self.names().group);
+    /// Returns the image of a handler call under each renaming, or none without symmetry reduction.
+    pub(crate) fn calls_under_renamings(&mut self, (at, local, cause): Call) -> Vec<Call> {
+        let mut calls = Vec::new();
+        for by in 0..self.names.as_ref().map_or(0, |names| names.group.len() as u16) {
+            let ValueImages { group, locals, .. } = self.names();
+            let (to, there) = (group.node(by, at), locals.image(group, at, local, by));
+            let renamed = self.cause_renamed(at, local, &self.calls[at].causes[cause], by);
+            calls.push((to, there, self.calls[to].causes.number_of(renamed)));
+        }
+        calls
+    }
+
+    /// Learns the images of a handler's results from its cached calls under each renaming.
+    pub(crate) fn learn_from_calls(&mut self, calls: &[Call]) -> Result<(), String> {
+        let (group, (at, local, cause)) = (Arc::clone(&self.names().group), calls[0]);
         // By renaming: the node called, and the index of its first result.
         let mut asked = Vec::with_capacity(group.len());
-        let (_, count) = self.answers_of(tables, at, local, cause);
-        for by in 0..group.len() as u16 {
-            let to = group.node(by, at);
-            let renamed = self.cause_renamed(at, local, &self.calls[at].causes[cause], by);
-            let renamed = self.calls[to].causes.number_of(renamed);
-            let there = self.names().locals.image(&group, at, local, by);
-            let (first, other_count) = self.answers_of(tables, to, there, renamed);
+        let (_, count) = self.calls[at].results(local, cause);
+        for &(to, there, renamed) in calls {
+            let (first, other_count) = self.calls[to].results(there, renamed);
             if other_count != count {
                 return Err(self.differs_there(at, local, cause, to, "it has other choices"));
             }
@@ -299,24 +294,31 @@ impl Values<'_> {
         fits.map_err(|by| (by, "monitors observe something else"))
     }
 
-    /// Applies an observation to the monitors under every renaming, and learns the images of the
-    /// result.
-    pub(crate) fn observe_under_renamings(
-        &mut self,
+    /// Returns the image of a pair of monitors and an observation under each renaming, or none
+    /// without symmetry reduction.
+    pub(crate) fn observations_under_renamings(
+        &self,
+        tables: &Tables,
+        (watches, observed): (u32, u32),
+    ) -> Vec<(u32, u32)> {
+        let (Some(names), Some(forms)) = (&self.names, &tables.forms) else { return Vec::new() };
+        let image = |orbits: &Orbits, id, by| orbits.image(&names.group, 0, id, by);
+        let pair = |by| (image(&forms.watches, watches, by), image(&names.observations, observed, by));
+        (0..names.group.len() as u16).map(pair).collect()
+    }
+
+    /// Learns the images of monitors from the cached results of an observation under each renaming.
+    pub(crate) fn learn_from_observations(
+        &self,
         tables: &mut Tables,
-        watches: u32,
-        observed: u32,
+        pairs: &[(u32, u32)],
     ) -> Result<(), String> {
-        let group = Arc::clone(&self.names().group);
-        let mut images = Vec::with_capacity(group.len());
-        for by in 0..group.len() as u16 {
-            let observed = self.names().observations.image(&group, 0, observed, by);
-            let watches = forms_of(tables).watches.image(&group, 0, watches, by);
-            images.push(self.seen_from(tables, watches, observed));
-        }
+        let group = &self.names().group;
+        let after = |pair: &(u32, u32)| tables.observations.get(pair.0, pair.1);
+        let images: Vec<u32> = pairs.iter().map(|it| after(it).expect("it is cached")).collect();
         let breaks = |image: u32| tables.broken[image as usize];
         let other = images.iter().position(|image| breaks(*image) != breaks(images[0]));
-        let learned = forms_of(tables).watches.learn(&group, 0, &images);
+        let learned = forms_of(tables).watches.learn(group, 0, &images);
         match other.or(learned.err().map(usize::from)) {
             None => Ok(()),
             Some(other) => Err(format!(
@@ -326,70 +328,11 @@ impl Values<'_> {
         }
     }
 
-    /// Computes the kind of a slot: the id of its least image.
-    pub(crate) fn find_kind(&mut self, tables: &mut Tables, at: usize, slot: u32) {
-        let (local, mail) = self.places[at].parts(slot);
-        let ValueImages { group, locals, letters, .. } = self.names();
-        let mut least: Vec<u32> = Vec::new();
-        for by in 0..group.len() as u16 {
-            let to = group.node(by, at);
-            let mut form = vec![to as u32, locals.image(group, at, local, by)];
-            if !least.is_empty() && form[..] > least[..2] {
-                continue;
-            }
-            let mail = self.places[at].mail(mail).letters().iter();
-            form.extend(mail.map(|letter| letters.image(group, at, letter.message, by)));
-            match self.scenario.links {
-                // Keep the order of each sender's messages.
-                Links::Fifo => {
-                    form[2..].shared_sort_by_key(|letter| self.places[to].letter(*letter).from)
-                }
-                Links::Unordered | Links::Set => form[2..].sort_unstable(),
-            }
-            if least.is_empty() || form < least {
-                least = form;
-            }
-        }
-        let kind =
-            self.names.as_mut().expect("symmetry reduction is in use").kinds.number_of(least);
-        forms_of(tables).set_kind(at, slot, kind);
-    }
-
-    /// Computes the image of a slot under a renaming.
-    pub(crate) fn find_image(
-        &mut self,
-        tables: &mut Tables,
-        at: usize,
-        slot: u32,
-        by: u16,
-    ) -> Result<(), String> {
-        if forms_of(tables).kind(at, slot).is_err() {
-            self.find_kind(tables, at, slot);
-        }
-        let (local, mail) = self.places[at].parts(slot);
-        let ValueImages { group, locals, letters, .. } = self.names();
-        let (group, to) = (Arc::clone(group), group.node(by, at));
-        let mut renamed = Mailbox::default();
-        for letter in self.places[at].mail(mail).letters() {
-            let letter = letters.image(&group, at, letter.message, by);
-            renamed.put(self.scenario.links, self.places[to].letter(letter).from, letter);
-        }
-        let local = locals.image(&group, at, local, by);
-        let mail = self.places[to].intern_mailbox(self.scenario, renamed);
-        let image = self.places[to].slot_of(self.scenario, &mut tables.places[to], local, mail);
-        if self.places[to].parts(image) != (local, mail) {
-            return Err(only_one("ignores a message (Protocol::ignores)", at, to));
-        }
-        let forms = forms_of(tables);
-        let kind = forms.kind(at, slot).expect("it was found");
-        forms.set_kind(to, image, kind);
-        forms.set_image(at, slot, by, image);
-        forms.set_image(to, image, group.inverse(by), slot);
-        Ok(())
-    }
-
     /// Computes the images of a budget usage under all renamings, which permute the clients.
     pub(crate) fn find_ledgers(&mut self, tables: &mut Tables, ledger: u32) -> Result<(), String> {
+        if forms_of(tables).ledgers.knows(0, ledger) {
+            return Ok(());
+        }
         let group = Arc::clone(&self.names().group);
         let mut images = Vec::with_capacity(group.len());
         for renaming in group.renamings() {
@@ -428,18 +371,13 @@ impl Values<'_> {
 
     /// Checks that `defers` gives the same result under every renaming.
     pub(crate) fn check_defers_symmetric(
-        &mut self,
+        &self,
         at: usize,
         local: u32,
         letter: u32,
         takes: bool,
     ) -> Result<(), String> {
-        let Some(names) = &mut self.names else { return Ok(()) };
-        if names.taken[at].get(local, letter).is_some() {
-            return Ok(());
-        }
-        names.taken[at].put(local, letter, u32::from(takes));
-        let ValueImages { group, letters, .. } = self.names();
+        let Some(ValueImages { group, letters, .. }) = &self.names else { return Ok(()) };
         for (to, local, by) in self.renamed(at, local) {
             let letter = letters.image(group, at, letter, by);
             let place = &self.places[to];
@@ -577,14 +515,14 @@ impl Values<'_> {
             return whole;
         };
         let (at, to) = (step.node, group.node(step.by, step.node));
-        let cause = match self.calls[at].actions[step.action as usize] {
-            ActionKind::Letter(MailFate::Deliver, letter) => Cause::Letter(letter),
-            ActionKind::Letter(fate, letter) => {
-                let letter = self.places[to].letter(letters.image(group, at, letter, step.by));
-                return AnyStep::new(NodeId::at(to), fate.of(letter.from, letter.message.clone()));
-            }
-            ActionKind::Call(cause) => self.calls[at].causes[cause].clone(),
-        };
+        let kind = ActionKind::of(step.action);
+        if let ActionKind::Letter(fate, letter) = kind
+            && kind.is_link_fault()
+        {
+            let letter = self.places[to].letter(letters.image(group, at, letter, step.by));
+            return AnyStep::new(NodeId::at(to), fate.of(letter.from, letter.message.clone()));
+        }
+        let cause = self.cause_of(at, kind).expect("it calls a handler");
         let (local, _) = self.places[at].parts(step.slot);
         let renamed = self.cause_renamed(at, local, &cause, step.by);
         let number =
@@ -642,7 +580,7 @@ pub(crate) fn input_renamed(scenario: &AnyScenario, renaming: &Renaming, input: 
 
 /// Describes something that only one of two nodes does, or that one node does only until others are
 /// renamed.
-fn only_one(does: &str, one: usize, other: usize) -> String {
+pub(super) fn only_one(does: &str, one: usize, other: usize) -> String {
     match one == other {
         true => format!("n{one} {does}, but not if other nodes are exchanged"),
         false => format!("of n{one} and n{other} only one {does}"),

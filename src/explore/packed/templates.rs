@@ -1,0 +1,434 @@
+//! What an action does in a local state, whatever else is in the mailbox.
+//!
+//! There are far fewer local states than slots. So the work that needs the tables that all nodes
+//! share, such as calling a handler and interning its messages, is done once per local state and
+//! kept as a **template**. The actions of a slot are copied from templates, which each node can do
+//! on its own thread.
+
+use crate::explore::packed::place::held_bit;
+use crate::explore::packed::rows::{Rows, Slim};
+use crate::explore::packed::sleep::bits;
+use crate::explore::packed::tables::{
+    Action, ActionOutcome, Class, Extra, FORBIDDEN, LOOP, OUTSIDE, TICKS, Tables, UNKNOWN,
+    UNSEEN,
+};
+use crate::explore::packed::values::{Cause, Cost, HandlerAnswer, Values};
+use crate::protocol::NodeId;
+use crate::protocol::mail::Links;
+use crate::protocol::node::asked;
+use crate::scenario::Offered;
+use crate::scenario::invariant::Scope;
+use crate::system::situation::{MailFate, other_acts};
+use crate::system::untyped::{AnyAct, Value};
+
+/// Identifies an action across the slots of one node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum ActionKind {
+    /// The message with this id is delivered, dropped or duplicated.
+    Letter(MailFate, u32),
+    /// The input with this id is delivered.
+    Input(u32),
+    /// A handler is called for the cause with this id: a timer, a tick, a crash or a restart.
+    Call(u32),
+}
+
+impl ActionKind {
+    /// Encodes it as [`Action::what`].
+    #[inline]
+    pub(super) fn code(self) -> u32 {
+        let (id, kind) = match self {
+            ActionKind::Letter(MailFate::Deliver, letter) => (letter, 0),
+            ActionKind::Letter(MailFate::Drop, letter) => (letter, 1),
+            ActionKind::Letter(MailFate::Duplicate, letter) => (letter, 2),
+            ActionKind::Input(input) => (input, 3),
+            ActionKind::Call(cause) => (cause, 4),
+        };
+        assert!(id < 1 << 28, "fewer than 2^28 messages and timers");
+        id << 3 | kind
+    }
+
+    /// Decodes an [`Action::what`].
+    #[inline]
+    pub(super) fn of(code: u32) -> ActionKind {
+        match (code >> 3, code & 7) {
+            (letter, 0) => ActionKind::Letter(MailFate::Deliver, letter),
+            (letter, 1) => ActionKind::Letter(MailFate::Drop, letter),
+            (letter, 2) => ActionKind::Letter(MailFate::Duplicate, letter),
+            (input, 3) => ActionKind::Input(input),
+            (cause, _) => ActionKind::Call(cause),
+        }
+    }
+
+    /// Returns whether it drops or duplicates a message, which calls no handler.
+    #[inline]
+    pub(super) fn is_link_fault(self) -> bool {
+        matches!(self, ActionKind::Letter(MailFate::Drop | MailFate::Duplicate, _))
+    }
+}
+
+/// The templates of one node.
+#[derive(Default)]
+pub(super) struct Templates {
+    /// `(local state, action) → index in all`.
+    index: Rows,
+    all: Vec<Template>,
+    /// The outcomes of the templates that have several, contiguous for each.
+    pub(super) outcomes: Vec<ActionOutcome>,
+    /// By local state: its actions that need no message or input, once they are listed.
+    own: Vec<Option<OwnActions>>,
+}
+
+/// The actions of a local state that need no message or input.
+#[derive(Clone)]
+pub(super) struct OwnActions {
+    /// The timers, and then the ticks, crashes and restarts.
+    pub(super) codes: Box<[u32]>,
+    pub(super) timers: usize,
+}
+
+/// An action in a local state.
+#[derive(Clone, Copy)]
+pub(super) struct Template {
+    /// Whether the node accepts the message or the input.
+    pub(super) enabled: bool,
+    /// The id of the extra that has only its cost and its guard.
+    pub(super) conditions: u32,
+    /// The action, without target slots. Several outcomes are in [`Templates::outcomes`].
+    pub(super) action: Action,
+    /// The index of the handler's first result.
+    pub(super) answers: u32,
+}
+
+impl Templates {
+    /// Returns the template of an action in a local state, if it is known.
+    #[inline]
+    pub(super) fn get(&self, local: u32, code: u32) -> Option<&Template> {
+        Some(&self.all[self.index.get(local, code)? as usize])
+    }
+
+    /// Returns the actions of a local state that need no message or input, if they are known.
+    pub(super) fn own(&self, local: u32) -> Option<&OwnActions> {
+        self.own.get(local as usize)?.as_ref()
+    }
+
+    /// Returns the approximate size in bytes.
+    pub(super) fn bytes(&self) -> usize {
+        self.index.bytes()
+            + self.all.capacity() * size_of::<Template>()
+            + self.outcomes.capacity() * size_of::<ActionOutcome>()
+            + self.own.capacity() * (size_of::<OwnActions>() + 32)
+    }
+}
+
+/// A request for the templates of a local state.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Need {
+    pub(super) local: u32,
+    /// The action, or `None` for those that need no message or input.
+    pub(super) code: Option<u32>,
+    pub(super) outcomes: WantsOutcomes,
+}
+
+/// Whether the outcomes of an action are needed. A handler is called only for a step that the
+/// search takes, because coverage and the proofs of the reductions read the calls.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum WantsOutcomes {
+    No,
+    Yes,
+    /// If it has no guard, and this ledger is known to allow its cost.
+    IfAllowed(u32),
+}
+
+impl WantsOutcomes {
+    /// Decides it for an action with these conditions.
+    #[inline]
+    pub(super) fn of(self, conditions: &Extra, costs: &Slim) -> bool {
+        let Extra { guard, cost, .. } = *conditions;
+        match self {
+            WantsOutcomes::No => false,
+            WantsOutcomes::Yes => true,
+            WantsOutcomes::IfAllowed(ledger) => {
+                guard == 0 && (cost == 0 || costs.get(ledger, cost).is_some_and(|it| it < FORBIDDEN))
+            }
+        }
+    }
+}
+
+impl Values<'_> {
+    /// Creates the templates that each node needs, and calls the handlers for them in parallel.
+    ///
+    /// # Errors
+    /// Fails if the assumed symmetry does not hold.
+    pub(super) fn make_templates(
+        &mut self,
+        tables: &mut Tables,
+        needs: &[(usize, Need)],
+        threads: usize,
+    ) -> Result<(), String> {
+        let (mut incomplete, mut calls) = (Vec::new(), Vec::new());
+        for &(at, Need { local, code, outcomes }) in needs {
+            let own = code.is_none().then(|| self.list_own_actions(at, local));
+            for &code in own.as_deref().unwrap_or(code.as_slice()) {
+                let index = self.template(tables, at, local, code)?;
+                let template = self.calls[at].templates.all[index];
+                let conditions = &tables.extras[template.conditions as usize];
+                if template.enabled
+                    && template.action.count == 0
+                    && outcomes.of(conditions, &tables.costs)
+                {
+                    let cause = self.cause_of(at, ActionKind::of(code));
+                    let cause = cause.map(|cause| self.calls[at].causes.number_of(cause));
+                    calls.extend(cause.map(|cause| (at, local, cause)));
+                    incomplete.push((at, local, index, cause));
+                }
+            }
+        }
+        self.call_handlers(tables, &calls, threads)?;
+        for (at, local, index, cause) in incomplete {
+            if self.calls[at].templates.all[index].action.count == 0 {
+                self.add_outcomes(tables, at, local, index, cause);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the cause of the handler call that an action makes, if it makes one.
+    pub(super) fn cause_of(&self, at: usize, kind: ActionKind) -> Option<Cause> {
+        match kind {
+            ActionKind::Letter(MailFate::Deliver, letter) => Some(Cause::Letter(letter)),
+            ActionKind::Letter(MailFate::Drop | MailFate::Duplicate, _) => None,
+            ActionKind::Input(input) => Some(Cause::Input(input)),
+            ActionKind::Call(cause) => Some(self.calls[at].causes[cause].clone()),
+        }
+    }
+
+    /// Returns the actions of a local state that need no message or input, sorted by content.
+    fn list_own_actions(&mut self, at: usize, local: u32) -> Box<[u32]> {
+        let calls = &mut self.calls[at];
+        if let Some(known) = calls.templates.own(local) {
+            return known.codes.clone();
+        }
+        let node = self.places[at].local(local);
+        let mut codes = Vec::new();
+        let mut code = |cause| ActionKind::Call(calls.causes.number_of(cause)).code();
+        for (timer, _) in node.timers.iter().filter(|_| node.up) {
+            codes.push(code(Cause::Timer(timer.clone())));
+        }
+        let timers = codes.len();
+        for act in other_acts(self.scenario, NodeId::at(at), node) {
+            codes.push(code(Cause::Other(act)));
+        }
+        let own = &mut calls.templates.own;
+        if own.len() <= local as usize {
+            own.resize(local as usize + 1, None);
+        }
+        own[local as usize].insert(OwnActions { codes: codes.into(), timers }).codes.clone()
+    }
+
+    /// Returns the index of a template. A new one has no outcomes yet.
+    fn template(
+        &mut self,
+        tables: &mut Tables,
+        at: usize,
+        local: u32,
+        code: u32,
+    ) -> Result<usize, String> {
+        if let Some(known) = self.calls[at].templates.index.get(local, code) {
+            return Ok(known as usize);
+        }
+        let (me, node) = (NodeId::at(at), self.places[at].local(local));
+        let (enabled, cost, guard) = match ActionKind::of(code) {
+            ActionKind::Letter(MailFate::Deliver, letter) => {
+                let takes = self.places[at].takes(self.scenario, node, letter);
+                self.check_defers_symmetric(at, local, letter, takes)?;
+                (takes, 0, 0)
+            }
+            ActionKind::Letter(fate @ MailFate::Drop, letter) => {
+                (true, self.letter_cost(at, Cost::Drop, fate, letter), 0)
+            }
+            ActionKind::Letter(fate @ MailFate::Duplicate, letter) => {
+                (true, self.letter_cost(at, Cost::Duplicate, fate, letter), 0)
+            }
+            ActionKind::Input(number) => {
+                let (client, _, input) = self.inputs[number as usize].clone();
+                let accepts = node.accepts(&self.scenario.protocol, me, &input);
+                self.check_accepts_symmetric(at, local, number, accepts)?;
+                let cost = accepts.then(|| self.act_cost(me, AnyAct::Input { client, input }));
+                (accepts, cost.unwrap_or(0), 0)
+            }
+            ActionKind::Call(cause) => match self.act_of(me, &self.calls[at].causes[cause]) {
+                AnyAct::Tick if node.clock.unwrap_or(0) >= self.scenario.clocks.until => {
+                    (true, self.cost(Cost::ClockEnds, None), TICKS)
+                }
+                AnyAct::Tick => (true, 0, TICKS),
+                AnyAct::Timeout(timer) => {
+                    let guard = self.timer_guard(tables, me, &timer);
+                    (true, self.act_cost(me, AnyAct::Timeout(timer)), guard)
+                }
+                act => (true, self.act_cost(me, act), 0),
+            },
+        };
+        let conditions = Extra { cost, guard, class: Class::Alone, ..Extra::default() };
+        let conditions = self.extra(tables, conditions);
+        let action = Action::without_outcomes(code, conditions);
+        let templates = &mut self.calls[at].templates;
+        templates.index.put(local, code, id(templates.all.len()));
+        templates.all.push(Template { enabled, conditions, action, answers: UNKNOWN });
+        Ok(templates.all.len() - 1)
+    }
+
+    /// Completes a template with the results of the handler call for `cause`, if there is one.
+    fn add_outcomes(
+        &mut self,
+        tables: &mut Tables,
+        at: usize,
+        local: u32,
+        index: usize,
+        cause: Option<u32>,
+    ) {
+        let mut template = self.calls[at].templates.all[index];
+        let before = tables.extras[template.conditions as usize];
+        let class = self.class_of(at, cause, &before);
+        let before = Extra { class, in_turn: self.is_in_turn(before.cost), ..before };
+        let outcome = |post, extra| ActionOutcome { to: UNKNOWN, post, extra };
+        let (count, only) = match cause.map(|cause| (cause, self.calls[at].results(local, cause))) {
+            None => (1, outcome(0, self.extra(tables, before))),
+            Some((cause, (first, 1))) => {
+                template.answers = first;
+                let answer = &self.calls[at].answers[first as usize];
+                let (post, extra) = (answer.post, self.extra_of(at, local, cause, answer, before));
+                let takes_message = matches!(self.calls[at].causes[cause], Cause::Letter(_))
+                    && self.scenario.links != Links::Set;
+                let stays = (answer.local, answer.own, post) == (local, 0, 0) && !takes_message;
+                let is_loop = stays && extra == Extra::default();
+                (1, outcome(post, if is_loop { LOOP } else { self.extra(tables, extra) }))
+            }
+            Some((cause, (first, count))) => {
+                template.answers = first;
+                let (mut outcomes, mut class) = (Vec::new(), Class::Free);
+                for answer in &self.calls[at].answers[first as usize..][..count as usize] {
+                    let extra = self.extra_of(at, local, cause, answer, before);
+                    class = class.and(extra.class);
+                    outcomes.push((answer.post, extra));
+                }
+                // All outcomes of an action get the same class.
+                let to = id(self.calls[at].templates.outcomes.len());
+                for (post, extra) in outcomes {
+                    let extra = self.extra(tables, Extra { class, ..extra });
+                    self.calls[at].templates.outcomes.push(outcome(post, extra));
+                }
+                let extra = self.extra(tables, Extra { class, ..before });
+                (count, ActionOutcome { to, post: 0, extra })
+            }
+        };
+        template.action = Action { count, only, ..template.action };
+        self.calls[at].templates.all[index] = template;
+    }
+
+    /// Returns the extra of one result of a handler call. `before` is that of the action.
+    fn extra_of(
+        &self,
+        at: usize,
+        local: u32,
+        cause: u32,
+        answer: &HandlerAnswer,
+        before: Extra,
+    ) -> Extra {
+        let HandlerAnswer { observed, note, mut odd, .. } = *answer;
+        let after = self.places[at].local(answer.local);
+        if !answer.panicked() && !self.scenario.includes_node(NodeId::at(at), after) {
+            odd |= OUTSIDE;
+            if observed == 0 && self.needs_no_look(at, answer.local) {
+                odd |= UNSEEN;
+            }
+        }
+        let class = match (odd, observed) {
+            (0, 0) => Class::Free,
+            (0, _) => Class::Seen,
+            _ => Class::Alone,
+        };
+        let wakes = self.wakes(at, cause, local, answer.local);
+        Extra { observed, note, odd, class: before.class.and(class), wakes, ..before }
+    }
+
+    /// Returns the class of an action, as far as it is known before the action is taken.
+    fn class_of(&self, at: usize, what: Option<u32>, extra: &Extra) -> Class {
+        let what = what.map(|what| &self.calls[at].causes[what]);
+        let is_input = matches!(what, Some(Cause::Input(_)));
+        match (&self.scenario.offered, extra.guard) {
+            (Some(Offered::Nodes(_) | Offered::World(_)), _) if is_input => Class::Alone,
+            (_, TICKS) => Class::Tick,
+            (_, 0) if self.is_in_turn(extra.cost) => Class::Seen,
+            (_, 0) => Class::Free,
+            _ => Class::Alone,
+        }
+    }
+
+    /// Returns the sleep bits that an outcome clears in addition to those of its class. This
+    /// matters if an input is offered depending on the node that it is about.
+    fn wakes(&self, at: usize, what: u32, before: u32, after: u32) -> u64 {
+        let Some(Offered::About(..)) = &self.scenario.offered else {
+            return 0;
+        };
+        let whom = |input| self.scenario.about(input).expect("every input is about a node");
+        let mut wakes = 0;
+        if let Cause::Input(input) = self.calls[at].causes[what] {
+            // A step of the node that the input is about might have withdrawn it.
+            wakes |= bits(whom(&self.inputs[input as usize].2).index(), Class::Alone);
+        }
+        let (before, after) = (self.places[at].local(before), self.places[at].local(after));
+        for (_, to, input) in &self.inputs {
+            // An input that has just become available was not explored earlier.
+            if whom(input).index() == at
+                && self.scenario.offers_about(input, after)
+                && !self.scenario.offers_about(input, before)
+            {
+                let to = self.scenario.node_ids().filter(|node| to.admits(*node));
+                wakes |=
+                    to.map(|node| bits(node.index(), Class::Seen)).fold(0, |all, one| all | one);
+            }
+        }
+        wakes
+    }
+
+    /// Interns an extra.
+    fn extra(&mut self, tables: &mut Tables, extra: Extra) -> u32 {
+        let (number, new) = self.extras.add(extra);
+        if new {
+            tables.extras.push(extra);
+        }
+        number
+    }
+
+    /// Returns whether a step into this local state cannot violate an invariant, provided that no
+    /// monitor observes it.
+    fn needs_no_look(&self, at: usize, local: u32) -> bool {
+        let node = self.places[at].local(local);
+        self.scenario.invariants.iter().all(|invariant| match &invariant.scope {
+            Scope::Node(check) => {
+                let said = asked(|| check(&self.scenario.protocol, NodeId::at(at), node));
+                said.is_ok_and(|result| result.is_ok())
+            }
+            Scope::History(monitor) => !monitor.maps_states(),
+            Scope::Recovers(..) | Scope::Temporal(_) => true,
+            Scope::Nodes(_) | Scope::World(_) | Scope::Quiet(_) | Scope::Settles(..) => false,
+        })
+    }
+
+    /// Returns the guard of a timer: the timing assumptions that may keep it from firing.
+    pub(super) fn timer_guard(&mut self, tables: &mut Tables, me: NodeId, timer: &Value) -> u32 {
+        let mut guard = vec![0; tables.held_words];
+        for rule in 0..self.scenario.patience.len() {
+            if self.scenario.is_held_back(rule, timer) {
+                let (word, bit) = held_bit(rule, me, self.scenario.nodes);
+                guard[word] |= bit;
+            }
+        }
+        self.guard(tables, guard)
+    }
+}
+
+/// Converts an index to an id.
+pub(super) fn id(number: usize) -> u32 {
+    u32::try_from(number).expect("fewer than 2^32 of a kind")
+}

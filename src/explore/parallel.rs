@@ -1,0 +1,105 @@
+//! Runs the parts of one phase of a search on several threads.
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+
+use splitbrain_invariants::interrupt::{Interrupt, abandon};
+
+/// The number of parts per thread. Having several lets a fast thread take over from a slow one.
+const PARTS_PER_THREAD: usize = 4;
+
+/// How often the calling thread yields while others finish, before it goes to sleep. Phases are
+/// short, and waking a thread takes longer than many of them.
+const YIELDS: usize = 2_000;
+
+/// Returns the number of parts into which to split work for `threads` threads.
+pub(super) fn parts(threads: usize) -> usize {
+    if threads > 1 { threads * PARTS_PER_THREAD } else { 1 }
+}
+
+/// Calls `work` with each item and its index, on the calling thread and on up to `threads - 1`
+/// threads of rayon's current pool. The interrupt of the calling thread applies to all of them.
+///
+/// If several calls unwind, the first item's unwinding is resumed, as it would be on one thread.
+pub(super) fn for_each<T: Send>(
+    threads: usize,
+    items: &mut [T],
+    work: &(dyn Fn(usize, &mut T) + Sync),
+) {
+    let mut locked = Vec::with_capacity(items.len());
+    for item in items {
+        locked.push(Mutex::new(item));
+    }
+    run(threads, locked.len(), &|at| work(at, &mut locked[at].lock().expect("it is locked once")));
+}
+
+/// Returns the result of `work` for each index below `count`, computed as by [`for_each`].
+pub(super) fn map<T: Send>(
+    threads: usize,
+    count: usize,
+    work: &(dyn Fn(usize) -> T + Sync),
+) -> impl Iterator<Item = T> + use<T> {
+    let each = count.div_ceil(parts(threads)).max(1);
+    let mut results = Vec::new();
+    results.resize_with(count.div_ceil(each), Vec::new);
+    for_each(threads, &mut results, &|part, results| {
+        let mut done = Vec::with_capacity(each);
+        for at in part * each..count.min((part + 1) * each) {
+            done.push(work(at));
+        }
+        *results = done;
+    });
+    results.into_iter().flatten()
+}
+
+/// Calls `work` with each index below `count`.
+fn run(threads: usize, count: usize, work: &(dyn Fn(usize) + Sync)) {
+    let threads = threads.min(count);
+    if threads < 2 {
+        return (0..count).for_each(work);
+    }
+    let taken: Vec<AtomicBool> = (0..count).map(|_| AtomicBool::new(false)).collect();
+    let (failures, finished) = (Mutex::new(Vec::new()), AtomicUsize::new(0));
+    let interrupt = Interrupt::current();
+    // Each thread starts with the same items in every phase, so their data is in its cache. It then
+    // takes the items of other threads from the end.
+    let take_part = |thread: usize| {
+        let (first, end) = (thread * count / threads, (thread + 1) * count / threads);
+        for at in (first..end).chain((0..first).rev()).chain((end..count).rev()) {
+            if taken[at].swap(true, Ordering::Relaxed) {
+                continue;
+            }
+            let result = catch_unwind(AssertUnwindSafe(|| interrupt.run(|| work(at))));
+            if !matches!(result, Ok(Ok(()))) {
+                failures.lock().expect("pushing does not panic").push((at, result));
+            }
+        }
+        finished.fetch_add(1, Ordering::Relaxed);
+    };
+    rayon::in_place_scope(|scope| {
+        for thread in 1..threads {
+            let take_part = &take_part;
+            scope.spawn(move |_| take_part(thread));
+        }
+        take_part(0);
+        for _ in (0..YIELDS).take_while(|_| finished.load(Ordering::Relaxed) < threads) {
+            std::thread::yield_now();
+        }
+    });
+    let failures = failures.into_inner().expect("pushing does not panic");
+    match failures.into_iter().min_by_key(|(at, _)| *at) {
+        Some((_, Err(panic))) => resume_unwind(panic),
+        Some((_, Ok(Err(reason)))) => abandon(reason),
+        Some((_, Ok(Ok(())))) | None => {}
+    }
+}
+
+impl super::Limits {
+    pub(crate) fn threads_for(&self, states: usize) -> usize {
+        if states < 4096 { 1 } else { self.threads.max(1) }
+    }
+}
+impl crate::system::untyped::AnyScenario {
+    pub(crate) fn has_parallel_handlers(&self) -> bool { true }
+}
