@@ -169,6 +169,7 @@ mod golden;
 mod lists;
 mod names;
 mod observer;
+mod parallel;
 mod random;
 mod shape;
 #[doc(hidden)]

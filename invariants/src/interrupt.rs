@@ -59,6 +59,12 @@ impl Interrupt {
         Interrupt(Some(Arc::new(condition)))
     }
 
+    /// Returns the interrupt of the [`run`](Interrupt::run) that this thread is in, or the default.
+    /// Work that moves to another thread can run under it there.
+    pub fn current() -> Interrupt {
+        Interrupt(ACTIVE.with_borrow(|active| Some(Arc::clone(&active.as_ref()?.condition))))
+    }
+
     /// Evaluates the condition now.
     pub fn reason(&self) -> Option<String> {
         self.0.as_ref().and_then(|condition| condition())

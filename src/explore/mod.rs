@@ -198,7 +198,8 @@ pub struct Limits {
     /// Whether to keep the messages that [`Protocol::ignores`] declares obsolete, and search the
     /// unreduced state space.
     pub full: bool,
-    /// The number of threads; 0 means one. It affects only the running time.
+    /// The number of threads; 0 means one. It affects only the running time. A small search stays
+    /// on the calling thread, and a large one adds threads from rayon's current pool.
     pub threads: usize,
     /// The memory limit for states and tables, in bytes. `None` means no limit. The reference
     /// search ignores it.
@@ -242,6 +243,10 @@ pub struct Limits {
     /// small state spaces.
     #[doc(hidden)]
     pub in_memory: Option<usize>,
+    /// Whether even the smallest batches of states are divided among the threads, so that tests can
+    /// exercise parallel search on small state spaces.
+    #[doc(hidden)]
+    pub force_parallel: bool,
 }
 
 impl Limits {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::counterexample::Counterexample;
 use crate::explain::Story;
 use crate::explore::{Limits, explore};
+use crate::parallel::cores;
 use crate::protocol::{Protocol, Saved};
 use crate::report::found::{of_failure, of_found};
 use crate::report::{explored_verdict, simulated_verdict};
@@ -78,6 +79,8 @@ impl<P: Saved> Scenario<P> {
     /// Explores every reachable state within the scenario's bounds, breadth first, and stops at the
     /// first violation.
     ///
+    /// A large search uses all cores, through one thread pool that all tests of a process share.
+    ///
     /// # Panics
     /// If the scenario is [invalid](Scenario::validate).
     #[doc(alias("model check", "spawn_bfs", "checker"))]
@@ -127,7 +130,7 @@ impl<P: Saved> Scenario<P> {
 fn explored(scenario: &AnyScenario, time: Duration) -> Result<Checked, String> {
     let mut watch = CheckWatch::within(&scenario.name, time);
     let bytes = CheckWatch::allowed().map(|bytes| bytes as usize);
-    let limits = Limits { bytes, ..Limits::default() };
+    let limits = Limits { bytes, threads: cores(), ..Limits::default() };
     let explored = explore(scenario, &limits, &mut watch).map_err(|why| scenario.invalid(&why))?;
     let found = explored.found.first();
     let counterexample = found.map(|found| of_found(scenario, &explored, found, &mut watch));
@@ -147,8 +150,7 @@ fn simulated(
     (runs, seed): (u64, u64),
     time: Duration,
 ) -> Result<Checked, String> {
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let campaign = Campaign { threads, ..Campaign::new(runs, seed) };
+    let campaign = Campaign { threads: cores(), ..Campaign::new(runs, seed) };
     let mut watch = CheckWatch::within(&scenario.name, time);
     let simulated =
         simulate(scenario, &campaign, &mut watch).map_err(|why| scenario.invalid(&why))?;
