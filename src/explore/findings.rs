@@ -93,7 +93,7 @@ impl Parent {
 }
 
 /// The number of states that a search by value expands between two calls of the observer.
-const LOOK_EVERY: usize = 1_024;
+pub(super) const LOOK_EVERY: usize = 1_024;
 
 /// Why a search ended.
 pub(super) enum Ended {
@@ -211,6 +211,12 @@ impl<S> Findings<S> {
             }
         }
         panics
+    }
+
+    /// Returns whether [`look_for_goals`](Self::look_for_goals) would record or return anything.
+    pub(super) fn has_new_goal(&self, scenario: &AnyScenario, state: &Situation) -> bool {
+        let mut open = scenario.goals.iter().zip(&self.goals).filter(|(_, goal)| goal.1.is_none());
+        open.any(|(goal, _)| state.reaches(scenario, goal).unwrap_or_else(|it| self.is_new(&it)))
     }
 
     /// Returns the reason to end a search by value before it expands state `at` of `states`, if a

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
@@ -57,6 +58,10 @@ impl Observer for LastProgress<'_> {
         let stop = self.observer.look(progress);
         self.stopping.store(stop.is_some(), Ordering::Relaxed);
         stop
+    }
+
+    fn interrupt(&self, grace: Duration) -> Interrupt {
+        self.observer.interrupt(grace)
     }
 
     fn recovering(&mut self, invariant: &str, states: usize) {

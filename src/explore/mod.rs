@@ -23,7 +23,9 @@ mod peers;
 mod reach;
 mod recovery;
 pub mod reference;
+mod transition_batch;
 mod transition_search;
+mod transition_worker;
 mod ways;
 
 use std::collections::{BTreeMap, BTreeSet};

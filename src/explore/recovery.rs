@@ -6,7 +6,7 @@ use crate::explore::findings::{Ended, Search};
 use crate::observer::{Observer, Progress};
 use crate::scenario::invariant::{Scope, Violation};
 use crate::system::calm::numbered::InFlightFate;
-use crate::system::calm::{Recovery, RecoveryAnswer, Show};
+use crate::system::calm::{Batching, Recovery, RecoveryAnswer, Show};
 use crate::system::situation::Situation;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::Omission;
@@ -57,7 +57,8 @@ pub(super) fn recovered<'a>(
         if !is_asked || !limits.all_invariants && !recovered.found.is_empty() {
             continue;
         }
-        let mut recovery = Recovery::new(scenario, *rules, &**well);
+        let batching = Batching { threads: limits.threads, is_forced: limits.force_parallel };
+        let mut recovery = Recovery::new(scenario, *rules, &**well).in_batches(batching);
         let origins =
             |fate, show: &mut Show<'_>| search.worlds(fate == InFlightFate::Delivered, show);
         let answer = loop {

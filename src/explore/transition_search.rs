@@ -8,18 +8,26 @@
 //!
 //! It is also the only search that checks liveness properties. It records a graph for them as it
 //! goes; see [`liveness`](super::liveness).
+//!
+//! This file expands one state at a time. With several threads, a large search takes most states
+//! from [`transition_batch`](super::transition_batch) instead.
+
+use std::time::Duration;
 
 use crate::explore::coverage::parts::Table;
 use crate::explore::coverage::{Coverage, Forms, MOST, NodeForms, reading};
 use crate::explore::findings::{Ended, Findings, Parent, Search};
+use crate::explore::liveness::state_graph::StateGraph;
 use crate::explore::liveness::{GraphExtent, LivenessAnswer, LivenessCheck};
 use crate::explore::mapped_steps::MappedSteps;
+use crate::explore::transition_batch::{BatchContext, StateChunk, TransitionBatch};
+use crate::explore::transition_worker::{IMPURE, TransitionWorker};
 use crate::explore::{Limits, Searched};
 use crate::observer::{Observer, Progress};
 use crate::protocol::node::{Panicked, asked};
 use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
-use crate::protocol::transitions::space::StateSpace;
+use crate::protocol::transitions::stored_states::StoredStates;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::budget::{Bound, Firing};
 use crate::scenario::invariant::{Scope, Violation};
@@ -27,7 +35,6 @@ use crate::scenario::refinement::RefinementKind;
 use crate::shape::Shape;
 use crate::system::behaviour::LivenessViolation;
 use crate::system::calm::Show;
-use crate::system::situation::Situation;
 use crate::system::starts::Start;
 use crate::system::untyped::{AnyAct, AnyProtocol, AnyScenario, AnyState, AnyStep};
 
@@ -54,23 +61,22 @@ fn system(scenario: &AnyScenario) -> Option<&dyn Steps<AnyProtocol>> {
     scenario.protocol.as_transitions()
 }
 
-/// The reason to fall back to a search that calls each handler separately, and can name the step.
-const IMPURE: &str = "`next` is nondeterministic";
+/// The number of new states that the memory limit leaves room for. Few states have more successors.
+const HEADROOM: usize = 1_000;
 
 pub(super) struct TransitionStates<'a> {
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     system: &'a dyn Steps<AnyProtocol>,
-    space: Box<dyn StateSpace + 'a>,
+    stored: StoredStates,
+    worker: TransitionWorker<'a>,
+    batch: TransitionBatch,
     parents: Vec<Parent>,
     /// The initial choices of each initial state.
     starts: Vec<Vec<AnyStep>>,
     /// The number of initial states outside the state constraint: all or none. They are expanded,
     /// but a step that leads back to one is cut off.
     outside: usize,
-    /// The state that is being checked. Only its typed node is kept up to date, because invariants,
-    /// goals and state constraints read nothing else.
-    here: Situation,
     findings: Findings<AnyStep>,
     /// The check of refinements and predicates on steps, if there are any.
     mapped_steps: Option<MappedSteps>,
@@ -97,19 +103,22 @@ impl<'a> Search<'a> for TransitionStates<'a> {
             return Err("its node is not running in the initial state".to_string());
         }
         let system = system(scenario).expect("a transition system");
+        let worker = TransitionWorker::new(scenario, &starts[0].here);
+        let properties = scenario.temporal_names(limits.only.as_deref());
         let mut search = TransitionStates {
             scenario,
             limits,
             system,
-            space: system.space(&starts[0].here.world.nodes[0].state),
+            stored: StoredStates::new(&*worker.expander, !properties.is_empty()),
+            worker,
+            batch: TransitionBatch::new(limits),
             parents: Vec::new(),
             starts: Vec::new(),
             outside: 0,
-            here: starts[0].here.clone(),
             findings: Findings::new(scenario),
             mapped_steps: scenario.maps_states().then(MappedSteps::default),
             way: way.to_vec(),
-            properties: scenario.temporal_names(limits.only.as_deref()),
+            properties,
             liveness: None,
             has_cut_step: false,
         };
@@ -118,8 +127,9 @@ impl<'a> Search<'a> for TransitionStates<'a> {
             if within {
                 search.starts.push(steps);
                 search.outside += usize::from(!scenario.includes(&here.world));
-                search.space.begin_with(here.world.nodes[0].state.as_any());
-                search.here = here;
+                let node = here.world.nodes[0].state.as_any();
+                search.worker.expander.begin_with(&mut search.stored, node);
+                search.worker.here = here;
                 search.note_stored(Parent::NONE, 0)?;
             } else {
                 search.findings.cut.insert(Bound::Boundary);
@@ -127,7 +137,12 @@ impl<'a> Search<'a> for TransitionStates<'a> {
         }
         search.findings.unmoved = (0..scenario.histories().count()).collect();
         if !search.properties.is_empty() {
-            match LivenessCheck::new(scenario, &search.properties, way, &mut *search.space) {
+            match LivenessCheck::new(
+                scenario,
+                &search.properties,
+                way,
+                &mut *search.worker.expander,
+            ) {
                 Ok(check) => search.liveness = Some(check),
                 Err(panicked) => search.abandon_liveness(0, &panicked)?,
             }
@@ -145,8 +160,7 @@ impl<'a> Search<'a> for TransitionStates<'a> {
                 self.check_liveness(GraphExtent::Partial, observer)?;
                 return Ok(Ended::Stopped(why, at));
             }
-            self.expand(at)?;
-            at += 1;
+            at = self.advance(at, observer)?;
         }
         if self.findings.done(self.limits) {
             return Ok(Ended::Found);
@@ -166,7 +180,7 @@ impl<'a> Search<'a> for TransitionStates<'a> {
     }
 
     fn worlds(&self, _: bool, show: &mut Show<'_>) -> Result<(), String> {
-        let mut world = self.here.world.clone();
+        let mut world = self.worker.here.world.clone();
         for number in 0..self.states() {
             world.nodes[0] = Shared::new(self.system.node(&self.state(number)));
             show((number, self.findings.depth_of(number)), &world)?;
@@ -184,11 +198,10 @@ impl<'a> Search<'a> for TransitionStates<'a> {
 impl TransitionStates<'_> {
     /// Returns the reason to end the search before it expands state `at`, if a limit is reached.
     fn limit(&self, at: usize, observer: &mut dyn Observer) -> Option<String> {
-        if self.space.is_full() {
+        if self.stored.is_full(0) {
             return Some("too many states for 32-bit state numbers".to_string());
         }
-        // Few states have more than a thousand new successors.
-        if let Some(most) = self.limits.bytes.filter(|most| self.bytes(1_000) > *most) {
+        if let Some(most) = self.limits.bytes.filter(|most| self.bytes(HEADROOM) > *most) {
             return Some(format!("out of memory: the search may take {} MiB", most >> 20));
         }
         self.findings.limit(self.scenario, self.limits, (at, self.states()), observer)
@@ -196,14 +209,90 @@ impl TransitionStates<'_> {
 
     fn bytes(&self, more_states: usize) -> usize {
         let graph = self.liveness.as_ref().map_or(0, LivenessCheck::bytes);
-        self.space.bytes(more_states) + size_of_val(&*self.parents) + graph
+        self.stored.bytes(more_states) + size_of_val(&*self.parents) + graph
+    }
+
+    /// Expands state `at`, or a chunk of states that begins with it. Returns the next state.
+    fn advance(&mut self, at: usize, observer: &dyn Observer) -> Result<usize, String> {
+        if self.limits.threads > 1 {
+            if self.batch.peek().is_none() {
+                self.start_batch(at, observer);
+            }
+            if self.batch.peek().is_some_and(|chunk| self.is_within_limits(chunk)) {
+                return Ok(self.store_chunk());
+            }
+            self.batch.finish(&mut self.stored);
+            self.batch.check_failure(at)?;
+        }
+        self.expand(at)?;
+        Ok(at + 1)
+    }
+
+    /// Expands states from `at` on in parallel, if there are enough of them.
+    fn start_batch(&mut self, at: usize, observer: &dyn Observer) {
+        self.batch.finish(&mut self.stored);
+        let (depth, states) = (self.findings.depth_of(at), self.states());
+        let level_end = self.findings.levels.get(depth as usize + 1).copied().unwrap_or(states);
+        let Some(batch) = self.batch.plan(at..level_end, states) else { return };
+        let context = BatchContext {
+            scenario: self.scenario,
+            stored: &self.stored,
+            findings: &self.findings,
+            any_state: &self.worker.here,
+            states,
+            outside: self.outside,
+            is_last: self.is_last(depth),
+            properties: self.liveness.as_ref().map(|_| &*self.properties),
+            overdue: &observer.interrupt(Duration::ZERO),
+        };
+        self.batch.prepare(&context, batch);
+    }
+
+    /// Returns whether no [`limit`](Self::limit) can be reached in the middle of a chunk.
+    fn is_within_limits(&self, chunk: &StateChunk) -> bool {
+        let new = chunk.new.len();
+        let graph = chunk.graph.as_ref().map_or(0, StateGraph::peak_bytes);
+        let added = chunk.list.bytes() + new * (size_of::<u32>() + size_of::<Parent>()) + graph;
+        !self.stored.is_full(chunk.list.next_place())
+            && self.limits.states.is_none_or(|most| self.states() + new < most)
+            && self.limits.bytes.is_none_or(|most| self.bytes(HEADROOM + new) + added <= most)
+    }
+
+    /// Adds the next chunk of the batch to the search, and returns the state after it.
+    fn store_chunk(&mut self) -> usize {
+        let chunk = self.batch.pop().expect("a chunk is ready");
+        let findings = &mut self.findings;
+        let depth = findings.depth_of(chunk.states.start) + 1;
+        if !chunk.new.is_empty() && findings.levels.len() as u32 <= depth {
+            findings.levels.push(self.parents.len());
+        }
+        findings.transitions += chunk.transitions;
+        findings.quiet += chunk.new.len() as u64;
+        if chunk.is_cut_by_depth {
+            findings.cut.insert(Bound::Depth);
+        }
+        if chunk.is_cut_by_constraint {
+            findings.cut.insert(Bound::Boundary);
+        }
+        self.has_cut_step |= chunk.has_cut_step;
+        self.parents.extend(chunk.new.iter().map(|state| state.parent));
+        chunk.offset = self.stored.append(&mut chunk.list, chunk.new.iter().map(|it| it.place));
+        if let (Some(check), Some(part)) = (&mut self.liveness, &chunk.graph) {
+            check.append(part);
+        }
+        chunk.states.end
+    }
+
+    /// Returns whether states of this depth are at the depth limit.
+    fn is_last(&self, depth: u32) -> bool {
+        self.scenario.depth.is_some_and(|most| depth >= most)
     }
 
     /// Takes every enabled step of a state. Fails if another search must be used.
     fn expand(&mut self, at: usize) -> Result<(), String> {
         let depth = self.findings.depth_of(at);
-        let successors = asked(|| self.space.expand(at)).map_err(|panic| panic.0)?.ok_or(IMPURE)?;
-        let is_last = self.scenario.depth.is_some_and(|most| depth >= most);
+        let successors = self.worker.expand(&self.stored, at)?;
+        let is_last = self.is_last(depth);
         if is_last && successors > 0 {
             self.findings.cut.insert(Bound::Depth);
         }
@@ -211,7 +300,7 @@ impl TransitionStates<'_> {
             self.check_steps(at, successors, is_last)?;
         }
         if let Some(check) = &mut self.liveness {
-            match check.begin_state(&mut *self.space, successors) {
+            match check.begin_state(&mut *self.worker.expander, &self.stored, successors) {
                 Ok(()) => {
                     return self.record_steps(at, successors, (!is_last).then_some(depth + 1));
                 }
@@ -222,7 +311,7 @@ impl TransitionStates<'_> {
             return Ok(());
         }
         for successor in 0..successors {
-            if self.space.is_stored(successor, self.outside) {
+            if self.stored.has(&*self.worker.expander, successor, self.outside) {
                 self.findings.transitions += 1;
             } else {
                 let parent = Parent { state: at as u32, successor: successor as u32 };
@@ -235,23 +324,14 @@ impl TransitionStates<'_> {
     /// Checks the refinements and the predicates on steps, on every step of an expanded state.
     /// At the depth limit, it checks only the steps that the liveness graph includes.
     fn check_steps(&mut self, at: usize, successors: usize, is_last: bool) -> Result<(), String> {
-        let Some(mut steps) = self.mapped_steps.take() else { return Ok(()) };
-        self.space.read(at, self.here.world.nodes[0].make_mut().state.as_any_mut());
-        steps.start_from(self.scenario, &self.here);
-        for successor in 0..successors {
-            if !self.space.changes_state(successor) || is_last && self.target(successor).is_none() {
-                continue;
-            }
-            let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
-            self.space.read_state_of(successor, node);
-            for violation in steps.check(self.scenario, &self.here, &mut self.findings.unmoved) {
-                self.note_violation(
-                    violation,
-                    Parent { state: at as u32, successor: successor as u32 },
-                )?;
-            }
+        let Some(steps) = &mut self.mapped_steps else { return Ok(()) };
+        let (state, from) = ((&self.stored, at, successors), is_last.then_some(self.outside));
+        let violations = self.worker.check_steps(state, from, steps, &mut self.findings.unmoved);
+        for (violation, successor) in violations {
+            self.worker.read_successor(successor);
+            let parent = Parent { state: at as u32, successor: successor as u32 };
+            self.note_violation(violation, parent)?;
         }
-        self.mapped_steps = Some(steps);
         Ok(())
     }
 
@@ -259,7 +339,7 @@ impl TransitionStates<'_> {
     fn note_violation(&mut self, violation: Violation, parent: Parent) -> Result<(), String> {
         if self.findings.is_new(&violation) {
             let mut trace = self.checked_trace(parent.state as usize)?;
-            trace.push(self.step(parent, &self.here.world.nodes[0].state)?);
+            trace.push(self.step(parent, &self.worker.here.world.nodes[0].state)?);
             self.findings.found.push((violation, trace));
         }
         Ok(())
@@ -295,8 +375,8 @@ impl TransitionStates<'_> {
     }
 
     /// Returns the number of a successor, if it is stored and within the state constraint.
-    fn target(&mut self, successor: usize) -> Option<usize> {
-        self.space.number_of(successor).filter(|number| *number >= self.outside)
+    fn target(&self, successor: usize) -> Option<usize> {
+        self.worker.target(&self.stored, successor, self.outside)
     }
 
     /// Checks the liveness properties on the graph. A lasso in a part of the graph is a
@@ -307,6 +387,7 @@ impl TransitionStates<'_> {
         observer: &mut dyn Observer,
     ) -> Result<(), String> {
         let Some(check) = self.liveness.take() else { return Ok(()) };
+        self.batch.finish(&mut self.stored);
         let mut holding = Vec::new();
         for name in self.properties.clone() {
             // The safety of a refinement may be violated already.
@@ -349,7 +430,7 @@ impl TransitionStates<'_> {
     fn trace_along(&mut self, start: usize, steps: &[usize]) -> Result<Vec<AnyStep>, String> {
         let (mut trace, mut at) = (self.starts[start].clone(), start);
         for &step in steps {
-            let successors = asked(|| self.space.expand(at)).ok().flatten().ok_or(IMPURE)?;
+            let successors = self.worker.expand(&self.stored, at)?;
             let targets = (0..successors).filter_map(|it| Some((it as u32, self.target(it)?)));
             let (successor, to) = targets.filter(|(_, to)| *to != at).nth(step).ok_or(IMPURE)?;
             trace.push(self.step(Parent { state: at as u32, successor }, &self.state(to))?);
@@ -386,17 +467,16 @@ impl TransitionStates<'_> {
     /// Checks a new successor, and stores it if it is within the state constraint.
     fn check_and_store(&mut self, parent: Parent, depth: u32) -> Result<(), String> {
         let successor = parent.successor as usize;
-        let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
-        asked(|| self.space.read_successor(successor, node)).map_err(|panic| panic.0)?;
-        for violation in self.here.violations(self.scenario, Some(NodeId(0))) {
+        self.worker.enter_successor(successor)?;
+        for violation in self.worker.here.violations(self.scenario, Some(NodeId(0))) {
             self.note_violation(violation, parent)?;
         }
-        if !self.scenario.includes(&self.here.world) {
+        if !self.scenario.includes(&self.worker.here.world) {
             self.findings.cut.insert(Bound::Boundary);
             return Ok(());
         }
         self.findings.transitions += 1;
-        self.space.store(successor);
+        self.stored.store(&mut *self.worker.expander, successor);
         self.note_stored(parent, depth)
     }
 
@@ -408,7 +488,7 @@ impl TransitionStates<'_> {
             self.findings.levels.push(number);
         }
         self.parents.push(parent);
-        for panic in self.findings.look_for_goals(self.scenario, &self.here, depth) {
+        for panic in self.findings.look_for_goals(self.scenario, &self.worker.here, depth) {
             let trace = self.checked_trace(number)?;
             self.findings.found.push((panic, trace));
         }
@@ -416,8 +496,12 @@ impl TransitionStates<'_> {
     }
 
     fn state(&self, number: usize) -> AnyState {
-        let mut state = self.here.world.nodes[0].state.clone();
-        self.space.read(number, state.as_any_mut());
+        let mut state = self.worker.here.world.nodes[0].state.clone();
+        self.worker.expander.read(
+            self.stored.list(),
+            self.stored.place(number),
+            state.as_any_mut(),
+        );
         state
     }
 
@@ -434,11 +518,13 @@ impl TransitionStates<'_> {
         let successor = parent.successor as usize;
         let again = || {
             let mut node = self.system.node(&self.state(parent.state as usize));
-            let mut space = self.system.space(&node.state);
-            space.begin_with(node.state.as_any());
-            space.expand(0).filter(|successors| successor < *successors)?;
-            space.read_successor(successor, node.state.as_any_mut());
-            let (action, choices) = space.step_to(successor);
+            let mut expander = self.system.expander(&node.state);
+            let mut stored = StoredStates::new(&*expander, false);
+            expander.begin_with(&mut stored, node.state.as_any());
+            expander.expand(&stored, 0).filter(|successors| successor < *successors)?;
+            expander.read_successor(successor, node.state.as_any_mut());
+            expander.set_timers(node.state.as_any_mut());
+            let (action, choices) = expander.step_to(successor);
             let act = AnyAct::Timeout(node.timers.get(action)?.0.clone());
             (node.state == *to).then(|| AnyStep { choices, ..AnyStep::new(NodeId(0), act) })
         };

@@ -8,6 +8,7 @@
 use crate::protocol::Protocol;
 use crate::protocol::node::{Panicked, asked};
 use crate::protocol::transitions::fair_actions::FairAction;
+use crate::protocol::transitions::stored_states::StoredStates;
 use crate::scenario::invariant::{Violation, held};
 use crate::scenario::temporal::ClaimForm;
 use crate::system::labels::{ClaimLabels, LabelRows, Labeller, LoopLabels, has_bit};
@@ -81,31 +82,34 @@ impl<'a> LabelledTrace<'a> {
             return Ok(None);
         };
         let mut state = node.state.clone();
-        let mut space = system.space(&state);
-        space.begin_with(state.as_any());
-        let labeller = asked(|| Labeller::new(scenario, names, &mut *space))?;
+        let mut expander = system.expander(&state);
+        let mut stored = StoredStates::new(&*expander, true);
+        expander.begin_with(&mut stored, state.as_any());
+        let labeller = asked(|| Labeller::new(scenario, names, &mut *expander))?;
         let (states, steps) = (labeller.state.empty(), labeller.steps.empty());
         let mut labelled = LabelledTrace { labeller, numbers: Vec::new(), states, steps };
-        let (mut rest, mut at, mut stored) = (trace[starts_in(trace)..].iter(), 0, 1);
+        let (mut rest, mut at, mut count) = (trace[starts_in(trace)..].iter(), 0, 1);
         loop {
-            let Ok(Some(successors)) = asked(|| space.expand(at)) else { return Ok(None) };
-            asked(|| labelled.labeller.label(&mut *space, successors))?;
+            let Ok(Some(successors)) = asked(|| expander.expand(&stored, at)) else {
+                return Ok(None);
+            };
+            asked(|| labelled.labeller.label(&mut *expander, &stored, successors))?;
             labelled.numbers.push(at);
             labelled.states.push(labelled.labeller.state.row(0));
             let Some(step) = rest.next() else { return Ok(Some(labelled)) };
-            space.read(at, state.as_any_mut());
+            expander.read(stored.list(), stored.place(at), state.as_any_mut());
             let actions = system.node(&state).timers;
             let is_step = |successor: &usize| {
-                let (action, choices) = space.step_to(*successor);
+                let (action, choices) = expander.step_to(*successor);
                 matches!(&step.act, AnyAct::Timeout(own) if *own == actions[action].0)
                     && choices == step.choices
             };
             let Some(successor) = (0..successors).find(is_step) else { return Ok(None) };
             labelled.steps.push(labelled.labeller.steps.row(successor));
-            at = space.number_of(successor).unwrap_or_else(|| {
-                space.store(successor);
-                stored += 1;
-                stored - 1
+            at = stored.number_of(&*expander, successor).unwrap_or_else(|| {
+                stored.store(&mut *expander, successor);
+                count += 1;
+                count - 1
             });
         }
     }

@@ -4,7 +4,8 @@
 //! is enabled in the state, or taken by the step. The bits of the [claims](Claim) follow.
 
 use crate::protocol::transitions::fair_actions::FairAction;
-use crate::protocol::transitions::space::StateSpace;
+use crate::protocol::transitions::state_expander::StateExpander;
+use crate::protocol::transitions::stored_states::StoredStates;
 use crate::scenario::temporal::{Claim, ClaimForm, Claims};
 use crate::system::untyped::AnyScenario;
 
@@ -44,6 +45,21 @@ impl LabelRows {
     #[inline]
     pub(crate) fn push(&mut self, row: &[u8]) {
         self.bytes.extend_from_slice(row);
+    }
+
+    /// Appends all rows of `other`.
+    pub(crate) fn append(&mut self, other: &LabelRows) {
+        assert_eq!(self.width, other.width, "fairness conditions and properties never change");
+        self.bytes.extend_from_slice(&other.bytes);
+    }
+
+    /// Overwrites the row `to` with the row `from`.
+    pub(crate) fn copy_row(&mut self, from: usize, to: usize) {
+        self.bytes.copy_within(from * self.width..(from + 1) * self.width, to * self.width);
+    }
+
+    pub(crate) fn truncate(&mut self, rows: usize) {
+        self.bytes.truncate(rows * self.width);
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -113,9 +129,9 @@ impl<'a> Labeller<'a> {
     pub(crate) fn new(
         scenario: &'a AnyScenario,
         names: &[&str],
-        space: &mut dyn StateSpace,
+        expander: &mut dyn StateExpander,
     ) -> Labeller<'a> {
-        let fair = space.load_fairness();
+        let fair = expander.load_fairness();
         let (mut state_bits, mut step_bits) = (fair.len(), fair.len());
         let (mut claims, mut properties) = (Vec::new(), Vec::new());
         for invariant in scenario.invariants.iter().filter(|it| names.contains(&it.name)) {
@@ -134,34 +150,39 @@ impl<'a> Labeller<'a> {
         Labeller { fair, claims, properties, state, steps }
     }
 
-    /// Labels the state that `space` has just expanded. The caller catches panics.
+    /// Labels the state that `expander` has just expanded. The caller catches panics.
     ///
     /// A fair action is enabled even if its steps leave the bounds of a search. Otherwise a bound
     /// would make it fair to stutter there.
-    pub(crate) fn label(&mut self, space: &mut dyn StateSpace, successors: usize) {
+    pub(crate) fn label(
+        &mut self,
+        expander: &mut dyn StateExpander,
+        stored: &StoredStates,
+        successors: usize,
+    ) {
         self.state.reset(1);
         self.steps.reset(successors);
         let (state, width) = (&mut self.state.bytes[..], self.steps.width);
         let mut bit = self.fair.len();
         for (claims, _) in &mut self.properties {
-            claims.label_state(space.expanded(), &mut |requests, responds| {
+            claims.label_state(expander.expanded(), &mut |requests, responds| {
                 add_bit(state, bit, requests);
                 add_bit(state, bit + 1, responds);
                 bit += 2;
             });
         }
         for successor in 0..successors {
-            if !space.changes_state(successor) {
+            if !expander.changes_state(stored, successor) {
                 continue;
             }
             let step = &mut self.steps.bytes[successor * width..][..width];
-            space.fair_actions_of(successor, &mut |fair| {
+            expander.fair_actions_of(successor, &mut |fair| {
                 add_bit(state, fair, true);
                 add_bit(step, fair, true);
             });
             for (claims, first) in &mut self.properties {
                 if let Some(first) = *first {
-                    let next = space.successor(successor);
+                    let next = expander.successor(successor);
                     claims.label_step(next, &mut |claim| add_bit(step, first + claim, true));
                 }
             }

@@ -9,13 +9,14 @@
 
 mod components;
 mod shortest_lasso;
-mod state_graph;
+pub(super) mod state_graph;
 
 use crate::explore::liveness::components::FairComponents;
 use crate::explore::liveness::shortest_lasso::{GraphLasso, LassoSearch};
 use crate::explore::liveness::state_graph::StateGraph;
 use crate::protocol::node::{Panicked, asked};
-use crate::protocol::transitions::space::StateSpace;
+use crate::protocol::transitions::state_expander::StateExpander;
+use crate::protocol::transitions::stored_states::StoredStates;
 use crate::scenario::temporal::ClaimForm;
 use crate::system::behaviour::LabelledTrace;
 use crate::system::labels::{ClaimLabels, Labeller};
@@ -24,9 +25,6 @@ use crate::verdict::{Evidence, Omission};
 
 /// Asks whether the check may go on. The error is the reason to stop.
 pub(super) type Poll<'a> = dyn FnMut() -> Result<(), String> + 'a;
-
-/// The most memory that checking a claim adds, in bytes per state.
-const CHECK_BYTES: usize = 40;
 
 /// The most fairness conditions that a verdict names.
 const NAMED: usize = 6;
@@ -66,9 +64,9 @@ impl<'a> LivenessCheck<'a> {
         scenario: &'a AnyScenario,
         names: &[&str],
         way: &[AnyStep],
-        space: &mut dyn StateSpace,
+        expander: &mut dyn StateExpander,
     ) -> Result<LivenessCheck<'a>, Panicked> {
-        let labeller = asked(|| Labeller::new(scenario, names, space))?;
+        let labeller = asked(|| Labeller::new(scenario, names, expander))?;
         let prefix =
             match way {
                 [] => None,
@@ -79,13 +77,14 @@ impl<'a> LivenessCheck<'a> {
         Ok(LivenessCheck { graph: StateGraph::new(&labeller), labeller, prefix })
     }
 
-    /// Labels the state that `space` has just expanded, before any successor is stored.
+    /// Labels the state that `expander` has just expanded, before any successor is stored.
     pub(super) fn begin_state(
         &mut self,
-        space: &mut dyn StateSpace,
+        expander: &mut dyn StateExpander,
+        stored: &StoredStates,
         successors: usize,
     ) -> Result<(), Panicked> {
-        asked(|| self.labeller.label(space, successors))
+        asked(|| self.labeller.label(expander, stored, successors))
     }
 
     /// Records that a successor of that state is another state, with the number `target`.
@@ -98,9 +97,14 @@ impl<'a> LivenessCheck<'a> {
         self.graph.add_state(self.labeller.state.row(0));
     }
 
+    /// Adds the states that another thread has expanded.
+    pub(super) fn append(&mut self, part: &StateGraph) {
+        self.graph.append(part);
+    }
+
     /// Returns the peak memory of the graph and its check.
     pub(super) fn bytes(&self) -> usize {
-        self.graph.bytes() + CHECK_BYTES * self.graph.states()
+        self.graph.peak_bytes()
     }
 
     /// Checks a property. The first `starts` states are those in which the search began.

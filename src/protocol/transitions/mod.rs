@@ -5,15 +5,17 @@
 
 pub(crate) mod compact;
 pub(crate) mod fair_actions;
+pub(crate) mod place_index;
 pub(crate) mod small_set;
-pub(crate) mod space;
+pub(crate) mod state_expander;
 pub(crate) mod storage;
+pub(crate) mod stored_states;
 
 use crate::protocol::node::Node;
 use crate::protocol::time::Span;
 use crate::protocol::transitions::fair_actions::Fairness;
-use crate::protocol::transitions::space::{StateSpace, TypedSpace};
-use crate::protocol::transitions::storage::{StateDraft, StateStorage, StateStore, WholeStates};
+use crate::protocol::transitions::state_expander::{StateExpander, TypedExpander};
+use crate::protocol::transitions::storage::{StateDraft, StateDrafts, StateStorage, WholeDrafts};
 use crate::protocol::{Data, NodeId, Nothing, Outbox, Protocol};
 use crate::shape::unquoted;
 
@@ -83,7 +85,7 @@ pub trait Transitions: Data {
     /// action. Steps that leave the state unchanged are included.
     #[doc(alias("next_states", "next_steps"))]
     fn successors(&self, state: &Self::State) -> Vec<(Self::Action, Self::State)> {
-        let mut states = WholeStates::new();
+        let mut states = WholeDrafts::new();
         let mut steps: Vec<(Self::Action, Self::State)> = Vec::new();
         let taken = ActionsTaken::Each(&mut states);
         for (action, draft) in Enabled::collect(self, state, taken, Vec::new()) {
@@ -112,7 +114,7 @@ enum ActionsTaken<'a, A, S> {
     None,
     /// One action. The list receives its distinct successors.
     One(&'a A, &'a mut Vec<S>),
-    Each(&'a mut dyn StateStore<S>),
+    Each(&'a mut dyn StateDrafts<S>),
 }
 
 impl<'a, T: Transitions> Enabled<'a, T> {
@@ -140,9 +142,9 @@ impl<'a, T: Transitions> Enabled<'a, T> {
         let action = action.into();
         let mut draft = StateDraft::default();
         match &mut self.taken {
-            ActionsTaken::Each(store) => {
-                change(store.begin_draft(self.state));
-                draft = store.end_draft();
+            ActionsTaken::Each(drafts) => {
+                change(drafts.begin_draft(self.state));
+                draft = drafts.end_draft();
             }
             ActionsTaken::One(taken, states) if **taken == action => {
                 let mut state = self.state.clone();
@@ -160,15 +162,15 @@ impl<'a, T: Transitions> Enabled<'a, T> {
 /// The interface for the specialised search of a transition system, which uses no timers.
 #[doc(hidden)]
 pub trait Steps<P: Protocol> {
-    /// Creates an empty state space. The argument is any state, for use as scratch space.
-    fn space(&self, state: &P::State) -> Box<dyn StateSpace + '_>;
+    /// Creates an expander for one thread. The argument is any state, for use as scratch space.
+    fn expander(&self, state: &P::State) -> Box<dyn StateExpander + '_>;
     /// Returns the node that is in `state`.
     fn node(&self, state: &P::State) -> Node<P>;
 }
 
 impl<T: Transitions> Steps<T> for T {
-    fn space(&self, state: &T::State) -> Box<dyn StateSpace + '_> {
-        Box::new(TypedSpace::new(self, state))
+    fn expander(&self, state: &T::State) -> Box<dyn StateExpander + '_> {
+        Box::new(TypedExpander::new(self, state))
     }
 
     fn node(&self, state: &T::State) -> Node<T> {

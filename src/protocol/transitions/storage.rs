@@ -1,10 +1,12 @@
 //! The two ways to store the states of a transition system: whole, or as bits.
 
+use std::any::Any;
 use std::fmt::Debug;
-use std::hash::{BuildHasher, Hash};
+use std::hash::{Hash, Hasher};
 use std::hint::black_box;
+use std::ops::Range;
 
-use rustc_hash::FxBuildHasher;
+use rustc_hash::FxHasher;
 
 use crate::protocol::Data;
 use crate::protocol::transitions::compact::{BitReader, BitWriter, Compact};
@@ -14,8 +16,8 @@ use crate::protocol::transitions::compact::{BitReader, BitWriter, Compact};
 /// counts and traces.
 #[derive(Debug)]
 pub struct StateStorage<S> {
-    /// Creates an empty store. The argument is any state, for use as scratch space.
-    pub(super) open: fn(&S) -> Box<dyn StateStore<S>>,
+    /// Creates an empty list of drafts. The argument is any state, for use as scratch space.
+    pub(super) open: fn(&S) -> Box<dyn StateDrafts<S>>,
     /// A large search expands one in this many states twice, to check that `next` is pure.
     pub(super) repeats_every: usize,
 }
@@ -23,7 +25,7 @@ pub struct StateStorage<S> {
 impl<S: Data> StateStorage<S> {
     /// Stores each state as it is, and clones it for each action. This works for any state.
     pub const WHOLE: StateStorage<S> =
-        StateStorage { open: |_| Box::new(WholeStates::new()), repeats_every: 1 };
+        StateStorage { open: |_| Box::new(WholeDrafts::new()), repeats_every: 1 };
 }
 
 impl<S: Compact> StateStorage<S> {
@@ -34,32 +36,154 @@ impl<S: Compact> StateStorage<S> {
     /// in 64.
     pub const COMPACT: StateStorage<S> = StateStorage {
         open: |state| {
-            let (stored, drafts, ends) = (Vec::new(), Vec::new(), vec![0]);
-            Box::new(CompactStates { stored, drafts, ends, copy: state.clone() })
+            Box::new(CompactDrafts { drafts: Vec::new(), ends: vec![0], copy: state.clone() })
         },
         repeats_every: 64,
     };
 }
 
-/// Holds the stored states, each at a *place*, and the *drafts*: the successors of one state,
-/// numbered from 0, which may be stored or not.
-pub(super) trait StateStore<S>: Debug + Send + Sync {
-    fn clear_drafts(&mut self);
+/// A list of states, each at a *place*. Places increase, but need not be consecutive.
+pub enum StateList {
+    /// The words of all states, one after the other. A place is the index of a first word.
+    Words(Vec<u64>),
+    Whole(Box<dyn WholeList>),
+}
+
+/// A vector of states of unknown type.
+pub trait WholeList: Any + Send + Sync {
+    fn count(&self) -> usize;
+    fn bytes(&self) -> usize;
+    fn are_equal(&self, place: usize, other: &StateList, other_place: usize) -> bool;
+    fn exchange(&mut self, one: usize, other: usize);
+    fn keep_first(&mut self, count: usize);
+    fn take_all_of(&mut self, other: &mut StateList);
+}
+
+impl<S: Data> WholeList for Vec<S> {
+    fn count(&self) -> usize {
+        self.len()
+    }
+    fn bytes(&self) -> usize {
+        size_of_val(&**self)
+    }
+    fn are_equal(&self, place: usize, other: &StateList, other_place: usize) -> bool {
+        self[place] == other.whole::<S>()[other_place]
+    }
+    fn exchange(&mut self, one: usize, other: usize) {
+        self.swap(one, other);
+    }
+    fn keep_first(&mut self, count: usize) {
+        self.truncate(count);
+    }
+    fn take_all_of(&mut self, other: &mut StateList) {
+        self.append(other.whole_mut());
+    }
+}
+
+const OWN_LIST: &str = "a list of this system's states";
+
+impl StateList {
+    pub(crate) fn next_place(&self) -> usize {
+        match self {
+            StateList::Words(words) => words.len(),
+            StateList::Whole(states) => states.count(),
+        }
+    }
+
+    /// Returns the size of the states in bytes, without their heap allocations.
+    pub(crate) fn bytes(&self) -> usize {
+        match self {
+            StateList::Words(words) => size_of_val(&**words),
+            StateList::Whole(states) => states.bytes(),
+        }
+    }
+
+    /// Whether the state that occupies `places` equals the state at a place in `other`.
+    pub(crate) fn are_equal(&self, places: Range<usize>, other: &StateList, place: usize) -> bool {
+        match self {
+            StateList::Words(words) => starts_with(&other.words()[place..], &words[places]),
+            StateList::Whole(states) => states.are_equal(places.start, other, place),
+        }
+    }
+
+    /// Moves the state that occupies `places` to an earlier place. The states in between are lost.
+    pub(crate) fn move_down(&mut self, places: Range<usize>, to: usize) {
+        match self {
+            StateList::Words(words) => words.copy_within(places, to),
+            StateList::Whole(states) => states.exchange(places.start, to),
+        }
+    }
+
+    /// Removes the states from `place` on.
+    pub(crate) fn truncate(&mut self, place: usize) {
+        match self {
+            StateList::Words(words) => words.truncate(place),
+            StateList::Whole(states) => states.keep_first(place),
+        }
+    }
+
+    /// Moves all states of `other` to the end of this list.
+    pub(super) fn append(&mut self, other: &mut StateList) {
+        match self {
+            StateList::Words(words) => words.append(other.words_mut()),
+            StateList::Whole(states) => states.take_all_of(other),
+        }
+    }
+
+    /// Brings a state into the processor's cache.
+    #[inline]
+    pub(super) fn prefetch(&self, place: u32) {
+        if let StateList::Words(words) = self {
+            black_box(words[place as usize]);
+        }
+    }
+
+    #[inline]
+    fn words(&self) -> &[u64] {
+        let StateList::Words(words) = self else { unreachable!("{OWN_LIST}") };
+        words
+    }
+
+    #[inline]
+    fn words_mut(&mut self) -> &mut Vec<u64> {
+        let StateList::Words(words) = self else { unreachable!("{OWN_LIST}") };
+        words
+    }
+
+    fn whole<S: Data>(&self) -> &Vec<S> {
+        let StateList::Whole(states) = self else { unreachable!("{OWN_LIST}") };
+        (&**states as &dyn Any).downcast_ref().expect(OWN_LIST)
+    }
+
+    fn whole_mut<S: Data>(&mut self) -> &mut Vec<S> {
+        let StateList::Whole(states) = self else { unreachable!("{OWN_LIST}") };
+        (&mut **states as &mut dyn Any).downcast_mut().expect(OWN_LIST)
+    }
+}
+
+/// Whether `words` begins with `state`. No encoded state is a prefix of another, so lengths need
+/// not be stored. States are too short for `memcmp` to pay off.
+#[inline]
+fn starts_with(words: &[u64], state: &[u64]) -> bool {
+    let mut words = words.iter();
+    state.iter().all(|word| words.next() == Some(word))
+}
+
+/// Holds *drafts*: the successors of one state, numbered from 0, which may be stored or not.
+pub(super) trait StateDrafts<S>: Debug + Send + Sync {
+    fn clear(&mut self);
     /// Lends a copy of a state, for an action to change.
     fn begin_draft(&mut self, from: &S) -> &mut S;
     /// Turns that copy into a draft, and returns its number and hash.
     fn end_draft(&mut self) -> StateDraft;
     fn are_equal(&self, one: StateDraft, other: StateDraft) -> bool;
-    fn is_at(&self, draft: StateDraft, place: u32) -> bool;
-    /// Brings a stored state into the processor's cache.
-    fn prefetch(&self, _place: u32) {}
     fn read_draft(&self, draft: StateDraft, into: &mut S);
-    fn read(&self, place: u32, into: &mut S);
-    /// Moves a draft to the next place.
-    fn store(&mut self, draft: StateDraft);
-    fn next_place(&self) -> usize;
-    /// Returns the size of the stored states in bytes, without their heap allocations.
-    fn bytes(&self) -> usize;
+    /// Returns an empty list of the kind that the methods below take.
+    fn new_list(&self) -> StateList;
+    fn is_at(&self, draft: StateDraft, list: &StateList, place: u32) -> bool;
+    fn read(&self, list: &StateList, place: u32, into: &mut S);
+    /// Moves a draft to the end of a list.
+    fn store(&mut self, draft: StateDraft, list: &mut StateList);
 }
 
 /// A successor that is not stored yet.
@@ -73,20 +197,21 @@ pub(super) struct StateDraft {
 impl StateDraft {
     fn new(number: usize, value: impl Hash) -> StateDraft {
         // Without a seed, leading zeros would not affect the hash.
-        let hash = FxBuildHasher.hash_one((0x9e37_79b9_u32, value));
+        let mut hasher = FxHasher::default();
+        (0x9e37_79b9_u32, value).hash(&mut hasher);
+        let hash = hasher.finish();
         StateDraft { number: number as u32, hash: (hash ^ hash >> 32) as u32 }
     }
 }
 
 #[derive(Debug)]
-pub(super) struct WholeStates<S> {
-    stored: Vec<S>,
+pub(super) struct WholeDrafts<S> {
     drafts: Vec<Option<S>>,
 }
 
-impl<S> WholeStates<S> {
+impl<S> WholeDrafts<S> {
     pub(super) fn new() -> Self {
-        WholeStates { stored: Vec::new(), drafts: Vec::new() }
+        WholeDrafts { drafts: Vec::new() }
     }
 
     pub(super) fn take_draft(&mut self, draft: StateDraft) -> S {
@@ -98,8 +223,8 @@ impl<S> WholeStates<S> {
     }
 }
 
-impl<S: Data> StateStore<S> for WholeStates<S> {
-    fn clear_drafts(&mut self) {
+impl<S: Data> StateDrafts<S> for WholeDrafts<S> {
+    fn clear(&mut self) {
         self.drafts.clear();
     }
     fn begin_draft(&mut self, from: &S) -> &mut S {
@@ -112,30 +237,25 @@ impl<S: Data> StateStore<S> for WholeStates<S> {
     fn are_equal(&self, one: StateDraft, other: StateDraft) -> bool {
         self.draft(one) == self.draft(other)
     }
-    fn is_at(&self, draft: StateDraft, place: u32) -> bool {
-        *self.draft(draft) == self.stored[place as usize]
-    }
     fn read_draft(&self, draft: StateDraft, into: &mut S) {
         into.clone_from(self.draft(draft));
     }
-    fn read(&self, place: u32, into: &mut S) {
-        into.clone_from(&self.stored[place as usize]);
+    fn new_list(&self) -> StateList {
+        StateList::Whole(Box::new(Vec::<S>::new()))
     }
-    fn store(&mut self, draft: StateDraft) {
-        self.stored.extend(self.drafts[draft.number as usize].take());
+    fn is_at(&self, draft: StateDraft, list: &StateList, place: u32) -> bool {
+        *self.draft(draft) == list.whole::<S>()[place as usize]
     }
-    fn next_place(&self) -> usize {
-        self.stored.len()
+    fn read(&self, list: &StateList, place: u32, into: &mut S) {
+        into.clone_from(&list.whole()[place as usize]);
     }
-    fn bytes(&self) -> usize {
-        size_of_val(&*self.stored)
+    fn store(&mut self, draft: StateDraft, list: &mut StateList) {
+        list.whole_mut().push(self.take_draft(draft));
     }
 }
 
 #[derive(Debug)]
-struct CompactStates<S> {
-    /// The words of all states, one after the other. A place is the index of a first word.
-    stored: Vec<u64>,
+struct CompactDrafts<S> {
     drafts: Vec<u64>,
     /// A zero, and then where each draft ends.
     ends: Vec<usize>,
@@ -143,14 +263,14 @@ struct CompactStates<S> {
     copy: S,
 }
 
-impl<S> CompactStates<S> {
-    fn range(&self, draft: StateDraft) -> std::ops::Range<usize> {
+impl<S> CompactDrafts<S> {
+    fn range(&self, draft: StateDraft) -> Range<usize> {
         self.ends[draft.number as usize]..self.ends[draft.number as usize + 1]
     }
 }
 
-impl<S: Compact> StateStore<S> for CompactStates<S> {
-    fn clear_drafts(&mut self) {
+impl<S: Compact> StateDrafts<S> for CompactDrafts<S> {
+    fn clear(&mut self) {
         self.drafts.clear();
         self.ends.truncate(1);
     }
@@ -167,27 +287,19 @@ impl<S: Compact> StateStore<S> for CompactStates<S> {
     fn are_equal(&self, one: StateDraft, other: StateDraft) -> bool {
         self.drafts[self.range(one)] == self.drafts[self.range(other)]
     }
-    /// No encoded state is a prefix of another, so lengths need not be stored.
-    fn is_at(&self, draft: StateDraft, place: u32) -> bool {
-        let mut stored = self.stored[place as usize..].iter();
-        self.drafts[self.range(draft)].iter().all(|word| stored.next() == Some(word))
-    }
-    fn prefetch(&self, place: u32) {
-        black_box(self.stored[place as usize]);
-    }
     fn read_draft(&self, draft: StateDraft, into: &mut S) {
         BitReader::read(into, &self.drafts[self.range(draft)]);
     }
-    fn read(&self, place: u32, into: &mut S) {
-        BitReader::read(into, &self.stored[place as usize..]);
+    fn new_list(&self) -> StateList {
+        StateList::Words(Vec::new())
     }
-    fn store(&mut self, draft: StateDraft) {
-        self.stored.extend_from_slice(&self.drafts[self.range(draft)]);
+    fn is_at(&self, draft: StateDraft, list: &StateList, place: u32) -> bool {
+        starts_with(&list.words()[place as usize..], &self.drafts[self.range(draft)])
     }
-    fn next_place(&self) -> usize {
-        self.stored.len()
+    fn read(&self, list: &StateList, place: u32, into: &mut S) {
+        BitReader::read(into, &list.words()[place as usize..]);
     }
-    fn bytes(&self) -> usize {
-        size_of_val(&*self.stored)
+    fn store(&mut self, draft: StateDraft, list: &mut StateList) {
+        list.words_mut().extend_from_slice(&self.drafts[self.range(draft)]);
     }
 }

@@ -3,6 +3,9 @@
 //! States are expanded by fewest timeouts, then by fewest messages in flight. If terms grow, an
 //! unfair schedule can pile up messages without bound. This order reaches the fair loops, which
 //! keep few messages in flight, before it is lost in the piles.
+//!
+//! A large search takes states from the frontier in batches, so that `lookahead` can compute their
+//! steps in parallel. The batches are the same for any number of threads.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -14,7 +17,8 @@ use splitbrain_invariants::{Held, interrupt};
 use crate::protocol::node::asked;
 use crate::scenario::calm::RecoveryRules;
 use crate::scenario::invariant::{OfNodes, held};
-use crate::system::calm::numbered::{InFlightFate, Key, NumberedParts};
+use crate::system::calm::lookahead::{Batching, CachedStep, CachedTarget, Lookahead};
+use crate::system::calm::numbered::{InFlightFate, Key, NumberedParts, WorldStep};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyWorld};
 
 /// The target of a step, and whether a timer fires in it.
@@ -57,7 +61,17 @@ pub(super) enum CutOff {
     Steps,
 }
 
+/// A state in the frontier, with the length of the path on which it was found.
+#[derive(Clone, Copy)]
+pub(super) struct QueuedWorld {
+    pub(super) world: u32,
+    steps: u32,
+    timeouts: u16,
+}
+
 pub(super) struct Graph<'a> {
+    /// Without it, states are taken from the frontier one at a time.
+    pub(super) batching: Option<Batching>,
     pub(super) parts: NumberedParts<'a>,
     well: &'a OfNodes<AnyProtocol, Held>,
     /// Whether the invariant holds, cached by the ids of the nodes.
@@ -81,6 +95,8 @@ pub(super) struct Graph<'a> {
     pub(super) cut_off: Option<CutOff>,
     /// The states in which a handler panics, with its message.
     pub(super) panics: BTreeMap<u32, String>,
+    /// A buffer for the steps from one state.
+    reached: Vec<(WorldStep, Key)>,
 }
 
 const UNEXPANDED: Range<u32> = u32::MAX..u32::MAX;
@@ -95,6 +111,7 @@ impl<'a> Graph<'a> {
         well: &'a OfNodes<AnyProtocol, Held>,
     ) -> Graph<'a> {
         Graph {
+            batching: None,
             parts: NumberedParts::new(scenario, rules),
             well,
             judged: IndexMap::default(),
@@ -108,12 +125,16 @@ impl<'a> Graph<'a> {
             expanded: 0,
             cut_off: None,
             panics: BTreeMap::new(),
+            reached: Vec::new(),
         }
     }
 
     /// Returns a new graph for the same invariant.
     pub(super) fn empty_like(&self) -> Graph<'a> {
-        Graph::new(self.parts.scenario, self.parts.rules, self.well)
+        Graph {
+            batching: self.batching,
+            ..Graph::new(self.parts.scenario, self.parts.rules, self.well)
+        }
     }
 
     /// Removes all states, and keeps the cached handler results.
@@ -167,15 +188,20 @@ impl<'a> Graph<'a> {
             return None;
         }
         let (in_flight, is_merged) = (self.parts.mail(&key).len(), normal.is_some());
-        let (number, is_new) = self.worlds.insert_full(normal.unwrap_or(key).into());
+        let key = normal.unwrap_or(key).into();
+        Some(self.insert(key, is_merged, (timeouts, in_flight), steps))
+    }
+
+    /// Returns the number of a state in normal form. A new one joins the frontier at `rank`.
+    fn insert(&mut self, key: Box<[u32]>, is_merged: bool, rank: (u16, usize), steps: u32) -> u32 {
+        let (number, is_new) = self.worlds.insert_full(key);
         if is_new {
             self.ranges.push(UNEXPANDED);
             self.is_merged.push(false);
-            let queue = self.frontier.entry((timeouts, in_flight)).or_default();
-            queue.push_back((number as u32, steps));
+            self.frontier.entry(rank).or_default().push_back((number as u32, steps));
         }
         self.is_merged[number] |= is_merged;
-        Some(number as u32)
+        number as u32
     }
 
     /// Adds a state of the main search, given with its number and depth, as an origin.
@@ -210,52 +236,117 @@ impl<'a> Graph<'a> {
         count: usize,
         limit: &mut dyn FnMut(usize) -> Option<String>,
     ) -> Result<(), String> {
-        let calm = self.parts.rules.calm;
-        let mut reached = Vec::new();
-        for _ in 0..count {
-            if self.is_complete() || self.parts.terms.merged_wrongly() {
-                break;
-            }
-            if self.expanded.is_multiple_of(1_024) {
-                limit(self.worlds.len()).map_or(Ok(()), Err)?;
-            }
-            if self.edges.len().max(self.worlds.len()) > CAPACITY {
-                return Err("the recovery search has more states than it can index".to_string());
-            }
-            let mut queue = self.frontier.first_entry().expect("the frontier is not empty");
-            let (timeouts, _) = *queue.key();
-            let (at, steps) = queue.get_mut().pop_front().expect("empty queues are removed");
-            if queue.get().is_empty() {
-                queue.remove();
-            }
-            interrupt::poll();
-            self.expanded += 1;
-            if timeouts >= calm.timeouts || steps >= calm.steps() {
-                let limit = if steps >= calm.steps() { CutOff::Steps } else { CutOff::Timeouts };
-                self.cut_off.get_or_insert(limit);
-                continue;
-            }
-            let first = self.edges.len();
-            self.parts.steps(&self.worlds[at as usize], |taken, next| reached.push((taken, next)));
-            for (taken, next) in reached.drain(..) {
-                let fires = taken.fires();
-                if self.parts.terms.is_absolute(taken.before, taken.action) {
-                    self.absolute.push(at);
+        let (end, mut batch, mut lookahead) =
+            (self.expanded + count, Vec::new(), Lookahead::default());
+        while self.expanded < end && !self.is_complete() && !self.parts.terms.merged_wrongly() {
+            let size = self.batching.map_or(1, |batching| batching.size(self.expanded));
+            self.take_batch(size.min(end - self.expanded), &mut batch);
+            lookahead.compute(self, &batch);
+            for (index, &from) in batch.iter().enumerate() {
+                if self.parts.terms.merged_wrongly() {
+                    break;
                 }
-                if let Some(message) = taken.panicked {
-                    self.panics.entry(at).or_insert(message);
+                if self.expanded.is_multiple_of(1_024) {
+                    limit(self.worlds.len()).map_or(Ok(()), Err)?;
+                }
+                if self.edges.len().max(self.worlds.len()) > CAPACITY {
+                    return Err("the recovery search has more states than it can index".to_string());
+                }
+                interrupt::poll();
+                self.expanded += 1;
+                if let Some(limit) = self.cuts_off(from) {
+                    self.cut_off.get_or_insert(limit);
                     continue;
                 }
-                let to = self.number(next, steps + 1, timeouts + u16::from(fires));
-                let edge = Edge::new(to.unwrap_or(Edge::RECOVERED), fires);
-                if !self.edges[first..].contains(&edge) {
-                    self.edges.push(edge);
+                let first = self.edges.len();
+                match lookahead.steps_of(index, &self.parts.terms) {
+                    Some(steps) => self.add_cached_steps(from, steps),
+                    None => self.add_steps(from),
                 }
+                self.ranges[from.world as usize] = first as u32..self.edges.len() as u32;
             }
-            self.ranges[at as usize] = first as u32..self.edges.len() as u32;
         }
         self.check_merges();
         Ok(())
+    }
+
+    /// Moves up to `size` states with the same number of timeouts from the frontier to `batch`.
+    fn take_batch(&mut self, size: usize, batch: &mut Vec<QueuedWorld>) {
+        batch.clear();
+        while batch.len() < size
+            && let Some(mut queue) = self.frontier.first_entry()
+            && let (timeouts, _) = *queue.key()
+            && batch.first().is_none_or(|first| first.timeouts == timeouts)
+        {
+            let (world, steps) = queue.get_mut().pop_front().expect("empty queues are removed");
+            batch.push(QueuedWorld { world, steps, timeouts });
+            if queue.get().is_empty() {
+                queue.remove();
+            }
+        }
+    }
+
+    /// Returns the limit that keeps a state from being expanded, if any.
+    pub(super) fn cuts_off(&self, state: QueuedWorld) -> Option<CutOff> {
+        let calm = self.parts.rules.calm;
+        match state.steps >= calm.steps() {
+            true => Some(CutOff::Steps),
+            false => (state.timeouts >= calm.timeouts).then_some(CutOff::Timeouts),
+        }
+    }
+
+    /// Takes every step from a state, and adds the edges.
+    fn add_steps(&mut self, QueuedWorld { world, steps, timeouts }: QueuedWorld) {
+        let (first, mut reached) = (self.edges.len(), std::mem::take(&mut self.reached));
+        self.parts.steps(&self.worlds[world as usize], |taken, next| reached.push((taken, next)));
+        for (taken, next) in reached.drain(..) {
+            let fires = taken.fires();
+            if self.parts.terms.is_absolute(taken.before, taken.action) {
+                self.absolute.push(world);
+            }
+            if let Some(message) = taken.panicked {
+                self.panics.entry(world).or_insert(message);
+                continue;
+            }
+            let to = self.number(next, steps + 1, timeouts + u16::from(fires));
+            self.add_edge(first, to, fires);
+        }
+        self.reached = reached;
+    }
+
+    /// Has the same effect as [`add_steps`](Self::add_steps), for steps that are computed already.
+    fn add_cached_steps(&mut self, from: QueuedWorld, steps: &mut [CachedStep]) {
+        let first = self.edges.len();
+        for step in steps {
+            if step.is_absolute {
+                self.absolute.push(from.world);
+            }
+            for (nodes, is_recovered) in step.judged.drain(..) {
+                self.judged.entry(nodes).or_insert(is_recovered);
+            }
+            let to = match &mut step.target {
+                CachedTarget::Recovered => None,
+                CachedTarget::Stored(world) => {
+                    if step.is_merged {
+                        self.is_merged[*world as usize] = true;
+                    }
+                    Some(*world)
+                }
+                CachedTarget::New { key, in_flight } => {
+                    let rank = (from.timeouts + u16::from(step.fires), *in_flight);
+                    Some(self.insert(std::mem::take(key), step.is_merged, rank, from.steps + 1))
+                }
+            };
+            self.add_edge(first, to, step.fires);
+        }
+    }
+
+    /// Adds an edge, unless it is among those from `first` on.
+    fn add_edge(&mut self, first: usize, to: Option<u32>, fires: bool) {
+        let edge = Edge::new(to.unwrap_or(Edge::RECOVERED), fires);
+        if !self.edges[first..].contains(&edge) {
+            self.edges.push(edge);
+        }
     }
 
     /// Stops merging if a merged state leads to a step that depends on the absolute values of

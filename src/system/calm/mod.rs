@@ -20,11 +20,13 @@
 //!
 //! - `numbered` implements the rules; `terms` and `obsolete` merge equivalent states;
 //! - `graph` is the search, `loops` finds its components, and `fairness` classifies their loops;
+//! - `lookahead` computes the steps of a large search in parallel;
 //! - `lasso` extracts a counterexample, and `sampling` replaces the search in simulation.
 
 mod fairness;
 mod graph;
 mod lasso;
+mod lookahead;
 mod loops;
 pub(crate) mod numbered;
 mod obsolete;
@@ -47,6 +49,7 @@ use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, AnyWorld};
 use crate::words::many;
 
 pub(crate) use lasso::{LostRun, WITHOUT_LOSS};
+pub(crate) use lookahead::Batching;
 
 /// The state limit of a search that has a single origin.
 const MOST: usize = 2_000_000;
@@ -86,6 +89,12 @@ impl<'a> Recovery<'a> {
         well: &'a OfNodes<AnyProtocol, Held>,
     ) -> Recovery<'a> {
         Recovery { graph: Graph::new(scenario, rules, well) }
+    }
+
+    /// Lets a large search expand its states in batches, on several threads.
+    pub(crate) fn in_batches(mut self, batching: Batching) -> Recovery<'a> {
+        self.graph.batching = Some(batching);
+        self
     }
 
     /// Returns the cases to check. The one without messages comes first, because it is much

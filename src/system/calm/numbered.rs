@@ -3,7 +3,6 @@
 //! Each local state and each message has an id. A handler is called once for each pair of a local
 //! state and an action.
 
-use std::cell::RefCell;
 use std::sync::Arc;
 
 use indexmap::{IndexMap, IndexSet};
@@ -138,7 +137,7 @@ pub(crate) struct NumberedParts<'a> {
     pub(crate) terms: TermTables,
     pub(super) obsolete: Obsolete,
     /// The pairs of a local state and a message that it deferred.
-    waiting: RefCell<IndexSet<(u32, u32), FxBuildHasher>>,
+    waiting: IndexSet<(u32, u32), FxBuildHasher>,
     /// The nodes of the last starting state, with their numbers.
     last_nodes: Vec<Option<(Shared<AnyNode>, u32)>>,
     out: AnyOutbox,
@@ -154,7 +153,7 @@ impl<'a> NumberedParts<'a> {
             calls: IndexMap::default(),
             terms: TermTables::default(),
             obsolete: Obsolete::new(scenario.links),
-            waiting: RefCell::default(),
+            waiting: IndexSet::default(),
             last_nodes: vec![None; scenario.nodes],
             out: scenario.outbox(),
         }
@@ -189,12 +188,12 @@ impl<'a> NumberedParts<'a> {
 
     /// Returns the pairs of a local state and a message that it deferred.
     pub(crate) fn waiting(&self) -> Vec<(u32, u32)> {
-        self.waiting.borrow().iter().copied().collect()
+        self.waiting.iter().copied().collect()
     }
 
     /// Whether any message was deferred so far.
     pub(super) fn has_deferred(&self) -> bool {
-        !self.waiting.borrow().is_empty()
+        !self.waiting.is_empty()
     }
 
     /// Whether the local state with this id defers a message.
@@ -260,7 +259,7 @@ impl<'a> NumberedParts<'a> {
             return false;
         }
         if self.defers(node, letter) {
-            self.waiting.borrow_mut().insert((node, letter));
+            self.waiting.insert((node, letter));
             return true;
         }
         self.outcomes(node, RecoveryAction::Arrives(letter)).iter().any(|outcome| {
@@ -337,7 +336,7 @@ impl<'a> NumberedParts<'a> {
 
     /// Returns what is pending in a state. A timer that the scenario holds back is not.
     pub(super) fn duties(&self, key: &[u32]) -> Vec<Duty> {
-        let actions = self.pending(key).into_iter();
+        let actions = self.pending(key, &mut Vec::new()).into_iter();
         let mut duties: Vec<Duty> = actions.map(|(at, action)| Duty::Action(at, action)).collect();
         for place in 0..self.scenario.nodes {
             let timers = self.node(key, place).timers.iter().map(|(timer, _)| timer);
@@ -364,9 +363,36 @@ impl<'a> NumberedParts<'a> {
     }
 
     /// Returns the enabled actions, each with its node.
-    pub(super) fn actions(&self, key: &[u32]) -> Vec<(usize, RecoveryAction)> {
-        let pending = self.pending(key);
+    pub(super) fn actions(&mut self, key: &[u32]) -> Vec<(usize, RecoveryAction)> {
+        let mut deferred = Vec::new();
+        let actions = self.enabled(key, &mut deferred);
+        self.waiting.extend(deferred);
+        actions
+    }
+
+    /// Like [`actions`](Self::actions), but adds to `deferred` the pairs that `waiting` lacks.
+    fn enabled(&self, key: &[u32], deferred: &mut Vec<(u32, u32)>) -> Vec<(usize, RecoveryAction)> {
+        let pending = self.pending(key, deferred);
         if pending.is_empty() { self.timeouts(key) } else { pending }
+    }
+
+    /// Like [`steps`](Self::steps), but only reads the tables. `show` receives the action and the
+    /// next state. Returns `None` if an entry is missing, a handler panics or `show` returns `None`.
+    pub(super) fn cached_steps(
+        &self,
+        key: &[u32],
+        show: &mut dyn FnMut((usize, RecoveryAction), &[u32]) -> Option<()>,
+    ) -> Option<()> {
+        let mut deferred = Vec::new();
+        for (node, action) in self.enabled(key, &mut deferred) {
+            for outcome in &**self.calls.get(&(key[node], action))? {
+                outcome.panicked.is_none().then_some(())?;
+                let mut next = self.after_step(key, node, action, outcome);
+                self.cached_flush(&mut next, |to, it| to == node || outcome.letters.contains(&it))?;
+                show((node, action), &next)?;
+            }
+        }
+        deferred.is_empty().then_some(())
     }
 
     /// Takes an action, and calls `show` once for each combination of its handler's choices.
@@ -389,7 +415,7 @@ impl<'a> NumberedParts<'a> {
     }
 
     /// Returns the deliveries and restarts that must happen before any timer fires.
-    fn pending(&self, key: &[u32]) -> Vec<(usize, RecoveryAction)> {
+    fn pending(&self, key: &[u32], deferred: &mut Vec<(u32, u32)>) -> Vec<(usize, RecoveryAction)> {
         let mut actions = Vec::new();
         let mut last = None;
         for &letter in self.mail(key) {
@@ -400,7 +426,7 @@ impl<'a> NumberedParts<'a> {
             };
             last = Some(letter);
             if is_next {
-                actions.extend(self.fate(key, letter));
+                actions.extend(self.fate(key, letter, deferred));
             }
         }
         if self.scenario.faults.restarts > 0 {
@@ -411,7 +437,12 @@ impl<'a> NumberedParts<'a> {
     }
 
     /// Returns the action that delivers or loses a message now, or `None` if the message waits.
-    fn fate(&self, key: &[u32], letter: u32) -> Option<(usize, RecoveryAction)> {
+    fn fate(
+        &self,
+        key: &[u32],
+        letter: u32,
+        deferred: &mut Vec<(u32, u32)>,
+    ) -> Option<(usize, RecoveryAction)> {
         let InFlight { to, what } = &self.letters[letter as usize];
         let (place, protocol) = (to.index(), &self.scenario.protocol);
         let node = self.node(key, place);
@@ -426,7 +457,8 @@ impl<'a> NumberedParts<'a> {
             InFlightPayload::Message { from, message }
                 if node.defers(protocol, *to, *from, message) =>
             {
-                self.waiting.borrow_mut().insert((key[place], letter));
+                let pair = (key[place], letter);
+                deferred.extend((!self.waiting.contains(&pair)).then_some(pair));
                 return None;
             }
             InFlightPayload::Message { .. } => true,

@@ -81,6 +81,24 @@ impl NumberedParts<'_> {
         flushed
     }
 
+    /// Like [`flush`](Self::flush), but returns `None` if a message was never tried on its node.
+    pub(super) fn cached_flush(
+        &self,
+        key: &mut Key,
+        may_be_new: impl Fn(usize, u32) -> bool,
+    ) -> Option<()> {
+        let mut at = key.len() - self.mail(key).len();
+        while self.obsolete.are_flushed && at < key.len() {
+            let to = self.receiver(key[at]).index();
+            if may_be_new(to, key[at]) && *self.obsolete.known.get(&(key[to], key[at]))? {
+                key.remove(at);
+            } else {
+                at += 1;
+            }
+        }
+        Some(())
+    }
+
     /// Returns each node with each message that was delivered to it at once.
     pub(crate) fn flushed(&self) -> Vec<(u32, u32)> {
         self.obsolete.known.iter().filter(|(_, flushed)| **flushed).map(|(pair, _)| *pair).collect()

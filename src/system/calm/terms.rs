@@ -35,6 +35,13 @@ pub(crate) struct TermTables {
     pub(crate) refuted: Option<String>,
 }
 
+/// The assumptions on which the normal form of a state depends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct TermAssumptions(ZeroTerm, Merging);
+
+/// The terms of a part of a state were not needed yet.
+struct UnknownTerms;
+
 /// Whether states with higher terms are merged at all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 enum Merging {
@@ -65,6 +72,28 @@ impl TermTables {
     /// Whether states were merged that must be distinguished.
     pub(crate) fn merged_wrongly(&self) -> bool {
         self.zero == ZeroTerm::Misjudged || self.merging == Merging::Misjudged
+    }
+
+    pub(super) fn assumptions(&self) -> TermAssumptions {
+        TermAssumptions(self.zero, self.merging)
+    }
+
+    /// Returns what a term of 0 means once a state that has one needs lowering, and whether that
+    /// state is lowered.
+    fn lowering_with_zero(&self) -> (ZeroTerm, bool) {
+        match self.zero {
+            ZeroTerm::Absent | ZeroTerm::Assumed => (ZeroTerm::Assumed, true),
+            ZeroTerm::Misjudged => (ZeroTerm::Misjudged, false),
+            ZeroTerm::First | ZeroTerm::Pinned => (ZeroTerm::Pinned, false),
+        }
+    }
+
+    fn cached(&self, part: NumberedPart) -> Result<&[(TermCounting, u64)], UnknownTerms> {
+        let known = match part {
+            NumberedPart::Node(node) => self.of_nodes.get(node as usize),
+            NumberedPart::Letter(letter) => self.of_letters.get(letter as usize),
+        };
+        known.and_then(Option::as_deref).ok_or(UnknownTerms)
     }
 
     /// Whether a handler call depends on the absolute values of terms.
@@ -166,28 +195,67 @@ impl NumberedParts<'_> {
     /// values of their terms, or `None` if this state is the representative.
     pub(super) fn normal(&mut self, key: &[u32]) -> Option<Key> {
         let down = self.lowering(key)?;
-        let (nodes, first) = (self.scenario.nodes, key.len() - self.mail(key).len());
-        let mut next = key[..first].to_vec();
-        for node in &mut next[..nodes] {
-            *node = self.moved(NumberedPart::Node(*node), &down);
+        let moved: Vec<u32> = self.parts_of(key).map(|part| self.moved(part, &down)).collect();
+        Some(self.with_parts(key, &moved))
+    }
+
+    /// Like [`normal`](Self::normal), but returns `None` instead of changing the tables.
+    pub(super) fn cached_normal(&self, key: &[u32]) -> Option<Option<Key>> {
+        let Some((down, has_zero)) = self.gap(key).ok()? else { return Some(None) };
+        if has_zero {
+            let (zero, is_lowered) = self.terms.lowering_with_zero();
+            if zero != self.terms.zero || !is_lowered {
+                return (zero == self.terms.zero).then_some(None);
+            }
         }
-        let letters = key[first..].iter().map(|&it| self.moved(NumberedPart::Letter(it), &down));
-        let letters: Vec<u32> = letters.collect();
-        self.post(&mut next, &letters);
-        Some(next)
+        let mut moved = Vec::with_capacity(key.len());
+        for part in self.parts_of(key) {
+            moved.push(*self.terms.moved.get(&(part, Arc::clone(&down)))?);
+        }
+        Some(Some(self.with_parts(key, &moved)))
+    }
+
+    /// Returns the local states of a state, and then its messages.
+    fn parts_of<'k>(&self, key: &'k [u32]) -> impl Iterator<Item = NumberedPart> + Clone + use<'k> {
+        let nodes = key[..self.scenario.nodes].iter().map(|&node| NumberedPart::Node(node));
+        nodes.chain(self.mail(key).iter().map(|&letter| NumberedPart::Letter(letter)))
+    }
+
+    /// Returns a state with its [parts](Self::parts_of) replaced.
+    fn with_parts(&self, key: &[u32], parts: &[u32]) -> Key {
+        let (nodes, letters) = parts.split_at(self.scenario.nodes);
+        let mut next = Key::with_capacity(key.len());
+        next.extend_from_slice(nodes);
+        next.extend_from_slice(&key[nodes.len()..key.len() - letters.len()]);
+        self.post(&mut next, letters);
+        next
     }
 
     /// Returns the change that takes a state to its [`normal`](Self::normal) form, if it needs one.
     pub(super) fn lowering(&mut self, key: &[u32]) -> Option<Arc<TermChange>> {
-        if self.terms.merging != Merging::On {
-            return None;
+        let (down, has_zero) = loop {
+            match self.gap(key) {
+                Ok(gap) => break gap?,
+                Err(UnknownTerms) => self.parts_of(key).for_each(|part| _ = self.terms_in(part)),
+            }
+        };
+        let mut is_lowered = true;
+        if has_zero {
+            (self.terms.zero, is_lowered) = self.terms.lowering_with_zero();
         }
-        let first = key.len() - self.mail(key).len();
-        let nodes = key[..self.scenario.nodes].iter().map(|&node| NumberedPart::Node(node));
-        let parts = nodes.chain(key[first..].iter().map(|&letter| NumberedPart::Letter(letter)));
+        is_lowered.then_some(down)
+    }
+
+    /// If a state has unused terms below its current ones, returns the change that removes them,
+    /// and whether the state has a current term of 0.
+    fn gap(&self, key: &[u32]) -> Result<Option<(Arc<TermChange>, bool)>, UnknownTerms> {
+        if self.terms.merging != Merging::On {
+            return Ok(None);
+        }
+        let parts = self.parts_of(key);
         let (mut least, mut has_zero) = (u64::MAX, false);
         for part in parts.clone() {
-            for &(counted, term) in self.terms_in(part) {
+            for &(counted, term) in self.terms.cached(part)? {
                 match (counted, term) {
                     (TermCounting::On, 0) => has_zero = true,
                     (TermCounting::On, _) => least = least.min(term),
@@ -196,28 +264,17 @@ impl NumberedParts<'_> {
             }
         }
         if least == 1 || least == u64::MAX {
-            return None;
+            return Ok(None);
         }
         let mut below = Vec::new();
         for part in parts {
-            let terms = self.terms_in(part).iter().map(|(_, term)| *term);
+            let terms = self.terms.cached(part)?.iter().map(|(_, term)| *term);
             below.extend(terms.filter(|term| *term > 0 && *term < least));
         }
         below.shared_sort();
         below.dedup();
-        if least == below.len() as u64 + 1 {
-            return None;
-        }
-        match self.terms.zero {
-            _ if !has_zero => {}
-            ZeroTerm::Absent | ZeroTerm::Assumed => self.terms.zero = ZeroTerm::Assumed,
-            ZeroTerm::Misjudged => return None,
-            ZeroTerm::First | ZeroTerm::Pinned => {
-                self.terms.zero = ZeroTerm::Pinned;
-                return None;
-            }
-        }
-        Some(Arc::new(TermChange::Down(least, below)))
+        let has_gap = least != below.len() as u64 + 1;
+        Ok(has_gap.then(|| (Arc::new(TermChange::Down(least, below)), has_zero)))
     }
 
     /// Checks that a handler gives the same result, with higher terms, when it is called with

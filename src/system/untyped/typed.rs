@@ -12,7 +12,7 @@ use crate::protocol::mail::Mailbox;
 use crate::protocol::node::{Node, Occurrence};
 use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
-use crate::protocol::transitions::space::StateSpace;
+use crate::protocol::transitions::state_expander::StateExpander;
 use crate::protocol::{ClientId, Embeds, NodeId, Outbox, Protocol, Summary, Terms};
 use crate::scenario::storm::Asked;
 use crate::scenario::{Scenario, To};
@@ -233,8 +233,8 @@ impl<P: Protocol> Typed<P> {
 }
 
 impl<P: Protocol> Steps<AnyProtocol> for Typed<P> {
-    fn space(&self, node: &AnyState) -> Box<dyn StateSpace + '_> {
-        self.transitions().space(&node.as_typed::<P>().state)
+    fn expander(&self, node: &AnyState) -> Box<dyn StateExpander + '_> {
+        self.transitions().expander(&node.as_typed::<P>().state)
     }
 
     fn node(&self, node: &AnyState) -> AnyNode {

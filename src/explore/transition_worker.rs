@@ -1,0 +1,102 @@
+//! What one thread of the search for transition systems does with a state and its successors.
+
+use crate::explore::mapped_steps::MappedSteps;
+use crate::protocol::Protocol;
+use crate::protocol::node::asked;
+use crate::protocol::transitions::state_expander::StateExpander;
+use crate::protocol::transitions::storage::StateList;
+use crate::protocol::transitions::stored_states::StoredStates;
+use crate::scenario::invariant::Violation;
+use crate::system::situation::Situation;
+use crate::system::untyped::AnyScenario;
+
+/// The reason to fall back to a search that calls each handler separately, and can name the step.
+pub(super) const IMPURE: &str = "`next` is nondeterministic";
+
+/// The scratch space of one thread.
+pub(super) struct TransitionWorker<'a> {
+    scenario: &'a AnyScenario,
+    pub(super) expander: Box<dyn StateExpander + 'a>,
+    /// The state that is being checked. Only its typed node is kept up to date, because invariants,
+    /// goals and state constraints read nothing else.
+    pub(super) here: Situation,
+}
+
+impl<'a> TransitionWorker<'a> {
+    /// Creates a worker. `here` is any state of the scenario.
+    pub(super) fn new(scenario: &'a AnyScenario, here: &Situation) -> Self {
+        let system = scenario.protocol.as_transitions().expect("a transition system");
+        let expander = system.expander(&here.world.nodes[0].state);
+        TransitionWorker { scenario, expander, here: here.clone() }
+    }
+
+    /// Computes the successors of a state and returns their number. Fails if another search must be
+    /// used.
+    pub(super) fn expand(&mut self, stored: &StoredStates, at: usize) -> Result<usize, String> {
+        Ok(asked(|| self.expander.expand(stored, at)).map_err(|panic| panic.0)?.ok_or(IMPURE)?)
+    }
+
+    /// Returns the number of a successor, if it is stored and not among the first `outside` states.
+    pub(super) fn target(
+        &self,
+        stored: &StoredStates,
+        successor: usize,
+        outside: usize,
+    ) -> Option<usize> {
+        stored.number_of(&*self.expander, successor).filter(|number| *number >= outside)
+    }
+
+    /// Makes a successor the state that is being checked, without its enabled actions.
+    pub(super) fn read_successor(&mut self, successor: usize) {
+        let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
+        self.expander.read_successor(successor, node);
+    }
+
+    /// Makes a successor the state that is being checked. Fails if `next` panics there.
+    pub(super) fn enter_successor(&mut self, successor: usize) -> Result<(), String> {
+        let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
+        let enter = || {
+            self.expander.read_successor(successor, node);
+            self.expander.set_timers(node);
+        };
+        asked(enter).map_err(|panic| panic.0)
+    }
+
+    /// Like [`enter_successor`](Self::enter_successor), for a state in a list.
+    pub(super) fn enter(&mut self, list: &StateList, place: u32) -> Result<(), String> {
+        let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
+        let enter = || {
+            self.expander.read(list, place, node);
+            self.expander.set_timers(node);
+        };
+        asked(enter).map_err(|panic| panic.0)
+    }
+
+    /// Checks the refinements and the predicates on steps, on the steps of the expanded state `at`.
+    /// Returns each violation with its successor.
+    ///
+    /// If `targets_from` is set, it checks only the steps to stored states from that number on.
+    pub(super) fn check_steps(
+        &mut self,
+        (stored, at, successors): (&StoredStates, usize, usize),
+        targets_from: Option<usize>,
+        steps: &mut MappedSteps,
+        unmoved: &mut Vec<usize>,
+    ) -> Vec<(Violation, usize)> {
+        let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
+        self.expander.read(stored.list(), stored.place(at), node);
+        steps.start_from(self.scenario, &self.here);
+        let mut violations = Vec::new();
+        for successor in 0..successors {
+            if self.expander.changes_state(stored, successor)
+                && targets_from.is_none_or(|from| stored.has(&*self.expander, successor, from))
+            {
+                self.read_successor(successor);
+                for violation in steps.check(self.scenario, &self.here, unmoved) {
+                    violations.push((violation, successor));
+                }
+            }
+        }
+        violations
+    }
+}

@@ -1,0 +1,198 @@
+//! Computes the successors of a transition system's states. This part knows their type, so no state
+//! or action is boxed. The search itself refers to them by index.
+
+use std::any::Any;
+use std::mem::{replace, take};
+
+use crate::lists::each;
+use crate::protocol::node::Node;
+use crate::protocol::transitions::fair_actions::{FairAction, Fairness};
+use crate::protocol::transitions::storage::{StateDraft, StateDrafts, StateList};
+use crate::protocol::transitions::stored_states::StoredStates;
+use crate::protocol::transitions::{ActionsTaken, Enabled, SOON, Transitions};
+
+/// This many states are expanded twice to check purity, whatever the storage.
+const ALWAYS_REPEATED: usize = 10_000;
+
+/// Holds the successors of one state, in the order of their actions. Each thread of a search has
+/// its own. Each `node` argument is a [`Node`] of the transition system.
+pub trait StateExpander {
+    /// Returns an empty list for this system's states.
+    fn new_list(&self) -> StateList;
+    /// Stores an initial state.
+    fn begin_with(&mut self, stored: &mut StoredStates, node: &dyn Any);
+    /// Computes the successors of a stored state and returns their number, or `None` if `next` is
+    /// not pure.
+    fn expand(&mut self, stored: &StoredStates, state: usize) -> Option<usize>;
+    /// Returns the place of a successor, if it is stored.
+    fn place_of(&self, stored: &StoredStates, successor: usize) -> Option<u32>;
+    /// Returns the [`Transitions::State`] that was expanded last.
+    fn expanded(&self) -> &dyn Any;
+    /// Whether a successor differs from that state.
+    fn changes_state(&self, stored: &StoredStates, successor: usize) -> bool;
+    /// Returns the [`Transitions::State`] of a successor.
+    fn successor(&mut self, successor: usize) -> &dyn Any;
+    /// Asks the system for its fairness conditions.
+    fn load_fairness(&mut self) -> Vec<FairAction>;
+    /// Calls `includes` with the index of each loaded condition that accepts the step to a
+    /// successor.
+    fn fair_actions_of(&self, successor: usize, includes: &mut dyn FnMut(usize));
+    /// Puts a successor into a node, and leaves its timers as they are.
+    fn read_successor(&self, successor: usize, node: &mut dyn Any);
+    /// Puts a state of a list into a node, and leaves its timers as they are.
+    fn read(&self, list: &StateList, place: u32, node: &mut dyn Any);
+    /// Sets the timers of a node to the actions that are enabled in its state.
+    fn set_timers(&mut self, node: &mut dyn Any);
+    /// Moves a successor to the end of a list, and returns its hash.
+    fn move_to(&mut self, successor: usize, list: &mut StateList) -> u32;
+    /// Returns the index of the enabled action that leads to a successor, and its choices.
+    fn step_to(&self, successor: usize) -> (usize, Vec<u32>);
+}
+
+pub(super) struct TypedExpander<'a, T: Transitions> {
+    system: &'a T,
+    drafts: Box<dyn StateDrafts<T::State>>,
+    fairness: Vec<Fairness<'a, T>>,
+    /// The state that was expanded last, its place, and its successors.
+    expanded: T::State,
+    expanded_at: u32,
+    successors: Vec<(T::Action, StateDraft)>,
+    /// A state and a list whose memory is reused.
+    next: T::State,
+    spare: Vec<(T::Action, StateDraft)>,
+}
+
+impl<'a, T: Transitions> TypedExpander<'a, T> {
+    pub(super) fn new(system: &'a T, state: &T::State) -> Self {
+        TypedExpander {
+            system,
+            drafts: (T::STORAGE.open)(state),
+            fairness: Vec::new(),
+            expanded: state.clone(),
+            expanded_at: 0,
+            next: state.clone(),
+            successors: Vec::new(),
+            spare: Vec::new(),
+        }
+    }
+
+    /// Takes every action. One that leads to the same state twice counts once.
+    fn take_actions(&mut self) -> Vec<(T::Action, StateDraft)> {
+        let taken = ActionsTaken::Each(&mut *self.drafts);
+        let mut steps = Enabled::collect(self.system, &self.expanded, taken, take(&mut self.spare));
+        for at in (1..steps.len()).rev() {
+            let (action, draft) = &steps[at];
+            if steps[at - 1].0 != *action {
+                continue;
+            }
+            let mut same_action = steps[..at].iter().rev().take_while(|(other, _)| other == action);
+            if same_action.any(|(_, other)| self.drafts.are_equal(*draft, *other)) {
+                steps.remove(at);
+            }
+        }
+        steps
+    }
+
+    fn is_repeatable(&mut self) -> bool {
+        self.spare = self.take_actions();
+        let mut pairs = self.successors.iter().zip(&self.spare);
+        self.successors.len() == self.spare.len()
+            && pairs.all(|(one, other)| one.0 == other.0 && self.drafts.are_equal(one.1, other.1))
+    }
+}
+
+const OWN_NODE: &str = "a node of this system";
+
+impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
+    fn new_list(&self) -> StateList {
+        self.drafts.new_list()
+    }
+
+    fn begin_with(&mut self, stored: &mut StoredStates, node: &dyn Any) {
+        self.drafts.begin_draft(&node.downcast_ref::<Node<T>>().expect(OWN_NODE).state);
+        let draft = self.drafts.end_draft();
+        stored.push(&mut |list| {
+            self.drafts.store(draft, list);
+            draft.hash
+        });
+    }
+
+    fn expand(&mut self, stored: &StoredStates, state: usize) -> Option<usize> {
+        self.drafts.clear();
+        self.expanded_at = stored.place(state);
+        self.drafts.read(stored.list(), self.expanded_at, &mut self.expanded);
+        let successors = self.take_actions();
+        self.spare = replace(&mut self.successors, successors);
+        stored.prefetch(self.successors.iter().map(|(_, draft)| draft.hash));
+        let repeats = state < ALWAYS_REPEATED || state.is_multiple_of(T::STORAGE.repeats_every);
+        (!repeats || self.is_repeatable()).then_some(self.successors.len())
+    }
+
+    fn place_of(&self, stored: &StoredStates, successor: usize) -> Option<u32> {
+        let (_, draft) = self.successors[successor];
+        stored.find(draft.hash, |place| self.drafts.is_at(draft, stored.list(), place))
+    }
+
+    fn expanded(&self) -> &dyn Any {
+        &self.expanded
+    }
+
+    fn changes_state(&self, stored: &StoredStates, successor: usize) -> bool {
+        !self.drafts.is_at(self.successors[successor].1, stored.list(), self.expanded_at)
+    }
+
+    fn successor(&mut self, successor: usize) -> &dyn Any {
+        self.drafts.read_draft(self.successors[successor].1, &mut self.next);
+        &self.next
+    }
+
+    fn load_fairness(&mut self) -> Vec<FairAction> {
+        self.fairness = self.system.fairness();
+        each(&self.fairness, |fair| fair.action.clone())
+    }
+
+    fn fair_actions_of(&self, successor: usize, includes: &mut dyn FnMut(usize)) {
+        for (at, fair) in self.fairness.iter().enumerate() {
+            if (fair.includes)(&self.expanded, &self.successors[successor].0) {
+                includes(at);
+            }
+        }
+    }
+
+    fn read_successor(&self, successor: usize, node: &mut dyn Any) {
+        let node = node.downcast_mut::<Node<T>>().expect(OWN_NODE);
+        self.drafts.read_draft(self.successors[successor].1, &mut node.state);
+    }
+
+    fn read(&self, list: &StateList, place: u32, node: &mut dyn Any) {
+        let node = node.downcast_mut::<Node<T>>().expect(OWN_NODE);
+        self.drafts.read(list, place, &mut node.state);
+    }
+
+    fn set_timers(&mut self, node: &mut dyn Any) {
+        let Node { state, timers, .. } = node.downcast_mut::<Node<T>>().expect(OWN_NODE);
+        self.spare =
+            Enabled::collect(self.system, state, ActionsTaken::None, take(&mut self.spare));
+        self.spare.dedup_by(|(one, _), (other, _)| one == other);
+        let delay = SOON.into();
+        timers.clear();
+        timers.extend(self.spare.drain(..).map(|(action, _)| (action, delay)));
+    }
+
+    fn move_to(&mut self, successor: usize, list: &mut StateList) -> u32 {
+        let (_, draft) = self.successors[successor];
+        self.drafts.store(draft, list);
+        draft.hash
+    }
+
+    fn step_to(&self, successor: usize) -> (usize, Vec<u32>) {
+        let mut choice = successor;
+        for (action, steps) in self.successors.chunk_by(|one, other| one.0 == other.0).enumerate() {
+            if choice < steps.len() {
+                return (action, Vec::from_iter((steps.len() > 1).then_some(choice as u32)));
+            }
+            choice -= steps.len();
+        }
+        unreachable!("the state has that successor")
+    }
+}
