@@ -4,7 +4,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use splitbrain_invariants::interrupt::{Interrupt, abandon};
+use crate::explore::Limits;
+use crate::parallel::on_threads;
 
 /// The number of parts per thread. Having several lets a fast thread take over from a slow one.
 const PARTS_PER_THREAD: usize = 4;
@@ -60,46 +61,63 @@ fn run(threads: usize, count: usize, work: &(dyn Fn(usize) + Sync)) {
         return (0..count).for_each(work);
     }
     let taken: Vec<AtomicBool> = (0..count).map(|_| AtomicBool::new(false)).collect();
-    let (failures, finished) = (Mutex::new(Vec::new()), AtomicUsize::new(0));
-    let interrupt = Interrupt::current();
-    // Each thread starts with the same items in every phase, so their data is in its cache. It then
-    // takes the items of other threads from the end.
-    let take_part = |thread: usize| {
+    let (started, finished) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let failures = Mutex::new(Vec::new());
+    let caller = std::thread::current().id();
+    on_threads(threads, &|| {
+        // Each thread starts with the same items in every phase, so their data is in its cache. It
+        // then takes the items of other threads from the end.
+        let is_caller = std::thread::current().id() == caller;
+        let thread = if is_caller { 0 } else { 1 + started.fetch_add(1, Ordering::Relaxed) };
         let (first, end) = (thread * count / threads, (thread + 1) * count / threads);
         for at in (first..end).chain((0..first).rev()).chain((end..count).rev()) {
-            if taken[at].swap(true, Ordering::Relaxed) {
-                continue;
-            }
-            let result = catch_unwind(AssertUnwindSafe(|| interrupt.run(|| work(at))));
-            if !matches!(result, Ok(Ok(()))) {
-                failures.lock().expect("pushing does not panic").push((at, result));
+            if !taken[at].swap(true, Ordering::Relaxed) {
+                if let Err(payload) = catch_unwind(AssertUnwindSafe(|| work(at))) {
+                    failures.lock().expect("pushing does not panic").push((at, payload));
+                }
+                finished.fetch_add(1, Ordering::Relaxed);
             }
         }
-        finished.fetch_add(1, Ordering::Relaxed);
-    };
-    rayon::in_place_scope(|scope| {
-        for thread in 1..threads {
-            let take_part = &take_part;
-            scope.spawn(move |_| take_part(thread));
-        }
-        take_part(0);
-        for _ in (0..YIELDS).take_while(|_| finished.load(Ordering::Relaxed) < threads) {
+        for _ in 0..if is_caller { YIELDS } else { 0 } {
+            if finished.load(Ordering::Relaxed) == count {
+                break;
+            }
             std::thread::yield_now();
         }
     });
     let failures = failures.into_inner().expect("pushing does not panic");
-    match failures.into_iter().min_by_key(|(at, _)| *at) {
-        Some((_, Err(panic))) => resume_unwind(panic),
-        Some((_, Ok(Err(reason)))) => abandon(reason),
-        Some((_, Ok(Ok(())))) | None => {}
+    if let Some((_, payload)) = failures.into_iter().min_by_key(|(at, _)| *at) {
+        resume_unwind(payload);
     }
 }
 
-impl super::Limits {
-    pub(crate) fn threads_for(&self, states: usize) -> usize {
-        if states < 4096 { 1 } else { self.threads.max(1) }
+/// The threads that a search uses at its current size.
+#[derive(Clone, Copy)]
+pub(crate) struct Threads {
+    pub(crate) count: usize,
+    /// Whether even the smallest work is divided; see [`Limits::force_parallel`].
+    forced: bool,
+}
+
+impl Threads {
+    pub(crate) const ONE: Threads = Threads { count: 1, forced: false };
+
+    /// The number of states from which a search gains from several threads.
+    const SMALLEST_SEARCH: usize = 1 << 12;
+
+    /// Returns the threads for a search that has found `states` states.
+    pub(crate) fn of(limits: &Limits, states: usize) -> Threads {
+        let all = Threads { count: limits.threads.max(1), forced: limits.force_parallel };
+        Threads { count: all.for_items(states, Threads::SMALLEST_SEARCH), ..all }
+    }
+
+    /// Returns the number of threads for `items` items, of which fewer than `least` are not worth
+    /// waking a thread.
+    pub(crate) fn for_items(self, items: usize, least: usize) -> usize {
+        if items >= least || self.forced { self.count } else { 1 }
     }
 }
+
 impl crate::system::untyped::AnyScenario {
     pub(crate) fn has_parallel_handlers(&self) -> bool { true }
 }

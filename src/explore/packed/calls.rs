@@ -9,7 +9,7 @@ use crate::explore::packed::interned::{Interned, Lookup};
 use crate::explore::packed::tables::{IMPURE, Tables};
 use crate::explore::packed::templates::id;
 use crate::explore::packed::values::{Cost, HandlerAnswer, Observation, Values};
-use crate::explore::parallel;
+use crate::explore::parallel::{self, Threads};
 use crate::protocol::NodeId;
 use crate::protocol::choices::Chooser;
 use crate::protocol::mail::Letter;
@@ -25,6 +25,9 @@ pub(super) type Call = (usize, u32, u32);
 
 /// The most results that wait to be interned, which bounds their memory.
 const AT_ONCE: usize = 1 << 12;
+
+/// The smallest number of calls that is worth several threads.
+const PARALLEL_FROM: usize = 8;
 
 /// The result of a handler for one combination of choices, before it is interned.
 struct HandlerOutput {
@@ -50,7 +53,7 @@ impl Values<'_> {
         &mut self,
         tables: &mut Tables,
         wanted: &[Call],
-        threads: usize,
+        threads: Threads,
     ) -> Result<(), String> {
         let (mut calls, mut orbits) = (Interned::default(), Vec::new());
         for &call @ (at, local, cause) in wanted {
@@ -62,8 +65,9 @@ impl Values<'_> {
                 orbits.extend((!images.is_empty()).then_some(images));
             }
         }
-        let threads = if self.scenario.has_parallel_handlers() { threads } else { 1 };
+        let threads = if self.scenario.has_parallel_handlers() { threads } else { Threads::ONE };
         for calls in calls.iter().as_slice().chunks(AT_ONCE) {
+            let threads = threads.for_items(calls.len(), PARALLEL_FROM);
             let outputs = parallel::map(threads, calls.len(), &|nth| self.call(calls[nth]));
             for (&call, outputs) in calls.iter().zip(outputs) {
                 self.cache(tables, call, outputs);
@@ -187,7 +191,7 @@ impl Values<'_> {
         &mut self,
         tables: &mut Tables,
         wanted: &[(u32, u32)],
-        threads: usize,
+        threads: Threads,
     ) -> Result<(), String> {
         let (mut pairs, mut orbits) = (Interned::default(), Vec::new());
         for &pair @ (watches, observed) in wanted {
@@ -200,6 +204,7 @@ impl Values<'_> {
             }
         }
         for pairs in pairs.iter().as_slice().chunks(AT_ONCE) {
+            let threads = threads.for_items(pairs.len(), PARALLEL_FROM);
             let results = parallel::map(threads, pairs.len(), &|nth| self.observe(pairs[nth]));
             for (&(watches, observed), after) in pairs.iter().zip(results) {
                 let after = self.watch(tables, after);

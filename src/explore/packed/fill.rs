@@ -13,7 +13,7 @@ use crate::explore::packed::rows::Slim;
 use crate::explore::packed::tables::{Action, Extra, LOOP, PlaceTable, Tables, UNKNOWN, VOID};
 use crate::explore::packed::templates::{ActionKind, Need, Template, WantsOutcomes, id};
 use crate::explore::packed::values::{Calls, Values};
-use crate::explore::parallel;
+use crate::explore::parallel::{self, Threads};
 use crate::system::situation::fates;
 use crate::system::untyped::AnyScenario;
 
@@ -29,7 +29,7 @@ impl Values<'_> {
         &mut self,
         tables: &mut Tables,
         lists: &[&Misses],
-        threads: usize,
+        threads: Threads,
     ) -> Result<(), String> {
         if let Some(miss_log) = &mut self.miss_log {
             log_misses(lists, self.places.len(), miss_log);
@@ -48,7 +48,7 @@ impl Values<'_> {
         &mut self,
         tables: &mut Tables,
         lists: &[&Misses],
-        threads: usize,
+        threads: Threads,
     ) -> Result<(), String> {
         let mut observations = Vec::new();
         for list in lists {
@@ -81,7 +81,7 @@ impl Values<'_> {
         &mut self,
         tables: &mut Tables,
         lists: &[&Misses],
-        threads: usize,
+        threads: Threads,
     ) -> (Misses, Vec<(usize, Need)>) {
         let nodes = self.places.len();
         let Tables { places, extras, costs, asked, open, offers, .. } = tables;
@@ -107,7 +107,7 @@ impl Values<'_> {
                 });
             }
         }
-        let threads = if count < PARALLEL_FROM { 1 } else { threads };
+        let threads = threads.for_items(count, PARALLEL_FROM);
         parallel::for_each(threads, &mut fillers, &|_, filler| {
             for list in lists {
                 for &miss in list.of_node(filler.at) {

@@ -3,6 +3,7 @@
 use crate::explore::Limits;
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::visited::Visited;
+use crate::explore::parallel::Threads;
 use crate::explore::packed::wide::Wide;
 
 /// Below this number of states, a layout uses all bits of a word, so that it rarely changes. Above
@@ -113,7 +114,7 @@ impl FoundStates {
         tracing::debug!(bits = layout.bits(), width, "repacking keys");
         let fingerprint_bits =
             limits.fingerprint.map(|print| print.bits()).filter(|&bits| bits < width);
-        self.repack(layout, width, fingerprint_bits, limits.threads_for(states));
+        self.repack(layout, width, fingerprint_bits, Threads::of(limits, states).count);
         true
     }
 

@@ -14,8 +14,6 @@ use std::ops::Range;
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;
 
-use rayon::iter::{IntoParallelIterator, ParallelIterator};
-
 use crate::explore::packed::key::{KeyList, Narrow};
 use crate::explore::parallel;
 
@@ -33,6 +31,9 @@ pub(super) struct Index {
 
 /// The number of lookups that overlap.
 const AT_ONCE: usize = 32;
+
+/// The number of cells in the smallest page of memory.
+const CELLS_PER_PAGE: usize = 1 << 10;
 
 /// The maximum load factor, in tenths.
 const FULL: usize = 8;
@@ -334,15 +335,15 @@ impl Index {
         (self.most, self.numbers) = (most, u32::MAX >> (32 - bits));
         // Free the old cells first, to keep the peak memory low.
         self.clear();
-        // Write the zeros instead of allocating zeroed pages. A page that is read before it is
-        // written takes two faults, and the second stops every thread.
-        let cells = (most * 10).div_ceil(FULL) + 1;
-        if threads > 1 && most >= SMALL {
-            self.cells = (0..cells).into_par_iter().map(|_| AtomicU32::new(0)).collect();
-        } else {
-            self.cells.reserve_exact(cells);
-            self.cells.resize_with(cells, AtomicU32::default);
-        }
+        let mut cells = vec![0; (most * 10).div_ceil(FULL) + 1];
+        // Write to each page first. A page that is read before it is written takes two faults, and
+        // the second stops every thread.
+        let mut parts: Vec<&mut [u32]> = cells.chunks_mut(64 * CELLS_PER_PAGE).collect();
+        parallel::for_each(threads, &mut parts, &|_, part| {
+            part.chunks_mut(CELLS_PER_PAGE).for_each(|page| page[0] = 0);
+        });
+        // This converts the vector in place.
+        self.cells = cells.into_iter().map(AtomicU32::new).collect();
     }
 
     /// Inserts the keys with these numbers, which are distinct from all others.

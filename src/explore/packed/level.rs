@@ -29,7 +29,7 @@ use crate::explore::packed::team::Worker;
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
-use crate::explore::parallel;
+use crate::explore::parallel::{self, Threads};
 use crate::explore::peers::Peers;
 use crate::observer::{Observer, Progress};
 use crate::system::untyped::AnyScenario;
@@ -395,7 +395,7 @@ impl Core<'_> {
         // Successors outside the state constraint are subtracted from the transitions, so all must
         // be kept.
         let keeps_duplicates = self.scenario.has_world_boundary();
-        room.team.resize_with(parallel::parts(threads), || Worker::new(keeps_duplicates));
+        room.team.resize_with(parallel::parts(threads.count), || Worker::new(keeps_duplicates));
         let (first, states, parts) = (self.at, end - self.at, room.team.len());
         for (nth, worker) in room.team.iter_mut().enumerate() {
             worker.begin(first + nth * states / parts..first + (nth + 1) * states / parts);
@@ -420,13 +420,13 @@ impl Core<'_> {
         room: &mut BatchRoom<'_, W>,
     ) -> Result<(), String> {
         let successors = room.team.iter().map(|it| it.candidates.keys.len()).sum();
-        let threads = if successors < PARALLEL_FROM { 1 } else { self.threads(visited) };
+        let threads = self.threads(visited).for_items(successors, PARALLEL_FROM);
         self.commit(visited, values, &mut room.team, room.most, threads)
     }
 
     /// Returns the number of threads that the search uses at its current size.
-    fn threads<W: Word>(&self, visited: &Visited<W>) -> usize {
-        self.limits.threads_for(visited.len().max(if self.on_disk { self.len() } else { 0 }))
+    fn threads<W: Word>(&self, visited: &Visited<W>) -> Threads {
+        Threads::of(self.limits, visited.len().max(if self.on_disk { self.len() } else { 0 }))
     }
 
     /// Runs `work` on all workers and fills in the entries that they miss, until none is missing.
@@ -436,13 +436,13 @@ impl Core<'_> {
         layout: &Layout,
         values: &mut Values<'_>,
         room: &mut BatchRoom<'_, W>,
-        threads: usize,
+        threads: Threads,
         work: &(dyn Fn(&Tables, &mut Worker<W>) + Sync),
     ) -> Result<bool, Halt> {
         loop {
             let (tables, team) = (&self.tables, &mut room.team);
             let unfinished = team.iter().map(Worker::unfinished).sum();
-            let now = if unfinished < PARALLEL_FROM { 1 } else { threads };
+            let now = threads.for_items(unfinished, PARALLEL_FROM);
             parallel::for_each(now, team, &|_, worker| work(tables, worker));
             let own: Vec<_> = team.iter().map(|worker| &worker.expander.misses).collect();
             let all = room.peers.map(|peers| misses_of_all(peers, values, tables, &own));

@@ -98,7 +98,7 @@ impl Core<'_> {
             }
             return;
         }
-        let mut lies_outside = |key: W| {
+        let mut lies_outside = |key: W| -> Result<bool, String> {
             if outsiders.contains(&key) {
                 return Ok(true);
             }
@@ -266,7 +266,7 @@ impl Core<'_> {
         threads: usize,
     ) -> Result<usize, String> {
         let mut due = self.due_checks(visited, team);
-        if threads > 1 && due.len() >= PARALLEL_FROM && self.scenario.has_parallel_handlers() {
+        if threads > 1 && (due.len() >= PARALLEL_FROM || self.limits.force_parallel) && self.scenario.has_parallel_handlers() {
             let matters = parallel::map(threads, due.len(), &|nth| {
                 let DueCheck { check, key, node, may_matter, .. } = due[nth];
                 let Check::Successor { stored, .. } = check else { return false };

@@ -192,8 +192,8 @@ impl NodeValues {
         mail: u32,
     ) -> u32 {
         let node = self.local(local);
-        let mut letters = self.mail(mail).deliverable(scenario.links);
-        let waiting = letters.any(|letter| self.takes(scenario, node, letter.message));
+        let takes = |letter: &Letter<u32>| self.takes(scenario, node, letter.message);
+        let waiting = self.mail(mail).deliverable(scenario.links).any(takes);
         let defers = node.up && !waiting && !self.mail(mail).is_empty();
         let waiting = waiting || node.is_working(&scenario.protocol);
         let outside = !scenario.includes_node(self.me, node);

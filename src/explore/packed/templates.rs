@@ -13,6 +13,7 @@ use crate::explore::packed::tables::{
     UNSEEN,
 };
 use crate::explore::packed::values::{Cause, Cost, HandlerAnswer, Values};
+use crate::explore::parallel::Threads;
 use crate::protocol::NodeId;
 use crate::protocol::mail::Links;
 use crate::protocol::node::asked;
@@ -163,7 +164,7 @@ impl Values<'_> {
         &mut self,
         tables: &mut Tables,
         needs: &[(usize, Need)],
-        threads: usize,
+        threads: Threads,
     ) -> Result<(), String> {
         let (mut incomplete, mut calls) = (Vec::new(), Vec::new());
         for &(at, Need { local, code, outcomes }) in needs {

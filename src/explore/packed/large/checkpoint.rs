@@ -14,6 +14,7 @@ use crate::explore::packed::large::encoding::{checksum, take_value, value_part};
 use crate::explore::packed::level::{Core, Halt, MEASURED_BY};
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::{Values, bound_of, number_of};
+use crate::explore::parallel::Threads;
 use crate::explore::packed::visited::Visited;
 use crate::observer::{DiskUse, Observer};
 use crate::protocol::node;
@@ -299,7 +300,7 @@ impl Core<'_> {
             }
         }
         self.parents.go_to(self.at);
-        in_any_width!(&mut self.states, visited => visited.index_all(self.limits.threads_for(visited.len())));
+        in_any_width!(&mut self.states, visited => visited.index_all(Threads::of(self.limits, visited.len()).count));
         self.on_disk = false;
         Ok(None)
     }

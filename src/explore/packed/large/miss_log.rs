@@ -12,6 +12,7 @@ use crate::explore::packed::large::encoding::{put_number, put_part, try_number, 
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
+use crate::explore::parallel::Threads;
 use crate::protocol::node::asked;
 
 /// Appends misses that are filled together to the log, without duplicates.
@@ -94,7 +95,7 @@ impl Values<'_> {
         while miss_log.len() > rest {
             let Some(misses) = try_misses(miss_log, self.places.len()) else { return false };
             // If an earlier entry has changed, a miss may refer to an id that does not exist.
-            if !matches!(asked(|| self.fill(tables, &[&misses], 1)), Ok(Ok(()))) {
+            if !matches!(asked(|| self.fill(tables, &[&misses], Threads::ONE)), Ok(Ok(()))) {
                 return false;
             }
         }

@@ -21,6 +21,7 @@ use crate::explore::packed::level::{BATCH, BatchRoom, Core, Halt};
 use crate::explore::packed::parents::Parents;
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::Values;
+use crate::explore::parallel::Threads;
 use crate::explore::packed::visited::Visited;
 use crate::observer::Observer;
 use crate::scenario::invariant::Violation;
@@ -126,7 +127,7 @@ impl Core<'_> {
             let (first, block) = block?;
             in_any_width!(&mut self.states, visited => block.load(first, &states, 0, visited));
         }
-        in_any_width!(&mut self.states, visited => visited.index_all(self.limits.threads_for(visited.len())));
+        in_any_width!(&mut self.states, visited => visited.index_all(Threads::of(self.limits, visited.len()).count));
         (self.at, self.parents) = (0, Parents::of_search(states.len()));
         self.window = Some(OpenWindow { states, untraced: Vec::new(), at_rest: Vec::new() });
         Ok(())

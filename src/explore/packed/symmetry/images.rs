@@ -14,7 +14,7 @@ use crate::explore::packed::symmetry::canonical::NodeForms;
 use crate::explore::packed::symmetry::proof::{ValueImages, only_one};
 use crate::explore::packed::tables::{PlaceTable, Tables};
 use crate::explore::packed::values::Values;
-use crate::explore::parallel;
+use crate::explore::parallel::{self, Threads};
 use crate::protocol::NodeId;
 use crate::protocol::mail::Mailbox;
 use crate::system::untyped::AnyScenario;
@@ -57,7 +57,7 @@ impl Values<'_> {
         &mut self,
         tables: &mut Tables,
         lists: &[&Misses],
-        threads: usize,
+        threads: Threads,
     ) -> Result<(), String> {
         let (Some(names), Some(forms)) = (&self.names, &mut tables.forms) else { return Ok(()) };
         let (scenario, mut nodes) = (self.scenario, Vec::new());
@@ -65,7 +65,7 @@ impl Values<'_> {
         for (at, ((place, table), forms)) in parts.enumerate() {
             nodes.push(NodeImages { scenario, names, at, place, table, forms, images: Vec::new() });
         }
-        let threads_for = |slots: usize| if slots < PARALLEL_FROM { 1 } else { threads };
+        let threads_for = |slots: usize| threads.for_items(slots, PARALLEL_FROM);
         let misses = lists.iter().map(|list| list.len()).sum();
         parallel::for_each(threads_for(misses), &mut nodes, &|_, node| {
             node.add_kinds();

@@ -26,6 +26,7 @@ use crate::explore::packed::search::Packed;
 use crate::explore::packed::symmetry::asymmetry::Asymmetry;
 use crate::explore::packed::symmetry::group::{Group, Renaming, exchanges};
 use crate::explore::packed::values::Values;
+use crate::explore::parallel::Threads;
 use crate::explore::{Exploration, Limits, Symmetry};
 use crate::observer::{DiskUse, Observer, Progress, Undisturbed};
 use crate::protocol::{NodeId, Protocol};
@@ -264,7 +265,7 @@ impl Core<'_> {
             let mut misses = Misses::default();
             match self.tables.stands_for(layout, key, &mut misses) {
                 Some(many) => return Ok(many),
-                None => values.fill(&mut self.tables, &[&misses], 1)?,
+                None => values.fill(&mut self.tables, &[&misses], Threads::ONE)?,
             }
         }
     }

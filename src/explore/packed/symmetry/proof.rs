@@ -21,6 +21,7 @@ use crate::explore::packed::tables::Tables;
 use crate::explore::packed::templates::ActionKind;
 use crate::explore::packed::trace::{StepNumbers, UNCHOSEN};
 use crate::explore::packed::values::{Cause, HandlerAnswer, Values};
+use crate::explore::parallel::Threads;
 use crate::lists::{SharedSort, inserted};
 use crate::protocol::cluster::Flight;
 use crate::protocol::mail::{Letter, Mailbox};
@@ -120,7 +121,7 @@ impl Values<'_> {
         }
         let ledger = ids[nodes];
         self.find_ledgers(tables, ledger)?;
-        self.fill_images(tables, &[], 1)?;
+        self.fill_images(tables, &[], Threads::ONE)?;
         let ledgers = &forms_of(tables).ledgers;
         let is_same = |by: u16| ledgers.image(&group, 0, ledger, by) == ledger;
         match (0..group.len() as u16).all(is_same) {
