@@ -24,6 +24,7 @@ pub(super) fn parts(threads: usize) -> usize {
 ///
 /// If several calls unwind, the first item's unwinding is resumed, as it would be on one thread.
 pub(super) fn for_each<T: Send>(
+    phase: &str,
     threads: usize,
     items: &mut [T],
     work: &(dyn Fn(usize, &mut T) + Sync),
@@ -32,11 +33,12 @@ pub(super) fn for_each<T: Send>(
     for item in items {
         locked.push(Mutex::new(item));
     }
-    run(threads, locked.len(), &|at| work(at, &mut locked[at].lock().expect("it is locked once")));
+    run(phase, threads, locked.len(), &|at| work(at, &mut locked[at].lock().expect("it is locked once")));
 }
 
 /// Returns the result of `work` for each index below `count`, computed as by [`for_each`].
 pub(super) fn map<T: Send>(
+    phase: &str,
     threads: usize,
     count: usize,
     work: &(dyn Fn(usize) -> T + Sync),
@@ -44,7 +46,7 @@ pub(super) fn map<T: Send>(
     let each = count.div_ceil(parts(threads)).max(1);
     let mut results = Vec::new();
     results.resize_with(count.div_ceil(each), Vec::new);
-    for_each(threads, &mut results, &|part, results| {
+    for_each(phase, threads, &mut results, &|part, results| {
         let mut done = Vec::with_capacity(each);
         for at in part * each..count.min((part + 1) * each) {
             done.push(work(at));
@@ -55,8 +57,9 @@ pub(super) fn map<T: Send>(
 }
 
 /// Calls `work` with each index below `count`.
-fn run(threads: usize, count: usize, work: &(dyn Fn(usize) + Sync)) {
+fn run(phase: &str, threads: usize, count: usize, work: &(dyn Fn(usize) + Sync)) {
     let threads = threads.min(count);
+    let _span = (threads > 1 || *ALL.get_or_init(|| std::env::var("ALL").is_ok())).then(|| tracing::trace_span!("parallel", phase).entered()); static ALL: std::sync::OnceLock<bool> = std::sync::OnceLock::new(); //TEMP
     if threads < 2 {
         return (0..count).for_each(work);
     }

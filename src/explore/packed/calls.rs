@@ -68,7 +68,7 @@ impl Values<'_> {
         let threads = if self.scenario.has_parallel_handlers() { threads } else { Threads::ONE };
         for calls in calls.iter().as_slice().chunks(AT_ONCE) {
             let threads = threads.for_items(calls.len(), PARALLEL_FROM);
-            let outputs = parallel::map(threads, calls.len(), &|nth| self.call(calls[nth]));
+            let outputs = parallel::map("handlers", threads, calls.len(), &|nth| self.call(calls[nth]));
             for (&call, outputs) in calls.iter().zip(outputs) {
                 self.cache(tables, call, outputs);
             }
@@ -205,7 +205,7 @@ impl Values<'_> {
         }
         for pairs in pairs.iter().as_slice().chunks(AT_ONCE) {
             let threads = threads.for_items(pairs.len(), PARALLEL_FROM);
-            let results = parallel::map(threads, pairs.len(), &|nth| self.observe(pairs[nth]));
+            let results = parallel::map("monitors", threads, pairs.len(), &|nth| self.observe(pairs[nth]));
             for (&(watches, observed), after) in pairs.iter().zip(results) {
                 let after = self.watch(tables, after);
                 tables.observations.put(watches, observed, after);

@@ -108,7 +108,7 @@ impl Values<'_> {
             }
         }
         let threads = threads.for_items(count, PARALLEL_FROM);
-        parallel::for_each(threads, &mut fillers, &|_, filler| {
+        parallel::for_each("slots", threads, &mut fillers, &|_, filler| {
             for list in lists {
                 for &miss in list.of_node(filler.at) {
                     if filler.fill(miss).is_none() {

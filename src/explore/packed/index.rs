@@ -173,7 +173,7 @@ impl Index {
         }
         self.make_room(keys, end - keys.len(), threads);
         let mut all: Vec<Claims> = lists.lists.iter().map(|_| Claims::default()).collect();
-        parallel::for_each(threads, &mut all, &|list, claims| {
+        parallel::for_each("lookup", threads, &mut all, &|list, claims| {
             self.claim_cells(keys, &lists, list, threads > 1, claims);
         });
         let mut first = keys.len();
@@ -185,7 +185,7 @@ impl Index {
             all[list].first = first;
             first += all[list].won.len() - all[list].lost.len();
         }
-        parallel::for_each(threads, &mut all, &|list, claims| {
+        parallel::for_each("numbering", threads, &mut all, &|list, claims| {
             self.number_winners(keys, lists.lists[list].0, claims);
         });
         all.iter().for_each(|claims| keys.append(&claims.encoded));
@@ -323,7 +323,7 @@ impl Index {
         self.allocate(most, threads);
         let mut parts = vec![(); parallel::parts(threads)];
         let each = keys.len().div_ceil(parts.len());
-        parallel::for_each(threads, &mut parts, &|part, ()| {
+        parallel::for_each("rehash", threads, &mut parts, &|part, ()| {
             self.add_distinct(keys, part * each..keys.len().min((part + 1) * each), threads > 1);
         });
     }
@@ -339,7 +339,7 @@ impl Index {
         // Write to each page first. A page that is read before it is written takes two faults, and
         // the second stops every thread.
         let mut parts: Vec<&mut [u32]> = cells.chunks_mut(64 * CELLS_PER_PAGE).collect();
-        parallel::for_each(threads, &mut parts, &|_, part| {
+        parallel::for_each("rehash", threads, &mut parts, &|_, part| {
             part.chunks_mut(CELLS_PER_PAGE).for_each(|page| page[0] = 0);
         });
         // This converts the vector in place.

@@ -427,7 +427,7 @@ pub(super) fn encode_all(
     const AT_ONCE: usize = 1 << 12;
     let mut bytes = vec![0; count * size];
     let mut parts: Vec<&mut [u8]> = bytes.chunks_mut(AT_ONCE * size).collect();
-    parallel::for_each(threads, &mut parts, &|nth, part| {
+    parallel::for_each("repack", threads, &mut parts, &|nth, part| {
         let mut encoded = Vec::with_capacity(part.len() + size_of::<u128>());
         encode(nth * AT_ONCE..count.min((nth + 1) * AT_ONCE), &mut encoded);
         part.copy_from_slice(&encoded);

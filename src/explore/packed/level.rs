@@ -401,12 +401,12 @@ impl Core<'_> {
             worker.begin(first + nth * states / parts..first + (nth + 1) * states / parts);
         }
         let expand = |tables: &Tables, it: &mut Worker<W>| it.expand(tables, visited, bottom);
-        let fits = self.until_complete(layout, values, room, threads, &expand)?;
+        let fits = self.until_complete("expand", layout, values, room, threads, &expand)?;
         if !fits || self.tables.forms.is_none() {
             return Ok(fits);
         }
         room.team.iter_mut().for_each(Worker::begin_renaming);
-        self.until_complete(layout, values, room, threads, &|tables, it| it.rename(tables, layout))
+        self.until_complete("rename", layout, values, room, threads, &|tables, it| it.rename(tables, layout))
     }
 
     /// Stores and checks the new successors that [`expand_batch`](Self::expand_batch) has found.
@@ -433,6 +433,7 @@ impl Core<'_> {
     /// Returns `false` if the ids have outgrown the layout.
     fn until_complete<W: Word>(
         &mut self,
+        phase: &str,
         layout: &Layout,
         values: &mut Values<'_>,
         room: &mut BatchRoom<'_, W>,
@@ -443,7 +444,7 @@ impl Core<'_> {
             let (tables, team) = (&self.tables, &mut room.team);
             let unfinished = team.iter().map(Worker::unfinished).sum();
             let now = threads.for_items(unfinished, PARALLEL_FROM);
-            parallel::for_each(now, team, &|_, worker| work(tables, worker));
+            parallel::for_each(phase, now, team, &|_, worker| work(tables, worker));
             let own: Vec<_> = team.iter().map(|worker| &worker.expander.misses).collect();
             let all = room.peers.map(|peers| misses_of_all(peers, values, tables, &own));
             let all = all.transpose()?;

@@ -141,7 +141,7 @@ impl Core<'_> {
         threads: usize,
     ) -> Result<(), String> {
         if self.scenario.boundary.is_some() {
-            parallel::for_each(threads, team, &|_, it| self.find_outsiders(visited, values, it));
+            parallel::for_each("constraint", threads, team, &|_, it| self.find_outsiders(visited, values, it));
             team.iter_mut().find_map(|worker| worker.asymmetry.take()).map_or(Ok(()), Err)?;
         }
         let (base, end) = (visited.len(), team.last().expect("a worker").states.end);
@@ -158,7 +158,7 @@ impl Core<'_> {
             first += fresh.len();
             worker.new.fresh = fresh;
         }
-        parallel::for_each(threads, team, &|_, worker| self.prepare(visited, worker, stop));
+        parallel::for_each("new states", threads, team, &|_, worker| self.prepare(visited, worker, stop));
         let checked = self.check_batch(visited, values, team, stop, threads)?;
         if checked < stop {
             team.iter_mut().for_each(|worker| self.prepare(visited, worker, checked));
@@ -267,7 +267,7 @@ impl Core<'_> {
     ) -> Result<usize, String> {
         let mut due = self.due_checks(visited, team);
         if threads > 1 && (due.len() >= PARALLEL_FROM || self.limits.force_parallel) && self.scenario.has_parallel_handlers() {
-            let matters = parallel::map(threads, due.len(), &|nth| {
+            let matters = parallel::map("invariants", threads, due.len(), &|nth| {
                 let DueCheck { check, key, node, may_matter, .. } = due[nth];
                 let Check::Successor { stored, .. } = check else { return false };
                 may_matter && self.matters(values, &ids_of(visited, key), node, stored.is_some())

@@ -67,19 +67,19 @@ impl Values<'_> {
         }
         let threads_for = |slots: usize| threads.for_items(slots, PARALLEL_FROM);
         let misses = lists.iter().map(|list| list.len()).sum();
-        parallel::for_each(threads_for(misses), &mut nodes, &|_, node| {
+        parallel::for_each("images", threads_for(misses), &mut nodes, &|_, node| {
             node.add_kinds();
             node.describe_images(lists);
         });
         let images: Vec<_> = nodes.iter_mut().map(|it| std::mem::take(&mut it.images)).collect();
         let threads = threads_for(images.iter().map(Vec::len).sum());
-        parallel::for_each(threads, &mut nodes, &|_, node| node.intern_images(&images));
+        parallel::for_each("images", threads, &mut nodes, &|_, node| node.intern_images(&images));
         for (at, images) in images.iter().enumerate() {
             if let Some(image) = images.iter().find(|image| image.ids.get().is_none()) {
                 return Err(only_one("ignores a message (Protocol::ignores)", at, image.to));
             }
         }
-        parallel::for_each(threads, &mut nodes, &|at, node| node.record_images(&images[at]));
+        parallel::for_each("images", threads, &mut nodes, &|at, node| node.record_images(&images[at]));
         Ok(())
     }
 }
