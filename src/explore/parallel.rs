@@ -1,5 +1,6 @@
 //! Runs the parts of one phase of a search on several threads.
 
+use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -10,7 +11,7 @@ use crate::parallel::on_threads;
 /// The number of parts per thread. Having several lets a fast thread take over from a slow one.
 const PARTS_PER_THREAD: usize = 4;
 
-/// How often the calling thread yields while others finish, before it goes to sleep. Phases are
+/// How often a thread yields while others finish, before it goes to sleep. Phases are
 /// short, and waking a thread takes longer than many of them.
 const YIELDS: usize = 2_000;
 
@@ -34,6 +35,32 @@ pub(super) fn for_each<T: Send>(
         locked.push(Mutex::new(item));
     }
     run(phase, threads, locked.len(), &|at| work(at, &mut locked[at].lock().expect("it is locked once")));
+}
+
+/// Calls `work` with each item and each turn below `turns`, in order for each item. An item may
+/// move between threads from turn to turn, so three items can keep two threads busy.
+pub(super) fn in_turns<T: Send>(
+    phase: &str,
+    threads: usize,
+    items: &mut [T],
+    turns: usize,
+    work: &(dyn Fn(usize, &mut T) + Sync),
+) {
+    if threads == 1 || threads >= items.len() {
+        return for_each(phase, threads, items, &|_, it| (0..turns).for_each(|turn| work(turn, it)));
+    }
+    let queue = Mutex::new(items.iter_mut().map(|item| (0, item)).collect::<VecDeque<_>>());
+    let queue = || queue.lock().expect("no work is done under the lock");
+    run(phase, threads, threads, &|_| {
+        let mut next = queue().pop_front();
+        while let Some((turn, item)) = next {
+            if turn < turns {
+                work(turn, item);
+                queue().push_back((turn + 1, item));
+            }
+            next = queue().pop_front();
+        }
+    });
 }
 
 /// Returns the result of `work` for each index below `count`, computed as by [`for_each`].
@@ -81,7 +108,7 @@ fn run(phase: &str, threads: usize, count: usize, work: &(dyn Fn(usize) + Sync))
                 finished.fetch_add(1, Ordering::Relaxed);
             }
         }
-        for _ in 0..if is_caller { YIELDS } else { 0 } {
+        for _ in 0..YIELDS {
             if finished.load(Ordering::Relaxed) == count {
                 break;
             }
@@ -111,7 +138,10 @@ impl Threads {
     /// Returns the threads for a search that has found `states` states.
     pub(crate) fn of(limits: &Limits, states: usize) -> Threads {
         let all = Threads { count: limits.threads.max(1), forced: limits.force_parallel };
-        Threads { count: all.for_items(states, Threads::SMALLEST_SEARCH), ..all }
+        // Symmetry is sought only once a search has turned out to be large.
+        let is_large = !limits.interchangeable.is_empty() && limits.alike.is_empty();
+        let least = if is_large { 0 } else { Threads::SMALLEST_SEARCH };
+        Threads { count: all.for_items(states, least), ..all }
     }
 
     /// Returns the number of threads for `items` items, of which fewer than `least` are not worth

@@ -52,6 +52,7 @@ pub(super) struct CheckedState<'a, W> {
 
 impl<W: Word> CheckedState<'_, W> {
     /// Returns the local state of a node in `key`.
+    #[inline]
     fn local(&self, tables: &Tables, key: W, node: usize) -> u32 {
         tables.places[node].heads[key.field(self.layout.field(node)) as usize].local
     }
@@ -70,8 +71,7 @@ impl<W: Word> CheckedState<'_, W> {
 
     /// Returns the local states of all nodes.
     fn locals(&self, tables: &Tables) -> impl Iterator<Item = u32> + Clone {
-        let places = tables.places.iter().zip(self.layout.fields());
-        places.map(|(place, &field)| place.heads[self.key.field(field) as usize].local)
+        (0..tables.places.len()).map(|node| self.local(tables, self.key, node))
     }
 
     /// Returns the local states of all nodes, followed by whether any node defers a message.
@@ -212,11 +212,17 @@ impl Tuples {
     }
 
     /// Returns the key of a tuple, if its ids fit the layout.
+    #[inline]
     fn key(&self, tuple: impl Iterator<Item = u32>) -> Option<u128> {
-        let mut fields = tuple.zip(&self.counts).zip(self.known.layout.fields());
-        fields.try_fold(0, |key: u128, ((id, &count), &field)| {
-            ((id as usize) < count).then(|| key.flipped(field, id))
-        })
+        let (mut key, mut node) = (0_u128, 0);
+        for id in tuple {
+            if id as usize >= self.counts[node] {
+                return None;
+            }
+            key = key.flipped(self.known.layout.field(node), id);
+            node += 1;
+        }
+        Some(key)
     }
 
     fn contains(&self, tuple: impl Iterator<Item = u32> + Clone) -> bool {

@@ -36,18 +36,26 @@ pub(super) type Cut = [u64; 4];
 /// The bit of the state constraint in a [`Cut`].
 const BOUNDARY: u32 = number_of(Bound::Boundary);
 
+/// The number of notes that are collected before they are counted.
+const NOTES_AT_ONCE: usize = 1 << 12;
+
 /// The scratch space and the counters of one thread that expands states.
-#[derive(Debug, Default)]
+///
+/// What it writes for every state is not in small allocations of its own. Those would share cache
+/// lines with tables that other threads read.
+#[derive(Debug)]
 pub(super) struct Expander {
-    slots: Vec<u32>,
-    held: Vec<u64>,
+    /// By node: its slot in the current state.
+    slots: [u32; 1 << u8::BITS],
+    /// The first word of the timers that the messages in flight hold back.
+    held: u64,
     /// The slowest and the second slowest clock.
     slowest: (u64, u64),
-    /// The notes of the current state's steps.
-    notes: Vec<u32>,
+    /// The notes that are not counted yet, each with the number of steps that it represents.
+    notes: Vec<(u32, u32)>,
     /// The table entries that were missing.
     pub(super) misses: Misses,
-    pub(super) counted: ExpansionCounts,
+    counted: ExpansionCounts,
     /// Whether a successor outside the constraint on nodes was emitted since this flag was last
     /// reset.
     pub(super) outsiders: bool,
@@ -111,6 +119,8 @@ struct Expansion<'a, W> {
     only_acts: bool,
     /// The nodes that may receive an input; see [`Tables::asking`].
     asks: u64,
+    /// The number of states that this one represents.
+    many: u32,
     /// The id of the tuple that the scenario's `offered` function reads, once it is looked up.
     tuple: Option<u32>,
     transitions: u64,
@@ -127,7 +137,38 @@ struct Acting<'a> {
     place: &'a PlaceTable,
 }
 
+impl Default for Expander {
+    fn default() -> Expander {
+        Expander {
+            slots: [0; _],
+            held: 0,
+            slowest: (0, 0),
+            notes: Vec::new(),
+            misses: Misses::default(),
+            counted: ExpansionCounts::default(),
+            outsiders: false,
+        }
+    }
+}
+
 impl Expander {
+    /// Returns the counters of the states that were expanded since the last call.
+    pub(super) fn take_counts(&mut self) -> ExpansionCounts {
+        self.count_notes();
+        std::mem::take(&mut self.counted)
+    }
+
+    fn count_notes(&mut self) {
+        let counts = &mut self.counted.notes;
+        for &(note, many) in &self.notes {
+            if counts.len() <= note as usize {
+                counts.resize(note as usize + 1, 0);
+            }
+            counts[note as usize] += u64::from(many);
+        }
+        self.notes.clear();
+    }
+
     /// Takes every enabled step that the budgets allow and that is not asleep, sorted by content.
     /// With `only_acts`, takes none and only reports whether there is one.
     pub(super) fn expand<W: Word>(
@@ -143,7 +184,6 @@ impl Expander {
         if tables.panicked[ledger as usize] {
             return ExpansionResult::Whole { acts: false, impure: false };
         }
-        self.slots.resize(nodes, 0);
         let (mut waiting, mut short) = (false, false);
         let (fields, slots) = (&layout.fields()[..nodes], &mut self.slots[..nodes]);
         for node in 0..nodes {
@@ -160,7 +200,10 @@ impl Expander {
         let Some(many) = tables.stands_for(layout, key, &mut self.misses).filter(|_| !short) else {
             return ExpansionResult::Short;
         };
-        self.notes.clear();
+        if self.notes.len() >= NOTES_AT_ONCE {
+            self.count_notes();
+        }
+        let notes = self.notes.len();
         if tables.apart.is_some() || tables.held_words > 0 {
             self.scan_mailboxes(tables);
         }
@@ -175,6 +218,7 @@ impl Expander {
             watches: key.field(layout.field(nodes + 1)),
             only_acts,
             asks: tables.asking[ledger as usize],
+            many: many as u32,
             tuple: None,
             transitions: 0,
             acts: false,
@@ -186,17 +230,12 @@ impl Expander {
             here.expand_node(Acting { node, slot, place });
         }
         let Expansion { transitions, acts, impure, short: false, .. } = here else {
+            self.notes.truncate(notes);
             return ExpansionResult::Short;
         };
         let counted = &mut self.counted;
         counted.transitions += many * transitions;
         counted.quiet += many * u64::from(!waiting);
-        for &note in &self.notes {
-            if counted.notes.len() <= note as usize {
-                counted.notes.resize(note as usize + 1, 0);
-            }
-            counted.notes[note as usize] += many;
-        }
         ExpansionResult::Whole { acts, impure }
     }
 
@@ -210,16 +249,19 @@ impl Expander {
                 self.slowest = (slowest.min(clock), second.min(clock.max(slowest)));
             }
         }
-        let words = tables.held_words;
-        if words == 0 {
-            return;
+        if tables.held_words > 0 {
+            self.held = self.held_word(tables, 0);
         }
-        self.held.clear();
-        self.held.resize(words, 0);
-        for (place, &slot) in tables.places.iter().zip(&self.slots) {
-            let held = &place.held[slot as usize * words..][..words];
-            self.held.iter_mut().zip(held).for_each(|(all, one)| *all |= one);
+    }
+
+    /// Returns one word of the timers that the messages in flight hold back.
+    #[inline]
+    fn held_word(&self, tables: &Tables, word: usize) -> u64 {
+        let mut held = 0;
+        for node in 0..tables.places.len() {
+            held |= tables.places[node].held[self.slots[node] as usize * tables.held_words + word];
         }
+        held
     }
 
     /// Returns whether a message in flight holds back a timer, or another clock holds back a tick.
@@ -233,7 +275,8 @@ impl Expander {
             return clock >= others.saturating_add(apart);
         }
         let guard = &tables.guards[guard as usize * tables.held_words..];
-        guard.iter().zip(&self.held).any(|(guard, held)| guard & held != 0)
+        guard[0] & self.held != 0
+            || (1..tables.held_words).any(|word| guard[word] & self.held_word(tables, word) != 0)
     }
 }
 
@@ -310,7 +353,8 @@ impl<'a, W: Word> Expansion<'a, W> {
                 Some(0) => {}
                 Some(action) => match self.offered(at.node, input) {
                     None => {
-                        self.expander.misses.push_offer(node, input, &self.expander.slots);
+                        let slots = &self.expander.slots[..tables.places.len()];
+                        self.expander.misses.push_offer(node, input, slots);
                         self.short = true;
                     }
                     Some(true) => self.take_special(at, action - 1, awake),
@@ -329,10 +373,10 @@ impl<'a, W: Word> Expansion<'a, W> {
         let said = match offers.about.get(input as usize) {
             Some(&about) => {
                 // No input is offered about a node that does not exist.
-                let Some(&slot) = self.expander.slots.get(about as usize) else {
+                let Some(place) = self.tables.places.get(about as usize) else {
                     return Some(false);
                 };
-                let local = self.tables.places[about as usize].heads[slot as usize].local;
+                let local = place.heads[self.expander.slots[about as usize] as usize].local;
                 offers.said.get(local, input)?
             }
             None => offers.said.get(self.tuple(offers)?, node as u32 * offers.inputs + input)?,
@@ -343,7 +387,7 @@ impl<'a, W: Word> Expansion<'a, W> {
     /// Returns the id of the tuple that the scenario's `offered` function reads.
     fn tuple(&mut self, offers: &Offers) -> Option<u32> {
         if self.tuple.is_none() {
-            let slots = &self.expander.slots;
+            let slots = &self.expander.slots[..self.tables.places.len()];
             self.tuple = match offers.by_mail {
                 true => offers.tuples.find(slots.iter().copied()),
                 false => offers.tuples.find(locals(self.tables, slots)),
@@ -505,7 +549,7 @@ impl<'a, W: Word> Expansion<'a, W> {
     #[inline(always)]
     fn note(&mut self, extra: &Extra) {
         if extra.note != 0 {
-            self.expander.notes.push(extra.note);
+            self.expander.notes.push((extra.note, self.many));
         }
     }
 

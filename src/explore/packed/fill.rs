@@ -36,9 +36,9 @@ impl Values<'_> {
         }
         self.fill_shared(tables, lists, threads)?;
         let (mut blocked, mut needs) = self.fill_nodes(tables, lists, threads);
-        while !blocked.is_empty() {
+        while !needs.is_empty() {
             self.make_templates(tables, &needs, threads)?;
-            (blocked, needs) = self.fill_nodes(tables, &[&blocked], threads);
+            (blocked, needs) = self.fill_nodes(tables, &Vec::from_iter(&blocked), threads);
         }
         self.fill_images(tables, lists, threads)
     }
@@ -82,7 +82,7 @@ impl Values<'_> {
         tables: &mut Tables,
         lists: &[&Misses],
         threads: Threads,
-    ) -> (Misses, Vec<(usize, Need)>) {
+    ) -> (Vec<Misses>, Vec<(usize, Need)>) {
         let nodes = self.places.len();
         let Tables { places, extras, costs, asked, open, offers, .. } = tables;
         let shared = SharedTables { extras, costs, asked, open, guards_inputs: offers.is_some() };
@@ -100,7 +100,7 @@ impl Values<'_> {
                     place,
                     table,
                     calls: &self.calls[at],
-                    blocked: Vec::new(),
+                    blocked: vec![Vec::new(); lists.len()],
                     needs: Interned::default(),
                     letters: Vec::new(),
                     listed: Vec::new(),
@@ -108,18 +108,19 @@ impl Values<'_> {
             }
         }
         let threads = threads.for_items(count, PARALLEL_FROM);
-        parallel::for_each("slots", threads, &mut fillers, &|_, filler| {
-            for list in lists {
-                for &miss in list.of_node(filler.at) {
-                    if filler.fill(miss).is_none() {
-                        filler.blocked.push(miss);
-                    }
+        parallel::in_turns("slots", threads, &mut fillers, lists.len(), &|list, filler| {
+            for &miss in lists[list].of_node(filler.at) {
+                if filler.fill(miss).is_none() {
+                    filler.blocked[list].push(miss);
                 }
             }
         });
-        let (mut blocked, mut needs) = (Misses::default(), Vec::new());
+        let (mut blocked, mut needs) = (Vec::new(), Vec::new());
         for filler in fillers {
-            filler.blocked.iter().for_each(|&miss| blocked.push(miss));
+            blocked.resize_with(lists.len(), Misses::default);
+            for (list, misses) in blocked.iter_mut().zip(filler.blocked) {
+                list.set_node(filler.at, misses);
+            }
             needs.extend(filler.needs.iter().map(|&need| (filler.at, need)));
         }
         (blocked, needs)
@@ -147,8 +148,8 @@ struct NodeFiller<'a> {
     place: &'a mut NodeValues,
     table: &'a mut PlaceTable,
     calls: &'a Calls,
-    /// The misses that wait for templates.
-    blocked: Vec<Miss>,
+    /// By list: the misses that wait for templates.
+    blocked: Vec<Vec<Miss>>,
     needs: Interned<Need>,
     /// Scratch space for the messages and the actions of a slot.
     letters: Vec<u32>,

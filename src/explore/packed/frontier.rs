@@ -1,6 +1,8 @@
 //! Data for the states that are not expanded yet: the rest of the current level, and the next
 //! level.
 
+use std::ops::Range;
+
 /// A value for each state of the current and the next level.
 #[derive(Debug)]
 pub(super) struct Ahead<T> {
@@ -37,17 +39,9 @@ impl<T: Copy> Ahead<T> {
         self.next.truncate(states.saturating_sub(self.first + self.now.len()));
     }
 
-    /// Builds it from a function of the state number, for levels of `now` and `next` states that
-    /// start at `first`.
-    pub(super) fn of_levels(
-        first: usize,
-        now: usize,
-        next: usize,
-        thing: impl Fn(usize) -> T,
-    ) -> Ahead<T> {
-        let end = first + now;
-        let (now, next) = (first..end, end..end + next);
-        Ahead { first, now: now.map(&thing).collect(), next: next.map(&thing).collect() }
+    /// Creates it for these states, from a function of the state number.
+    pub(super) fn new(states: Range<usize>, value: impl Fn(usize) -> T) -> Ahead<T> {
+        Ahead { first: states.start, now: states.map(value).collect(), next: Vec::new() }
     }
 
     /// Maps every value.

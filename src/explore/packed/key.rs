@@ -8,7 +8,6 @@
 //! Two states are equal exactly if their keys are, so no verdict depends on a hash.
 
 use std::fmt::Debug;
-use std::ops::Range;
 
 use crate::explore::packed::tree::Tree;
 use crate::explore::parallel;
@@ -402,12 +401,18 @@ impl<W: Narrow> KeyList<W> {
         threads: usize,
         again: impl Fn(W) -> V + Sync,
     ) -> KeyList<V> {
+        const PART: usize = 1 << 12;
         let mut keys = KeyList::new(stride);
         keys.len = self.len;
-        keys.bytes = encode_all(self.len, stride, threads, &|numbers, encoded| {
-            numbers.for_each(|at| again(self.get(at)).put(stride, encoded));
+        keys.bytes = vec![0; self.len * stride + size_of::<V>()];
+        let mut parts: Vec<_> = keys.bytes[..self.len * stride].chunks_mut(PART * stride).collect();
+        parallel::for_each("repack", threads, &mut parts, &|nth, part| {
+            let mut encoded = Vec::with_capacity(part.len() + size_of::<V>());
+            for at in nth * PART..self.len.min((nth + 1) * PART) {
+                again(self.get(at)).put(stride, &mut encoded);
+            }
+            part.copy_from_slice(&encoded);
         });
-        keys.append(&[]);
         keys
     }
 
@@ -415,24 +420,6 @@ impl<W: Narrow> KeyList<W> {
     pub(super) fn bytes_with(&self, more: usize) -> usize {
         (self.len + more) * self.stride + Self::WORD
     }
-}
-
-/// Returns the encodings of `count` values of `size` bytes each. `encode` appends those of a range.
-pub(super) fn encode_all(
-    count: usize,
-    size: usize,
-    threads: usize,
-    encode: &(dyn Fn(Range<usize>, &mut Vec<u8>) + Sync),
-) -> Vec<u8> {
-    const AT_ONCE: usize = 1 << 12;
-    let mut bytes = vec![0; count * size];
-    let mut parts: Vec<&mut [u8]> = bytes.chunks_mut(AT_ONCE * size).collect();
-    parallel::for_each("repack", threads, &mut parts, &|nth, part| {
-        let mut encoded = Vec::with_capacity(part.len() + size_of::<u128>());
-        encode(nth * AT_ONCE..count.min((nth + 1) * AT_ONCE), &mut encoded);
-        part.copy_from_slice(&encoded);
-    });
-    bytes
 }
 
 #[cfg(test)]

@@ -164,13 +164,13 @@ impl Core<'_> {
             team.iter_mut().for_each(|worker| self.prepare(visited, worker, checked));
         }
         let (mut counted, mut stored, mut past_boundary) = (ExpansionCounts::default(), base, 0);
-        for Worker { new, expander, acts, .. } in &*team {
-            visited.asleep.append(&new.sleep_sets);
+        for Worker { new, expander, acts, .. } in &mut *team {
+            visited.asleep.append(std::mem::take(&mut new.sleep_sets));
             self.parents.append(&new.parents);
             self.stand_for.extend_from_slice(&new.stand_for);
             stored += new.count;
             past_boundary += new.past_boundary;
-            counted.add(&expander.counted);
+            counted.add(&expander.take_counts());
             self.findings.cut.extend(acts.then_some(Bound::Depth));
         }
         if checked < end {
@@ -203,6 +203,10 @@ impl Core<'_> {
         // Sleep sets are unsound with a constraint on global states, because the other order of two
         // steps may leave the constraint. A refinement mapping must see both orders.
         let sleeps = !self.scenario.has_world_boundary() && self.step_check.is_none();
+        if awaited {
+            let bytes = new.fresh.len() * visited.asleep.bytes_of_a_state();
+            new.sleep_sets.reserve_exact(bytes + size_of::<W>());
+        }
         let goals_open = !self.goals_open.is_empty();
         let looks = self.checked_parts.looks(tables, goals_open);
         let may_need_check = |at: usize, index: u32, is_outside: bool| {
@@ -367,7 +371,7 @@ impl Core<'_> {
         worker.candidates = Candidates::new();
         worker.begin(self.at..end);
         worker.expand(&self.tables, visited, self.is_bottom(self.depth));
-        worker.expander.counted.clone()
+        worker.expander.take_counts()
     }
 
     /// Counts new states of the next level. `unreduced` includes those that symmetry reduction left

@@ -48,13 +48,7 @@ impl Misses {
             | Miss::Outcomes { node, .. }
             | Miss::Target { node, .. }
             | Miss::Arrival { node, .. }
-            | Miss::Renamed { node, .. } => {
-                let node = usize::from(node);
-                if self.by_node.len() <= node {
-                    self.by_node.resize(node + 1, Vec::new());
-                }
-                self.by_node[node].push(miss);
-            }
+            | Miss::Renamed { node, .. } => self.of_node_mut(node.into()).push(miss),
             Miss::Cost { .. }
             | Miss::Observed { .. }
             | Miss::Offer { .. }
@@ -70,6 +64,19 @@ impl Misses {
         }
         let slots = (self.slots.len() - slots.len()) as u32;
         self.push(Miss::Offer { node, input, slots });
+    }
+
+    /// Replaces the misses in the tables of a node.
+    pub(super) fn set_node(&mut self, node: usize, misses: Vec<Miss>) {
+        *self.of_node_mut(node) = misses;
+    }
+
+    #[inline]
+    fn of_node_mut(&mut self, node: usize) -> &mut Vec<Miss> {
+        if self.by_node.len() <= node {
+            self.by_node.resize(node + 1, Vec::new());
+        }
+        &mut self.by_node[node]
     }
 
     /// Returns the misses in the tables of a node.

@@ -21,9 +21,12 @@
 //! time out, and that n0 sends it a message. The timeout stays asleep, because it was enabled in
 //! the base, the slot before the message arrived. The delivery is awake.
 
-use crate::explore::packed::frontier::Ahead;
-use crate::explore::packed::key::{Layout, Word, encode_all};
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::tables::Class;
+use crate::explore::parallel;
 
 /// The sleep set of a state.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -47,15 +50,14 @@ const EVERY: u64 = (1 << NODES) - 1;
 /// Returns the bits of a node and a class.
 #[inline]
 pub(super) fn bits(node: usize, class: Class) -> u64 {
-    match class {
-        _ if node >= NODES => 0,
-        Class::Free => 1 << node,
-        Class::Seen => 1 << (NODES + node),
-        Class::Tick => 1 << (2 * NODES + node),
-        Class::Known => 1 << (3 * NODES + node),
-        Class::Alone => EACH << node,
-    }
+    // A table instead of a `match`, because the class is hard to predict.
+    const OF_FIRST_NODE: [u64; 5] = [1, 1 << (3 * NODES), 1 << NODES, 1 << (2 * NODES), EACH];
+    if node < NODES { OF_FIRST_NODE[class as usize] << node } else { 0 }
 }
+
+/// By class: the bits that stay set after a step of that class.
+const STAYS_ASLEEP: [u64; 5] =
+    [!0, !(EVERY << NODES), !(EVERY << NODES | EVERY << (3 * NODES)), !(EVERY << (2 * NODES)), 0];
 
 impl<W: Word> Sleep<W> {
     /// Returns the sleep set with its nodes renamed. `renamed` maps a node and its base to the new
@@ -112,7 +114,7 @@ impl<W: Word> Sleep<W> {
     /// Returns whether the steps of a class are asleep at a node.
     #[inline]
     pub(super) fn has(&self, node: usize, class: Class) -> bool {
-        class != Class::Alone && self.nodes & bits(node, class) != 0
+        (class != Class::Alone) & (self.nodes & bits(node, class) != 0)
     }
 
     /// Returns the base of a sleeping node.
@@ -134,26 +136,23 @@ impl<W: Word> Sleep<W> {
     ) -> Sleep<W> {
         let before = EACH * ((1_u64 << node.min(NODES)) - 1);
         let nodes = (self.nodes | before) & !(bits(node, Class::Alone) | wakes);
-        let nodes = match class {
-            Class::Free => nodes,
-            Class::Seen => nodes & !(EVERY << NODES | EVERY << (3 * NODES)),
-            Class::Known => nodes & !(EVERY << NODES),
-            Class::Tick => nodes & !(EVERY << (2 * NODES)),
-            Class::Alone => 0,
-        };
+        let nodes = nodes & STAYS_ASLEEP[class as usize];
         Sleep { nodes, bases: key.joined(layout.below(node), self.bases) }
     }
 }
 
-/// The sleep sets of the unexpanded states: the rest of the current level, and the next. There may
-/// be many, so only the bits in use are stored.
+/// The number of restored sleep sets that are stored together.
+const PIECE: usize = 1 << 12;
+
+/// The sleep sets of the unexpanded states. There may be many, so only the bits in use are stored.
 #[derive(Debug)]
 pub(super) struct Asleep<W> {
     form: Form,
-    /// The number of the first state in `now`.
-    first: usize,
-    now: Vec<u8>,
-    next: Vec<u8>,
+    /// The encoded sleep sets in pieces, each with the number of its first state.
+    pieces: VecDeque<(usize, Vec<u8>)>,
+    /// The number of the next state to expand, and that of the state after the last.
+    next: usize,
+    end: usize,
     word: std::marker::PhantomData<W>,
 }
 
@@ -210,16 +209,21 @@ impl<W: Word> Asleep<W> {
     /// Creates an empty list.
     pub(super) fn new(layout: &Layout) -> Asleep<W> {
         let (form, word) = (Form::of(layout), std::marker::PhantomData);
-        Asleep { form, first: 0, now: Vec::new(), next: Vec::new(), word }
+        Asleep { form, pieces: VecDeque::new(), next: 0, end: 0, word }
     }
 
     /// Adds an initial or restored state with its sleep set, or with `None` if it is already
     /// expanded.
     pub(super) fn begin_with(&mut self, sleep: Option<&Sleep<W>>) {
-        match sleep {
-            Some(sleep) => self.form.write(sleep, &mut self.now),
-            None => self.first += 1,
+        if let Some(sleep) = sleep {
+            if self.pieces.back().is_none_or(|(first, _)| self.end - first >= PIECE) {
+                self.pieces.push_back((self.end, Vec::new()));
+            }
+            self.form.write(sleep, &mut self.pieces.back_mut().expect("a piece").1);
+        } else {
+            self.next += 1;
         }
+        self.end += 1;
     }
 
     /// Returns the size per state in bytes.
@@ -228,13 +232,13 @@ impl<W: Word> Asleep<W> {
     }
 
     /// Returns the sleep set of a state.
-    #[inline]
     pub(super) fn of(&self, state: usize) -> Sleep<W> {
-        let at = (state - self.first) * self.form.size();
-        self.form.read(match at.checked_sub(self.now.len()) {
-            None => &self.now[at..],
-            Some(at) => &self.next[at..],
-        })
+        self.reader().of(state)
+    }
+
+    /// Returns a reader for the sleep sets of states that are close together.
+    pub(super) fn reader(&self) -> SleepReader<'_, W> {
+        SleepReader { all: self, first: 0, piece: &[] }
     }
 
     /// Encodes a sleep set for [`append`](Self::append).
@@ -244,43 +248,66 @@ impl<W: Word> Asleep<W> {
     }
 
     /// Appends the encoded sleep sets of the next new states.
-    pub(super) fn append(&mut self, encoded: &[u8]) {
-        self.next.extend_from_slice(encoded);
-    }
-
-    /// Advances to the next state to expand, and frees the levels before it.
-    pub(super) fn go_to(&mut self, state: usize) {
-        if state >= self.first + self.now.len() / self.form.size() && !self.next.is_empty() {
-            self.first += self.now.len() / self.form.size();
-            std::mem::swap(&mut self.now, &mut self.next);
-            self.next.clear();
+    pub(super) fn append(&mut self, encoded: Vec<u8>) {
+        let first = self.end;
+        self.end += encoded.len() / self.form.size();
+        if !encoded.is_empty() {
+            self.pieces.push_back((first, encoded));
         }
     }
 
-    /// Builds a list for the same states from a function of the state number.
-    pub(super) fn like<V: Copy>(&self, thing: impl Fn(usize) -> V) -> Ahead<V> {
-        let size = self.form.size();
-        Ahead::of_levels(self.first, self.now.len() / size, self.next.len() / size, thing)
+    /// Advances to the next state to expand, and frees the sleep sets before it.
+    pub(super) fn go_to(&mut self, state: usize) {
+        self.next = state;
+        while self.pieces.get(1).is_some_and(|(first, _)| *first <= state) {
+            self.pieces.pop_front();
+        }
+    }
+
+    /// Returns the unexpanded states that have sleep sets.
+    pub(super) fn states(&self) -> Range<usize> {
+        self.next..self.end
     }
 
     /// Converts all sleep sets to another layout.
-    pub(super) fn again<V: Word>(self, from: &Layout, to: &Layout, threads: usize) -> Asleep<V> {
+    pub(super) fn again<V: Word>(mut self, from: &Layout, to: &Layout, threads: usize) -> Asleep<V> {
         let (old, form) = (self.form, Form::of(to));
-        let level = |bytes: Vec<u8>| {
-            encode_all(bytes.len() / old.size(), form.size(), threads, &|states, encoded| {
-                for state in states {
-                    let Sleep::<W> { nodes, bases } = old.read(&bytes[state * old.size()..]);
-                    form.write(&Sleep::<V> { nodes, bases: from.again(bases, to) }, encoded);
-                }
-            })
-        };
-        let (first, now, next) = (self.first, level(self.now), level(self.next));
-        Asleep { form, first, now, next, word: std::marker::PhantomData }
+        parallel::for_each("repack", threads, self.pieces.make_contiguous(), &|_, (_, bytes)| {
+            let states = bytes.len() / old.size();
+            let mut again = Vec::with_capacity(states * form.size() + size_of::<V>());
+            for state in 0..states {
+                let Sleep::<W> { nodes, bases } = old.read(&bytes[state * old.size()..]);
+                form.write(&Sleep::<V> { nodes, bases: from.again(bases, to) }, &mut again);
+            }
+            *bytes = again;
+        });
+        let Asleep { pieces, next, end, .. } = self;
+        Asleep { form, pieces, next, end, word: std::marker::PhantomData }
     }
 
     /// Returns the size in bytes after `more` states are added.
     pub(super) fn bytes_with(&self, more: usize) -> usize {
-        self.now.len() + self.next.len() + more * self.form.size()
+        (self.states().len() + more) * self.form.size()
+    }
+}
+
+/// Reads sleep sets, and remembers the last piece.
+pub(super) struct SleepReader<'a, W> {
+    all: &'a Asleep<W>,
+    first: usize,
+    piece: &'a [u8],
+}
+
+impl<W: Word> SleepReader<'_, W> {
+    /// Returns the sleep set of a state.
+    #[inline]
+    pub(super) fn of(&mut self, state: usize) -> Sleep<W> {
+        let Asleep { form, pieces, .. } = self.all;
+        if state < self.first || (state - self.first) * form.size() >= self.piece.len() {
+            let (first, piece) = &pieces[pieces.partition_point(|it| it.0 <= state) - 1];
+            (self.first, self.piece) = (*first, piece);
+        }
+        form.read(&self.piece[(state - self.first) * form.size()..])
     }
 }
 
@@ -344,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_asleep_is_remembered_until_a_level_is_left_and_in_another_layout() {
+    fn sleep_sets_are_kept_until_expansion_and_survive_a_change_of_layout() {
         let narrow = layout();
         let sleeps: Vec<Sleep<u64>> = (0..7)
             .map(|node| {
@@ -358,20 +385,20 @@ mod tests {
         let mut asleep = Asleep::new(&narrow);
         asleep.begin_with(Some(&Sleep::none()));
         assert!(same(&asleep.of(0), &Sleep::none()));
-        asleep.append(&Sleep::write_all(&narrow, &sleeps[1..4]));
+        asleep.append(Sleep::write_all(&narrow, &sleeps[1..4]));
         assert!((1..4).all(|at| same(&asleep.of(at), &sleeps[at])));
         asleep.go_to(1);
-        asleep.append(&Sleep::write_all(&narrow, &sleeps[4..]));
+        asleep.append(Sleep::write_all(&narrow, &sleeps[4..]));
         asleep.go_to(2);
-        assert!((1..7).all(|at| same(&asleep.of(at), &sleeps[at])));
+        assert!((2..7).all(|at| same(&asleep.of(at), &sleeps[at])));
         assert_eq!(
             asleep.bytes_with(0),
-            6 * (8 + 6),
+            5 * (8 + 6),
             "64 bits for 16 nodes, and 48 for their bases"
         );
         let wide = Layout::tight(&[32; 20]);
         let again = asleep.again::<u128>(&narrow, &wide, 2);
-        for (at, sleep) in sleeps.iter().enumerate().skip(1) {
+        for (at, sleep) in sleeps.iter().enumerate().skip(2) {
             let bases = |node| (again.of(at).base(&wide, node), sleep.base(&narrow, node));
             assert!((0..16).all(|node| bases(node).0 == bases(node).1));
             assert_eq!(again.of(at).nodes, sleep.nodes);

@@ -78,7 +78,7 @@ impl<W: Word> Worker<W> {
         self.waiting.extend(0..states.len() as u32);
         self.impure.clear();
         self.outside.clear();
-        self.expander.counted.clear();
+        self.expander.take_counts();
         (self.states, self.unordered, self.acts) = (states, false, false);
         self.expander.outsiders = false;
     }
@@ -95,11 +95,11 @@ impl<W: Word> Worker<W> {
         let layout = &visited.layout;
         expander.misses.clear();
         candidates.patch(tables, layout);
-        let mut still_waiting = 0;
+        let (mut still_waiting, mut asleep) = (0, visited.asleep.reader());
         for nth in 0..waiting.len() {
             let (state, first) = (waiting[nth], candidates.keys.len());
             let at = self.states.start + state as usize;
-            let sleep = if bottom { Sleep::none() } else { visited.asleep.of(at) };
+            let sleep = if bottom { Sleep::none() } else { asleep.of(at) };
             candidates.state = at as u32;
             match expander.expand(tables, layout, (visited.keys.get(at), sleep), bottom, candidates)
             {

@@ -245,7 +245,7 @@ impl<W: Word> Visited<W> {
         let keys = match keys {
             StoredAs::Exact { stored, tree } => {
                 index.clear();
-                let ahead = asleep.like(|at| W::unfolded(stored.get(at), &tree));
+                let ahead = Ahead::new(asleep.states(), |at| W::unfolded(stored.get(at), &tree));
                 let print = |key| layout.print(W::unfolded(key, &tree), bits);
                 let prints = stored.changed(bits.div_ceil(8) as usize, print);
                 index.rebuild(&prints, threads);

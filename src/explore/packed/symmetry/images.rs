@@ -6,7 +6,9 @@
 
 use std::sync::OnceLock;
 
-use crate::explore::packed::interned::Interned;
+use indexmap::IndexSet;
+use rustc_hash::FxBuildHasher;
+
 use crate::explore::packed::key::folded;
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::place::NodeValues;
@@ -21,6 +23,9 @@ use crate::system::untyped::AnyScenario;
 
 /// The smallest number of slots that is worth several threads.
 const PARALLEL_FROM: usize = 64;
+
+/// The number of turns in which a node does a task, so that threads can share it.
+const TURNS: usize = 4;
 
 /// The image of a slot under a renaming.
 struct SlotImage {
@@ -37,6 +42,7 @@ struct SlotImage {
 }
 
 /// The data of one node.
+#[repr(align(128))]
 struct NodeImages<'a> {
     scenario: &'a AnyScenario,
     names: &'a ValueImages,
@@ -44,7 +50,9 @@ struct NodeImages<'a> {
     place: &'a mut NodeValues,
     table: &'a mut PlaceTable,
     forms: &'a mut NodeForms,
+    /// The missing images of its slots, and their slots and renamings.
     images: Vec<SlotImage>,
+    described: IndexSet<(u32, u16), FxBuildHasher>,
 }
 
 impl Values<'_> {
@@ -63,36 +71,47 @@ impl Values<'_> {
         let (scenario, mut nodes) = (self.scenario, Vec::new());
         let parts = self.places.iter_mut().zip(&mut tables.places).zip(&mut forms.nodes);
         for (at, ((place, table), forms)) in parts.enumerate() {
-            nodes.push(NodeImages { scenario, names, at, place, table, forms, images: Vec::new() });
+            let (images, described) = (Vec::new(), IndexSet::default());
+            nodes.push(NodeImages { scenario, names, at, place, table, forms, images, described });
         }
         let threads_for = |slots: usize| threads.for_items(slots, PARALLEL_FROM);
-        let misses = lists.iter().map(|list| list.len()).sum();
-        parallel::for_each("images", threads_for(misses), &mut nodes, &|_, node| {
-            node.add_kinds();
-            node.describe_images(lists);
+        let threads = threads_for(lists.iter().map(|list| list.len()).sum());
+        // The new slots get their kinds in the first turns.
+        parallel::in_turns("images", threads, &mut nodes, TURNS + lists.len(), &|turn, node| {
+            match turn.checked_sub(TURNS) {
+                None => node.add_kinds(TURNS - turn),
+                Some(list) => node.describe_images(lists[list]),
+            }
         });
         let images: Vec<_> = nodes.iter_mut().map(|it| std::mem::take(&mut it.images)).collect();
-        let threads = threads_for(images.iter().map(Vec::len).sum());
-        parallel::for_each("images", threads, &mut nodes, &|_, node| node.intern_images(&images));
+        let threads = threads.min(threads_for(images.iter().map(Vec::len).sum()));
+        let parts: Vec<&[SlotImage]> = images.iter().flat_map(|it| it.chunks(1 << 11)).collect();
+        parallel::in_turns("images", threads, &mut nodes, parts.len(), &|part, node| {
+            node.intern_images(parts[part]);
+        });
         for (at, images) in images.iter().enumerate() {
             if let Some(image) = images.iter().find(|image| image.ids.get().is_none()) {
                 return Err(only_one("ignores a message (Protocol::ignores)", at, image.to));
             }
         }
-        parallel::for_each("images", threads, &mut nodes, &|at, node| node.record_images(&images[at]));
+        parallel::in_turns("images", threads, &mut nodes, TURNS, &|turn, node| {
+            let own = &images[node.at];
+            node.record_images(&own[turn * own.len() / TURNS..(turn + 1) * own.len() / TURNS]);
+        });
         Ok(())
     }
 }
 
 impl NodeImages<'_> {
-    /// Computes the kinds of the slots that have none yet.
+    /// Computes the kinds of one of `parts` parts of the slots that have none yet.
     ///
     /// A kind starts with the orbit of the local state and the number of messages. Most steps then
     /// keep the order of the nodes, so few slots need images. The rest is a hash of the least image.
     /// A collision only makes a state's canonical form take longer to find.
-    fn add_kinds(&mut self) {
+    fn add_kinds(&mut self, parts: usize) {
         let (ValueImages { group, locals, letters, .. }, at) = (self.names, self.at);
-        for slot in self.forms.kinds.len()..self.place.slots.len() {
+        let first = self.forms.kinds.len();
+        for slot in first..first + (self.place.slots.len() - first) / parts {
             let (local, mail) = self.place.parts(slot as u32);
             let mail = self.place.mail(mail).letters();
             let mut least = ((usize::MAX, 0), 0);
@@ -113,12 +132,11 @@ impl NodeImages<'_> {
     }
 
     /// Describes the missing images of this node's slots.
-    fn describe_images(&mut self, lists: &[&Misses]) {
+    fn describe_images(&mut self, misses: &Misses) {
         let (ValueImages { group, locals, letters, .. }, at) = (self.names, self.at);
-        let mut described = Interned::default();
-        for &miss in lists.iter().flat_map(|list| list.of_node(at)) {
+        for &miss in misses.of_node(at) {
             let Miss::Renamed { slot, by, .. } = miss else { continue };
-            if !described.add((slot, u32::from(by))).1 {
+            if !self.described.insert((slot, by)) {
                 continue;
             }
             let (local, mail) = self.place.parts(slot);
@@ -138,9 +156,9 @@ impl NodeImages<'_> {
     }
 
     /// Interns the images that belong to this node.
-    fn intern_images(&mut self, by_node: &[Vec<SlotImage>]) {
+    fn intern_images(&mut self, images: &[SlotImage]) {
         let at = self.at;
-        for image in by_node.iter().flatten().filter(|image| image.to == at) {
+        for image in images.iter().filter(|image| image.to == at) {
             let mail = match &image.mail {
                 Ok(mail) => *mail,
                 Err(mail) => self.place.intern_mailbox(self.scenario, mail.clone()),
