@@ -83,13 +83,23 @@ pub(super) fn map<T: Send>(
     results.into_iter().flatten()
 }
 
+/// Writes `value` to each page of newly allocated memory, so that the threads share the page faults.
+pub(super) fn touch_pages<T: Copy + Send + Sync>(threads: usize, memory: &mut [T], value: T) {
+    let page = (1 << 12) / size_of::<T>();
+    let mut parts: Vec<&mut [T]> = memory.chunks_mut(16 * page).collect();
+    for_each("allocate", threads, &mut parts, &|_, part| {
+        part.chunks_mut(page).for_each(|page| page[0] = value);
+    });
+}
+
 /// Calls `work` with each index below `count`.
 fn run(phase: &str, threads: usize, count: usize, work: &(dyn Fn(usize) + Sync)) {
     let threads = threads.min(count);
-    let _span = (threads > 1 || *ALL.get_or_init(|| std::env::var("ALL").is_ok())).then(|| tracing::trace_span!("parallel", phase).entered()); static ALL: std::sync::OnceLock<bool> = std::sync::OnceLock::new(); //TEMP
     if threads < 2 {
         return (0..count).for_each(work);
     }
+    // The benchmarks time this span to measure the serial share of a search.
+    let _span = tracing::trace_span!("parallel", phase).entered();
     let taken: Vec<AtomicBool> = (0..count).map(|_| AtomicBool::new(false)).collect();
     let (started, finished) = (AtomicUsize::new(0), AtomicUsize::new(0));
     let failures = Mutex::new(Vec::new());

@@ -32,9 +32,6 @@ pub(super) struct Index {
 /// The number of lookups that overlap.
 const AT_ONCE: usize = 32;
 
-/// The number of cells in the smallest page of memory.
-const CELLS_PER_PAGE: usize = 1 << 10;
-
 /// The maximum load factor, in tenths.
 const FULL: usize = 8;
 
@@ -188,6 +185,7 @@ impl Index {
         parallel::for_each("numbering", threads, &mut all, &|list, claims| {
             self.number_winners(keys, lists.lists[list].0, claims);
         });
+        keys.reserve(first - keys.len(), threads);
         all.iter().for_each(|claims| keys.append(&claims.encoded));
         all.into_iter().map(|claims| claims.fresh).collect()
     }
@@ -336,12 +334,9 @@ impl Index {
         // Free the old cells first, to keep the peak memory low.
         self.clear();
         let mut cells = vec![0; (most * 10).div_ceil(FULL) + 1];
-        // Write to each page first. A page that is read before it is written takes two faults, and
-        // the second stops every thread.
-        let mut parts: Vec<&mut [u32]> = cells.chunks_mut(64 * CELLS_PER_PAGE).collect();
-        parallel::for_each("rehash", threads, &mut parts, &|_, part| {
-            part.chunks_mut(CELLS_PER_PAGE).for_each(|page| page[0] = 0);
-        });
+        // A page that is read before it is written takes two faults, and the second stops every
+        // thread.
+        parallel::touch_pages(threads, &mut cells, 0);
         // This converts the vector in place.
         self.cells = cells.into_iter().map(AtomicU32::new).collect();
     }

@@ -8,6 +8,7 @@
 //! Two states are equal exactly if their keys are, so no verdict depends on a hash.
 
 use std::fmt::Debug;
+use std::mem::MaybeUninit;
 
 use crate::explore::packed::tree::Tree;
 use crate::explore::parallel;
@@ -320,6 +321,8 @@ fn width(count: usize) -> u32 {
 pub(super) struct KeyList<W> {
     /// The keys, `stride` bytes each, followed by room to write a whole word.
     bytes: Vec<u8>,
+    /// The number of bytes whose pages [`reserve`](Self::reserve) has touched.
+    touched: usize,
     stride: usize,
     len: usize,
     word: std::marker::PhantomData<W>,
@@ -331,7 +334,7 @@ impl<W: Narrow> KeyList<W> {
     /// Creates an empty list of keys of `stride` bytes.
     pub(super) fn new(stride: usize) -> KeyList<W> {
         assert!((1..=Self::WORD).contains(&stride), "a key fits in its word");
-        KeyList { bytes: Vec::new(), stride, len: 0, word: std::marker::PhantomData }
+        KeyList { bytes: Vec::new(), touched: 0, stride, len: 0, word: std::marker::PhantomData }
     }
 
     /// Returns the number of keys.
@@ -368,6 +371,19 @@ impl<W: Narrow> KeyList<W> {
     #[inline]
     pub(super) fn encode(&self, key: W, to: &mut Vec<u8>) {
         key.put(self.stride, to);
+    }
+
+    /// Reserves room for `more` keys. Page faults take longer than appending, so the pages are
+    /// touched here, in parallel.
+    pub(super) fn reserve(&mut self, more: usize, threads: usize) {
+        let needed = (self.len + more) * self.stride + Self::WORD;
+        if threads > 1 && needed > self.touched.max(self.bytes.len()) {
+            self.touched = needed + needed / 16;
+            let more = self.touched - self.bytes.len();
+            self.bytes.reserve(more);
+            let spare = &mut self.bytes.spare_capacity_mut()[..more];
+            parallel::touch_pages(threads, spare, MaybeUninit::new(0));
+        }
     }
 
     /// Adds encoded keys.
