@@ -88,6 +88,12 @@ pub trait Observer {
         Interrupt::default()
     }
 
+    /// Returns the number of threads for the searches that an engine starts by itself, to shorten a
+    /// counterexample or to confirm a fix. It affects only the running time. The default is 1.
+    fn threads(&self) -> usize {
+        1
+    }
+
     /// Called before each [`look`](Observer::look) of the search that checks an
     /// [`Invariant::recovers`](crate::Invariant::recovers), with the number of its states so far.
     fn recovering(&mut self, invariant: &str, states: usize) {
@@ -135,6 +141,10 @@ impl Observer for LooksOnly<'_> {
 
     fn interrupt(&self, grace: Duration) -> Interrupt {
         self.0.interrupt(grace)
+    }
+
+    fn threads(&self) -> usize {
+        self.0.threads()
     }
 
     fn recovering(&mut self, invariant: &str, states: usize) {

@@ -47,7 +47,7 @@ fn search_options_do_not_change_the_counts() {
     let expected = counts(&explore(Limits { plain: true, ..full.clone() }));
     assert!(expected.2);
 
-    let threads = explore(Limits { threads: 2, ..full.clone() });
+    let threads = explore(Limits { threads: 2, force_parallel: true, ..full.clone() });
     assert_eq!(counts(&threads), expected);
 
     let symmetric = explore(Limits { by_name: Some(0), ..full.clone() });

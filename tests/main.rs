@@ -31,6 +31,8 @@ mod monitor_search;
 #[cfg(thorough)]
 mod packed;
 #[cfg(thorough)]
+mod parallel_transitions;
+#[cfg(thorough)]
 mod parts;
 #[cfg(thorough)]
 mod protocols;
@@ -43,6 +45,7 @@ mod refinement;
 #[cfg(thorough)]
 mod symmetry;
 mod temporal;
+mod threads;
 #[cfg(thorough)]
 mod transitions;
 

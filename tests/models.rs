@@ -5,9 +5,11 @@ use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
+use splitbrain::report::ExploreReport;
 use splitbrain::simulate::Campaign;
 
 use super::each::with_each;
+use super::threads::{comparable, on_any_threads};
 use super::{catalog, most_states, thorough};
 
 fn requests(model: &dyn AnyModel, engine: Engine) -> Vec<Request> {
@@ -26,6 +28,28 @@ fn every_model_has_the_same_states_in_both_searches() {
         let most = if thorough() { usize::MAX } else { 1 };
         let compared = requests.iter().filter(|request| agrees(model, request)).take(most).count();
         assert!(compared > 0 || !thorough(), "{} has one small enough to compare", model.name());
+    });
+}
+
+/// The quick suite searches the first scenario of each model, and the thorough one all scenarios
+/// and bugs.
+#[test]
+fn every_model_has_the_same_report_on_any_number_of_threads() {
+    with_each(catalog().models(), |model| {
+        let bugs = model.bugs().iter().map(|bug| Request {
+            scenario: bug.explored.0.to_string(),
+            bug: Some(bug.name.to_string()),
+            ..Request::default()
+        });
+        let all = requests(model, Engine::Explore).into_iter().chain(bugs);
+        for request in all.take(if thorough() { usize::MAX } else { 1 }) {
+            let limits = Limits { states: Some(most_states() / 4), ..Limits::default() };
+            on_any_threads(&format!("{} {request:?}", model.name()), &limits, |limits| {
+                let report = model.explore(&request, limits, &mut Undisturbed);
+                let report = report.expect("it is listed");
+                ExploreReport { searched: comparable(report.searched.clone()), ..report }
+            });
+        }
     });
 }
 

@@ -12,6 +12,7 @@ use splitbrain::{
 
 use super::each::with_each;
 use super::most_states;
+use super::threads::explore_on_any_threads;
 
 fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreReport {
     let report = model.explore(request, limits, &mut Undisturbed).expect("it is listed");
@@ -271,19 +272,15 @@ fn a_wide_state_gets_a_wide_key_and_the_same_result() {
         (80, true, 6_000, 129..=256),
         (170, false, 3_000, 257..=512),
     ] {
-        for threads in [1, 2] {
-            let limits = Limits { states: Some(states), threads, ..Limits::default() };
-            let limits = Limits { all_invariants: true, ..limits };
-            let explored =
-                explore(&many(nodes, sends), &limits, &mut Undisturbed).expect("a valid scenario");
-            assert_eq!(explored.searched.fallback, None, "{nodes} nodes");
-            let key_bits = explored.searched.key_bits;
-            assert!(bits.contains(&key_bits), "{nodes} nodes: {key_bits} bits");
-            let plain = Limits { plain: true, ..limits };
-            let plain =
-                explore(&many(nodes, sends), &plain, &mut Undisturbed).expect("a valid scenario");
-            assert_eq!(reported(&explored), reported(&plain), "{nodes} nodes");
-        }
+        let limits = Limits { states: Some(states), all_invariants: true, ..Limits::default() };
+        let explored = explore_on_any_threads(&many(nodes, sends), &limits);
+        assert_eq!(explored.searched.fallback, None, "{nodes} nodes");
+        let key_bits = explored.searched.key_bits;
+        assert!(bits.contains(&key_bits), "{nodes} nodes: {key_bits} bits");
+        let plain = Limits { plain: true, ..limits };
+        let plain =
+            explore(&many(nodes, sends), &plain, &mut Undisturbed).expect("a valid scenario");
+        assert_eq!(reported(&explored), reported(&plain), "{nodes} nodes");
     }
 }
 

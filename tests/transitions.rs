@@ -41,6 +41,8 @@ use splitbrain::{
     Compact, Enabled, NodeId, Protocol, Scenario, SmallSet, StateStorage, Transitions, broken, data,
 };
 
+use super::threads::explore_on_any_threads;
+
 const ONE_MANAGER: paxos_commit::PaxosCommit =
     paxos_commit::PaxosCommit { managers: 1, ballots: 2 };
 
@@ -241,7 +243,7 @@ impl Transitions for Careless {
 }
 
 /// Compares the dedicated search, the packed search (the only one with coverage), and the plain
-/// search.
+/// search. Then compares the first on several threads.
 fn all_tell_the_same<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let all = Limits { all_invariants: true, ..Limits::default() };
     let searches = [
@@ -259,7 +261,7 @@ fn all_tell_the_same<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     assert_eq!(reported[0], reported[1], "packed");
     assert_eq!(reported[0], reported[2], "plain");
     assert_eq!(reported[3], reported[4], "of five states");
-    whole(scenario)
+    explore_on_any_threads(scenario, &Limits { all_invariants: true, ..Limits::default() })
 }
 
 #[test]
@@ -511,8 +513,11 @@ impl Transitions for Doubling {
 fn an_impure_system_is_detected_early_and_late() {
     for impure_from in [3, 10_010] {
         let scenario = Scenario::of("doubling", Doubling { impure_from }).depth(14);
-        let explored = explore(&scenario, &Limits::default(), &mut Undisturbed);
-        assert_eq!(explored.expect("a valid scenario").found[0].invariant, "deterministic");
+        for threads in [1, 2, 3, 8] {
+            let limits = Limits { threads, force_parallel: true, ..Limits::default() };
+            let explored = explore(&scenario, &limits, &mut Undisturbed);
+            assert_eq!(explored.expect("a valid scenario").found[0].invariant, "deterministic");
+        }
     }
 }
 

@@ -80,6 +80,11 @@ pub fn processor() -> f64 {
     spent.tv_sec as f64 + spent.tv_nsec as f64 / 1e9
 }
 
+/// Returns the number of available cores.
+pub(crate) fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
 /// The limits on one piece of work.
 #[derive(Clone, Copy)]
 struct Budget {
@@ -127,6 +132,8 @@ pub(crate) struct Watch {
     checkpoint_every: Duration,
     /// The number of states read from a checkpoint.
     resumed: usize,
+    /// The number of threads for shrinking and for confirming a fix.
+    pub(crate) threads: usize,
 }
 
 /// The campaign file, the time of its last write, and the error if that failed.
@@ -194,6 +201,7 @@ impl Watch {
             saved: now,
             checkpoint_every: Duration::MAX,
             resumed: 0,
+            threads: cores(),
         })
     }
 
@@ -267,6 +275,10 @@ impl Watch {
 }
 
 impl Observer for Watch {
+    fn threads(&self) -> usize {
+        self.threads
+    }
+
     /// Shows a violation at once, because shrinking it may take a while.
     fn found(&mut self, what: &str) {
         match &mut self.display {

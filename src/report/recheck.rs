@@ -323,7 +323,7 @@ impl<'a> Hunt<'a> {
     ) -> ControlFlow<HuntEnd, Option<Exploration>> {
         let invariant = &self.file.invariant;
         let (states, only) = (Some(self.effort.states), Some(invariant.clone()));
-        let limits = Limits { states, only, ..Limits::default() };
+        let limits = Limits { states, only, threads: self.observer.threads(), ..Limits::default() };
         let explored = match explore(scenario, &limits, self.observer) {
             Ok(explored) => explored,
             Err(why) => {

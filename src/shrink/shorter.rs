@@ -29,7 +29,8 @@ pub(super) fn without_samples(work: &mut TraceShrinker<'_>) {
     bounded.depth = Some((work.failing.len() - starts_in(&work.failing)) as u32);
     let invariant = work.violation.invariant.clone();
     let states = Some(work.effort.states.min(UNSAMPLED_STATES));
-    let limits = Limits { states, only: Some(invariant.clone()), ..Limits::default() };
+    let (only, threads) = (Some(invariant.clone()), work.observer.threads());
+    let limits = Limits { states, only, threads, ..Limits::default() };
     let Ok(explored) = explore(&bounded, &limits, work.observer) else { return };
     if let Some(found) = explored.found.into_iter().find(|found| found.invariant == invariant)
         && work.breaks(&found.trace)
@@ -51,6 +52,7 @@ pub(super) fn shorter(work: &mut TraceShrinker<'_>) -> Minimality {
     let limits = Limits {
         states: Some(work.effort.states),
         only: Some(work.violation.invariant.clone()),
+        threads: work.observer.threads(),
         ..Limits::default()
     };
     let Ok(found) = explore(&bounded, &limits, work.observer) else {

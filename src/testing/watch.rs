@@ -9,6 +9,7 @@ use std::time::Duration;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{Observer, Progress};
+use crate::parallel::cores;
 use crate::testing::memory;
 use crate::words::many;
 
@@ -155,6 +156,10 @@ impl Observer for CheckWatch {
 
     fn interrupt(&self, grace: Duration) -> Interrupt {
         self.cutoff.interrupt(grace)
+    }
+
+    fn threads(&self) -> usize {
+        cores()
     }
 
     fn recovering(&mut self, invariant: &str, states: usize) {

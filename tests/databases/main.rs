@@ -15,6 +15,9 @@ mod each;
 mod effort;
 #[path = "../models.rs"]
 mod models;
+#[path = "../threads.rs"]
+#[expect(dead_code, reason = "the other program uses the rest")]
+mod threads;
 
 mod byzantine_broadcast;
 mod epaxos;

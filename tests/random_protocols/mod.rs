@@ -117,6 +117,10 @@ fn config() -> ProptestConfig {
     ProptestConfig { cases, max_global_rejects, failure_persistence: None, ..usual }
 }
 
+fn thread_counts() -> impl Strategy<Value = usize> {
+    proptest::sample::select(&[1, 2, 3, 8][..])
+}
+
 proptest! {
     #![proptest_config(config())]
 
@@ -140,7 +144,7 @@ proptest! {
         states in prop_oneof![Just(None), (1..3_000_usize).prop_map(Some)],
         depth in prop_oneof![3 => Just(None), 1 => (0..12_u32).prop_map(Some)],
         bounded in 0..3,
-        together: bool,
+        threads in thread_counts(),
         detector in 0..5,
         any_number: bool,
         waypoint in prop_oneof![2 => Just(false), 1 => Just(true)],
@@ -189,8 +193,8 @@ proptest! {
                 });
         }
         let states = states.or(Some(ENOUGH));
-        let threads = if together { 3 } else { 1 };
-        let exactly = Limits { all_invariants, states, threads, at_least_bits, ..Limits::default() };
+        let parallel = Limits { threads, force_parallel: true, ..Limits::default() };
+        let exactly = Limits { all_invariants, states, at_least_bits, ..parallel };
         let packed = explore(&scenario, &exactly, &mut Undisturbed).expect("a valid scenario");
         let plain = reference::explore(&scenario, &exactly, &mut Undisturbed).expect("it does");
         prop_assert_eq!(&packed.searched.fallback, &None);
@@ -246,12 +250,11 @@ proptest! {
     fn very_narrow_fingerprints_lose_states_but_stay_sound(
         scenario in scenarios(),
         bits in 1..16_u32,
-        together: bool,
+        threads in thread_counts(),
     ) {
         let exactly = Limits { all_invariants: true, states: Some(ENOUGH), ..Limits::default() };
-        let threads = if together { 2 } else { 1 };
         let fingerprint = Some(Fingerprint::narrow(bits));
-        let printed = Limits { fingerprint, threads, ..exactly.clone() };
+        let printed = Limits { fingerprint, threads, force_parallel: true, ..exactly.clone() };
         let exact = explore(&scenario, &exactly, &mut Undisturbed).expect("a valid scenario");
         let printed = explore(&scenario, &printed, &mut Undisturbed).expect("a valid scenario");
         prop_assert!(printed.states <= exact.states || !exact.exhausted);
@@ -317,7 +320,7 @@ proptest! {
         scenario in scenarios(),
         strays in prop_oneof![3 => Just(None), 1 => (0..27_usize).prop_map(Some)],
         turns: bool,
-        together: bool,
+        threads in thread_counts(),
         full: bool,
     ) {
         let mut scenario = scenario;
@@ -326,8 +329,8 @@ proptest! {
         if !turns {
             scenario.timers[1].firing = Firing::Times(1);
         }
-        let threads = if together { 3 } else { 1 };
-        let limits = Limits { all_invariants: true, full, threads, ..Limits::default() };
+        let parallel = Limits { threads, force_parallel: true, ..Limits::default() };
+        let limits = Limits { all_invariants: true, full, ..parallel };
         let few = Limits { states: Some(20_000), ..limits.clone() };
         let by_name = explore(&scenario, &few, &mut Undisturbed).expect("a valid scenario");
         prop_assume!(by_name.exhausted);

@@ -18,10 +18,13 @@ use splitbrain::{
     Calm, Faults, Held, Invariant, Links, NodeId, Nodes, Protocol, Scenario, Verdict, broken,
 };
 
+use crate::threads::explore_on_any_threads;
+
 const CRASH: Faults = Faults { crashes: 1, ..Faults::NONE };
 const AND_BACK: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
 
-/// Explores with both searches and with symmetry reduction, all of which must agree.
+/// Explores with both searches, with symmetry reduction and on several threads, all of which must
+/// agree.
 fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let search = |plain: bool, by_name: usize| {
         let limits = Limits { plain, by_name: Some(by_name), ..Limits::default() };
@@ -38,6 +41,12 @@ fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
         (explored.verdict.exit_code(), explored.recovers.clone(), traces, explored.states)
     };
     assert_eq!(found(&search(false, 0)), found(&fast));
+    for by_name in [Some(usize::MAX), Some(0)] {
+        // Batches change the order of the search, and so perhaps the run that it reports.
+        let batched = explore_on_any_threads(scenario, &Limits { by_name, ..Limits::default() });
+        assert_eq!(batched.verdict.exit_code(), fast.verdict.exit_code(), "{}", batched.verdict);
+        assert_eq!(batched.recovers, fast.recovers);
+    }
     fast
 }
 

@@ -11,6 +11,7 @@ use splitbrain::{
 
 use super::protocols::{FIRST, Trap};
 use super::{AND_BACK, CRASH, recovers, said, when};
+use crate::threads::explore_on_any_threads;
 
 /// Keeps timers from firing before faults stop, so that only the recovery search sees their
 /// effects.
@@ -21,6 +22,7 @@ fn without_timeouts<P: Protocol>(scenario: Scenario<P>) -> Scenario<P> {
 }
 
 fn explored<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> String {
+    explore_on_any_threads(scenario, limits);
     explore(scenario, limits, &mut Undisturbed).expect("it is valid").verdict.to_string()
 }
 

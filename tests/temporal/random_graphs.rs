@@ -8,6 +8,7 @@ use splitbrain::explore::{Found, Limits, explore};
 use splitbrain::{Act, Scenario, Verdict};
 
 use super::graph::{Edge, Fair, Form, Graph, States, has};
+use crate::threads::explore_on_any_threads;
 
 /// SplitMix64.
 struct Random(u64);
@@ -252,7 +253,12 @@ fn verdicts_and_prefixes_equal_those_of_brute_force() {
     let mut results: BTreeMap<&str, u64> = BTreeMap::new();
     for seed in 0..cases {
         let (graph, form) = random_case(seed);
-        let result = std::panic::catch_unwind(|| check(&graph, &form));
+        let result = std::panic::catch_unwind(|| {
+            if seed % 10 == 0 {
+                explore_on_any_threads(&graph.scenario(&form), &Limits::default());
+            }
+            check(&graph, &form)
+        });
         let result = result.unwrap_or_else(|_| panic!("seed {seed}: {form:?} in {graph:?}"));
         *results.entry(result).or_default() += 1;
     }

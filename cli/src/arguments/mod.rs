@@ -201,6 +201,9 @@ pub(crate) struct Check {
     /// The random seed
     #[arg(long, default_value_t = 1)]
     pub(crate) seed: u64,
+    /// The number of threads, which does not affect the result [default: all cores]
+    #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) threads: Option<u16>,
     /// Print the full report of every check, instead of a summary
     #[arg(long)]
     pub(crate) details: bool,
@@ -238,7 +241,7 @@ pub(crate) struct Explore {
     /// different if they differ in the failure message or in their messages, timers or faults
     #[arg(long, alias = "ways", value_name = "N")]
     pub(crate) distinct: Option<usize>,
-    /// The number of threads, which does not affect the result [default: 1]
+    /// The number of threads, which does not affect the result [default: all cores]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) threads: Option<u16>,
     /// Keep messages in flight even when the model says that their receiver will always ignore

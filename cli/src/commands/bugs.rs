@@ -14,7 +14,7 @@ use super::measured;
 use crate::arguments::{Bugs, ResourceLimits};
 use crate::print;
 use crate::print::bugs::{Explored, Row, Simulated};
-use crate::progress::{Stopwatch, Watch, interrupted};
+use crate::progress::{Stopwatch, Watch, cores, interrupted};
 use crate::session::{Problem, Session};
 
 /// Finds every bug with both engines.
@@ -91,13 +91,13 @@ fn find(
     let resources = ResourceLimits::default();
 
     let mut watch = Watch::new(&title, &resources, session.progress)?;
-    let limits = Limits { only: only.clone(), ..Limits::default() };
+    let threads = cores();
+    let limits = Limits { only: only.clone(), threads, ..Limits::default() };
     let explored = model.explore(&request(bug.explored.0), &limits, &mut watch)?;
     if let Some(why) = model.why_only_explored(bug.name) {
         return only_explored(model, bug, bugs, &explored, why);
     }
     let clock = Stopwatch::start();
-    let threads = super::simulate::cores();
     let campaign = Campaign { threads, only, ..Campaign::new(bugs.runs, bugs.seed) };
     let (simulation, effort) = (request(bug.simulated.0), Some(Effort::default()));
     // Shrink afterwards, so that the time covers only finding the bug.

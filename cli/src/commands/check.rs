@@ -11,7 +11,7 @@ use super::{Answer, explore, simulate};
 use crate::arguments::{CampaignFlags, Check, Invocation};
 use crate::print::check::{Overview, Summary};
 use crate::print::{Mood, Page, of};
-use crate::progress::{Stopwatch, interrupted};
+use crate::progress::{Stopwatch, cores, interrupted};
 use crate::session::{Problem, Session, exit};
 
 /// One scenario and the engine that checks it.
@@ -115,13 +115,14 @@ fn answer(
     let request = asked.request(task.scenario, task.bug.map(|bug| bug.name));
     let only = task.bug.map(|bug| bug.invariant.to_string());
     let (resources, saving) = (&check.resources, &check.saving);
+    // Checks run one after the other, so each may use all threads.
+    let threads = check.threads.map_or_else(cores, usize::from);
     match task.engine {
         Engine::Explore | Engine::ExploreDeep => {
-            let limits = Limits { only, ..Limits::default() };
+            let limits = Limits { only, threads, ..Limits::default() };
             explore::answer(session, task.model, &request, &limits, resources, saving, None)
         }
         Engine::Simulate => {
-            let threads = simulate::cores();
             let usual = if task.bug.is_some() { 10_000 } else { 1_000 };
             let runs = check.runs.unwrap_or(usual);
             let campaign = Campaign { threads, only, ..Campaign::new(runs, check.seed) };

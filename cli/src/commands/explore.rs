@@ -14,7 +14,7 @@ use super::{Answer, advice, file_name};
 use crate::arguments::{Explore, Invocation, LargeSearchFlags, ResourceLimits, Saving};
 use crate::print::check::Summary;
 use crate::print::{self, Page};
-use crate::progress::{Watch, memory_limit};
+use crate::progress::{Watch, cores, memory_limit};
 use crate::session::{Problem, Session, code_of, exit};
 
 /// Explores a scenario, or opens it in Stateright's Explorer.
@@ -54,7 +54,7 @@ pub(super) fn explore(
         ways: explore.distinct.unwrap_or(1),
         full: explore.keep_obsolete,
         plain: explore.reference,
-        threads: usize::from(explore.threads.unwrap_or(1)),
+        threads: explore.threads.map_or_else(cores, usize::from),
         bytes: memory_limit(&explore.resources).map(|bytes| bytes.saturating_sub(taken) as usize),
         spill: large.spills_to(),
         checkpoint: large.checkpoints(),

@@ -8,11 +8,10 @@ use splitbrain::catalog::{AnyModel, BugInfo, Request};
 use splitbrain::counterexample::write_whole;
 use splitbrain::simulate::{Campaign, Guidance};
 
-use super::simulate::cores;
 use crate::arguments::{Bugs, ResourceLimits};
 use crate::print::command::Command;
 use crate::print::measured::{self, Compared, Found, Hits};
-use crate::progress::{Watch, interrupted, processor};
+use crate::progress::{Watch, cores, interrupted, processor};
 use crate::session::{Problem, Session, exit};
 
 /// The number of runs between two checks of whether enough have failed.

@@ -15,7 +15,7 @@ use crate::arguments::ResourceLimits;
 use crate::print::command::Command;
 use crate::print::length;
 use crate::print::pages::{self, Figures, Picture};
-use crate::progress::{Watch, interrupted};
+use crate::progress::{Watch, cores, interrupted};
 use crate::session::{Problem, Session, exit};
 
 /// Writes the index to `path`, and the models' pages to the directory of the same name.
@@ -72,7 +72,11 @@ fn counted(
             Engine::Explore | Engine::ExploreDeep => {
                 let title = format!("{} {}", model.name(), info.name);
                 let mut watch = Watch::new(&title, &ResourceLimits::default(), session.progress)?;
-                model.explore(&request, &Limits::default(), &mut watch)?
+                model.explore(
+                    &request,
+                    &Limits { threads: cores(), ..Limits::default() },
+                    &mut watch,
+                )?
             }
         };
         if interrupted() {
@@ -118,7 +122,12 @@ fn picture(session: &Session<'_>, model: &dyn AnyModel) -> Result<(Picture, Stor
     let request = Request { scenario: scenario.clone(), ..Request::default() };
     let title = format!("{} {scenario}", model.name());
     let mut watch = Watch::new(&title, &ResourceLimits::default(), session.progress)?;
-    let story = model.reach(&request, &goal, &Limits::default(), &mut watch)?;
+    let story = model.reach(
+        &request,
+        &goal,
+        &Limits { threads: cores(), ..Limits::default() },
+        &mut watch,
+    )?;
     let goals = model.describe(&request)?.goals;
     let sentence = goals.into_iter().find(|(name, _)| *name == goal).map(|(_, parts)| parts);
     let length = length(&story);

@@ -9,7 +9,7 @@ use crate::arguments::{Format, Invocation, Reach};
 use crate::commands::explain::render;
 use crate::files::is_standard;
 use crate::print::{Mood, Page, length};
-use crate::progress::{Watch, memory_limit};
+use crate::progress::{Watch, cores, memory_limit};
 use crate::session::{Problem, Session, exit};
 
 /// Searches for the trace and prints it.
@@ -27,7 +27,7 @@ pub(super) fn reach(
     let title = format!("{} {scenario}", model.name());
     let mut watch = Watch::new(&title, &reach.resources, session.progress)?;
     let bytes = memory_limit(&reach.resources).map(|bytes| bytes as usize);
-    let limits = Limits { bytes, ..Limits::default() };
+    let limits = Limits { bytes, threads: cores(), ..Limits::default() };
     let file = model.run_to(&request, &reach.goal, &limits, &mut watch);
     let file =
         file.map_err(|error| Problem(super::advice::for_command_line(&error.to_string())))?;

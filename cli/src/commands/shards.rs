@@ -79,6 +79,7 @@ pub(super) fn run(
     }
     let title = format!("{} {}, shard {shard}", model.name(), request.scenario);
     let mut watch = Watch::new(&title, resources, session.progress)?;
+    watch.threads = campaign.threads;
     watch.run_for(None, before);
     let (digests, clock) = (RefCell::new(digests), Stopwatch::start());
     let write = |results| {
@@ -166,6 +167,10 @@ impl Observer for Writer<'_> {
 
     fn interrupt(&self, grace: std::time::Duration) -> splitbrain::engine::Interrupt {
         self.watch.interrupt(grace)
+    }
+
+    fn threads(&self) -> usize {
+        self.watch.threads()
     }
 
     fn keep(&mut self, results: &dyn Fn() -> Books, last: bool) {

@@ -19,7 +19,7 @@ use crate::print::check::Summary;
 use crate::print::command::Command;
 use crate::print::simulate::Context;
 use crate::print::{self, Page, measures, report, wording};
-use crate::progress::Watch;
+use crate::progress::{Watch, cores};
 use crate::session::{Problem, Session, code_of, exit};
 
 /// Simulates a scenario.
@@ -114,11 +114,6 @@ fn print_plan(
     Ok(exit::HOLDS)
 }
 
-/// Returns the number of available cores.
-pub(super) fn cores() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
-}
-
 /// Runs a campaign. With `--campaign`, it resumes from that file and saves its progress there.
 fn made(
     session: &Session<'_>,
@@ -130,6 +125,7 @@ fn made(
 ) -> Result<(SimulateReport, Option<Problem>), Problem> {
     let title = format!("{} {}", model.name(), request.scenario);
     let mut watch = Watch::new(&title, resources, session.progress)?;
+    watch.threads = campaign.threads;
     let Some(path) = &long.campaign else {
         watch.run_for(long.for_time, Duration::ZERO);
         return Ok((model.simulate(request, campaign, effort, &mut watch)?, None));

@@ -18,7 +18,7 @@ use splitbrain::engine::{Observer, Progress};
 use splitbrain::explore::Limits;
 use splitbrain::play::{PAGE, Play};
 
-use crate::progress::Stopwatch;
+use crate::progress::{Stopwatch, cores};
 use crate::session::Problem;
 use http::{Answer, Connection, response_head};
 
@@ -153,7 +153,7 @@ fn respond_to(play: &Play, asked: &Question, url: &str) -> Answer {
 fn find(play: &Play, asked: &Question, socket: TcpStream) -> io::Result<()> {
     let mut lines = Lines(Box::new(io::BufWriter::new(socket)));
     lines.begin()?;
-    let limits = Limits { states: Some(STATES), ..Limits::default() };
+    let limits = Limits { states: Some(STATES), threads: cores(), ..Limits::default() };
     let mut search = Search { lines, watch: Stopwatch::start(), reported_at: 0.0 };
     let answer = match play.find(&asked.way, &asked.sought, &limits, &mut search) {
         Ok(found) => json!(found),

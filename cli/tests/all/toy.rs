@@ -219,7 +219,7 @@ fn coverage_is_printed_on_request_and_changes_nothing_else() {
 fn the_same_request_gets_the_same_answer() {
     let folder = tempfile::tempdir().expect("a folder");
     for arguments in [
-        "check toy --bug forgets-holder --no-save",
+        "check toy --bug forgets-holder --no-save --threads 1",
         "simulate toy --runs 300 --threads 1",
         "explore toy --clients 3 --crashes 1 --json",
         "explore toy --clients 3 --crashes 1 --coverage --threads 1",
@@ -363,6 +363,7 @@ fn invalid_flags_are_refused() {
         ("explore toy --clients two", "invalid value 'two'"),
         ("simulate toy --runs 0", "invalid value '0'"),
         ("simulate toy --threads 0", "invalid value '0'"),
+        ("check toy --threads 0", "invalid value '0'"),
         (
             "check tory",
             "the catalog has no model `tory`; perhaps you mean `toy`; choose one of: toy",

@@ -1,11 +1,16 @@
 //! Checks that the specifications have the state counts and depths that TLC finds. The gallery's
 //! page in the manual cites the source of each count. TLC's depth includes the initial state.
 
+#[path = "../../../tests/threads.rs"]
+#[expect(dead_code, reason = "the engine's tests use the rest")]
+mod threads;
+
 use splitbrain::catalog::Request;
 use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 use splitbrain_gallery::catalog;
+use threads::{comparable, on_any_threads};
 
 const PAGE: &str = include_str!("../../../docs/gallery.md");
 
@@ -23,7 +28,8 @@ fn explored(what: &str) -> ExploreReport {
     }
     let catalog = catalog();
     let model = catalog.model(words[0]).expect("a specification");
-    model.explore(&request, &Limits::default(), &mut Undisturbed).expect("a valid scenario")
+    let limits = Limits { threads: 2, ..Limits::default() };
+    model.explore(&request, &limits, &mut Undisturbed).expect("a valid scenario")
 }
 
 /// Checks that each scenario passes with the given state count and depth, and that the docs agree.
@@ -138,6 +144,23 @@ fn what_is_known_to_break_breaks() {
         ("byzantine-broadcast small faulty=2 broadcasts=0", "unforgeability", 2),
     ] {
         assert_eq!(broken(what), (invariant.to_string(), steps), "{what}");
+    }
+}
+
+#[test]
+fn every_scenario_and_bug_has_the_same_report_on_any_number_of_threads() {
+    for model in catalog().models() {
+        let scenarios = model.scenarios().iter().map(|info| (info.name, None));
+        let bugs = model.bugs().iter().map(|bug| (bug.explored.0, Some(bug.name.to_string())));
+        for (scenario, bug) in scenarios.chain(bugs) {
+            let request = Request { scenario: scenario.to_string(), bug, ..Request::default() };
+            let limits = Limits { states: Some(5_000), ..Limits::default() };
+            on_any_threads(&format!("{} {request:?}", model.name()), &limits, |limits| {
+                let report = model.explore(&request, limits, &mut Undisturbed);
+                let report = report.expect("a valid scenario");
+                ExploreReport { searched: comparable(report.searched.clone()), ..report }
+            });
+        }
     }
 }
 
