@@ -43,7 +43,7 @@ const FORCED_CHUNK: usize = 2;
 /// The fewest states for which waking the threads pays off.
 const SMALLEST_BATCH: usize = 1 << 10;
 /// The number of states in a batch for each thread, and in total.
-const BATCH_PER_THREAD: usize = 1 << 12;
+const BATCH_PER_THREAD: usize = 1 << 11;
 const LARGEST_BATCH: usize = 1 << 15;
 /// The number of candidates at which a batch ends early, to bound its memory.
 const MOST_CANDIDATES: usize = 1 << 19;
@@ -104,7 +104,9 @@ pub(super) struct NewState {
     pub(super) parent: Parent,
 }
 
-/// Consecutive states of a batch, and what expanding them adds to the search.
+/// Consecutive states of a batch, and what expanding them adds to the search. The alignment keeps
+/// threads from writing to the same cache line.
+#[repr(align(128))]
 pub(super) struct StateChunk {
     pub(super) states: Range<usize>,
     /// The candidates. After they are checked, only the new states.
@@ -175,7 +177,7 @@ impl TransitionBatch {
             (4 * FORCED_CHUNK * self.threads).min(SMALLEST_BATCH)
         } else if states >= PARALLEL_FROM && level.len() >= SMALLEST_BATCH {
             // The buffers stay small compared with the stored states.
-            (states / 32).clamp(SMALLEST_BATCH, LARGEST_BATCH.min(self.threads * BATCH_PER_THREAD))
+            (states / 64).clamp(SMALLEST_BATCH, LARGEST_BATCH.min(self.threads * BATCH_PER_THREAD))
         } else {
             return None;
         };

@@ -59,8 +59,10 @@ pub(super) enum CachedTarget {
     },
 }
 
-/// The steps from consecutive states of the batch.
+/// The steps from consecutive states of the batch. The alignment keeps threads from writing to the
+/// same cache line.
 #[derive(Default)]
+#[repr(align(128))]
 struct LookaheadChunk {
     steps: Vec<CachedStep>,
     /// By state: the range of its steps, unless it is left to the search.
