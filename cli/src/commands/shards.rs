@@ -79,7 +79,7 @@ pub(super) fn run(
     }
     let title = format!("{} {}, shard {shard}", model.name(), request.scenario);
     let mut watch = Watch::new(&title, resources, session.progress)?;
-    watch.threads = campaign.threads;
+    watch.threads = whole.threads;
     watch.run_for(None, before);
     let (digests, clock) = (RefCell::new(digests), Stopwatch::start());
     let write = |results| {

@@ -120,7 +120,7 @@ impl Lookahead {
 /// Appends the steps from a state. Returns `None` if they would change the tables.
 fn add_steps(graph: &Graph<'_>, world: u32, steps: &mut Vec<CachedStep>) -> Option<()> {
     let key = &graph.worlds[world as usize];
-    graph.parts.cached_steps(key, &mut |(node, action), next| {
+    graph.parts.cached_steps(key, |(node, action), next| {
         let mut judged = Vec::new();
         let (target, is_merged) = target_of(graph, next, &mut judged)?;
         let fires = matches!(action, RecoveryAction::Fires(_));

@@ -381,7 +381,7 @@ impl<'a> NumberedParts<'a> {
     pub(super) fn cached_steps(
         &self,
         key: &[u32],
-        show: &mut dyn FnMut((usize, RecoveryAction), &[u32]) -> Option<()>,
+        mut show: impl FnMut((usize, RecoveryAction), &[u32]) -> Option<()>,
     ) -> Option<()> {
         let mut deferred = Vec::new();
         for (node, action) in self.enabled(key, &mut deferred) {
