@@ -343,6 +343,10 @@ impl<S: Service> Protocol for Async<S> {
         id & WORK != 0
     }
 
+    fn needs_one_thread(&self) -> bool {
+        true
+    }
+
     fn leaves_out(&self) -> Option<String> {
         let merged = self.alike.probes().map_or(String::new(), |n| {
             format!("; assuming that nodes with the same responses to {n} probes are equivalent")

@@ -28,7 +28,7 @@ pub(crate) fn bench(session: &mut Session<'_>, options: &Bench) -> Result<u8, Pr
             "no size of this workload is selected; pass --long, or name a size from --list";
         return Err(Problem(message.to_string()));
     }
-    table(session, options, &chosen, |work, engine| rows::apart(work, engine, options.repeat))
+    table(session, options, &chosen, rows::apart)
 }
 
 /// Measures every row and prints the table. The exit code reports whether the counts agree.
@@ -74,14 +74,17 @@ fn rows_of(
     measure: impl Fn(&Work, Engine) -> Row,
 ) -> Vec<Row> {
     let engines = work.engines(options.long, options.only_ours);
-    let mut rows = Vec::new();
-    for engine in engines {
-        if session.progress {
-            session.remark(&format!("{}: running {}", work.name, engine.name()));
+    let mut runs = vec![Vec::new(); engines.len()];
+    // The engines take turns, so that a change in the machine's load affects all of them.
+    for _ in 0..options.repeat {
+        for (&engine, runs) in engines.iter().zip(&mut runs) {
+            if session.progress {
+                session.remark(&format!("{}: running {}", work.name, engine.name()));
+            }
+            runs.push(measure(work, engine));
         }
-        rows.push(measure(work, engine));
     }
-    rows
+    runs.into_iter().map(rows::median).collect()
 }
 
 /// Returns the exit code: violated if counts differ, inconclusive if a row failed.
@@ -98,6 +101,7 @@ fn in_json(work: &Work, rows: &[Row], differences: &[String]) -> Result<Value, P
     let rows = rows.iter().map(|row| {
         let mut value = serde_json::to_value(row)?;
         value["slower"] = json!(rows::slower(row, rows));
+        value["scaling"] = json!(rows::scaling(row, rows));
         Ok(value)
     });
     Ok(json!({
@@ -130,7 +134,7 @@ mod tests {
     #[test]
     fn differing_counts_are_a_violation_and_a_failed_row_is_inconclusive() {
         let why = || "no".to_string();
-        let row = |outcome| Row { engine: Engine::Spin, outcome };
+        let row = |outcome| Row::new(Engine::Spin, outcome);
         let unavailable = [row(Outcome::Unavailable { why: why() })];
         let failed = [row(Outcome::Failed { why: why() })];
         assert_eq!(code_of(&unavailable, &[]), exit::HOLDS);
@@ -153,7 +157,7 @@ mod tests {
         let catalog = splitbrain_models::catalog();
         let (mut out, mut err) = (Vec::new(), Vec::new());
         let mut session = Session::new("splitbrain", "0", &catalog, &common, &mut out, &mut err);
-        let measure = |work: &Work, engine| Row { engine, outcome: search(work.subject, engine) };
+        let measure = |work: &Work, engine| Row::new(engine, search(work.subject, engine));
         let code = table(&mut session, &options, &[work], measure).expect("a table");
         (String::from_utf8(out).expect("text"), code)
     }

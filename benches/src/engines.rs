@@ -2,10 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 use splitbrain::InvariantKind;
-use splitbrain::catalog::{Model, build};
+use splitbrain::catalog::{Model, Request, build};
 use splitbrain::engine::Undisturbed;
 use splitbrain::explore::oracle::Oracle;
 use splitbrain::explore::{Exploration, Limits};
+use splitbrain::report::ExploreReport;
 use splitbrain::{Protocol, Scenario};
 use splitbrain_models::lock::LockModel;
 use splitbrain_models::raft::RaftModel;
@@ -26,12 +27,24 @@ pub enum Engine {
     /// The explorer on two threads.
     #[serde(rename = "splitbrain-2")]
     TwoThreads,
+    /// The explorer with symmetry reduction, on two threads.
+    #[serde(rename = "symmetry-2")]
+    SymmetryTwoThreads,
+    /// Two independent searches at once, each on one thread, with half of their time. This is the
+    /// most that two threads can gain on the machine.
+    TwoProcesses,
     /// splitbrain's reference search, against which the explorer is tested.
     Plain,
     /// Stateright on a native model, breadth first.
     StaterightBfs,
     /// Stateright on a native model, depth first.
     StaterightDfs,
+    /// Stateright on a native model, breadth first, on two threads.
+    #[serde(rename = "stateright-bfs-2")]
+    StaterightBfsTwoThreads,
+    /// Stateright on a native model, depth first, on two threads.
+    #[serde(rename = "stateright-dfs-2")]
+    StaterightDfsTwoThreads,
     /// Stateright on a model in the style of its book, breadth first: see [`rivals::paxos`].
     StaterightStyle,
     /// Stateright on a splitbrain scenario, through the adapter, breadth first.
@@ -44,13 +57,17 @@ pub enum Engine {
 
 impl Engine {
     /// All engines, in table order.
-    pub const ALL: [Engine; 10] = [
+    pub const ALL: [Engine; 14] = [
         Engine::Splitbrain,
         Engine::Symmetry,
         Engine::TwoThreads,
+        Engine::SymmetryTwoThreads,
+        Engine::TwoProcesses,
         Engine::Plain,
         Engine::StaterightBfs,
         Engine::StaterightDfs,
+        Engine::StaterightBfsTwoThreads,
+        Engine::StaterightDfsTwoThreads,
         Engine::StaterightStyle,
         Engine::AdapterBfs,
         Engine::AdapterDfs,
@@ -63,6 +80,10 @@ impl Engine {
             Engine::Splitbrain => "splitbrain",
             Engine::Symmetry => "splitbrain, symmetry",
             Engine::TwoThreads => "splitbrain, 2 threads",
+            Engine::SymmetryTwoThreads => "symmetry, 2 threads",
+            Engine::TwoProcesses => "splitbrain, 2 processes",
+            Engine::StaterightBfsTwoThreads => "Stateright BFS, 2 threads",
+            Engine::StaterightDfsTwoThreads => "Stateright DFS, 2 threads",
             Engine::Plain => "splitbrain, plain search",
             Engine::StaterightBfs => "Stateright BFS",
             Engine::StaterightDfs => "Stateright DFS",
@@ -79,6 +100,10 @@ impl Engine {
             Engine::Splitbrain => "splitbrain",
             Engine::Symmetry => "symmetry",
             Engine::TwoThreads => "splitbrain-2",
+            Engine::SymmetryTwoThreads => "symmetry-2",
+            Engine::TwoProcesses => "two-processes",
+            Engine::StaterightBfsTwoThreads => "stateright-bfs-2",
+            Engine::StaterightDfsTwoThreads => "stateright-dfs-2",
             Engine::Plain => "plain",
             Engine::StaterightBfs => "stateright-bfs",
             Engine::StaterightDfs => "stateright-dfs",
@@ -91,68 +116,51 @@ impl Engine {
 
     /// Returns whether the engine is part of splitbrain.
     pub fn is_ours(self) -> bool {
-        matches!(self, Engine::Splitbrain | Engine::Symmetry | Engine::TwoThreads | Engine::Plain)
+        matches!(self.alone(), Engine::Splitbrain | Engine::Symmetry | Engine::Plain)
     }
 
-    /// Returns the number of threads that the engine uses.
-    pub fn threads(self) -> usize {
+    /// Returns the same engine with one thread and one process.
+    pub fn alone(self) -> Engine {
         match self {
-            Engine::TwoThreads => 2,
-            Engine::Splitbrain
-            | Engine::Symmetry
-            | Engine::Plain
-            | Engine::StaterightBfs
-            | Engine::StaterightDfs
-            | Engine::StaterightStyle
-            | Engine::AdapterBfs
-            | Engine::AdapterDfs
-            | Engine::Spin => 1,
+            Engine::TwoThreads | Engine::TwoProcesses => Engine::Splitbrain,
+            Engine::SymmetryTwoThreads => Engine::Symmetry,
+            Engine::StaterightBfsTwoThreads => Engine::StaterightBfs,
+            Engine::StaterightDfsTwoThreads => Engine::StaterightDfs,
+            alone => alone,
         }
+    }
+
+    /// Returns the number of threads that one search of the engine uses.
+    pub fn threads(self) -> usize {
+        if self.alone() == self || self == Engine::TwoProcesses { 1 } else { 2 }
     }
 }
 
 /// Runs an engine on a workload in this process.
 pub fn search(subject: Subject, engine: Engine) -> Outcome {
+    let is_stateright = matches!(engine.alone(), Engine::StaterightBfs | Engine::StaterightDfs);
     match subject {
-        Subject::TwoPhase { resources } => match engine {
-            Engine::Spin => rivals::spin::search(resources),
-            Engine::StaterightBfs | Engine::StaterightDfs => {
-                rival(engine, rivals::two_phase::model(resources))
-            }
-            Engine::Splitbrain
-            | Engine::Symmetry
-            | Engine::TwoThreads
-            | Engine::Plain
-            | Engine::StaterightStyle
-            | Engine::AdapterBfs
-            | Engine::AdapterDfs => ours(engine, two_phase::scenario(resources)),
-        },
-        Subject::Paxos { clients, history } => match engine {
-            Engine::StaterightBfs | Engine::StaterightDfs => {
-                rival(engine, rivals::paxos::model(clients))
-            }
-            Engine::StaterightStyle => rival(engine, rivals::paxos::in_its_own_style(clients)),
-            Engine::Splitbrain
-            | Engine::Symmetry
-            | Engine::TwoThreads
-            | Engine::Plain
-            | Engine::AdapterBfs
-            | Engine::AdapterDfs
-            | Engine::Spin => ours(engine, paxos::scenario(clients, history)),
-        },
-        Subject::Register { clients, servers, history } => match engine {
-            Engine::StaterightBfs | Engine::StaterightDfs => {
-                rival(engine, rivals::register::model(clients, servers))
-            }
-            Engine::Splitbrain
-            | Engine::Symmetry
-            | Engine::TwoThreads
-            | Engine::Plain
-            | Engine::AdapterBfs
-            | Engine::StaterightStyle
-            | Engine::AdapterDfs
-            | Engine::Spin => ours(engine, register::scenario(clients, servers, history)),
-        },
+        Subject::TwoPhase { resources } if engine == Engine::Spin => {
+            rivals::spin::search(resources)
+        }
+        Subject::TwoPhase { resources } if is_stateright => {
+            rival(engine, rivals::two_phase::model(resources))
+        }
+        Subject::TwoPhase { resources } => ours(engine, two_phase::scenario(resources)),
+        Subject::Paxos { clients, .. } if is_stateright => {
+            rival(engine, rivals::paxos::model(clients))
+        }
+        Subject::Paxos { clients, .. } if engine == Engine::StaterightStyle => {
+            rival(engine, rivals::paxos::in_its_own_style(clients))
+        }
+        Subject::Paxos { clients, history } => ours(engine, paxos::scenario(clients, history)),
+        Subject::Register { clients, servers, .. } if is_stateright => {
+            rival(engine, rivals::register::model(clients, servers))
+        }
+        Subject::Register { clients, servers, history } => {
+            ours(engine, register::scenario(clients, servers, history))
+        }
+        Subject::Gallery(model) => measured(|| of_gallery(engine, model)),
         Subject::Raft(scenario) => of_catalog(engine, &RaftModel, scenario, &[]),
         Subject::RaftWith { scenario, settings } => {
             of_catalog(engine, &RaftModel, scenario, settings)
@@ -182,34 +190,52 @@ fn of_catalog<M: Model>(
 
 /// Measures a search of a splitbrain scenario.
 fn ours<P: Protocol>(engine: Engine, scenario: Scenario<P>) -> Outcome {
-    measured(|| match engine {
-        Engine::Splitbrain | Engine::Symmetry | Engine::TwoThreads => {
-            counts_of(&explore(&scenario, engine)?)
-        }
+    measured(|| match engine.alone() {
+        Engine::Splitbrain | Engine::Symmetry => counts_of(&explore(&scenario, engine)?),
         Engine::Plain => counts_of(&explore_reference(&scenario)?),
         Engine::AdapterBfs => rivals::count(Oracle::new(scenario)?, Order::BreadthFirst),
         Engine::AdapterDfs => rivals::count(Oracle::new(scenario)?, Order::DepthFirst),
-        Engine::StaterightBfs | Engine::StaterightDfs | Engine::StaterightStyle | Engine::Spin => {
-            Err(format!("this workload has no model for {}", engine.name()))
-        }
+        _ => Err(has_no_model(engine)),
     })
+}
+
+fn has_no_model(engine: Engine) -> String {
+    format!("this workload has no model for {}", engine.name())
+}
+
+/// Explores the scenario `large` of a transition system in the gallery.
+fn of_gallery(engine: Engine, model: &str) -> Result<Counts, String> {
+    if engine.alone() != Engine::Splitbrain {
+        return Err(has_no_model(engine));
+    }
+    let request = Request { scenario: "large".to_string(), ..Request::default() };
+    let catalog = splitbrain_gallery::catalog();
+    let model = catalog.model(model).map_err(|error| error.to_string())?;
+    let report = model.explore(&request, &limits(engine), &mut Undisturbed);
+    let ExploreReport { verdict, states, transitions, depth, .. } =
+        report.map_err(|error| error.to_string())?;
+    if !verdict.holds() {
+        return Err(format!("the exploration's verdict is {verdict:?}"));
+    }
+    Ok(Counts { states: states as u64, transitions, depth: Some(depth) })
 }
 
 /// Measures a search of a native Stateright model.
 fn rival<M: rivals::Searched>(engine: Engine, model: M) -> Outcome {
-    let depth_first = engine == Engine::StaterightDfs;
+    let depth_first = engine.alone() == Engine::StaterightDfs;
     let order = if depth_first { Order::DepthFirst } else { Order::BreadthFirst };
-    measured(|| rivals::count(model, order))
+    measured(|| rivals::count_on_threads(model, order, engine.threads()))
 }
 
-// All calls to splitbrain's searches go through the next two functions.
+/// Returns the limits that give the same state space as the other checkers. Obsolete messages are
+/// kept, and only [`Engine::Symmetry`] uses symmetry reduction.
+fn limits(engine: Engine) -> Limits {
+    let by_name = (engine.alone() != Engine::Symmetry).then_some(usize::MAX);
+    Limits { full: true, threads: engine.threads(), by_name, ..Limits::default() }
+}
 
-/// Explores the same state space as the other checkers. Obsolete messages are kept, and only
-/// [`Engine::Symmetry`] uses symmetry reduction.
 fn explore<P: Protocol>(scenario: &Scenario<P>, engine: Engine) -> Result<Exploration<P>, String> {
-    let by_name = (engine != Engine::Symmetry).then_some(usize::MAX);
-    let limits = Limits { full: true, threads: engine.threads(), by_name, ..Limits::default() };
-    splitbrain::explore::explore(scenario, &limits, &mut Undisturbed)
+    splitbrain::explore::explore(scenario, &limits(engine), &mut Undisturbed)
 }
 
 fn explore_reference<P: Protocol>(scenario: &Scenario<P>) -> Result<Exploration<P>, String> {

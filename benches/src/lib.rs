@@ -6,6 +6,7 @@
 //! - `work` has the workloads as splitbrain scenarios, and `rivals` has them for other checkers.
 //! - `works` lists their sizes and known counts.
 //! - `engines` runs one engine on one workload, and `measure` records its time and memory.
+//!   `phases` records the time in which it runs in parallel.
 //! - `rows` runs each measurement in its own process, and compares the counts.
 //! - `bench` is the command, and `print` formats its table.
 //!
@@ -19,6 +20,7 @@ mod bench;
 pub mod engines;
 mod goldens;
 pub mod measure;
+pub mod phases;
 mod print;
 pub mod rivals;
 pub mod rows;

@@ -3,7 +3,7 @@
 use splitbrain_cli::inside::{Mood, Page, count};
 
 use crate::measure::{Measured, Outcome};
-use crate::rows::{Row, in_words, slower};
+use crate::rows::{Row, Scaling, in_words, scaling, slower};
 use crate::works::{Size, Work};
 
 /// Prints the table of one workload: each engine's counts, rates, memory per state and time
@@ -25,14 +25,30 @@ pub(crate) fn work(page: &mut Page, work: &Work, rows: &[Row], differences: &[St
         match &row.outcome {
             Outcome::Measured(measured) => page.line(&figures(row, measured, rows)),
             Outcome::Unavailable { why } | Outcome::Failed { why } => {
-                page.row_of(25, row.engine.name(), why);
+                page.row_of(27, row.engine.name(), why);
             }
+        }
+    }
+    for row in rows {
+        if let Some(scaling) = scaling(row, rows) {
+            page.row_of(27, row.engine.name(), &in_parallel(row, scaling));
         }
     }
     for difference in differences {
         page.headline(Mood::Bad, difference);
     }
     page.gap();
+}
+
+/// Describes the speedup of a row, its serial share and the time of each parallel phase.
+fn in_parallel(row: &Row, Scaling { speedup, serial_share }: Scaling) -> String {
+    let mut text = format!("speedup {speedup:.2}");
+    if let Some(share) = serial_share {
+        let phases = row.phases.iter().map(|(phase, it)| format!("{phase} {:.0}", it * 1e3));
+        let phases = phases.collect::<Vec<_>>().join(", ");
+        text += &format!("; serial share {:.0}%; parallel ms: {phases}", share * 1e2);
+    }
+    text
 }
 
 fn figures(row: &Row, measured: &Measured, rows: &[Row]) -> String {
@@ -60,6 +76,14 @@ pub(crate) fn legend(page: &mut Page) {
         "CPU time; wall-clock time for searches that are shorter than one second or use several \
          threads",
     );
+    page.row(
+        "speedup",
+        "over the same engine on one thread; 2 processes show what the machine allows",
+    );
+    page.row(
+        "serial",
+        "the time outside the parallel phases, as a share of the time on one thread",
+    );
     page.row("B/state", "peak memory minus initial memory, per state");
     page.row(
         "time",
@@ -79,7 +103,7 @@ fn times(ratio: f64) -> String {
 fn columns(cells: [&str; 8]) -> String {
     let [engine, states, transitions, seconds, state_rate, transition_rate, bytes, time] = cells;
     format!(
-        "  {engine:<24}{states:>11}{transitions:>12}{seconds:>8}{state_rate:>11}\
+        "  {engine:<26}{states:>11}{transitions:>12}{seconds:>8}{state_rate:>11}\
          {transition_rate:>14}{bytes:>9}{time:>8}"
     )
 }

@@ -1,13 +1,14 @@
 //! Measures the rows of the table and compares their counts. Each row runs in its own process, so
 //! that its memory and CPU time are isolated.
 
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use serde::{Deserialize, Serialize};
 use splitbrain_cli::inside::count;
 
 use super::engines::{Engine, search};
 use super::measure::{Counts, Measured, Outcome};
+use super::phases::{ParallelPhases, timed};
 use super::works::Work;
 
 /// The result of one engine on one workload.
@@ -18,9 +19,17 @@ pub struct Row {
     /// The outcome.
     #[serde(flatten)]
     pub outcome: Outcome,
+    /// The time of the phases that splitbrain ran on several threads.
+    #[serde(default, skip_serializing_if = "ParallelPhases::is_empty")]
+    pub phases: ParallelPhases,
 }
 
 impl Row {
+    /// Creates a row without the times of phases.
+    pub fn new(engine: Engine, outcome: Outcome) -> Row {
+        Row { engine, outcome, phases: ParallelPhases::new() }
+    }
+
     /// Returns the measurement, if the search completed.
     pub fn measured(&self) -> Option<&Measured> {
         match &self.outcome {
@@ -33,7 +42,7 @@ impl Row {
     /// it least, and wall-clock time for several threads.
     pub fn seconds(&self) -> Option<f64> {
         let measured = self.measured()?;
-        Some(if self.engine.threads() > 1 { measured.clock } else { measured.seconds })
+        Some(if self.engine.alone() != self.engine { measured.clock } else { measured.seconds })
     }
 }
 
@@ -47,44 +56,66 @@ pub fn here(work: &Work, engine: &str) -> Result<Row, String> {
         let ids: Vec<&str> = Engine::ALL.into_iter().map(Engine::id).collect();
         format!("there is no engine `{engine}`; choose one of: {}", ids.join(", "))
     })?;
-    Ok(Row { engine, outcome: search(work.subject, engine) })
-}
-
-/// Measures a row `times` times, each in a new process, and returns the fastest.
-pub fn apart(work: &Work, engine: Engine, times: u16) -> Row {
-    let mut best: Option<Measured> = None;
-    for _ in 0..times {
-        let outcome = once(work, engine).unwrap_or_else(|why| Outcome::Failed { why });
-        let Outcome::Measured(measured) = outcome else { return Row { engine, outcome } };
-        if let Some(before) = best.filter(|before| before.counts != measured.counts) {
-            let (one, other) = (in_words(before.counts), in_words(measured.counts));
-            let why = format!("one run counted {one}, and another {other}");
-            return Row { engine, outcome: Outcome::Failed { why } };
-        }
-        let faster = |best: Measured| match engine.threads() {
-            0..=1 => measured.seconds < best.seconds,
-            _ => measured.clock < best.clock,
-        };
-        if best.is_none_or(faster) {
-            best = Some(measured);
-        }
+    // Only these rows pay for the subscriber.
+    if engine.is_ours() && engine.threads() > 1 {
+        let (outcome, phases) = timed(|| search(work.subject, engine));
+        return Ok(Row { engine, outcome, phases });
     }
-    let outcome = best
-        .map_or_else(|| Outcome::Failed { why: "it was not run".to_string() }, Outcome::Measured);
-    Row { engine, outcome }
+    Ok(Row::new(engine, search(work.subject, engine)))
 }
 
-fn once(work: &Work, engine: Engine) -> Result<Outcome, String> {
-    let program = std::env::current_exe()
-        .map_err(|error| format!("cannot start the benchmark process: {error}"))?;
-    let ran = Command::new(program)
-        .args(["bench", "--row", work.name, engine.id()])
-        .stdin(Stdio::null())
-        .output()
-        .map_err(|error| format!("cannot start the benchmark process: {error}"))?;
+/// Measures a row once, in a new process.
+pub fn apart(work: &Work, engine: Engine) -> Row {
+    let row = start(work, engine).and_then(|process| {
+        if engine != Engine::TwoProcesses {
+            return finish(process);
+        }
+        let other = start(work, engine).and_then(finish);
+        let (mut row, other) = (finish(process)?, other?);
+        if let (Outcome::Measured(measured), Some(other)) = (&mut row.outcome, other.measured()) {
+            measured.clock = (measured.clock + other.clock) / 4.0;
+        }
+        Ok(row)
+    });
+    row.unwrap_or_else(|why| Row::new(engine, Outcome::Failed { why }))
+}
+
+/// Returns the run with the median time, or else the first that was not measured.
+///
+/// # Panics
+/// If there are no runs.
+pub fn median(mut runs: Vec<Row>) -> Row {
+    if let Some(failed) = runs.iter().position(|run| run.measured().is_none()) {
+        return runs.swap_remove(failed);
+    }
+    let counts: Vec<Counts> = runs.iter().filter_map(|run| Some(run.measured()?.counts)).collect();
+    if let Some(&other) = counts.iter().find(|other| **other != counts[0]) {
+        let why =
+            format!("one run counted {}, and another {}", in_words(counts[0]), in_words(other));
+        return Row::new(runs[0].engine, Outcome::Failed { why });
+    }
+    runs.sort_by(|one, other| one.seconds().partial_cmp(&other.seconds()).expect("times"));
+    runs.swap_remove((runs.len() - 1) / 2)
+}
+
+fn start(work: &Work, engine: Engine) -> Result<Child, String> {
+    let process = std::env::current_exe().and_then(|program| {
+        Command::new(program)
+            .args(["bench", "--row", work.name, engine.id()])
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+    });
+    process.map_err(|error| format!("cannot start the benchmark process: {error}"))
+}
+
+fn finish(process: Child) -> Result<Row, String> {
+    let ran =
+        process.wait_with_output().map_err(|error| format!("its process is lost: {error}"))?;
     let stdout = String::from_utf8_lossy(&ran.stdout);
     match serde_json::from_str::<Row>(stdout.trim()) {
-        Ok(row) => Ok(row.outcome),
+        Ok(row) => Ok(row),
         Err(_) => {
             let stderr = String::from_utf8_lossy(&ran.stderr);
             let last = stderr.lines().last().unwrap_or("no error output");
@@ -129,8 +160,25 @@ pub(crate) fn in_words(counts: Counts) -> String {
 /// threads, both times are wall-clock times.
 pub fn slower(row: &Row, rows: &[Row]) -> Option<f64> {
     let ours = rows.iter().find(|row| row.engine == Engine::Splitbrain)?.measured()?;
-    let ours = if row.engine.threads() > 1 { ours.clock } else { ours.seconds };
+    let ours = if row.engine.alone() != row.engine { ours.clock } else { ours.seconds };
     Some(row.seconds()? / ours.max(f64::EPSILON))
+}
+
+/// How a row with two threads or processes compares with the same engine on one thread.
+#[derive(Clone, Copy, PartialEq, Debug, Serialize)]
+pub struct Scaling {
+    /// The ratio of the wall-clock times.
+    pub speedup: f64,
+    /// The time outside the parallel phases, as a share of the time on one thread.
+    pub serial_share: Option<f64>,
+}
+
+/// Returns how a row scales, if it uses several threads or processes.
+pub fn scaling(row: &Row, rows: &[Row]) -> Option<Scaling> {
+    let alone = rows.iter().find(|it| it.engine == row.engine.alone() && it.engine != row.engine);
+    let (alone, clock) = (alone?.measured()?.clock, row.measured()?.clock);
+    let serial = (!row.phases.is_empty()).then(|| clock - row.phases.values().sum::<f64>());
+    Some(Scaling { speedup: alone / clock, serial_share: serial.map(|serial| serial / alone) })
 }
 
 #[cfg(test)]
@@ -141,7 +189,7 @@ mod tests {
     fn row(engine: Engine, states: u64, depth: Option<u32>) -> Row {
         let counts = Counts { states, transitions: 32_970, depth };
         let measured = Measured { counts, seconds: 2.0, clock: 3.0, bytes: None };
-        Row { engine, outcome: Outcome::Measured(measured) }
+        Row::new(engine, Outcome::Measured(measured))
     }
 
     #[test]
@@ -172,9 +220,7 @@ mod tests {
     #[test]
     fn a_row_survives_a_json_round_trip() {
         let unavailable = Outcome::Unavailable { why: "no".to_string() };
-        for row in
-            [row(Engine::Plain, 7, Some(3)), Row { engine: Engine::Spin, outcome: unavailable }]
-        {
+        for row in [row(Engine::Plain, 7, Some(3)), Row::new(Engine::Spin, unavailable)] {
             let text = serde_json::to_string(&row).expect("a line");
             assert_eq!(serde_json::from_str::<Row>(&text).expect("a row"), row, "{text}");
         }
@@ -194,6 +240,30 @@ mod tests {
         (measured.seconds, measured.clock) = (2.4, 1.5);
         assert_eq!((one.seconds(), two.seconds()), (Some(2.0), Some(1.5)));
         assert_eq!(slower(&two, &[one, two.clone()]), Some(0.5));
+    }
+
+    #[test]
+    fn the_serial_share_is_relative_to_the_time_on_one_thread() {
+        let (one, mut two) =
+            (row(Engine::Symmetry, 1, None), timed(Engine::SymmetryTwoThreads, 2.0));
+        two.phases = [("expand".to_string(), 1.0), ("lookup".to_string(), 0.25)].into();
+        let rows = [timed(Engine::Splitbrain, 9.0), one];
+        assert_eq!(scaling(&two, &rows), Some(Scaling { speedup: 1.5, serial_share: Some(0.25) }));
+        assert_eq!(scaling(&rows[1], &rows), None);
+    }
+
+    #[test]
+    fn repeated_runs_give_their_median_and_must_agree() {
+        let mut runs = [5.0, 1.0, 9.0, 2.0, 3.0].map(|it| timed(Engine::TwoThreads, it)).to_vec();
+        assert_eq!(median(runs.clone()).seconds(), Some(3.0));
+        runs.push(row(Engine::TwoThreads, 2, None));
+        assert!(matches!(median(runs).outcome, Outcome::Failed { .. }));
+    }
+
+    /// Returns a row with this wall-clock time.
+    fn timed(engine: Engine, clock: f64) -> Row {
+        let measured = *row(engine, 1, None).measured().expect("it is measured");
+        Row::new(engine, Outcome::Measured(Measured { clock, ..measured }))
     }
 
     #[test]

@@ -39,6 +39,8 @@ pub enum Subject {
     },
     /// A scenario of the catalog's lock service.
     Lock(&'static str),
+    /// The scenario `large` of this transition system in the gallery.
+    Gallery(&'static str),
 }
 
 /// The flags that select a workload.
@@ -78,15 +80,25 @@ const fn known(states: u64, transitions: u64, depth: u32) -> Option<Counts> {
     Some(Counts { states, transitions, depth: Some(depth) })
 }
 
-const OURS: &[Engine] = &[Engine::Splitbrain, Engine::Symmetry, Engine::TwoThreads];
+const THREADS: &[Engine] = &[Engine::Splitbrain, Engine::TwoThreads, Engine::TwoProcesses];
+const OURS: &[Engine] = &[
+    Engine::Splitbrain,
+    Engine::Symmetry,
+    Engine::TwoThreads,
+    Engine::SymmetryTwoThreads,
+    Engine::TwoProcesses,
+];
 const NATIVE: &[Engine] =
     &[Engine::Splitbrain, Engine::Plain, Engine::StaterightBfs, Engine::StaterightDfs];
 const LARGE_AND_SPIN: &[Engine] = &[
     Engine::Splitbrain,
     Engine::TwoThreads,
+    Engine::TwoProcesses,
     Engine::Plain,
     Engine::StaterightBfs,
     Engine::StaterightDfs,
+    Engine::StaterightBfsTwoThreads,
+    Engine::StaterightDfsTwoThreads,
     Engine::Spin,
 ];
 const PAXOS: &[Engine] = &[
@@ -99,9 +111,12 @@ const PAXOS: &[Engine] = &[
 const PAXOS_LARGE: &[Engine] = &[
     Engine::Splitbrain,
     Engine::TwoThreads,
+    Engine::TwoProcesses,
     Engine::Plain,
     Engine::StaterightBfs,
     Engine::StaterightDfs,
+    Engine::StaterightBfsTwoThreads,
+    Engine::StaterightDfsTwoThreads,
     Engine::StaterightStyle,
 ];
 const NATIVE_AND_SPIN: &[Engine] = &[
@@ -111,8 +126,14 @@ const NATIVE_AND_SPIN: &[Engine] = &[
     Engine::StaterightDfs,
     Engine::Spin,
 ];
-const ADAPTED_LARGE: &[Engine] =
-    &[Engine::Splitbrain, Engine::Symmetry, Engine::TwoThreads, Engine::Plain, Engine::AdapterBfs];
+const ADAPTED_LARGE: &[Engine] = &[
+    Engine::Splitbrain,
+    Engine::Symmetry,
+    Engine::TwoThreads,
+    Engine::TwoProcesses,
+    Engine::Plain,
+    Engine::AdapterBfs,
+];
 const ADAPTED: &[Engine] = &[Engine::Splitbrain, Engine::Plain, Engine::AdapterBfs];
 const DEPTH_FIRST: &[Engine] = &[Engine::StaterightDfs];
 
@@ -215,7 +236,14 @@ pub const WORKS: &[Work] = &[
         subject: Subject::TwoPhase { resources: 9 },
         size: Size::Full,
         counts: known(10_340_352, 123_558_401, 28),
-        engines: &[Engine::Splitbrain, Engine::TwoThreads, Engine::StaterightDfs, Engine::Spin],
+        engines: &[
+            Engine::Splitbrain,
+            Engine::TwoThreads,
+            Engine::TwoProcesses,
+            Engine::StaterightDfs,
+            Engine::StaterightDfsTwoThreads,
+            Engine::Spin,
+        ],
         slow_engines: &[],
     },
     Work {
@@ -289,6 +317,16 @@ pub const WORKS: &[Work] = &[
         slow_engines: &[],
     },
     Work {
+        name: "raft-deep-crash",
+        kind: "raft",
+        about: "the catalog's Raft, scenario `deep-crash`",
+        subject: Subject::Raft("deep-crash"),
+        size: Size::Full,
+        counts: known(2_283_044, 36_962_796, 26),
+        engines: OURS,
+        slow_engines: &[],
+    },
+    Work {
         name: "raft-once",
         kind: "raft",
         about: "the catalog's Raft, scenario `deep-crash`, each message at most once",
@@ -329,6 +367,36 @@ pub const WORKS: &[Work] = &[
         size: Size::Full,
         counts: None,
         engines: ADAPTED_LARGE,
+        slow_engines: &[],
+    },
+    Work {
+        name: "commit-point",
+        kind: "gallery",
+        about: "the gallery's commit point of MongoDB, a transition system",
+        subject: Subject::Gallery("commit-point"),
+        size: Size::Long,
+        counts: None,
+        engines: THREADS,
+        slow_engines: &[],
+    },
+    Work {
+        name: "paxos-commit",
+        kind: "gallery",
+        about: "the gallery's Paxos Commit, a transition system",
+        subject: Subject::Gallery("paxos-commit"),
+        size: Size::Long,
+        counts: None,
+        engines: THREADS,
+        slow_engines: &[],
+    },
+    Work {
+        name: "snapshot-store",
+        kind: "gallery",
+        about: "the gallery's snapshot-isolated store, a transition system",
+        subject: Subject::Gallery("snapshot-store"),
+        size: Size::Long,
+        counts: None,
+        engines: THREADS,
         slow_engines: &[],
     },
 ];

@@ -84,7 +84,7 @@ fn every_engine_counts_the_same_in_the_small_sizes() {
         // The table uses two threads only on large workloads, but the counts must agree on all.
         let engines = others.chain([Engine::TwoThreads]);
         let rows: Vec<Row> =
-            engines.map(|engine| Row { engine, outcome: search(work.subject, engine) }).collect();
+            engines.map(|engine| Row::new(engine, search(work.subject, engine))).collect();
         for row in &rows {
             assert!(row.measured().is_some(), "{}: {row:?}", work.name);
         }
@@ -96,7 +96,7 @@ fn every_engine_counts_the_same_in_the_small_sizes() {
 fn spin_counts_the_same_where_it_is_installed() {
     let engine = Engine::Spin;
     let work = WORKS.iter().find(|work| work.name == "two-phase-5").expect("a work");
-    let row = Row { engine, outcome: search(work.subject, engine) };
+    let row = Row::new(engine, search(work.subject, engine));
     match &row.outcome {
         Outcome::Measured(_) => assert_eq!(differences(work, &[row]), [""; 0]),
         Outcome::Unavailable { why } => assert!(why.contains("apt-get install"), "{why}"),
@@ -155,7 +155,7 @@ fn invalid_requests_get_a_one_line_error() {
     let table: [(&str, &[&str]); 3] = [
         ("bench paxo", &["no workload `paxo`", "paxos, paxos-canonical", "paxos-2, paxos-3"]),
         ("bench register-whole", &["pass --long", "--list"]),
-        ("bench --row paxos-2 none", &["no engine `none`", "splitbrain-2, plain"]),
+        ("bench --row paxos-2 none", &["no engine `none`", "splitbrain-2, symmetry-2"]),
     ];
     for (arguments, words) in table {
         let (out, err, code) = run_command(arguments);

@@ -75,7 +75,7 @@ pub fn explore<P: Protocol>(
 ) -> Result<Exploration<P>, String> {
     limits.only.as_deref().map_or(Ok(()), |only| scenario.promised(only))?;
     scenario.nodes_called(&limits.alike)?;
-    let system = scenario.system();
+    let (system, limits) = (scenario.system(), &limits.for_protocol(&scenario.protocol));
     let search = |observer: &mut dyn Observer| by_best_search(&system, limits, observer);
     // A checkpoint, or another worker, needs the search to end between two batches.
     let explored = match limits.needs_keys() {
@@ -139,6 +139,7 @@ pub fn way<P: Protocol>(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Vec<Step<P>>, String> {
+    let limits = &limits.for_protocol(&scenario.protocol);
     Ok(typed_steps(&packed::way(&scenario.system(), limits, observer)?))
 }
 
@@ -253,6 +254,12 @@ pub struct Limits {
 }
 
 impl Limits {
+    /// Returns these limits with one thread, if the protocol needs that.
+    fn for_protocol(&self, protocol: &impl Protocol) -> Limits {
+        let threads = if protocol.needs_one_thread() { 1 } else { self.threads };
+        Limits { threads, ..self.clone() }
+    }
+
     /// Returns whether these options need the packed search.
     fn needs_keys(&self) -> bool {
         self.checkpoint.is_some() || self.peers.is_some()

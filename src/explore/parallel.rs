@@ -34,7 +34,9 @@ pub(super) fn for_each<T: Send>(
     for item in items {
         locked.push(Mutex::new(item));
     }
-    run(phase, threads, locked.len(), &|at| work(at, &mut locked[at].lock().expect("it is locked once")));
+    run(phase, threads, locked.len(), &|at| {
+        work(at, &mut locked[at].lock().expect("it is locked once"))
+    });
 }
 
 /// Calls `work` with each item and each turn below `turns`, in order for each item. An item may
@@ -47,7 +49,9 @@ pub(super) fn in_turns<T: Send>(
     work: &(dyn Fn(usize, &mut T) + Sync),
 ) {
     if threads == 1 || threads >= items.len() {
-        return for_each(phase, threads, items, &|_, it| (0..turns).for_each(|turn| work(turn, it)));
+        return for_each(phase, threads, items, &|_, it| {
+            (0..turns).for_each(|turn| work(turn, it))
+        });
     }
     let queue = Mutex::new(items.iter_mut().map(|item| (0, item)).collect::<VecDeque<_>>());
     let queue = || queue.lock().expect("no work is done under the lock");
@@ -159,8 +163,4 @@ impl Threads {
     pub(crate) fn for_items(self, items: usize, least: usize) -> usize {
         if items >= least || self.forced { self.count } else { 1 }
     }
-}
-
-impl crate::system::untyped::AnyScenario {
-    pub(crate) fn has_parallel_handlers(&self) -> bool { true }
 }

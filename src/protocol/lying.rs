@@ -231,6 +231,10 @@ impl<P: Protocol> Protocol for WithLiars<P> {
         Self::timer_in(timer).is_some_and(|timer| self.honest.is_work(&timer))
     }
 
+    fn needs_one_thread(&self) -> bool {
+        self.honest.needs_one_thread()
+    }
+
     fn leaves_out(&self) -> Option<String> {
         self.honest.leaves_out()
     }

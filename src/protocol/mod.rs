@@ -351,6 +351,13 @@ pub trait Protocol: Data {
         None
     }
 
+    /// Returns whether a search must call all handlers on one thread, because they keep running
+    /// processes there, or depend on the order of the calls.
+    #[doc(hidden)]
+    fn needs_one_thread(&self) -> bool {
+        false
+    }
+
     /// Returns the protocol as a transition system, if it is one.
     #[doc(hidden)]
     fn as_transitions(&self) -> Option<&dyn Steps<Self>> {

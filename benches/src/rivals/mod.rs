@@ -64,9 +64,22 @@ impl<M> Searched for M where
 /// # Errors
 /// If a property is violated.
 pub fn count<M: Searched>(model: M, order: Order) -> Result<Counts, String> {
-    let builder = model.checker().threads(1);
+    count_on_threads(model, order, 1)
+}
+
+/// Like [`count`], on several threads.
+///
+/// # Errors
+/// If a property is violated.
+pub fn count_on_threads<M: Searched>(
+    model: M,
+    order: Order,
+    threads: usize,
+) -> Result<Counts, String> {
+    let builder = model.checker().threads(threads);
     match order {
-        Order::BreadthFirst => counted(&builder.spawn_bfs().join(), true),
+        // With several threads, the search is only roughly breadth first.
+        Order::BreadthFirst => counted(&builder.spawn_bfs().join(), threads == 1),
         Order::DepthFirst => counted(&builder.spawn_dfs().join(), false),
     }
 }

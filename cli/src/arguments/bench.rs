@@ -14,7 +14,7 @@ pub struct Bench {
     /// Include the benchmarks that take minutes
     #[arg(long, conflicts_with = "short")]
     pub long: bool,
-    /// Run each row N times and report the fastest
+    /// Run each row N times and report the median
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     pub repeat: u16,
     /// Skip the other checkers

@@ -257,6 +257,10 @@ impl<P: Program> Protocol for Process<P> {
         Some(action.to_string())
     }
 
+    fn needs_one_thread(&self) -> bool {
+        true
+    }
+
     fn leaves_out(&self) -> Option<String> {
         Some(format!(
             "a wiped node reuses the identities of its connections; \

@@ -65,10 +65,10 @@ impl Values<'_> {
                 orbits.extend((!images.is_empty()).then_some(images));
             }
         }
-        let threads = if self.scenario.has_parallel_handlers() { threads } else { Threads::ONE };
         for calls in calls.iter().as_slice().chunks(AT_ONCE) {
             let threads = threads.for_items(calls.len(), PARALLEL_FROM);
-            let outputs = parallel::map("handlers", threads, calls.len(), &|nth| self.call(calls[nth]));
+            let outputs =
+                parallel::map("handlers", threads, calls.len(), &|nth| self.call(calls[nth]));
             for (&call, outputs) in calls.iter().zip(outputs) {
                 self.cache(tables, call, outputs);
             }
@@ -124,7 +124,12 @@ impl Values<'_> {
     }
 
     /// Interns the results of a call.
-    fn cache(&mut self, tables: &mut Tables, (at, local, cause): Call, outputs: Vec<HandlerOutput>) {
+    fn cache(
+        &mut self,
+        tables: &mut Tables,
+        (at, local, cause): Call,
+        outputs: Vec<HandlerOutput>,
+    ) {
         let step = self.seen_step(NodeId::at(at), cause);
         self.handler_calls += u64::from(step.act.is_handled());
         let is_impure = outputs.iter().any(|output| output.differs.is_some());
@@ -205,7 +210,8 @@ impl Values<'_> {
         }
         for pairs in pairs.iter().as_slice().chunks(AT_ONCE) {
             let threads = threads.for_items(pairs.len(), PARALLEL_FROM);
-            let results = parallel::map("monitors", threads, pairs.len(), &|nth| self.observe(pairs[nth]));
+            let results =
+                parallel::map("monitors", threads, pairs.len(), &|nth| self.observe(pairs[nth]));
             for (&(watches, observed), after) in pairs.iter().zip(results) {
                 let after = self.watch(tables, after);
                 tables.observations.put(watches, observed, after);

@@ -137,9 +137,7 @@ impl CheckedParts {
         self.by_world
             || self.by_node && !known(&self.locals[node], local as usize)
             || tables.broken[watches] && !known(&self.watches, watches)
-            || (self.by_nodes || goals_open)
-                && moved()
-                && !tuples.contains(state.locals(tables))
+            || (self.by_nodes || goals_open) && moved() && !tuples.contains(state.locals(tables))
             || self.by_quiet
                 && is_quiet(tables, state.layout, state.key)
                 && (!self.quiet.contains(state.at_rest(tables))
@@ -174,7 +172,11 @@ impl CheckedParts {
     }
 
     /// Returns whether the step to a state would set [`came_to_rest`](Self::came_to_rest).
-    pub(super) fn comes_to_rest<W: Word>(&self, tables: &Tables, state: &CheckedState<'_, W>) -> bool {
+    pub(super) fn comes_to_rest<W: Word>(
+        &self,
+        tables: &Tables,
+        state: &CheckedState<'_, W>,
+    ) -> bool {
         self.by_quiet
             && !self.came_to_rest
             && is_quiet(tables, state.layout, state.key)

@@ -441,7 +441,11 @@ impl<'a, W: Word> Expansion<'a, W> {
             return;
         }
         if action.count == 0 {
-            return self.miss(Miss::Outcomes { node: at.node as u8, slot: at.slot, action: number });
+            return self.miss(Miss::Outcomes {
+                node: at.node as u8,
+                slot: at.slot,
+                action: number,
+            });
         }
         let outcomes = at.place.outcomes_of(action);
         if !awake && self.is_asleep(at.node, extra, outcomes) {

@@ -3,8 +3,8 @@
 use crate::explore::Limits;
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::visited::Visited;
-use crate::explore::parallel::Threads;
 use crate::explore::packed::wide::Wide;
+use crate::explore::parallel::Threads;
 
 /// Below this number of states, a layout uses all bits of a word, so that it rarely changes. Above
 /// it, layouts are narrow to save memory.
@@ -118,7 +118,13 @@ impl FoundStates {
         true
     }
 
-    fn repack(&mut self, layout: Layout, width: u32, fingerprint_bits: Option<u32>, threads: usize) {
+    fn repack(
+        &mut self,
+        layout: Layout,
+        width: u32,
+        fingerprint_bits: Option<u32>,
+        threads: usize,
+    ) {
         let states = std::mem::replace(self, FoundStates::none());
         *self = in_any_width!(states, visited => match width {
             u64::BITS => FoundStates::Narrow(again(visited, layout, fingerprint_bits, threads)),

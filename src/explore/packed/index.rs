@@ -127,7 +127,9 @@ impl Index {
             }
             // The key list may have been truncated.
             match self.number(cell, hash) {
-                Some(number) if number < keys.len() && keys.get(number) == key => return Ok(number),
+                Some(number) if number < keys.len() && keys.get(number) == key => {
+                    return Ok(number);
+                }
                 _ => at = self.next(at),
             }
         }

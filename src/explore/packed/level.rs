@@ -406,7 +406,9 @@ impl Core<'_> {
             return Ok(fits);
         }
         room.team.iter_mut().for_each(Worker::begin_renaming);
-        self.until_complete("rename", layout, values, room, threads, &|tables, it| it.rename(tables, layout))
+        self.until_complete("rename", layout, values, room, threads, &|tables, it| {
+            it.rename(tables, layout)
+        })
     }
 
     /// Stores and checks the new successors that [`expand_batch`](Self::expand_batch) has found.

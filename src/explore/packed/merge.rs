@@ -141,11 +141,14 @@ impl Core<'_> {
         threads: usize,
     ) -> Result<(), String> {
         if self.scenario.boundary.is_some() {
-            parallel::for_each("constraint", threads, team, &|_, it| self.find_outsiders(visited, values, it));
+            parallel::for_each("constraint", threads, team, &|_, it| {
+                self.find_outsiders(visited, values, it)
+            });
             team.iter_mut().find_map(|worker| worker.asymmetry.take()).map_or(Ok(()), Err)?;
         }
         let (base, end) = (visited.len(), team.last().expect("a worker").states.end);
-        let lists: Vec<_> = team.iter().map(|it| (&it.candidates.keys[..], &it.outside[..])).collect();
+        let lists: Vec<_> =
+            team.iter().map(|it| (&it.candidates.keys[..], &it.outside[..])).collect();
         let (mut first, mut stop) = (base, end);
         for (fresh, worker) in visited.admit(&lists, threads).into_iter().zip(&mut *team) {
             if let Some(most) = most
@@ -158,7 +161,9 @@ impl Core<'_> {
             first += fresh.len();
             worker.new.fresh = fresh;
         }
-        parallel::for_each("new states", threads, team, &|_, worker| self.prepare(visited, worker, stop));
+        parallel::for_each("new states", threads, team, &|_, worker| {
+            self.prepare(visited, worker, stop)
+        });
         let checked = self.check_batch(visited, values, team, stop, threads)?;
         if checked < stop {
             team.iter_mut().for_each(|worker| self.prepare(visited, worker, checked));
@@ -270,7 +275,7 @@ impl Core<'_> {
         threads: usize,
     ) -> Result<usize, String> {
         let mut due = self.due_checks(visited, team);
-        if threads > 1 && (due.len() >= PARALLEL_FROM || self.limits.force_parallel) && self.scenario.has_parallel_handlers() {
+        if threads > 1 && (due.len() >= PARALLEL_FROM || self.limits.force_parallel) {
             let matters = parallel::map("invariants", threads, due.len(), &|nth| {
                 let DueCheck { check, key, node, may_matter, .. } = due[nth];
                 let Check::Successor { stored, .. } = check else { return false };
@@ -305,7 +310,11 @@ impl Core<'_> {
     }
 
     /// Returns the workers' checks, except those of successors whose parts were all checked before.
-    fn due_checks<W: Word>(&mut self, visited: &Visited<W>, team: &[Worker<W>]) -> Vec<DueCheck<W>> {
+    fn due_checks<W: Word>(
+        &mut self,
+        visited: &Visited<W>,
+        team: &[Worker<W>],
+    ) -> Vec<DueCheck<W>> {
         let (mut due, goals_open) = (Vec::new(), !self.goals_open.is_empty());
         for Worker { candidates, new, .. } in team {
             for &(from, check) in &new.checks {

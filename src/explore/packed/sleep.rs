@@ -270,7 +270,12 @@ impl<W: Word> Asleep<W> {
     }
 
     /// Converts all sleep sets to another layout.
-    pub(super) fn again<V: Word>(mut self, from: &Layout, to: &Layout, threads: usize) -> Asleep<V> {
+    pub(super) fn again<V: Word>(
+        mut self,
+        from: &Layout,
+        to: &Layout,
+        threads: usize,
+    ) -> Asleep<V> {
         let (old, form) = (self.form, Form::of(to));
         parallel::for_each("repack", threads, self.pieces.make_contiguous(), &|_, (_, bytes)| {
             let states = bytes.len() / old.size();

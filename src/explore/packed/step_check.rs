@@ -5,7 +5,6 @@
 //! once for each combination of the parts that it reads, and the specification once for each pair
 //! of abstract states.
 
-
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 

@@ -9,8 +9,7 @@ use crate::explore::packed::place::held_bit;
 use crate::explore::packed::rows::{Rows, Slim};
 use crate::explore::packed::sleep::bits;
 use crate::explore::packed::tables::{
-    Action, ActionOutcome, Class, Extra, FORBIDDEN, LOOP, OUTSIDE, TICKS, Tables, UNKNOWN,
-    UNSEEN,
+    Action, ActionOutcome, Class, Extra, FORBIDDEN, LOOP, OUTSIDE, TICKS, Tables, UNKNOWN, UNSEEN,
 };
 use crate::explore::packed::values::{Cause, Cost, HandlerAnswer, Values};
 use crate::explore::parallel::Threads;
@@ -149,7 +148,8 @@ impl WantsOutcomes {
             WantsOutcomes::No => false,
             WantsOutcomes::Yes => true,
             WantsOutcomes::IfAllowed(ledger) => {
-                guard == 0 && (cost == 0 || costs.get(ledger, cost).is_some_and(|it| it < FORBIDDEN))
+                guard == 0
+                    && (cost == 0 || costs.get(ledger, cost).is_some_and(|it| it < FORBIDDEN))
             }
         }
     }

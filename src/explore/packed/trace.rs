@@ -127,7 +127,8 @@ impl Core<'_> {
     /// Returns the canonical form of a state, and the renaming that produces it.
     fn stored_as<W: Word>(&self, layout: &Layout, key: W) -> Option<(W, u16)> {
         let Some(forms) = &self.tables.forms else { return Some((key, 0)) };
-        let CanonicalState { key, by, .. } = forms.canonical_form(layout, key, &mut Misses::default())?;
+        let CanonicalState { key, by, .. } =
+            forms.canonical_form(layout, key, &mut Misses::default())?;
         Some((key, by))
     }
 

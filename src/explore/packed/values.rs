@@ -22,9 +22,7 @@ use crate::scenario::budget::{Bound, Charge, Ledger};
 use crate::scenario::{Offered, To};
 use crate::system::monitors::Shown;
 use crate::system::situation::{MailFate, Situation};
-use crate::system::untyped::{
-    AnyAct, AnyNode, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value,
-};
+use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value};
 
 /// The interned values of one search.
 pub(super) struct Values<'a> {

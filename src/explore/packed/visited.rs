@@ -182,9 +182,14 @@ impl<W: Word> Visited<W> {
             StoredAs::Prints { bits, prints, ahead } => {
                 let (mut rooms, mut printed) = (vec![Vec::new(); lists.len()], Vec::new());
                 let (bits, layout) = (*bits, &self.layout);
-                parallel::for_each("fingerprints", threads, &mut rooms, &|at, room: &mut Vec<u128>| {
-                    *room = lists[at].0.iter().map(|&key| layout.print(key, bits)).collect();
-                });
+                parallel::for_each(
+                    "fingerprints",
+                    threads,
+                    &mut rooms,
+                    &|at, room: &mut Vec<u128>| {
+                        *room = lists[at].0.iter().map(|&key| layout.print(key, bits)).collect();
+                    },
+                );
                 for (room, &(_, skipped)) in rooms.iter().zip(lists) {
                     printed.push((&room[..], skipped));
                 }

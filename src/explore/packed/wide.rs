@@ -85,7 +85,11 @@ impl<const N: usize> Word for Wide<N> {
         room: &'a mut Vec<u64>,
     ) -> &'a [u64] {
         let words = words.iter().enumerate();
-        room.extend(words.map(|(at, word)| if skipped.get(at) == Some(&true) { 0 } else { tree.fold(&word.0) }));
+        room.extend(
+            words.map(
+                |(at, word)| if skipped.get(at) == Some(&true) { 0 } else { tree.fold(&word.0) },
+            ),
+        );
         room
     }
 

@@ -50,6 +50,7 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn describe_choices(&self, node: &AnyState) -> Option<String>;
     fn is_work(&self, timer: &Value) -> bool;
     fn learns(&self) -> Option<bool>;
+    fn needs_one_thread(&self) -> bool;
     fn leaves_out(&self) -> Option<String>;
     fn assumes(&self) -> Option<String>;
     fn scheduled_like(&self, saved: &AnyProtocol) -> Option<AnyProtocol>;
@@ -170,6 +171,10 @@ impl Protocol for AnyProtocol {
 
     fn learns(&self) -> Option<bool> {
         self.0.learns()
+    }
+
+    fn needs_one_thread(&self) -> bool {
+        self.0.needs_one_thread()
     }
 
     fn leaves_out(&self) -> Option<String> {

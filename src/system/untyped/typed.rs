@@ -190,6 +190,10 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.scenario.protocol.learns()
     }
 
+    fn needs_one_thread(&self) -> bool {
+        self.scenario.protocol.needs_one_thread()
+    }
+
     fn leaves_out(&self) -> Option<String> {
         self.scenario.protocol.leaves_out()
     }

@@ -309,7 +309,9 @@ fn fault_snapshots(tables: &Tables, at: usize) -> Vec<(u32, bool)> {
             match ActionKind::of(place.actions[action as usize].what) {
                 ActionKind::Letter(MailFate::Drop, _) => snapshot.push((head.local, true)),
                 ActionKind::Letter(MailFate::Duplicate, _) => snapshot.push((head.local, false)),
-                ActionKind::Letter(MailFate::Deliver, _) | ActionKind::Input(_) | ActionKind::Call(_) => {}
+                ActionKind::Letter(MailFate::Deliver, _)
+                | ActionKind::Input(_)
+                | ActionKind::Call(_) => {}
             }
         }
     }

@@ -21,8 +21,8 @@ use crate::explore::packed::level::{BATCH, BatchRoom, Core, Halt};
 use crate::explore::packed::parents::Parents;
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::Values;
-use crate::explore::parallel::Threads;
 use crate::explore::packed::visited::Visited;
+use crate::explore::parallel::Threads;
 use crate::observer::Observer;
 use crate::scenario::invariant::Violation;
 

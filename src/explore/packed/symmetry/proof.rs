@@ -304,7 +304,8 @@ impl Values<'_> {
     ) -> Vec<(u32, u32)> {
         let (Some(names), Some(forms)) = (&self.names, &tables.forms) else { return Vec::new() };
         let image = |orbits: &Orbits, id, by| orbits.image(&names.group, 0, id, by);
-        let pair = |by| (image(&forms.watches, watches, by), image(&names.observations, observed, by));
+        let pair =
+            |by| (image(&forms.watches, watches, by), image(&names.observations, observed, by));
         (0..names.group.len() as u16).map(pair).collect()
     }
 
