@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
 
+use splitbrain_cli::inside::Stopwatch;
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Metadata, Subscriber};
@@ -21,7 +21,7 @@ pub fn timed<T>(search: impl FnOnce() -> T) -> (T, ParallelPhases) {
 /// Adds up the times of the spans called `parallel`, which are never nested.
 #[derive(Default)]
 struct PhaseTimer {
-    current: Mutex<Option<(PhaseName, Instant)>>,
+    current: Mutex<Option<(PhaseName, Stopwatch)>>,
     phases: Mutex<ParallelPhases>,
 }
 
@@ -44,14 +44,14 @@ impl Subscriber for PhaseTimer {
     fn new_span(&self, span: &Attributes<'_>) -> Id {
         let mut name = PhaseName::default();
         span.record(&mut name);
-        *self.current.lock().expect("no panic") = Some((name, Instant::now()));
+        *self.current.lock().expect("no panic") = Some((name, Stopwatch::start()));
         Id::from_u64(1)
     }
 
     fn exit(&self, _: &Id) {
         if let Some((PhaseName(name), start)) = self.current.lock().expect("no panic").take() {
             let mut phases = self.phases.lock().expect("no panic");
-            *phases.entry(name).or_default() += start.elapsed().as_secs_f64();
+            *phases.entry(name).or_default() += start.seconds();
         }
     }
 

@@ -455,8 +455,8 @@ impl<'a, W: Word> Expansion<'a, W> {
             self.transitions += outcomes.len() as u64;
             return;
         }
-        for nth in 0..outcomes.len() {
-            self.take_outcome(at, (number, nth as u32), &outcomes[nth], ledger);
+        for (nth, outcome) in outcomes.iter().enumerate() {
+            self.take_outcome(at, (number, nth as u32), outcome, ledger);
         }
     }
 

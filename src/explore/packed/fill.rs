@@ -10,7 +10,7 @@ use crate::explore::packed::large::miss_log::log_misses;
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::place::NodeValues;
 use crate::explore::packed::rows::Slim;
-use crate::explore::packed::tables::{Action, Extra, LOOP, PlaceTable, Tables, UNKNOWN, VOID};
+use crate::explore::packed::tables::{Action, Extra, LOOP, PlaceTable, SlotHead, Tables, UNKNOWN, VOID};
 use crate::explore::packed::templates::{ActionKind, Need, Template, WantsOutcomes, id};
 use crate::explore::packed::values::{Calls, Values};
 use crate::explore::parallel::{self, Threads};
@@ -162,11 +162,7 @@ impl NodeFiller<'_> {
         match miss {
             Miss::Target { slot, action, nth, .. } => self.find_target(slot, action, nth),
             Miss::Arrival { slot, batch, .. } => self.find_arrival(slot, batch),
-            Miss::Actions { slot, ledger, .. } => {
-                if self.table.heads[slot as usize].actions == UNKNOWN {
-                    self.list_actions(slot, ledger)?;
-                }
-            }
+            Miss::Actions { slot, ledger, .. } => self.list_actions(slot, ledger)?,
             Miss::Input { slot, input, .. } => {
                 let head = &self.table.heads[slot as usize];
                 if self.table.inputs.get(head.inputs, input).is_none() {
@@ -224,7 +220,9 @@ impl NodeFiller<'_> {
     /// `ledger`.
     fn list_actions(&mut self, slot: u32, ledger: u32) -> Option<()> {
         let (local, mail) = self.place.parts(slot);
-        let up = self.table.heads[slot as usize].up;
+        let SlotHead { actions: UNKNOWN, up, .. } = self.table.heads[slot as usize] else {
+            return Some(());
+        };
         let (outcomes, inputs) = match ledger {
             UNKNOWN => (WantsOutcomes::No, &[][..]),
             _ => {

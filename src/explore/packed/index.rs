@@ -348,15 +348,15 @@ impl Index {
         let mut hashes = [0; AT_ONCE];
         for start in numbers.clone().step_by(AT_ONCE) {
             let (hashes, mut read) = (&mut hashes[..AT_ONCE.min(numbers.end - start)], 0);
-            for nth in 0..hashes.len() {
-                hashes[nth] = keys.get(start + nth).hash();
+            for (nth, hash) in hashes.iter_mut().enumerate() {
+                *hash = keys.get(start + nth).hash();
             }
             for &hash in &*hashes {
                 read |= self.cells[self.home(hash)].load(Relaxed);
             }
             std::hint::black_box(read);
-            for nth in 0..hashes.len() {
-                let (cell, mut at) = (self.cell(hashes[nth], start + nth), self.home(hashes[nth]));
+            for (nth, &hash) in hashes.iter().enumerate() {
+                let (cell, mut at) = (self.cell(hash, start + nth), self.home(hash));
                 while self.cells[at].load(Relaxed) != 0 || !self.occupy(at, cell, shared) {
                     at = self.next(at);
                 }

@@ -271,8 +271,8 @@ impl Layout {
     #[inline]
     pub(super) fn again<W: Word, V: Word>(&self, key: W, to: &Layout) -> V {
         let (to, mut again) = (&to.fields[..self.fields.len()], V::default());
-        for at in 0..to.len() {
-            again = again.flipped(to[at], key.field(self.fields[at]));
+        for (at, &field) in to.iter().enumerate() {
+            again = again.flipped(field, key.field(self.fields[at]));
         }
         again
     }

@@ -104,8 +104,8 @@ impl CanonicalForms {
     fn least<W: Word>(&self, layout: &Layout, key: W, misses: &mut Misses) -> Option<(u16, usize)> {
         let nodes = self.nodes.len();
         let mut kinds = [0; MOST_NODES];
-        for node in 0..nodes {
-            kinds[node] = self.nodes[node].kinds[key.field(layout.field(node)) as usize];
+        for (node, forms) in self.nodes.iter().enumerate() {
+            kinds[node] = forms.kinds[key.field(layout.field(node)) as usize];
         }
         let mut pattern = 0;
         for node in (0..nodes).rev() {
@@ -174,8 +174,8 @@ impl CanonicalForms {
         if by != 0 {
             let ids = self.ids(layout, key, by, misses)?;
             key = W::default();
-            for field in 0..self.nodes.len() + 2 {
-                key = key.flipped(layout.field(field), ids[field]);
+            for (at, &field) in layout.fields().iter().enumerate() {
+                key = key.flipped(field, ids[at]);
             }
         }
         Some(CanonicalState { key, by, stands_for: (self.group.len() / same) as u64 })
