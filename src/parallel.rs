@@ -1,8 +1,12 @@
 //! Runs the parts of a search on several threads.
 //!
-//! All searches of a process share rayon's current pool, which starts when it is first needed.
+//! All searches of a process share rayon's current pool, which starts when it is first needed. Each
+//! function takes the name of the search's `phase`, for tracing.
 
+use std::collections::VecDeque;
 use std::error::Error;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use splitbrain_invariants::interrupt::{Interrupt, abandon};
@@ -11,9 +15,16 @@ use splitbrain_invariants::interrupt::{Interrupt, abandon};
 /// which fits there also fits in the pool.
 const STACK_BYTES: usize = 8 << 20;
 
-/// Returns the number of threads that this process can run at once.
-pub(crate) fn cores() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
+/// The number of parts per thread. Having several lets a fast thread take over from a slow one.
+const PARTS_PER_THREAD: usize = 4;
+
+/// How often a thread yields while others finish, before it goes to sleep. Phases are
+/// short, and waking a thread takes longer than many of them.
+const YIELDS: usize = 2_000;
+
+/// Returns the number of parts into which to split work for `threads` threads.
+pub(crate) fn parts(threads: usize) -> usize {
+    if threads > 1 { threads * PARTS_PER_THREAD } else { 1 }
 }
 
 /// Calls `work` once on this thread and `threads - 1` times in the pool, and waits for all calls.
@@ -21,10 +32,12 @@ pub(crate) fn cores() -> usize {
 ///
 /// The interrupt of this thread applies to every call. If one is interrupted or abandoned, or
 /// panics, this function unwinds in the same way.
-pub(crate) fn on_threads(threads: usize, work: &(dyn Fn() + Sync)) {
+pub(crate) fn on_threads(phase: &str, threads: usize, work: &(dyn Fn() + Sync)) {
     if threads <= 1 || !has_pool() {
         return work();
     }
+    // The benchmarks time this span to measure the serial share of a search.
+    let _span = tracing::trace_span!("parallel", phase).entered();
     let (interrupt, abandoned) = (Interrupt::current(), OnceLock::new());
     rayon::in_place_scope(|scope| {
         for _ in 1..threads {
@@ -67,18 +80,116 @@ impl<I: Iterator> WorkQueue<I> {
     }
 }
 
-/// Calls `work` with each item, on up to `threads` threads.
-pub(crate) fn for_each_on<I: ExactSizeIterator + Send>(
+/// Calls `work` with each item and its index, on up to `threads` threads.
+///
+/// If several calls unwind, the first item's unwinding is resumed, as it would be on one thread.
+pub(crate) fn for_each<T: Send>(
+    phase: &str,
     threads: usize,
-    items: I,
-    work: &(dyn Fn(I::Item) + Sync),
+    items: impl IntoIterator<Item = T>,
+    work: &(dyn Fn(usize, T) + Sync),
 ) {
-    let (threads, queue) = (threads.min(items.len()), WorkQueue::new(items));
-    on_threads(threads, &|| {
-        while let Some(item) = queue.take() {
-            work(item);
+    let mut cells = Vec::new();
+    for item in items {
+        cells.push(Mutex::new(Some(item)));
+    }
+    run(phase, threads, cells.len(), &|at| {
+        let item = cells[at].lock().expect("it is locked once").take();
+        work(at, item.expect("it is taken once"));
+    });
+}
+
+/// Calls `work` with each item and each turn below `turns`, in order for each item. An item may
+/// move between threads from turn to turn, so three items can keep two threads busy.
+pub(crate) fn in_turns<T: Send>(
+    phase: &str,
+    threads: usize,
+    items: &mut [T],
+    turns: usize,
+    work: &(dyn Fn(usize, &mut T) + Sync),
+) {
+    if threads == 1 || threads >= items.len() {
+        return for_each(phase, threads, items, &|_, it| {
+            (0..turns).for_each(|turn| work(turn, it))
+        });
+    }
+    let queue = Mutex::new(items.iter_mut().map(|item| (0, item)).collect::<VecDeque<_>>());
+    let queue = || queue.lock().expect("no work is done under the lock");
+    run(phase, threads, threads, &|_| {
+        let mut next = queue().pop_front();
+        while let Some((turn, item)) = next {
+            if turn < turns {
+                work(turn, item);
+                queue().push_back((turn + 1, item));
+            }
+            next = queue().pop_front();
         }
     });
+}
+
+/// Returns the result of `work` for each index below `count`, computed as by [`for_each`].
+pub(crate) fn map<T: Send>(
+    phase: &str,
+    threads: usize,
+    count: usize,
+    work: &(dyn Fn(usize) -> T + Sync),
+) -> impl Iterator<Item = T> + use<T> {
+    let each = count.div_ceil(parts(threads)).max(1);
+    let mut results = Vec::new();
+    results.resize_with(count.div_ceil(each), Vec::new);
+    for_each(phase, threads, &mut results, &|part, results| {
+        let mut done = Vec::with_capacity(each);
+        for at in part * each..count.min((part + 1) * each) {
+            done.push(work(at));
+        }
+        *results = done;
+    });
+    results.into_iter().flatten()
+}
+
+/// Writes `value` to each page of newly allocated memory, so that the threads share the page faults.
+pub(crate) fn touch_pages<T: Copy + Send + Sync>(threads: usize, memory: &mut [T], value: T) {
+    let page = (1 << 12) / size_of::<T>();
+    for_each("allocate", threads, memory.chunks_mut(16 * page), &|_, part| {
+        part.chunks_mut(page).for_each(|page| page[0] = value);
+    });
+}
+
+/// Calls `work` with each index below `count`.
+fn run(phase: &str, threads: usize, count: usize, work: &(dyn Fn(usize) + Sync)) {
+    let threads = threads.min(count);
+    if threads < 2 {
+        return (0..count).for_each(work);
+    }
+    let taken: Vec<AtomicBool> = (0..count).map(|_| AtomicBool::new(false)).collect();
+    let (started, finished) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let failures = Mutex::new(Vec::new());
+    let caller = std::thread::current().id();
+    on_threads(phase, threads, &|| {
+        // Each thread starts with the same items in every phase, so their data is in its cache. It
+        // then takes the items of other threads from the end.
+        let is_caller = std::thread::current().id() == caller;
+        let thread = if is_caller { 0 } else { 1 + started.fetch_add(1, Ordering::Relaxed) };
+        let (first, end) = (thread * count / threads, (thread + 1) * count / threads);
+        for at in (first..end).chain((0..first).rev()).chain((end..count).rev()) {
+            if !taken[at].swap(true, Ordering::Relaxed) {
+                if let Err(payload) = catch_unwind(AssertUnwindSafe(|| work(at))) {
+                    failures.lock().expect("pushing does not panic").push((at, payload));
+                }
+                finished.fetch_add(1, Ordering::Relaxed);
+            }
+        }
+        for _ in 0..YIELDS {
+            if finished.load(Ordering::Relaxed) == count {
+                break;
+            }
+            std::thread::yield_now();
+        }
+    });
+    let failures = failures.into_inner().expect("pushing does not panic");
+    if let Some((_, payload)) = failures.into_iter().min_by_key(|(at, _)| *at) {
+        resume_unwind(payload);
+    }
 }
 
 #[cfg(test)]
@@ -95,8 +206,31 @@ mod tests {
     fn each_item_is_visited_once() {
         for threads in [0, 1, 2, 8] {
             let mut items = vec![0; 100];
-            for_each_on(threads, items.iter_mut().zip(0..100), &|(item, at)| *item += at + 1);
+            for_each("test", threads, &mut items, &|at, item| *item += at + 1);
             assert_eq!(items, Vec::from_iter(1..=100));
+        }
+    }
+
+    #[test]
+    fn results_and_turns_keep_their_order() {
+        for threads in [1, 2, 3, 8] {
+            assert!(map("test", threads, 1_000, &|at| at * 2).eq((0..2_000).step_by(2)));
+            let mut items = vec![Vec::new(); 5];
+            in_turns("test", threads, &mut items, 50, &|turn, item| item.push(turn));
+            assert_eq!(items, vec![Vec::from_iter(0..50); 5]);
+        }
+    }
+
+    #[test]
+    fn the_first_item_that_is_abandoned_gives_the_reason() {
+        for threads in [1, 2, 8] {
+            let work = |at: usize, _| {
+                if at >= 30 {
+                    abandon(at.to_string());
+                }
+            };
+            let result = Interrupt::default().run(|| for_each("test", threads, 0..64, &work));
+            assert_eq!(result, Err("30".to_string()));
         }
     }
 
@@ -111,7 +245,10 @@ mod tests {
                 poll();
             }
         };
-        assert_eq!(interrupt.run(|| on_threads(2, &endless_in_the_pool)), Err("late".to_string()));
+        assert_eq!(
+            interrupt.run(|| on_threads("test", 2, &endless_in_the_pool)),
+            Err("late".to_string())
+        );
     }
 
     #[test]
@@ -122,7 +259,7 @@ mod tests {
                 abandon("not modelled".to_string());
             }
         };
-        let result = Interrupt::default().run(|| on_threads(3, &work));
+        let result = Interrupt::default().run(|| on_threads("test", 3, &work));
         assert_eq!(result, Err("not modelled".to_string()));
     }
 }

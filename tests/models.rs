@@ -5,11 +5,10 @@ use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
-use splitbrain::report::ExploreReport;
 use splitbrain::simulate::Campaign;
 
 use super::each::with_each;
-use super::threads::{comparable, on_any_threads};
+use super::threads::on_any_threads;
 use super::{catalog, most_states, thorough};
 
 fn requests(model: &dyn AnyModel, engine: Engine) -> Vec<Request> {
@@ -45,9 +44,7 @@ fn every_model_has_the_same_report_on_any_number_of_threads() {
         for request in all.take(if thorough() { usize::MAX } else { 1 }) {
             let limits = Limits { states: Some(most_states() / 4), ..Limits::default() };
             on_any_threads(&format!("{} {request:?}", model.name()), &limits, |limits| {
-                let report = model.explore(&request, limits, &mut Undisturbed);
-                let report = report.expect("it is listed");
-                ExploreReport { searched: comparable(report.searched.clone()), ..report }
+                model.explore(&request, limits, &mut Undisturbed).expect("it is listed")
             });
         }
     });

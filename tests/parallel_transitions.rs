@@ -13,7 +13,7 @@ use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Enabled, Fairness, Scenario, StateStorage, Transitions, data};
 
 use super::cases;
-use super::threads::{comparable, on_any_threads};
+use super::threads::on_any_threads;
 
 /// A pseudorandom graph on the numbers below `size`. Each `Option` is a number with a special role.
 #[data]
@@ -133,8 +133,7 @@ fn observed<const COMPACT: bool>(
 ) -> (Exploration<Scrambled<COMPACT>>, Vec<String>) {
     let mut recorder = Recorder { reports: Vec::new(), stops_at };
     let explored = explore(scenario, limits, &mut recorder).expect("a valid scenario");
-    let searched = comparable(explored.searched.clone());
-    (Exploration { searched, ..explored }, recorder.reports)
+    (explored, recorder.reports)
 }
 
 fn sometimes<S: Strategy>(value: S) -> impl Strategy<Value = Option<S::Value>> {

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use splitbrain::Protocol;
 use splitbrain::Scenario;
 use splitbrain::engine::Undisturbed;
-use splitbrain::explore::{Exploration, Limits, Searched, explore};
+use splitbrain::explore::{Exploration, Limits, explore};
 
 /// Runs a search with 1, 2, 3 and 8 threads, which divide even the smallest batches. Asserts that
 /// the results are equal, and returns the first.
@@ -25,12 +25,6 @@ pub fn explore_on_any_threads<P: Protocol>(
     limits: &Limits,
 ) -> Exploration<P> {
     on_any_threads(&scenario.name, limits, |limits| {
-        let explored = explore(scenario, limits, &mut Undisturbed).expect("a valid scenario");
-        Exploration { searched: comparable(explored.searched.clone()), ..explored }
+        explore(scenario, limits, &mut Undisturbed).expect("a valid scenario")
     })
-}
-
-/// Removes the size of the packed search's tables, which depends on the number of threads.
-pub fn comparable(searched: Searched) -> Searched {
-    Searched { bytes: if searched.packed { 0 } else { searched.bytes }, ..searched }
 }

@@ -11,7 +11,7 @@ use splitbrain::engine::{DiskUse, Interrupt, Observer, Progress};
 use splitbrain::explore::estimate;
 use splitbrain::simulate::Books;
 use splitbrain::testing::Cutoff;
-use splitbrain::testing::memory::{allowed, resident};
+use splitbrain::testing::memory::{allowed, cores, resident};
 
 use crate::arguments::ResourceLimits;
 use crate::campaign_file::CampaignFile;
@@ -78,11 +78,6 @@ impl Stopwatch {
 pub fn processor() -> f64 {
     let spent = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
     spent.tv_sec as f64 + spent.tv_nsec as f64 / 1e9
-}
-
-/// Returns the number of available cores.
-pub(crate) fn cores() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// The limits on one piece of work.

@@ -25,7 +25,7 @@ use crate::explore::findings::{Findings, LOOK_EVERY, Parent};
 use crate::explore::liveness::state_graph::StateGraph;
 use crate::explore::mapped_steps::MappedSteps;
 use crate::explore::transition_worker::TransitionWorker;
-use crate::parallel::{WorkQueue, for_each_on, on_threads};
+use crate::parallel::{WorkQueue, for_each, on_threads};
 use crate::protocol::NodeId;
 use crate::protocol::node::asked;
 use crate::protocol::transitions::place_index::PlaceIndex;
@@ -208,7 +208,7 @@ impl TransitionBatch {
         }
         self.serial_until = self.serial_until.max(self.chunks[self.ready.end - 1].states.end);
         let index = stored.index(self.threads);
-        for_each_on(self.threads, self.chunks[..self.ready.start].iter(), &|chunk| {
+        for_each("insert", self.threads, self.chunks[..self.ready.start].iter(), &|_, chunk| {
             chunk.new.iter().for_each(|state| index.prefetch(state.hash));
             chunk.new.iter().for_each(|it| index.insert(it.hash, chunk.offset + it.place));
         });
@@ -244,7 +244,7 @@ impl TransitionBatch {
         let queue = WorkQueue::new(self.chunks[self.ready.clone()].iter_mut());
         let (taken, candidates) = (AtomicUsize::new(0), AtomicUsize::new(0));
         let is_over = AtomicBool::new(false);
-        on_threads(self.threads.min(self.ready.end), &|| {
+        on_threads("expand", self.threads.min(self.ready.end), &|| {
             let mut worker = TransitionWorker::new(context.scenario, context.any_state);
             let mut labeller = context.properties.map(|names| {
                 asked(|| Labeller::new(context.scenario, names, &mut *worker.expander)).ok()
@@ -291,7 +291,7 @@ impl TransitionBatch {
         let chunks = &self.chunks[self.ready.clone()];
         self.firsts.reset(chunks.iter().map(|chunk| chunk.candidates.len()).sum());
         let firsts = &self.firsts;
-        for_each_on(self.threads, chunks.iter().enumerate(), &|(at, chunk)| {
+        for_each("select", self.threads, chunks, &|at, chunk| {
             chunk.candidates.iter().for_each(|candidate| firsts.prefetch(candidate.hash));
             for (index, candidate) in chunk.candidates.iter().enumerate() {
                 let is_equal = |id: u32| {
@@ -309,7 +309,7 @@ impl TransitionBatch {
         self.new_ids.resize_with(self.firsts.cells().max(self.new_ids.len()), AtomicU32::default);
         let queue = WorkQueue::new(self.chunks[self.ready.clone()].iter_mut().enumerate());
         let (taken, is_over) = (AtomicUsize::new(0), AtomicBool::new(false));
-        on_threads(self.threads.min(self.ready.end), &|| {
+        on_threads("invariants", self.threads.min(self.ready.end), &|| {
             let mut worker = TransitionWorker::new(context.scenario, context.any_state);
             while !is_over.load(Relaxed)
                 && let Some((at, chunk)) = queue.take()
@@ -337,7 +337,7 @@ impl TransitionBatch {
             let (chunk, index) = chunk_and_index(id);
             (id != OUTSIDE).then(|| (first_numbers[chunk] + index) as u32)
         };
-        for_each_on(self.threads, chunks.iter_mut(), &|chunk| {
+        for_each("numbering", self.threads, chunks.iter_mut(), &|_, chunk| {
             let mut numbers = chunk.candidates.iter().map(number_of);
             chunk.transitions += numbers.clone().flatten().count() as u64;
             if let Some(graph) = &mut chunk.graph {

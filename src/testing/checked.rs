@@ -5,7 +5,6 @@ use std::time::Duration;
 use crate::counterexample::Counterexample;
 use crate::explain::Story;
 use crate::explore::{Limits, explore};
-use crate::parallel::cores;
 use crate::protocol::{Protocol, Saved};
 use crate::report::found::{of_failure, of_found};
 use crate::report::{explored_verdict, simulated_verdict};
@@ -14,6 +13,7 @@ use crate::shrink::Effort;
 use crate::simulate::{Campaign, Tally, simulate};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 use crate::testing::failure::failure_in_words;
+use crate::testing::memory::cores;
 use crate::testing::watch::CheckWatch;
 use crate::verdict::Verdict;
 

@@ -3,6 +3,7 @@
 
 use std::fs::read_to_string;
 use std::path::Path;
+use std::sync::OnceLock;
 
 /// Returns the resident memory of this process in bytes, if the system reports it.
 pub fn resident() -> Option<u64> {
@@ -19,13 +20,30 @@ pub fn allowed() -> Option<u64> {
     let [groups, limits, status] = ["cgroup", "limits", "status"]
         .map(|file| read_to_string(Path::new("/proc/self").join(file)).unwrap_or_default());
     let granted = left_by(Path::new("/sys/fs/cgroup"), &groups).unwrap_or(u64::MAX);
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let limited = usable_under_rlimits(&limits, &status, cores as u64).unwrap_or(u64::MAX);
+    let limited = usable_under_rlimits(&limits, &status, cores() as u64).unwrap_or(u64::MAX);
     Some(resident()? + limited.min(machine.min(granted) / 4 * 3))
 }
 
 /// The address space that a thread reserves: its stack, and an arena of glibc's allocator.
-const RESERVED_PER_THREAD: u64 = (2 + 64) << 20;
+const RESERVED_PER_THREAD: u64 = (8 + 64) << 20;
+
+/// Returns the number of threads that a check uses by default: one for each core, or only one if
+/// the threads would use up much of what the resource limits allow.
+pub fn cores() -> usize {
+    static CORES: OnceLock<usize> = OnceLock::new();
+    *CORES.get_or_init(|| {
+        let limits = read_to_string("/proc/self/limits").unwrap_or_default();
+        threads_under_rlimits(&limits, std::thread::available_parallelism().map_or(1, usize::from))
+    })
+}
+
+/// Returns `cores`, unless that many threads would reserve a quarter of a soft resource limit.
+fn threads_under_rlimits(limits: &str, cores: usize) -> usize {
+    let is_tight = |name| {
+        number_after(limits, name).is_some_and(|it| it / 4 < cores as u64 * RESERVED_PER_THREAD)
+    };
+    if is_tight("Max address space") || is_tight("Max data size") { 1 } else { cores }
+}
 
 /// Returns how much resident memory can be added under the soft resource limits, given the text of
 /// `/proc/self/limits` and `/proc/self/status`.
@@ -121,10 +139,22 @@ mod tests {
         };
         let mebibytes = |number: u64| (number << 20).to_string();
         assert_eq!(usable("unlimited", "unlimited", 2), None);
-        assert_eq!(usable(&mebibytes(798), "unlimited", 2), Some(200));
+        assert_eq!(usable(&mebibytes(816), "unlimited", 2), Some(200));
         assert_eq!(usable(&mebibytes(1_100), "unlimited", 64), Some(200));
         assert_eq!(usable(&mebibytes(798), &mebibytes(110), 2), Some(40));
         assert_eq!(usable(&mebibytes(50), "unlimited", 2), Some(0));
+    }
+
+    #[test]
+    fn a_tight_resource_limit_leaves_one_thread() {
+        let threads = |limit: &str, bytes: &str| {
+            threads_under_rlimits(&format!("{limit}  {bytes}  unlimited  bytes"), 16)
+        };
+        for limit in ["Max data size", "Max address space"] {
+            assert_eq!(threads(limit, "unlimited"), 16);
+            assert_eq!(threads(limit, "8000000000"), 16);
+            assert_eq!(threads(limit, "2000000000"), 1);
+        }
     }
 
     #[test]

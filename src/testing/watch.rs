@@ -9,8 +9,8 @@ use std::time::Duration;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{Observer, Progress};
-use crate::parallel::cores;
 use crate::testing::memory;
+use crate::testing::memory::cores;
 use crate::words::many;
 
 #[expect(clippy::disallowed_types, reason = "only for progress and limits")]

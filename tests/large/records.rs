@@ -173,7 +173,7 @@ fn impossible_checkpoints_are_refused() {
         let case = format!("{pointer} = {value}");
         search.assert_damaged(&changed(pointer, value), &case);
     }
-    for question in [&[12][..], &[0, 0], &[0x80; 20]] {
+    for question in [&[12][..], &[1, 11], &[2, 1, 0], &[0x80; 20]] {
         let result = search.resume(&resealed([earlier, &[[last, question].concat()]].concat()));
         assert!(result.is_err_and(|why| why.contains("checkpoint")), "{question:?}");
     }

@@ -7,6 +7,7 @@ use splitbrain::explore::Limits;
 use splitbrain::report::{CounterexampleReport, ExploreReport, SimulateReport};
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
+use splitbrain::testing::memory::cores;
 use splitbrain::{Evidence, Omission};
 
 #[cfg(feature = "dev-tools")]
@@ -14,7 +15,7 @@ use super::measured;
 use crate::arguments::{Bugs, ResourceLimits};
 use crate::print;
 use crate::print::bugs::{Explored, Row, Simulated};
-use crate::progress::{Stopwatch, Watch, cores, interrupted};
+use crate::progress::{Stopwatch, Watch, interrupted};
 use crate::session::{Problem, Session};
 
 /// Finds every bug with both engines.

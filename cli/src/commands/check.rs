@@ -6,12 +6,13 @@ use splitbrain::catalog::{AnyModel, BugInfo, Engine};
 use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
+use splitbrain::testing::memory::cores;
 
 use super::{Answer, explore, simulate};
 use crate::arguments::{CampaignFlags, Check, Invocation};
 use crate::print::check::{Overview, Summary};
 use crate::print::{Mood, Page, of};
-use crate::progress::{Stopwatch, cores, interrupted};
+use crate::progress::{Stopwatch, interrupted};
 use crate::session::{Problem, Session, exit};
 
 /// One scenario and the engine that checks it.

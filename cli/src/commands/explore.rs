@@ -8,13 +8,14 @@ use serde_json::json;
 use splitbrain::catalog::{AnyModel, Engine, Error, Request, choose_among};
 use splitbrain::explore::{Limits, Peers, has_checkpoint};
 use splitbrain::report::ExploreReport;
+use splitbrain::testing::memory::cores;
 use splitbrain::testing::memory::resident;
 
 use super::{Answer, advice, file_name};
 use crate::arguments::{Explore, Invocation, LargeSearchFlags, ResourceLimits, Saving};
 use crate::print::check::Summary;
 use crate::print::{self, Page};
-use crate::progress::{Watch, cores, memory_limit};
+use crate::progress::{Watch, memory_limit};
 use crate::session::{Problem, Session, code_of, exit};
 
 /// Explores a scenario, or opens it in Stateright's Explorer.

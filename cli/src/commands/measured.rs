@@ -7,11 +7,12 @@ use serde_json::json;
 use splitbrain::catalog::{AnyModel, BugInfo, Request};
 use splitbrain::counterexample::write_whole;
 use splitbrain::simulate::{Campaign, Guidance};
+use splitbrain::testing::memory::cores;
 
 use crate::arguments::{Bugs, ResourceLimits};
 use crate::print::command::Command;
 use crate::print::measured::{self, Compared, Found, Hits};
-use crate::progress::{Watch, cores, interrupted, processor};
+use crate::progress::{Watch, interrupted, processor};
 use crate::session::{Problem, Session, exit};
 
 /// The number of runs between two checks of whether enough have failed.

@@ -10,12 +10,13 @@ use splitbrain::counterexample::write_whole;
 use splitbrain::explain::Story;
 use splitbrain::explore::Limits;
 use splitbrain::report::SystemReport;
+use splitbrain::testing::memory::cores;
 
 use crate::arguments::ResourceLimits;
 use crate::print::command::Command;
 use crate::print::length;
 use crate::print::pages::{self, Figures, Picture};
-use crate::progress::{Watch, cores, interrupted};
+use crate::progress::{Watch, interrupted};
 use crate::session::{Problem, Session, exit};
 
 /// Writes the index to `path`, and the models' pages to the directory of the same name.

@@ -4,12 +4,13 @@ use serde_json::json;
 use splitbrain::catalog::{AnyModel, Engine, Request, choose_among};
 use splitbrain::counterexample::write_whole;
 use splitbrain::explore::Limits;
+use splitbrain::testing::memory::cores;
 
 use crate::arguments::{Format, Invocation, Reach};
 use crate::commands::explain::render;
 use crate::files::is_standard;
 use crate::print::{Mood, Page, length};
-use crate::progress::{Watch, cores, memory_limit};
+use crate::progress::{Watch, memory_limit};
 use crate::session::{Problem, Session, exit};
 
 /// Searches for the trace and prints it.

@@ -10,6 +10,7 @@ use splitbrain::counterexample::write_whole;
 use splitbrain::report::{FailureReport, SimulateReport};
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, Plans, Until};
+use splitbrain::testing::memory::cores;
 
 use super::{Answer, advice, file_name, guided, shards};
 use crate::arguments::{CampaignFlags, Invocation, ResourceLimits, Saving, Simulate};
@@ -19,7 +20,7 @@ use crate::print::check::Summary;
 use crate::print::command::Command;
 use crate::print::simulate::Context;
 use crate::print::{self, Page, measures, report, wording};
-use crate::progress::{Watch, cores};
+use crate::progress::Watch;
 use crate::session::{Problem, Session, code_of, exit};
 
 /// Simulates a scenario.

@@ -17,8 +17,9 @@ use splitbrain::catalog::Catalog;
 use splitbrain::engine::{Observer, Progress};
 use splitbrain::explore::Limits;
 use splitbrain::play::{PAGE, Play};
+use splitbrain::testing::memory::cores;
 
-use crate::progress::{Stopwatch, cores};
+use crate::progress::Stopwatch;
 use crate::session::Problem;
 use http::{Answer, Connection, response_head};
 

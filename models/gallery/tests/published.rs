@@ -10,7 +10,7 @@ use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 use splitbrain_gallery::catalog;
-use threads::{comparable, on_any_threads};
+use threads::on_any_threads;
 
 const PAGE: &str = include_str!("../../../docs/gallery.md");
 
@@ -156,9 +156,7 @@ fn every_scenario_and_bug_has_the_same_report_on_any_number_of_threads() {
             let request = Request { scenario: scenario.to_string(), bug, ..Request::default() };
             let limits = Limits { states: Some(5_000), ..Limits::default() };
             on_any_threads(&format!("{} {request:?}", model.name()), &limits, |limits| {
-                let report = model.explore(&request, limits, &mut Undisturbed);
-                let report = report.expect("a valid scenario");
-                ExploreReport { searched: comparable(report.searched.clone()), ..report }
+                model.explore(&request, limits, &mut Undisturbed).expect("a valid scenario")
             });
         }
     }

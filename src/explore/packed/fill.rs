@@ -10,10 +10,13 @@ use crate::explore::packed::large::miss_log::log_misses;
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::place::NodeValues;
 use crate::explore::packed::rows::Slim;
-use crate::explore::packed::tables::{Action, Extra, LOOP, PlaceTable, SlotHead, Tables, UNKNOWN, VOID};
+use crate::explore::packed::tables::{
+    Action, Extra, LOOP, PlaceTable, SlotHead, Tables, UNKNOWN, VOID,
+};
 use crate::explore::packed::templates::{ActionKind, Need, Template, WantsOutcomes, id};
 use crate::explore::packed::values::{Calls, Values};
-use crate::explore::parallel::{self, Threads};
+use crate::explore::threads::Threads;
+use crate::parallel;
 use crate::system::situation::fates;
 use crate::system::untyped::AnyScenario;
 

@@ -4,7 +4,7 @@ use crate::explore::Limits;
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::visited::Visited;
 use crate::explore::packed::wide::Wide;
-use crate::explore::parallel::Threads;
+use crate::explore::threads::Threads;
 
 /// Below this number of states, a layout uses all bits of a word, so that it rarely changes. Above
 /// it, layouts are narrow to save memory.

@@ -15,7 +15,7 @@ use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;
 
 use crate::explore::packed::key::{KeyList, Narrow};
-use crate::explore::parallel;
+use crate::parallel;
 
 /// Finds keys by hash. The caller owns the keys and passes them in.
 #[derive(Debug, Default)]
@@ -321,9 +321,9 @@ impl Index {
     /// Builds the index with a capacity of `most` keys.
     fn build<S: Narrow>(&mut self, keys: &KeyList<S>, most: usize, threads: usize) {
         self.allocate(most, threads);
-        let mut parts = vec![(); parallel::parts(threads)];
-        let each = keys.len().div_ceil(parts.len());
-        parallel::for_each("rehash", threads, &mut parts, &|part, ()| {
+        let parts = parallel::parts(threads);
+        let each = keys.len().div_ceil(parts);
+        parallel::for_each("rehash", threads, 0..parts, &|_, part| {
             self.add_distinct(keys, part * each..keys.len().min((part + 1) * each), threads > 1);
         });
     }

@@ -11,7 +11,7 @@ use std::fmt::Debug;
 use std::mem::MaybeUninit;
 
 use crate::explore::packed::tree::Tree;
-use crate::explore::parallel;
+use crate::parallel;
 
 /// An integer that holds a key.
 pub(super) trait Word: Copy + Eq + Default + Debug + Send + Sync + 'static {
@@ -421,8 +421,8 @@ impl<W: Narrow> KeyList<W> {
         let mut keys = KeyList::new(stride);
         keys.len = self.len;
         keys.bytes = vec![0; self.len * stride + size_of::<V>()];
-        let mut parts: Vec<_> = keys.bytes[..self.len * stride].chunks_mut(PART * stride).collect();
-        parallel::for_each("repack", threads, &mut parts, &|nth, part| {
+        let parts = keys.bytes[..self.len * stride].chunks_mut(PART * stride);
+        parallel::for_each("repack", threads, parts, &|nth, part| {
             let mut encoded = Vec::with_capacity(part.len() + size_of::<V>());
             for at in nth * PART..self.len.min((nth + 1) * PART) {
                 again(self.get(at)).put(stride, &mut encoded);

@@ -29,9 +29,10 @@ use crate::explore::packed::team::Worker;
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
-use crate::explore::parallel::{self, Threads};
 use crate::explore::peers::Peers;
+use crate::explore::threads::Threads;
 use crate::observer::{Observer, Progress};
+use crate::parallel;
 use crate::system::untyped::AnyScenario;
 use crate::words::many;
 
@@ -446,7 +447,7 @@ impl Core<'_> {
             let (tables, team) = (&self.tables, &mut room.team);
             let unfinished = team.iter().map(Worker::unfinished).sum();
             let now = threads.for_items(unfinished, PARALLEL_FROM);
-            parallel::for_each(phase, now, team, &|_, worker| work(tables, worker));
+            parallel::for_each(phase, now, &mut *team, &|_, worker| work(tables, worker));
             let own: Vec<_> = team.iter().map(|worker| &worker.expander.misses).collect();
             let all = room.peers.map(|peers| misses_of_all(peers, values, tables, &own));
             let all = all.transpose()?;

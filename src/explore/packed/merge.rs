@@ -20,7 +20,7 @@ use crate::explore::packed::sleep::Sleep;
 use crate::explore::packed::team::Worker;
 use crate::explore::packed::values::{Values, bound_of};
 use crate::explore::packed::visited::Visited;
-use crate::explore::parallel;
+use crate::parallel;
 use crate::scenario::Within;
 use crate::scenario::budget::Bound;
 use crate::system::monitors::Shown;
@@ -141,7 +141,7 @@ impl Core<'_> {
         threads: usize,
     ) -> Result<(), String> {
         if self.scenario.boundary.is_some() {
-            parallel::for_each("constraint", threads, team, &|_, it| {
+            parallel::for_each("constraint", threads, &mut *team, &|_, it| {
                 self.find_outsiders(visited, values, it)
             });
             team.iter_mut().find_map(|worker| worker.asymmetry.take()).map_or(Ok(()), Err)?;
@@ -161,7 +161,7 @@ impl Core<'_> {
             first += fresh.len();
             worker.new.fresh = fresh;
         }
-        parallel::for_each("new states", threads, team, &|_, worker| {
+        parallel::for_each("new states", threads, &mut *team, &|_, worker| {
             self.prepare(visited, worker, stop)
         });
         let checked = self.check_batch(visited, values, team, stop, threads)?;

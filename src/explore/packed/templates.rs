@@ -12,7 +12,7 @@ use crate::explore::packed::tables::{
     Action, ActionOutcome, Class, Extra, FORBIDDEN, LOOP, OUTSIDE, TICKS, Tables, UNKNOWN, UNSEEN,
 };
 use crate::explore::packed::values::{Cause, Cost, HandlerAnswer, Values};
-use crate::explore::parallel::Threads;
+use crate::explore::threads::Threads;
 use crate::protocol::NodeId;
 use crate::protocol::mail::Links;
 use crate::protocol::node::asked;

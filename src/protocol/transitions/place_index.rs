@@ -4,7 +4,7 @@ use std::hint::black_box;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::parallel::for_each_on;
+use crate::parallel::for_each;
 
 /// Finds the places of states by hash, with linear probing. Unlike hashbrown's table, it exposes
 /// where a lookup starts, so that cells can be prefetched.
@@ -58,7 +58,7 @@ impl PlaceIndex {
 
     fn grow(&mut self, entries: usize, threads: usize) {
         let old = std::mem::replace(self, PlaceIndex::with_room_for(entries));
-        for_each_on(threads, old.cells.chunks(MOVED_AT_ONCE), &|cells| {
+        for_each("rehash", threads, old.cells.chunks(MOVED_AT_ONCE), &|_, cells| {
             let taken = cells.iter().map(|cell| cell.load(Relaxed)).filter(|cell| *cell != FREE);
             taken.for_each(|cell| self.insert((cell >> 32) as u32, cell as u32));
         });
@@ -144,7 +144,7 @@ mod tests {
         let hash = |place: u32| place % 10;
         for threads in [1, 4] {
             let index = PlaceIndex::with_room_for(100);
-            for_each_on(threads, (0..5_000).rev(), &|place| {
+            for_each("test", threads, (0..5_000).rev(), &|_, place| {
                 index.keep_least(hash(place), place, |other| other % 100 == place % 100);
             });
             for state in 0..100 {

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use crate::parallel::for_each_on;
+use crate::parallel::for_each;
 use crate::protocol::node::asked;
 use crate::system::calm::FIRST_LOOK;
 use crate::system::calm::graph::{Graph, QueuedWorld};
@@ -89,7 +89,7 @@ impl Lookahead {
         self.chunk_size = if is_forced { 2 } else { CHUNK };
         let parts = batch.chunks(self.chunk_size);
         self.chunks.resize_with(parts.len().max(self.chunks.len()), LookaheadChunk::default);
-        for_each_on(threads, parts.zip(&mut self.chunks), &|(states, chunk)| {
+        for_each("recovery", threads, parts.zip(&mut self.chunks), &|_, (states, chunk)| {
             let LookaheadChunk { steps, ranges } = chunk;
             steps.clear();
             ranges.clear();

@@ -14,6 +14,7 @@ use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::report::wording;
 use splitbrain::simulate::Campaign;
+use splitbrain::testing::memory::cores;
 use splitbrain::{Evidence, Omission, Verdict};
 use splitbrain_raft::RaftModel;
 
@@ -73,14 +74,14 @@ fn check_all(runs: u64, out: &mut dyn Write) -> Result<u8> {
         let check = &mut checks[index];
         let request = request(&check.name);
         let (verdict, size) = if check.simulated {
-            let campaign = Campaign { threads: threads(), ..Campaign::new(runs, SEED) };
+            let campaign = Campaign { threads: cores(), ..Campaign::new(runs, SEED) };
             let report = MODEL.simulate(&request, &campaign, None, &mut Undisturbed)?;
             check.add("faults", [report::fault_kinds(&report.tally)]);
             check.add("note", wording::notes(&report.untested));
             let (runs, steps) = (count(report.runs, "run"), count(report.tally.steps, "step"));
             (report.verdict, format!("{runs} (seed {SEED}), {steps}"))
         } else {
-            let limits = Limits { threads: threads(), ..Limits::default() };
+            let limits = Limits { threads: cores(), ..Limits::default() };
             let report = MODEL.explore(&request, &limits, &mut Undisturbed)?;
             check.add("after faults", wording::recovery(&report.recovery));
             check.add("note", wording::notes(&report.untested));
@@ -105,7 +106,7 @@ fn find_bug(name: &str, out: &mut dyn Write) -> Result<u8> {
     writeln!(out, "{name}: {}\n", bug.about)?;
     let (scenario, only) = (bug.explored.0.to_string(), Some(bug.invariant.to_string()));
     let request = Request { scenario, bug: Some(name.to_string()), ..Request::default() };
-    let limits = Limits { only, threads: threads(), ..Limits::default() };
+    let limits = Limits { only, threads: cores(), ..Limits::default() };
     let report = MODEL.explore(&request, &limits, &mut Undisturbed)?;
     let found = report.counterexamples.iter().find(|found| found.invariant == bug.invariant);
     if let Some(found) = found {
@@ -121,8 +122,4 @@ fn find_bug(name: &str, out: &mut dyn Write) -> Result<u8> {
     };
     writeln!(out, "{verdict}")?;
     Ok(verdict.exit_code())
-}
-
-fn threads() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
 }

@@ -15,7 +15,7 @@ use crate::explore::packed::level::{Core, Halt, MEASURED_BY};
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::{Values, bound_of, number_of};
 use crate::explore::packed::visited::Visited;
-use crate::explore::parallel::Threads;
+use crate::explore::threads::Threads;
 use crate::observer::{DiskUse, Observer};
 use crate::protocol::node;
 use crate::scenario::budget::Bound;

@@ -12,7 +12,7 @@ use crate::explore::packed::large::encoding::{put_number, put_part, try_number, 
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
-use crate::explore::parallel::Threads;
+use crate::explore::threads::Threads;
 use crate::protocol::node::asked;
 
 /// Appends misses that are filled together to the log, without duplicates.

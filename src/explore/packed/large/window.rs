@@ -22,7 +22,7 @@ use crate::explore::packed::parents::Parents;
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
-use crate::explore::parallel::Threads;
+use crate::explore::threads::Threads;
 use crate::observer::Observer;
 use crate::scenario::invariant::Violation;
 

@@ -26,7 +26,7 @@ use crate::explore::packed::search::Packed;
 use crate::explore::packed::symmetry::asymmetry::Asymmetry;
 use crate::explore::packed::symmetry::group::{Group, Renaming, exchanges};
 use crate::explore::packed::values::Values;
-use crate::explore::parallel::Threads;
+use crate::explore::threads::Threads;
 use crate::explore::{Exploration, Limits, Symmetry};
 use crate::observer::{DiskUse, Observer, Progress, Undisturbed};
 use crate::protocol::{NodeId, Protocol};

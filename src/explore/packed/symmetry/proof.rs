@@ -21,7 +21,7 @@ use crate::explore::packed::tables::Tables;
 use crate::explore::packed::templates::ActionKind;
 use crate::explore::packed::trace::{StepNumbers, UNCHOSEN};
 use crate::explore::packed::values::{Cause, HandlerAnswer, Values};
-use crate::explore::parallel::Threads;
+use crate::explore::threads::Threads;
 use crate::lists::{SharedSort, inserted};
 use crate::protocol::cluster::Flight;
 use crate::protocol::mail::{Letter, Mailbox};
