@@ -31,7 +31,7 @@ const AT_ONCE: usize = 1 << 12;
 const PARALLEL_FROM: usize = 8;
 
 /// The result of a handler for one combination of choices, before it is interned.
-struct HandlerOutput {
+struct CallOutput {
     choices: Box<[u32]>,
     node: Lookup<Shared<AnyNode>>,
     /// The receiver of each message, in the order sent.
@@ -78,7 +78,7 @@ impl Values<'_> {
     }
 
     /// Calls a handler twice with each combination of choices.
-    fn call(&self, (at, local, cause): Call) -> Vec<HandlerOutput> {
+    fn call(&self, (at, local, cause): Call) -> Vec<CallOutput> {
         let (protocol, me) = (&self.scenario.protocol, NodeId::at(at));
         let step = self.seen_step(me, cause);
         let occurrence = step.act.occurrence().expect("an action happens to its node");
@@ -111,7 +111,7 @@ impl Values<'_> {
                     sends.push((to, self.places[to.index()].letters.look_up(letter)));
                 }
             }
-            outputs.push(HandlerOutput {
+            outputs.push(CallOutput {
                 choices: out.choices.taken().into(),
                 node: self.places[at].locals.look_up(Shared::new(node)),
                 sends,
@@ -125,12 +125,7 @@ impl Values<'_> {
     }
 
     /// Interns the results of a call.
-    fn cache(
-        &mut self,
-        tables: &mut Tables,
-        (at, local, cause): Call,
-        outputs: Vec<HandlerOutput>,
-    ) {
+    fn cache(&mut self, tables: &mut Tables, (at, local, cause): Call, outputs: Vec<CallOutput>) {
         let step = self.seen_step(NodeId::at(at), cause);
         self.handler_calls += u64::from(step.act.is_handled());
         let is_impure = outputs.iter().any(|output| output.differs.is_some());
@@ -152,9 +147,9 @@ impl Values<'_> {
         &mut self,
         tables: &mut Tables,
         step: &AnyStep,
-        output: HandlerOutput,
+        output: CallOutput,
     ) -> HandlerAnswer {
-        let HandlerOutput { choices, node, sends, events, shown, panicked, .. } = output;
+        let CallOutput { choices, node, sends, events, shown, panicked, .. } = output;
         let me = step.node;
         let local = self.places[me.index()].locals.resolve(node).0;
         if let Some(panicked) = panicked {

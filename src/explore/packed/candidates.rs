@@ -8,7 +8,7 @@ use crate::explore::packed::tables::Tables;
 /// A list of successors.
 pub(super) struct Candidates<W> {
     pub(super) keys: Vec<W>,
-    pub(super) origins: Vec<Origin<W>>,
+    pub(super) origins: Vec<SuccessorOrigin<W>>,
     /// The node, the action and the index of the outcome that led to each, if they are recorded.
     pub(super) steps: Option<Vec<[u32; 3]>>,
     /// The fields that still have their value from before the step, because a table entry is
@@ -24,7 +24,7 @@ pub(super) struct Candidates<W> {
 
 /// How a successor was reached.
 #[derive(Clone, Copy)]
-pub(super) struct Origin<W> {
+pub(super) struct SuccessorOrigin<W> {
     /// Its sleep set, before any renaming.
     pub(super) sleep: Sleep<W>,
     /// The node that took the step, after any renaming.
@@ -91,7 +91,7 @@ impl<W: Word> Candidates<W> {
             *recent = (key, self.state);
         }
         self.keys.push(key);
-        self.origins.push(Origin { sleep, node: step[0] as u8, stands_for: 1, by: 0 });
+        self.origins.push(SuccessorOrigin { sleep, node: step[0] as u8, stands_for: 1, by: 0 });
         if let Some(steps) = &mut self.steps {
             steps.push(step);
         }

@@ -63,7 +63,7 @@ impl<S: Narrow> Lists<'_, S> {
 /// What inserting one list has done.
 #[derive(Default)]
 #[repr(align(128))]
-struct Claims {
+struct CellClaims {
     /// The keys that got a cell: the index of each in the list, and the cell.
     won: Vec<(u32, usize)>,
     /// The provisional numbers of the keys of later lists that lost their cells to this one.
@@ -171,7 +171,7 @@ impl Index {
             end += list.len();
         }
         self.make_room(keys, end - keys.len(), threads);
-        let mut all: Vec<Claims> = lists.lists.iter().map(|_| Claims::default()).collect();
+        let mut all: Vec<CellClaims> = lists.lists.iter().map(|_| CellClaims::default()).collect();
         parallel::for_each("lookup", threads, &mut all, &|list, claims| {
             self.claim_cells(keys, &lists, list, threads > 1, claims);
         });
@@ -200,7 +200,7 @@ impl Index {
         lists: &Lists<'_, S>,
         list: usize,
         shared: bool,
-        claims: &mut Claims,
+        claims: &mut CellClaims,
     ) {
         let ((candidates, skipped), first) = (lists.lists[list], lists.firsts[list]);
         claims.won.reserve(candidates.len());
@@ -246,7 +246,7 @@ impl Index {
     /// Takes the cell of an equal candidate, if that comes later in the batch. The cells of equal
     /// keys differ only in their numbers.
     #[inline]
-    fn contest(&self, at: usize, own: u32, index: usize, claims: &mut Claims) {
+    fn contest(&self, at: usize, own: u32, index: usize, claims: &mut CellClaims) {
         if own < self.cells[at].load(Relaxed) {
             let other = self.cells[at].fetch_min(own, Relaxed);
             if own < other {
@@ -257,8 +257,8 @@ impl Index {
     }
 
     /// Gives the final numbers to the keys of a list that have kept their cells.
-    fn number_winners<S: Narrow>(&self, keys: &KeyList<S>, list: &[S], claims: &mut Claims) {
-        let Claims { won, lost, first, fresh, encoded, .. } = claims;
+    fn number_winners<S: Narrow>(&self, keys: &KeyList<S>, list: &[S], claims: &mut CellClaims) {
+        let CellClaims { won, lost, first, fresh, encoded, .. } = claims;
         let mut is_lost = vec![false; if lost.is_empty() { 0 } else { list.len() }];
         lost.iter().for_each(|&index| is_lost[index as usize] = true);
         fresh.reserve(won.len());

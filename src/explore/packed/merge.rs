@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::explore::packed::candidates::{Candidates, Origin};
+use crate::explore::packed::candidates::{Candidates, SuccessorOrigin};
 use crate::explore::packed::check::{CheckedState, is_quiet};
 use crate::explore::packed::expand::ExpansionCounts;
 use crate::explore::packed::key::Word;
@@ -48,12 +48,12 @@ pub(super) struct NewStates {
     /// The number of transitions to states outside the state constraint.
     past_boundary: u64,
     /// What may need a check, in order, each with the state that was expanded.
-    checks: Vec<(usize, Check)>,
+    checks: Vec<(usize, BatchCheck)>,
 }
 
 /// Something to check about an expanded state.
 #[derive(Clone, Copy)]
-enum Check {
+enum BatchCheck {
     /// The refinement mappings, on all its steps.
     Steps,
     /// The invariants and goals in the successor with this index. It has the number `stored`,
@@ -66,7 +66,7 @@ enum Check {
 /// A check that is due.
 struct DueCheck<W> {
     from: usize,
-    check: Check,
+    check: BatchCheck,
     /// The successor, and the node that took the step.
     key: W,
     node: usize,
@@ -223,7 +223,7 @@ impl Core<'_> {
         for at in states.start..states.end.min(stop) {
             let ((mut next, end), before) = (spans[at - states.start], new.count);
             if checks_steps {
-                new.checks.push((at, Check::Steps));
+                new.checks.push((at, BatchCheck::Steps));
             }
             loop {
                 let index = new.fresh.get(new.count).map_or(end, |&fresh| fresh.min(end));
@@ -234,14 +234,15 @@ impl Core<'_> {
                         let many = tables.stands_for(layout, here, &mut Misses::default());
                         new.past_boundary += many.unwrap_or(1);
                         if may_need_check(at, index, true) {
-                            new.checks.push((at, Check::Successor { index, stored: None }));
+                            new.checks.push((at, BatchCheck::Successor { index, stored: None }));
                         }
                     }
                 }
                 if index == end {
                     break;
                 }
-                let Origin { mut sleep, stands_for, by, .. } = candidates.origins[index as usize];
+                let SuccessorOrigin { mut sleep, stands_for, by, .. } =
+                    candidates.origins[index as usize];
                 if let Some(forms) = &tables.forms {
                     sleep = forms.renamed_sleep(layout, &sleep, by);
                     new.stand_for.push(stands_for);
@@ -252,14 +253,14 @@ impl Core<'_> {
                 }
                 if looks && may_need_check(at, index, false) {
                     let stored = Some((new.first + new.count) as u32);
-                    new.checks.push((at, Check::Successor { index, stored }));
+                    new.checks.push((at, BatchCheck::Successor { index, stored }));
                 }
                 new.count += 1;
                 next = index + 1;
             }
             new.parents.push((new.count - before) as u32);
             if !impure.is_empty() && impure.contains(&at) {
-                new.checks.push((at, Check::Impure));
+                new.checks.push((at, BatchCheck::Impure));
             }
         }
     }
@@ -278,7 +279,7 @@ impl Core<'_> {
         if threads > 1 && (due.len() >= PARALLEL_FROM || self.limits.force_parallel) {
             let matters = parallel::map("invariants", threads, due.len(), &|nth| {
                 let DueCheck { check, key, node, may_matter, .. } = due[nth];
-                let Check::Successor { stored, .. } = check else { return false };
+                let BatchCheck::Successor { stored, .. } = check else { return false };
                 may_matter && self.matters(values, &ids_of(visited, key), node, stored.is_some())
             });
             due.iter_mut().zip(matters).for_each(|(due, matters)| due.may_matter = matters);
@@ -288,9 +289,9 @@ impl Core<'_> {
                 break;
             }
             match check {
-                Check::Steps => self.check_steps(visited, values, from)?,
-                Check::Impure => self.blame(visited, values, from),
-                Check::Successor { stored, .. } => {
+                BatchCheck::Steps => self.check_steps(visited, values, from)?,
+                BatchCheck::Impure => self.blame(visited, values, from),
+                BatchCheck::Successor { stored, .. } => {
                     if comes_to_rest && !self.checked_parts.came_to_rest {
                         match (&mut self.window, stored) {
                             (Some(window), Some(number)) => window.at_rest.push(number as usize),
@@ -320,7 +321,7 @@ impl Core<'_> {
             for &(from, check) in &new.checks {
                 let (mut key, mut node) = (W::default(), 0);
                 let (mut may_matter, mut comes_to_rest) = (true, false);
-                if let Check::Successor { index, stored } = check {
+                if let BatchCheck::Successor { index, stored } = check {
                     key = candidates.keys[index as usize];
                     node = candidates.origins[index as usize].node.into();
                     let (layout, before) = (&visited.layout, visited.keys.get(from));

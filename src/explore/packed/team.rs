@@ -8,7 +8,7 @@ use std::ops::Range;
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::explore::packed::candidates::{Candidates, Origin};
+use crate::explore::packed::candidates::{Candidates, SuccessorOrigin};
 use crate::explore::packed::expand::{Expander, ExpansionResult};
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::merge::NewStates;
@@ -157,10 +157,10 @@ impl<W: Word> Worker<W> {
             else {
                 return true;
             };
-            let Origin { sleep, node, .. } = origins[at as usize];
+            let SuccessorOrigin { sleep, node, .. } = origins[at as usize];
             let (node, stands_for) = (forms.group.node(by, node.into()) as u8, stands_for as u8);
             (keys[at as usize], origins[at as usize]) =
-                (key, Origin { sleep, node, stands_for, by });
+                (key, SuccessorOrigin { sleep, node, stands_for, by });
             false
         });
     }

@@ -22,7 +22,7 @@ type Ids = [u32; MOST_NODES + 2];
 #[derive(Debug)]
 pub(crate) struct CanonicalForms {
     pub(crate) group: Arc<Group>,
-    pub(crate) nodes: Vec<NodeForms>,
+    pub(crate) nodes: Vec<SlotForms>,
     pub(crate) ledgers: Orbits,
     pub(crate) watches: Orbits,
     /// `(0, ordering of the nodes' kinds) → index in orders`, which has the renamings that sort it.
@@ -34,7 +34,7 @@ pub(crate) struct CanonicalForms {
 #[derive(Debug, Default)]
 // Different threads fill the tables of different nodes, which must not share a cache line.
 #[repr(align(128))]
-pub(crate) struct NodeForms {
+pub(crate) struct SlotForms {
     /// By slot.
     pub(super) kinds: Vec<u64>,
     /// `(slot, renaming) → slot`.
@@ -43,7 +43,7 @@ pub(crate) struct NodeForms {
     pub(super) mails: Rows,
 }
 
-impl NodeForms {
+impl SlotForms {
     /// Returns the image of a slot under a renaming, if it is known.
     #[inline]
     fn image(&self, slot: u32, by: u16) -> Option<u32> {
@@ -70,7 +70,7 @@ impl CanonicalForms {
     pub(crate) fn new(group: Arc<Group>, nodes: usize) -> CanonicalForms {
         CanonicalForms {
             group,
-            nodes: (0..nodes).map(|_| NodeForms::default()).collect(),
+            nodes: (0..nodes).map(|_| SlotForms::default()).collect(),
             ledgers: Orbits::of_all(),
             watches: Orbits::of_all(),
             patterns: Rows::default(),
@@ -209,7 +209,7 @@ impl CanonicalForms {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        let bytes = |it: &NodeForms| it.kinds.capacity() * 8 + it.images.bytes() + it.mails.bytes();
+        let bytes = |it: &SlotForms| it.kinds.capacity() * 8 + it.images.bytes() + it.mails.bytes();
         self.nodes.iter().map(bytes).sum::<usize>() + self.ledgers.bytes() + self.watches.bytes()
     }
 }

@@ -12,7 +12,7 @@ use rustc_hash::FxBuildHasher;
 use crate::explore::packed::key::folded;
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::place::NodeValues;
-use crate::explore::packed::symmetry::canonical::NodeForms;
+use crate::explore::packed::symmetry::canonical::SlotForms;
 use crate::explore::packed::symmetry::proof::{ValueImages, only_one};
 use crate::explore::packed::tables::{PlaceTable, Tables};
 use crate::explore::packed::values::Values;
@@ -50,7 +50,7 @@ struct NodeImages<'a> {
     at: usize,
     place: &'a mut NodeValues,
     table: &'a mut PlaceTable,
-    forms: &'a mut NodeForms,
+    forms: &'a mut SlotForms,
     /// The missing images of its slots, and their slots and renamings.
     images: Vec<SlotImage>,
     described: IndexSet<(u32, u16), FxBuildHasher>,
