@@ -1,14 +1,16 @@
 //! Runs the parts of a search on several threads.
 //!
-//! All searches of a process share rayon's current pool, which starts when it is first needed. Each
-//! function takes the name of the search's `phase`, for tracing.
+//! All searches of a process share one thread pool, which starts when it is first needed. A search
+//! that is called from a rayon pool uses that instead. Each function takes
+//! the name of the search's `phase`, for tracing.
 
+use std::cell::Cell;
 use std::collections::VecDeque;
-use std::error::Error;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
+use rayon::{Scope, ThreadPool, Yield};
 use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
 /// The stack size of the pool's threads. It is the usual size for a main thread, so that user code
@@ -18,7 +20,7 @@ const STACK_BYTES: usize = 8 << 20;
 /// The number of parts per thread. Having several lets a fast thread take over from a slow one.
 const PARTS_PER_THREAD: usize = 4;
 
-/// How often a thread yields while others finish, before it goes to sleep. Phases are
+/// How often a thread yields while it waits for others or for the next phase, before it goes to sleep. Phases are
 /// short, and waking a thread takes longer than many of them.
 const YIELDS: usize = 2_000;
 
@@ -33,38 +35,76 @@ pub(crate) fn parts(threads: usize) -> usize {
 /// The interrupt of this thread applies to every call. If one is interrupted or abandoned, or
 /// panics, this function unwinds in the same way.
 pub(crate) fn on_threads(phase: &str, threads: usize, work: &(dyn Fn() + Sync)) {
-    if threads <= 1 || !has_pool() {
+    let is_in_a_pool = threads > 1 && rayon::current_thread_index().is_some();
+    let pool = if threads > 1 && !is_in_a_pool { own_pool() } else { None };
+    if pool.is_none() && !is_in_a_pool {
         return work();
     }
     // The benchmarks time this span to measure the serial share of a search.
     let _span = tracing::trace_span!("parallel", phase).entered();
     let (interrupt, abandoned) = (Interrupt::current(), OnceLock::new());
-    rayon::in_place_scope(|scope| {
-        for _ in 1..threads {
-            scope.spawn(|_| {
-                if let Err(reason) = interrupt.run(work) {
-                    abandoned.get_or_init(|| reason);
-                }
-            });
+    let helping = AtomicUsize::new(threads - 1);
+    let help = || {
+        if let Err(reason) = interrupt.run(work) {
+            abandoned.get_or_init(|| reason);
         }
+        if !is_in_a_pool && !IS_AWAKE.get() {
+            rayon::spawn(stay_awake);
+        }
+        helping.fetch_sub(1, Ordering::Relaxed);
+    };
+    let work = || {
         work();
-    });
+        for _ in (0..YIELDS).take_while(|_| helping.load(Ordering::Relaxed) > 0) {
+            std::thread::yield_now();
+        }
+    };
+    match pool {
+        Some(pool) => pool.in_place_scope(|scope| share(scope, threads, &help, &work)),
+        None => rayon::in_place_scope(|scope| share(scope, threads, &help, &work)),
+    }
     if let Some(reason) = abandoned.into_inner() {
         abandon(reason);
     }
 }
 
-/// Starts the global pool unless the program has its own. Returns `false` if the operating system
-/// refuses to start threads.
-fn has_pool() -> bool {
-    static HAS_GLOBAL: OnceLock<bool> = OnceLock::new();
+/// Spawns `help` for all threads but one, and calls `work` on this one.
+fn share<'s>(scope: &Scope<'s>, threads: usize, help: &'s (dyn Fn() + Sync), work: &dyn Fn()) {
+    for _ in 1..threads {
+        scope.spawn(|_| help());
+    }
+    work();
+}
+
+thread_local! {
+    /// Whether this thread is in [`stay_awake`].
+    static IS_AWAKE: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Keeps a thread of the pool looking for work for about a millisecond, until the next phase.
+fn stay_awake() {
+    if IS_AWAKE.replace(true) {
+        return;
+    }
+    let mut idle = 0;
+    while idle < YIELDS {
+        idle = if rayon::yield_now() == Some(Yield::Executed) { 0 } else { idle + 1 };
+        std::thread::yield_now();
+    }
+    IS_AWAKE.set(false);
+}
+
+/// Returns the pool, which has a thread for each core but the caller's. Returns `None` if the
+/// operating system refuses to start threads.
+fn own_pool() -> Option<&'static ThreadPool> {
+    static POOL: OnceLock<Option<ThreadPool>> = OnceLock::new();
     let start = || {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let asked = std::env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok());
         let pool = rayon::ThreadPoolBuilder::new().stack_size(STACK_BYTES.max(asked.unwrap_or(0)));
-        // An error without a source means that the pool exists already.
-        !pool.build_global().is_err_and(|error| error.source().is_some())
+        pool.num_threads(cores.max(2) - 1).build().ok()
     };
-    rayon::current_thread_index().is_some() || *HAS_GLOBAL.get_or_init(start)
+    POOL.get_or_init(start).as_ref()
 }
 
 /// Hands out the items of an iterator to several threads, in order.
@@ -162,7 +202,7 @@ fn run(phase: &str, threads: usize, count: usize, work: &(dyn Fn(usize) + Sync))
         return (0..count).for_each(work);
     }
     let taken: Vec<AtomicBool> = (0..count).map(|_| AtomicBool::new(false)).collect();
-    let (started, finished) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let started = AtomicUsize::new(0);
     let failures = Mutex::new(Vec::new());
     let caller = std::thread::current().id();
     on_threads(phase, threads, &|| {
@@ -176,14 +216,7 @@ fn run(phase: &str, threads: usize, count: usize, work: &(dyn Fn(usize) + Sync))
                 if let Err(payload) = catch_unwind(AssertUnwindSafe(|| work(at))) {
                     failures.lock().expect("pushing does not panic").push((at, payload));
                 }
-                finished.fetch_add(1, Ordering::Relaxed);
             }
-        }
-        for _ in 0..YIELDS {
-            if finished.load(Ordering::Relaxed) == count {
-                break;
-            }
-            std::thread::yield_now();
         }
     });
     let failures = failures.into_inner().expect("pushing does not panic");

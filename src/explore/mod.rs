@@ -203,7 +203,7 @@ pub struct Limits {
     /// unreduced state space.
     pub full: bool,
     /// The number of threads; 0 means one. It affects only the running time. A small search stays
-    /// on the calling thread, and a large one adds threads from rayon's current pool.
+    /// on the calling thread, and a large one adds threads from a pool that all searches share.
     pub threads: usize,
     /// The memory limit for states and tables, in bytes. `None` means no limit. The reference
     /// search ignores it.
