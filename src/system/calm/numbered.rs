@@ -377,7 +377,7 @@ impl<'a> NumberedParts<'a> {
     }
 
     /// Like [`steps`](Self::steps), but only reads the tables. `show` receives the action and the
-    /// next state. Returns `None` if an entry is missing, a handler panics or `show` returns `None`.
+    /// next state. Returns `None` if an entry is missing, a handler panics or `show` fails.
     pub(super) fn cached_steps(
         &self,
         key: &[u32],
