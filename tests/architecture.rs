@@ -123,7 +123,8 @@ fn no_two_types_and_no_two_files_of_the_engine_share_a_name() {
 fn only_the_node_calls_handlers() {
     let handlers = [".on_message(", ".on_timeout(", ".on_input(", ".restart(", ".start("];
     assert_eq!(with_parts(&sources("src"), &handlers[..3]), ["src/protocol/node.rs"]);
-    let others = with_parts(&sources("src"), &["protocol.restart(", "protocol.start("]);
+    let others =
+        with_parts(&sources("src"), &["protocol.restart(", "protocol.start(", ".on_crash("]);
     assert_eq!(others, ["src/protocol/node.rs"]);
 }
 

@@ -6,12 +6,13 @@ use std::fmt::{self, Debug, Write};
 
 use crate::explain::itf::itf;
 use crate::explain::story::{Ending, Story};
-use crate::explain::telling::tell_from;
+use crate::explain::telling::{START, tell_from};
 use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::scenario::invariant::Violation;
 use crate::shape::{Shape, clear};
 use crate::simulate::Rerun;
+use crate::system::starts::starts_in;
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep};
 
 /// The number of final steps that are shown. Earlier steps are only counted by kind.
@@ -52,7 +53,9 @@ pub(super) fn to_itf(scenario: &AnyScenario, run: &Rerun, goal: &str) -> String 
 
 /// Splits a run into the steps that are only counted and those that are shown.
 fn told_apart(steps: &[AnyStep]) -> (&[AnyStep], &[AnyStep]) {
-    steps.split_at(steps.len().saturating_sub(TOLD))
+    let counted = steps.len().saturating_sub(TOLD);
+    // The starts of the nodes stay together.
+    steps.split_at(if counted < starts_in(steps) { 0 } else { counted })
 }
 
 /// Describes a node in one line: `n1, with the timers [Retry]: State { asked: 3, … }`.
@@ -70,7 +73,9 @@ fn node_in_words(scenario: &AnyScenario, me: NodeId, node: &AnyNode) -> String {
 /// Counts steps by kind. Faults come first, then the most frequent kinds.
 fn kinds(steps: &[AnyStep]) -> Vec<(String, usize)> {
     let mut kinds: BTreeMap<(bool, String), usize> = BTreeMap::new();
-    for step in steps {
+    let starts = starts_in(steps);
+    kinds.extend((starts > 0).then(|| ((true, START.to_string()), starts)));
+    for step in &steps[starts..] {
         *kinds.entry((is_usual(&step.act), kind(&step.act))).or_default() += 1;
     }
     let mut kinds: Vec<((bool, String), usize)> = kinds.into_iter().collect();

@@ -97,7 +97,7 @@ pub(super) fn in_words(scenario: &AnyScenario, step: &AnyStep, starts: bool) -> 
 }
 
 /// The label of a start step.
-const START: &str = "start";
+pub(super) const START: &str = "start";
 /// The maximum length of a node's printed initial state.
 const STATE: usize = 120;
 
@@ -111,12 +111,12 @@ fn as_told(scenario: &AnyScenario, act: &AnyAct) -> AnyAct {
     act.clone()
 }
 
-/// Returns the label of a step. `after` is its node after the step, if the handler returned.
+/// Returns the label of a step. `choices` describes its choices, if the protocol can.
 fn label(
     scenario: &AnyScenario,
     step: &AnyStep,
     (kind, subject): &(StepKind, String),
-    after: Option<&AnyNode>,
+    choices: Option<String>,
 ) -> String {
     let name = |node: &NodeId| scenario.node_name(*node);
     let act = match &as_told(scenario, &step.act) {
@@ -128,14 +128,27 @@ fn label(
         AnyAct::Input { client, .. } => format!("input {subject} of {client}"),
         act @ (AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped) => act.to_string(),
     };
-    match step.choices.as_slice() {
-        [] => act,
-        choices => match after.and_then(|node| scenario.protocol.describe_choices(&node.state)) {
-            Some(words) if words.is_empty() => act,
-            Some(words) => format!("{act} (choosing {words})"),
-            None => format!("{act} (choosing {choices:?})"),
-        },
+    match choices {
+        _ if step.choices.is_empty() => act,
+        Some(words) if words.is_empty() => act,
+        Some(words) => format!("{act} (choosing {words})"),
+        None => format!("{act} (choosing {:?})", step.choices),
     }
+}
+
+/// Returns the protocol's description of the choices of the step that filled `out`. `after` is its
+/// node after the step, if the handler returned.
+fn described_choices(
+    scenario: &AnyScenario,
+    out: &mut AnyOutbox,
+    after: Option<&AnyNode>,
+) -> Option<String> {
+    let mut parts = out.choices.descriptions.take().unwrap_or_default();
+    if parts.is_empty() {
+        return after.and_then(|node| scenario.protocol.describe_choices(&node.state));
+    }
+    parts.retain(|part| !part.is_empty());
+    Some(parts.join(", and "))
 }
 
 /// Equal messages on one link, in send order. Each entry has the number of the sending step, if
@@ -266,6 +279,7 @@ impl<'a> Teller<'a> {
         let at = step.node.index();
         let before = self.here.world.nodes.get(at).cloned();
         let mut out = self.scenario.outbox();
+        out.choices.descriptions = Some(Vec::new());
         follow(self.scenario, &mut self.here, step, &mut out)?;
         let (Some(before), Some(after)) = (before, self.here.world.nodes.get(at)) else {
             return Err(format!("the cluster has no {}", step.node));
@@ -277,11 +291,16 @@ impl<'a> Teller<'a> {
             AnyAct::Timeout(timer) => Some(timer),
             _ => None,
         };
+        let returned = self.here.panicked.is_none().then_some(&**after);
+        let choices = match step.choices.is_empty() {
+            true => None,
+            false => described_choices(self.scenario, &mut out, returned),
+        };
         let mut moment = Moment {
             number,
             node: at,
             kind: told.0,
-            label: label(self.scenario, step, &told, self.here.panicked.is_none().then_some(after)),
+            label: label(self.scenario, step, &told, choices),
             subject: told.1,
             client: None,
             from: None,

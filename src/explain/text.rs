@@ -279,6 +279,11 @@ impl<'a> Page<'a> {
         if moment.kind == StepKind::Duplicate {
             say("duplicated in flight", Ink::Faint);
         }
+        if moment.kind == StepKind::Crash
+            && let Some((_, kind)) = moment.label.split_once("(choosing ")
+        {
+            say(kind.trim_end_matches(')'), Ink::Fault);
+        }
         for change in self.story.changes_of(moment) {
             // Cancelled and set timers get a line each, so that no line ends in a lone sign.
             match change.split_once("] + [").filter(|_| change.starts_with("timers: − [")) {

@@ -37,6 +37,8 @@ pub struct Choices {
     pub(crate) read_clock: bool,
     /// The virtual time of a simulated run, in microseconds.
     pub(crate) now: Option<u64>,
+    /// The handler's descriptions of its choices. It is `None` unless a trace is being rendered.
+    pub(crate) descriptions: Option<Vec<String>>,
 }
 
 impl Default for Choices {
@@ -50,7 +52,8 @@ impl Choices {
     /// alternative is taken.
     pub fn again(taken: Vec<u32>) -> Choices {
         let chooser = Chooser::Script(taken);
-        Choices { chooser, made: Vec::new(), clock: None, read_clock: false, now: None }
+        let (clock, now, descriptions) = (None, None, None);
+        Choices { chooser, made: Vec::new(), clock, read_clock: false, now, descriptions }
     }
 
     /// Resets the record for the next handler call.
@@ -112,6 +115,15 @@ impl Choices {
         }
         self.made.push(Choice { taken: 1, of: 0 });
         true
+    }
+
+    /// Describes a choice for traces, as words after "choosing". Once a handler has called this, a
+    /// trace shows its descriptions that are not empty in place of the numbers of all its choices.
+    #[doc(hidden)]
+    pub fn describe(&mut self, words: impl FnOnce() -> String) {
+        if let Some(descriptions) = &mut self.descriptions {
+            descriptions.push(words());
+        }
     }
 
     /// Returns the virtual time of a simulated run. Traces do not record it, so only timer delays

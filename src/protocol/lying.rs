@@ -196,6 +196,14 @@ impl<P: Protocol> Protocol for WithLiars<P> {
         node
     }
 
+    fn handles_crashes(&self) -> bool {
+        self.honest.handles_crashes()
+    }
+
+    fn on_crash(&self, node: &mut Self::State, out: &mut Outbox<Self>) {
+        self.happen(node, Occurrence::Crash, out);
+    }
+
     fn accepts(&self, me: NodeId, node: &Self::State, input: &P::Input) -> bool {
         node.honest().is_some_and(|state| self.honest.accepts(me, state, input))
     }
@@ -237,6 +245,10 @@ impl<P: Protocol> Protocol for WithLiars<P> {
 
     fn assumes(&self) -> Option<String> {
         self.honest.assumes()
+    }
+
+    fn affordable_states(&self) -> Option<usize> {
+        self.honest.affordable_states()
     }
 
     fn scheduled_like(&self, saved: &Self) -> Option<Self> {

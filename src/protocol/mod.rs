@@ -293,6 +293,19 @@ pub trait Protocol: Data {
         self.start(out)
     }
 
+    /// Returns whether a crash calls [`on_crash`](Protocol::on_crash).
+    #[doc(hidden)]
+    fn handles_crashes(&self) -> bool {
+        false
+    }
+
+    /// Models what the node's operating system does at a crash, such as closing connections.
+    /// Messages are sent as usual, and timers are cancelled afterwards.
+    #[doc(hidden)]
+    fn on_crash(&self, state: &mut Self::State, out: &mut Outbox<Self>) {
+        let _ = (state, out);
+    }
+
     /// Returns a name for the step in which `timer` fires, such as `fill the big jug`, if timers
     /// stand for actions. Traces then show the action instead of a timeout.
     fn action(&self, timer: &Self::Timer) -> Option<String> {
@@ -332,6 +345,13 @@ pub trait Protocol: Data {
     /// Returns what every verdict on the protocol assumes, also that of a simulation. It is printed
     /// after the word "assuming".
     fn assumes(&self) -> Option<String> {
+        None
+    }
+
+    /// Returns the number of states that a search covers in reasonable time, if steps cost much
+    /// more than a function call. It limits searches whose size the user has not chosen.
+    #[doc(hidden)]
+    fn affordable_states(&self) -> Option<usize> {
         None
     }
 

@@ -140,7 +140,11 @@ impl<P: Protocol> Node<P> {
                 let clock = node.clock.as_mut().expect("only nodes with a clock tick");
                 *clock += 1;
             }),
-            Occurrence::Crash => self.with_outbox(me, out, |node, _| {
+            Occurrence::Crash => self.with_outbox(me, out, |node, out| {
+                if protocol.handles_crashes() {
+                    in_system(|| protocol.on_crash(&mut node.state, out));
+                    out.timers.clear();
+                }
                 node.up = false;
                 node.timers.clear();
             }),
@@ -260,7 +264,8 @@ pub(crate) fn hand_on<P: Protocol>(
         Occurrence::Timeout(timer) => protocol.on_timeout(state, timer, out),
         Occurrence::Input(input) => protocol.on_input(state, input, out),
         Occurrence::Restart => *state = protocol.restart(state, out),
-        Occurrence::Tick | Occurrence::Crash | Occurrence::Wiped => {
+        Occurrence::Crash => protocol.on_crash(state, out),
+        Occurrence::Tick | Occurrence::Wiped => {
             unreachable!("no handler of a node that exists is called for these")
         }
     }

@@ -124,15 +124,21 @@ impl<P: Protocol> RawNode<P> {
 
     /// Calls [`Protocol::start`], which resets the node to an initial state.
     pub fn start(&mut self) -> Effects<P> {
-        self.react(Occurrence::Crash);
-        self.react(Occurrence::Wiped)
+        self.after_crash(Occurrence::Wiped)
     }
 
     /// Crashes the node and calls [`Protocol::restart`]. Its disks keep even unsynced records,
     /// unless [`set_choices`](RawNode::set_choices) selects another outcome.
     pub fn restart(&mut self) -> Effects<P> {
-        self.react(Occurrence::Crash);
-        self.react(Occurrence::Restart)
+        self.after_crash(Occurrence::Restart)
+    }
+
+    /// Crashes the node and starts it again. The effects include the messages of the crash.
+    fn after_crash(&mut self, start: Occurrence<P>) -> Effects<P> {
+        let mut sent = self.react(Occurrence::Crash).sent;
+        let mut effects = self.react(start);
+        sent.append(&mut effects.sent);
+        Effects { sent, ..effects }
     }
 
     /// Calls [`Protocol::on_message`], whether or not the node [defers](RawNode::defers) the

@@ -23,6 +23,8 @@ use crate::words::many;
 const RUNS_FACTOR: u64 = 20;
 /// but by default no fewer and no more than these.
 const DEFAULT_RUNS: (u64, u64) = (1_000, 100_000);
+/// The default state limit of a search.
+const DEFAULT_STATES: usize = 1_000_000;
 /// The most walks that are sampled near the saved trace.
 const MOST_WALKS: u64 = 1_000;
 
@@ -45,25 +47,27 @@ const MOST_WALKS: u64 = 1_000;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[must_use]
 pub struct Recheck {
-    states: usize,
+    states: Option<usize>,
     runs: Option<u64>,
     accepts_sample: bool,
 }
 
 impl Default for Recheck {
-    /// Searches of up to a million states. A sample is not accepted.
+    /// Searches of up to a million states, or 20,000 for an unmodified program, whose steps cost
+    /// much more. A sample is not accepted.
     fn default() -> Recheck {
-        Recheck { states: 1_000_000, runs: None, accepts_sample: false }
+        Recheck { states: None, runs: None, accepts_sample: false }
     }
 }
 
 impl Recheck {
     /// Searches of up to 20,000 states, and samples of 200 runs.
-    pub const QUICK: Recheck = Recheck { states: 20_000, runs: Some(200), accepts_sample: false };
+    pub const QUICK: Recheck =
+        Recheck { states: Some(20_000), runs: Some(200), accepts_sample: false };
 
     /// Sets the number of states at which a search gives up.
     pub fn states(self, states: usize) -> Recheck {
-        Recheck { states, ..self }
+        Recheck { states: Some(states), ..self }
     }
 
     /// Sets the number of runs in a sample, which is at least one.
@@ -322,7 +326,8 @@ impl<'a> Hunt<'a> {
         what: &'static str,
     ) -> ControlFlow<HuntEnd, Option<Exploration>> {
         let invariant = &self.file.invariant;
-        let (states, only) = (Some(self.effort.states), Some(invariant.clone()));
+        let states = self.effort.states.or(scenario.protocol.affordable_states());
+        let (states, only) = (Some(states.unwrap_or(DEFAULT_STATES)), Some(invariant.clone()));
         let limits = Limits { states, only, ..Limits::default() };
         let explored = match explore(scenario, &limits, self.observer) {
             Ok(explored) => explored,

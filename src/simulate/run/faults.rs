@@ -62,7 +62,8 @@ impl Run<'_> {
                     tally.crashes += 1;
                     place.up = false;
                     self.awaiting -= usize::from(place.waiting > 0);
-                    self.step(*node, ClusterEvent::Crash);
+                    let keeps_unsynced = matches!(fault, Fault::Crash(_));
+                    self.step(*node, ClusterEvent::Crash { keeps_unsynced });
                     self.nodes[node.index()].alarms.clear();
                 }
             }

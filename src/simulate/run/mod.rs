@@ -490,7 +490,7 @@ impl<'a> Run<'a> {
             ClusterEvent::Message { from, .. } => 8 + u64::from(from.0),
             ClusterEvent::Timeout(_) => 1,
             ClusterEvent::Input(_) => 2,
-            ClusterEvent::Crash => 4,
+            ClusterEvent::Crash { .. } => 4,
             ClusterEvent::Restart { .. } => 5,
             ClusterEvent::Wiped => 6,
         };

@@ -124,7 +124,10 @@ pub(crate) enum ClusterEvent {
     /// The last request of this client is delivered.
     Input(ClientId),
     /// The node crashes.
-    Crash,
+    Crash {
+        /// Whether only the process dies.
+        keeps_unsynced: bool,
+    },
     /// The node restarts.
     Restart {
         /// Whether unsynced writes survive.

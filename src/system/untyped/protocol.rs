@@ -52,6 +52,8 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn learns(&self) -> Option<bool>;
     fn leaves_out(&self) -> Option<String>;
     fn assumes(&self) -> Option<String>;
+    fn handles_crashes(&self) -> bool;
+    fn affordable_states(&self) -> Option<usize>;
     fn scheduled_like(&self, saved: &AnyProtocol) -> Option<AnyProtocol>;
     fn as_transitions(&self) -> Option<&dyn Steps<AnyProtocol>>;
     fn liars(&self) -> Option<&dyn Liars<AnyProtocol>>;
@@ -128,6 +130,14 @@ impl Protocol for AnyProtocol {
         self.0.happen(node, Occurrence::Input(input), out);
     }
 
+    fn handles_crashes(&self) -> bool {
+        self.0.handles_crashes()
+    }
+
+    fn on_crash(&self, node: &mut AnyState, out: &mut Outbox<Self>) {
+        self.0.happen(node, Occurrence::Crash, out);
+    }
+
     fn accepts(&self, me: NodeId, node: &AnyState, input: &Value) -> bool {
         self.0.accepts(me, node, input)
     }
@@ -178,6 +188,10 @@ impl Protocol for AnyProtocol {
 
     fn assumes(&self) -> Option<String> {
         self.0.assumes()
+    }
+
+    fn affordable_states(&self) -> Option<usize> {
+        self.0.affordable_states()
     }
 
     fn scheduled_like(&self, saved: &Self) -> Option<Self> {

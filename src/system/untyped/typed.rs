@@ -106,7 +106,8 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
                 node.timers.clear();
                 Occurrence::Restart
             }
-            Occurrence::Tick | Occurrence::Crash | Occurrence::Wiped => {
+            Occurrence::Crash => Occurrence::Crash,
+            Occurrence::Tick | Occurrence::Wiped => {
                 unreachable!("no handler of a node that exists is called for these")
             }
         };
@@ -196,6 +197,14 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
 
     fn assumes(&self) -> Option<String> {
         self.scenario.protocol.assumes()
+    }
+
+    fn handles_crashes(&self) -> bool {
+        self.scenario.protocol.handles_crashes()
+    }
+
+    fn affordable_states(&self) -> Option<usize> {
+        self.scenario.protocol.affordable_states()
     }
 
     fn scheduled_like(&self, saved: &AnyProtocol) -> Option<AnyProtocol> {

@@ -404,7 +404,12 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
                 let act = Act::Input { client, input: input.clone() };
                 self.react(me, what, act, Occurrence::Input(input));
             }
-            ClusterEvent::Crash => self.react(me, what, Act::Crash, Occurrence::Crash),
+            ClusterEvent::Crash { keeps_unsynced } => {
+                if self.scenario.protocol.handles_crashes() {
+                    self.out.keeps_unsynced = keeps_unsynced;
+                }
+                self.react(me, what, Act::Crash, Occurrence::Crash);
+            }
             ClusterEvent::Restart { keeps_unsynced } => {
                 self.out.keeps_unsynced = keeps_unsynced;
                 self.react(me, what, Act::Restart, Occurrence::Restart);

@@ -99,7 +99,7 @@ impl Listener for Signal {
                 self.event = mix(&[3, shape.kind]);
                 return;
             }
-            ClusterEvent::Crash => 5,
+            ClusterEvent::Crash { .. } => 5,
             ClusterEvent::Restart { .. } => 6,
             ClusterEvent::Wiped => 7,
         };
