@@ -1,4 +1,4 @@
-//! Renders payloads for traces.
+//! Renders payloads and lost writes for traces.
 
 /// The number of characters of a payload that a trace shows.
 const WIDTH: usize = 100;
@@ -35,6 +35,17 @@ fn http1(bytes: &[u8]) -> Option<String> {
         [] => start.to_string(),
         body => format!("{start} {}", raw(body)),
     })
+}
+
+/// Describes what a power failure does to the unsynced changes to `what`. If it loses none, the
+/// text is empty.
+pub(crate) fn loss(what: &str, (lost, unsynced): (usize, usize), is_torn: bool) -> String {
+    let amount = match (lost, unsynced) {
+        (0, _) => return String::new(),
+        (_, 1) => "the unsynced change".to_string(),
+        _ => format!("the last {lost} of {unsynced} unsynced changes"),
+    };
+    format!("to lose {amount} to {what}{}", if is_torn { ", with a torn write" } else { "" })
 }
 
 #[cfg(test)]

@@ -191,8 +191,9 @@ const DIRECTORIES: u32 = 0;
 
 /// Decides what a power failure leaves of one log of unsynced changes.
 pub(crate) trait PowerFailure {
-    /// Returns how many of `changes` survive, and whether the next one is torn.
-    fn survivors(&mut self, changes: usize) -> (usize, bool);
+    /// Returns how many of `changes` survive, and whether the next one is torn. `what` names the
+    /// log, for traces.
+    fn survivors(&mut self, changes: usize, what: &dyn Fn() -> String) -> (usize, bool);
     /// Returns how many of the `bytes` of a torn write reach the disk.
     fn tear(&mut self, bytes: usize) -> usize;
 }
@@ -261,9 +262,15 @@ impl Files {
         self.syncs.clear();
     }
 
+    fn name_of(&self, log: u32) -> String {
+        let path = self.current.walk().into_iter().find(|(_, inode)| *inode == log);
+        let otherwise = if log == DIRECTORIES { "directories" } else { "a removed file" };
+        path.map_or(otherwise.to_string(), |(path, _)| path)
+    }
+
     pub fn lose_power(&mut self, failure: &mut dyn PowerFailure) {
-        for changes in std::mem::take(&mut self.unsynced).into_values() {
-            let (kept, is_torn) = failure.survivors(changes.len());
+        for (log, changes) in std::mem::take(&mut self.unsynced) {
+            let (kept, is_torn) = failure.survivors(changes.len(), &|| self.name_of(log));
             changes[..kept].iter().for_each(|change| self.durable.apply(change));
             if is_torn && let Change::Write { inode, offset, bytes: Bytes(bytes) } = &changes[kept]
             {

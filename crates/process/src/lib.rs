@@ -72,7 +72,7 @@ mod kernel;
 
 // The boundary between them.
 #[cfg(supported)]
-#[allow(unsafe_code)]
+#[allow(unsafe_code, reason = "it traps system calls and switches stacks")]
 mod sys;
 #[cfg(not(supported))]
 #[path = "unsupported.rs"]

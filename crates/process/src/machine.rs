@@ -8,7 +8,7 @@ use std::sync::Arc;
 use splitbrain::engine::Choices;
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::settings::Delay;
-use splitbrain::{NodeId, Span};
+use splitbrain::{NodeId, Span, data};
 
 use crate::files::{Files, Image, PowerFailure, ROOT};
 use crate::history::{self, History};
@@ -20,7 +20,7 @@ use crate::{describe, sys};
 
 /// The period of acknowledgements, and the unit of retransmission timeouts.
 const TCP_TICK: Span = Span::millis(100);
-/// The longest time for which a killed process stays away once its connections have closed.
+/// The longest time for which a node refuses connections when it restarts after a kill.
 const LONGEST_BOOT: Span = Span::millis(500);
 /// The longest time that an `fsync` takes. Random crashes need a fair chance to interrupt one.
 const LONGEST_SYNC: Span = Span::millis(50);
@@ -44,6 +44,14 @@ pub struct Machine {
     late: u8,
     /// Whether [`Timer::Tcp`] is set.
     is_ticking: bool,
+    /// Why the node is down, if it is.
+    crash: Option<Crash>,
+}
+
+#[data(Copy)]
+pub(crate) enum Crash {
+    Kill,
+    PowerFailure,
 }
 
 /// An effect of a step, for the outbox.
@@ -79,8 +87,7 @@ impl Machine {
         all.filter_map(|(path, inode)| Some((path, image.bytes(inode)?))).collect()
     }
 
-    /// Returns whether the process has started and not exited. A crash does not change the answer;
-    /// see [`Node::up`](splitbrain::Node::up).
+    /// Returns whether the process has started, and has neither exited nor crashed.
     pub fn is_running(&self) -> bool {
         self.history.is_some()
     }
@@ -104,6 +111,7 @@ impl Machine {
             deadline: None,
             late: 0,
             is_ticking: false,
+            crash: None,
         };
         machine.read_time(choices);
         // A wiped disk cannot count incarnations.
@@ -116,6 +124,8 @@ impl Machine {
     pub(crate) fn read_time(&mut self, choices: &mut Choices) {
         if self.is_timed {
             self.now = self.now.max(choices.time(Span::ZERO).as_micros());
+            // Traces show it as a change of the clock.
+            choices.describe(String::new);
         }
     }
 
@@ -135,29 +145,35 @@ impl Machine {
         self.run(Stimulus::Boot(Box::new(boot)), 0, context);
     }
 
-    /// Returns the machine after a crash, without a process.
-    pub(crate) fn crashed(&self) -> Machine {
-        let incarnation = self.incarnation + 1;
-        Machine {
-            history: None,
-            incarnation,
-            deadline: None,
-            late: 0,
-            is_ticking: false,
-            ..self.clone()
+    /// Ends the process. A kill closes its connections, and a power failure is silent.
+    pub(crate) fn crash(&mut self, crash: Crash) {
+        match crash {
+            Crash::Kill => self.end_process(),
+            Crash::PowerFailure => (self.history, self.resets) = (None, Vec::new()),
         }
+        (self.deadline, self.late, self.crash) = (None, 0, Some(crash));
+        self.incarnation += 1;
     }
 
-    /// Finishes the crash as a power failure: connections vanish, and unsynced writes may be lost.
+    pub(crate) fn is_down(&self) -> bool {
+        self.crash.is_some()
+    }
+
+    /// Brings the node up again, without a process. Returns whether it has been without power. In a
+    /// simulation, power can also fail after a kill, which `lost_power` reports.
+    pub(crate) fn come_up(&mut self, lost_power: impl FnOnce() -> bool) -> bool {
+        self.is_ticking = false;
+        self.crash.take() == Some(Crash::PowerFailure) || self.is_timed && lost_power()
+    }
+
+    /// Applies a power failure: connections vanish, and unsynced writes may be lost.
     pub(crate) fn lose_power(&mut self, failure: &mut dyn PowerFailure, settings: &Settings) {
-        self.resets.clear();
         self.transport.lose_power(settings.buffer);
         Arc::make_mut(&mut self.files).lose_power(failure);
     }
 
-    /// Finishes the crash as a kill: connections close, and new ones are refused until the boot.
-    pub(crate) fn kill(&mut self, context: &mut Context<'_>) {
-        self.end_process();
+    /// Starts the process after a delay. Until then, the node refuses connections.
+    pub(crate) fn boot_later(&mut self, context: &mut Context<'_>) {
         context.actions.push(Action::Set(Timer::Boot, (Span::micros(1)..LONGEST_BOOT).into()));
     }
 
@@ -203,6 +219,10 @@ impl Machine {
             let (_, timeout) = self.ask(Stimulus::Timer, 0, context);
             late = context.choices.choose(u32::from(timeout.wakeups) + 1) as u8;
             self.late += u8::from(late > 0);
+            context.choices.describe(|| match late {
+                0 => String::new(),
+                _ => "to delay it until just before a timer".to_string(),
+            });
         }
         self.run(stimulus, late, context);
     }

@@ -6,8 +6,9 @@ use splitbrain::engine::{Data, Written};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, data};
 
+use crate::describe;
 use crate::files::{Image, PowerFailure};
-use crate::machine::{Action, Context, Machine};
+use crate::machine::{Action, Context, Crash, Machine};
 use crate::packet::Packet;
 use crate::program::{Output, Program, enter, from_json};
 use crate::wire::{Stimulus, WAKEUPS_PER_STEP};
@@ -20,8 +21,13 @@ const ASSUMPTIONS: &str = "that threads switch only at system calls, that comput
     never gives up, that a reset discards no data that was already written, that no connection \
     keeps `bind` from its port (as with `SO_REUSEADDR`), that there are no ICMP errors, that a \
     waiting reader runs as soon as data arrives, that any write to a nearly full pipe may be \
-    split, that peers notice a killed process only at its restart and a wiped node only when they \
-    send data, and that directory changes, and the writes to each file, reach the disk in order";
+    split, that a killed node closes its connections and then answers nothing until it restarts, \
+    when it refuses connections until its process starts (within 500 ms in a simulation), that \
+    peers notice a wiped node only when they send data, and that directory changes, and the writes \
+    to each file, reach the disk in order";
+
+/// The default limit of searches that look for a saved violation again.
+const AFFORDABLE_STATES: usize = 20_000;
 
 /// A [`Program`] as a protocol. Most scenarios start with [`Process::scenario`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -149,6 +155,10 @@ fn to_exact_json<T: Data + Serialize + DeserializeOwned>(value: &T) -> Vec<u8> {
     }
 }
 
+fn words_if(condition: bool, words: &str) -> String {
+    if condition { words.to_string() } else { String::new() }
+}
+
 fn check_hosts(hosts: &[&str]) {
     assert!((1..=254).contains(&hosts.len()), "a cluster has 1 to 254 hosts, not {}", hosts.len());
     for (at, host) in hosts.iter().enumerate() {
@@ -165,11 +175,14 @@ fn check_hosts(hosts: &[&str]) {
 }
 
 impl<P: Program> PowerFailure for Outbox<Process<P>> {
-    fn survivors(&mut self, changes: usize) -> (usize, bool) {
+    fn survivors(&mut self, changes: usize, what: &dyn Fn() -> String) -> (usize, bool) {
         let mut disk = Disk::new();
         (0..changes).for_each(|_| self.persist(&mut disk, ()));
         let disk = self.recover(&disk);
-        (disk.readable().count(), disk.records().last() == Some(&Written::Torn))
+        let (kept, is_torn) =
+            (disk.readable().count(), disk.records().last() == Some(&Written::Torn));
+        self.choices().describe(|| describe::loss(&what(), (changes - kept, changes), is_torn));
+        (kept, is_torn)
     }
 
     fn tear(&mut self, bytes: usize) -> usize {
@@ -197,15 +210,37 @@ impl<P: Program> Protocol for Process<P> {
     }
 
     fn restart(&self, crashed: &Machine, out: &mut Outbox<Self>) -> Machine {
-        let mut machine = crashed.crashed();
+        let mut machine = crashed.clone();
+        if !machine.is_down() {
+            // A protocol that embeds this one has not passed the crash on.
+            self.on_crash(&mut machine, out);
+        }
         machine.read_time(out.choices());
-        if out.lost_power() {
+        let lost_power_later = || {
+            let has_failed = out.lost_power();
+            out.choices().describe(|| words_if(has_failed, "a power failure after the kill"));
+            has_failed
+        };
+        if machine.come_up(lost_power_later) {
             machine.lose_power(out, &self.settings);
             self.boot(&mut machine, out);
         } else {
-            self.handle(&mut machine, out, Machine::kill);
+            self.handle(&mut machine, out, Machine::boot_later);
         }
         machine
+    }
+
+    fn handles_crashes(&self) -> bool {
+        true
+    }
+
+    fn on_crash(&self, machine: &mut Machine, out: &mut Outbox<Self>) {
+        let (crash, words) = match out.lost_power() {
+            true => (Crash::PowerFailure, "a power failure"),
+            false => (Crash::Kill, "a kill"),
+        };
+        out.choices().describe(|| words.to_string());
+        self.handle(machine, out, |it, _| it.crash(crash));
     }
 
     fn on_message(
@@ -272,5 +307,9 @@ impl<P: Program> Protocol for Process<P> {
 
     fn assumes(&self) -> Option<String> {
         Some(ASSUMPTIONS.to_string())
+    }
+
+    fn affordable_states(&self) -> Option<usize> {
+        Some(AFFORDABLE_STATES)
     }
 }

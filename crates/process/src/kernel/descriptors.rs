@@ -1,6 +1,8 @@
 //! File descriptors, and the calls that work on all kinds of them.
 
-use libc::{EAGAIN, EBADF, EINVAL, O_ACCMODE, O_APPEND, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY};
+use libc::{
+    EAGAIN, EBADF, EINVAL, EPOLLIN, O_ACCMODE, O_APPEND, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY,
+};
 
 use super::fs::OpenFile;
 use super::poll::Interest;
@@ -29,8 +31,6 @@ pub(super) enum Object {
 pub(super) struct Description {
     pub object: Object,
     pub flags: i32,
-    /// Grows whenever the object may have become ready, which is an edge for `epoll`.
-    pub version: u64,
 }
 
 pub(super) struct Table {
@@ -57,7 +57,7 @@ impl Table {
 
     /// Adds a description that has no descriptor yet.
     pub fn describe(&mut self, object: Object, flags: i32) -> Id {
-        insert(&mut self.descriptions, 0, Description { object, flags, version: 0 })
+        insert(&mut self.descriptions, 0, Description { object, flags })
     }
 
     pub fn attach(&mut self, id: Id) -> usize {
@@ -83,12 +83,6 @@ impl Table {
 }
 
 impl Kernel {
-    /// Notes that a description may have become ready.
-    pub(super) fn changed(&mut self, id: Id) {
-        self.table.edit(id).version += 1;
-        self.threads.notify();
-    }
-
     /// Returns whether a call on this description waits until it is ready.
     pub(super) fn blocks(&self, id: Id, may_wait: bool) -> bool {
         may_wait && self.table.get(id).flags & O_NONBLOCK == 0
@@ -144,7 +138,7 @@ impl Kernel {
             (Object::File(_), _) => return self.write_file(fd, bytes, None),
             (Object::Counter(count), Some(amount)) => {
                 *count = count.saturating_add(u64::from_ne_bytes(*amount));
-                self.changed(id);
+                self.wake(id, EPOLLIN);
                 return Ok(8);
             }
             (Object::Counter(_) | Object::Epoll(_), _) => return errno(EINVAL),

@@ -2,7 +2,8 @@
 
 use libc::*;
 
-use super::descriptors::{Id, Object};
+use super::descriptors::{Description, Id, Object};
+use super::sockets::State;
 use super::{Kernel, Result, errno, unsupported};
 
 /// A descriptor in an `epoll` set.
@@ -12,14 +13,33 @@ pub(super) struct Interest {
     fd: i32,
     events: i32,
     token: u64,
-    /// The version of the description when it was last reported.
-    reported: Option<u64>,
+    /// Whether `epoll_wait` looks at it. Reporting it clears this, unless it is level-triggered.
+    is_armed: bool,
 }
 
+/// The cause of an edge that concerns every interest, such as the end of a connection.
+pub(super) const STATE_CHANGE: i32 = EPOLLHUP;
+
 impl Kernel {
+    /// Notes that a description may have become ready. It is an edge only for the interests that
+    /// include `event`: a spurious edge would hide that a program has missed a real one.
+    pub(super) fn wake(&mut self, id: Id, event: i32) {
+        for description in self.table.descriptions.iter_mut().flatten() {
+            let Object::Epoll(interests) = &mut description.object else { continue };
+            for it in interests.iter_mut().filter(|it| it.id == id) {
+                it.is_armed |= it.events & EPOLLONESHOT == 0 && (it.events | EPOLLHUP) & event != 0;
+            }
+        }
+        self.threads.notify();
+    }
+
     fn readiness(&self, id: Id) -> i32 {
-        match &self.table.get(id).object {
-            Object::Socket(socket) => socket.readiness(),
+        let Description { object, flags } = self.table.get(id);
+        match object {
+            Object::Socket(socket) => match (&socket.state, flags & O_ACCMODE) {
+                (State::Stream(pipe), mode @ (O_RDONLY | O_WRONLY)) => pipe.pipe_readiness(mode),
+                _ => socket.readiness(),
+            },
             Object::Counter(0) | Object::Log => EPOLLOUT,
             Object::Epoll(interests) => {
                 if interests.iter().any(|it| self.pending(it) != 0) {
@@ -36,17 +56,9 @@ impl Kernel {
 
     /// Returns the events that `epoll_wait` would report for an interest.
     fn pending(&self, interest: &Interest) -> i32 {
-        let is_spent = match interest.reported {
-            Some(_) if interest.events & EPOLLONESHOT != 0 => true,
-            Some(version) if interest.events & EPOLLET != 0 => {
-                version == self.table.get(interest.id).version
-            }
-            _ => false,
-        };
-        if is_spent {
-            0
-        } else {
-            self.readiness(interest.id) & (interest.events | EPOLLERR | EPOLLHUP)
+        match interest.is_armed {
+            true => self.readiness(interest.id) & (interest.events | EPOLLERR | EPOLLHUP),
+            false => 0,
         }
     }
 
@@ -78,7 +90,7 @@ impl Kernel {
             _ => {}
         }
         let interests = self.interests(self.table.id(epoll)?)?;
-        let interest = Interest { id, fd, events: event.0, token: event.1, reported: None };
+        let interest = Interest { id, fd, events: event.0, token: event.1, is_armed: true };
         match (op, interests.iter().position(|it| (it.id, it.fd) == (id, fd))) {
             (EPOLL_CTL_ADD, None) => interests.push(interest),
             (EPOLL_CTL_ADD, Some(_)) => return errno(EEXIST),
@@ -104,7 +116,7 @@ impl Kernel {
             let interest = &mut interests[visited];
             visited += 1;
             if let events @ 1.. = self.pending(interest) {
-                interest.reported = Some(self.table.get(interest.id).version);
+                interest.is_armed = interest.events & (EPOLLET | EPOLLONESHOT) == 0;
                 ready[count] = epoll_event { events: events as u32, u64: interest.token };
                 count += 1;
             }

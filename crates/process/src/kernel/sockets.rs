@@ -301,7 +301,7 @@ impl Kernel {
         {
             *bytes += payload.len();
             queue.push_back((from, payload));
-            self.changed(id);
+            self.wake(id, EPOLLIN);
         }
     }
 

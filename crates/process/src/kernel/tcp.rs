@@ -10,6 +10,7 @@ use splitbrain::NodeId;
 
 use super::descriptors::{Id, Object};
 use super::http2::Http2;
+use super::poll::STATE_CHANGE;
 use super::sockets::{Socket, State, overlap, with_source};
 use super::threads::Wait;
 use super::{Kernel, Result, Stop, errno};
@@ -75,6 +76,15 @@ impl Stream {
                     | when(is_at_end && self.has_sent_fin, EPOLLHUP)
             }
         }
+    }
+
+    /// Returns the readiness of the end of a pipe that has this access mode.
+    pub fn pipe_readiness(&self, mode: i32) -> i32 {
+        let (is_ready, ready, closed) = match mode {
+            O_RDONLY => (!self.inbox.is_empty(), EPOLLIN, EPOLLHUP),
+            _ => (self.window > 0, EPOLLOUT, EPOLLERR),
+        };
+        (if is_ready { ready } else { 0 }) | if self.phase == Phase::Broken { closed } else { 0 }
     }
 }
 
@@ -180,7 +190,7 @@ impl Kernel {
         if let State::Listening(queue) = &mut self.socket_at(listener).state {
             queue.push_back(id);
         }
-        self.changed(listener);
+        self.wake(listener, EPOLLIN);
         self.transmit(end, Segment::Accept);
     }
 
@@ -219,6 +229,11 @@ impl Kernel {
         let Socket { state: State::Stream(stream), error, .. } = self.socket_at(id) else {
             unreachable!("only streams have ends")
         };
+        let edge = match segment {
+            Segment::Data { .. } => Some(EPOLLIN),
+            Segment::Window(_) => (stream.window == 0).then_some(EPOLLOUT),
+            _ => Some(STATE_CHANGE),
+        };
         match segment {
             Segment::Connect { .. } => unreachable!("a connection opens once"),
             Segment::Accept => stream.phase = Phase::Open,
@@ -240,7 +255,9 @@ impl Kernel {
                 self.net.ends.remove(&end);
             }
         }
-        self.changed(id);
+        if let Some(edge) = edge {
+            self.wake(id, edge);
+        }
     }
 
     pub(super) fn read_stream(&mut self, id: Id, buffer: &mut [u8], peeks: bool) -> Result {
@@ -314,7 +331,7 @@ impl Kernel {
         self.transmit(end, Segment::Data { bytes: Bytes(bytes[..length].to_vec()), note: None });
         if split.is_some() {
             // A short write means a full buffer, so the caller waits for a new edge.
-            self.changed(id);
+            self.wake(id, EPOLLOUT);
         }
         Ok(length)
     }
@@ -324,14 +341,17 @@ impl Kernel {
         let stream = match &mut self.socket(fd)?.state {
             State::Stream(stream) if stream.is_connected() || stream.is_pair => stream,
             State::Listening(_) => return super::unsupported("`shutdown` of a listener"),
-            _ => return errno(ENOTCONN),
+            _ => {
+                self.wake(id, STATE_CHANGE);
+                return errno(ENOTCONN);
+            }
         };
         stream.is_read_shut |= how != SHUT_WR;
         let end = stream.end;
         if how != SHUT_RD && !std::mem::replace(&mut stream.has_sent_fin, true) {
             self.transmit(end, Segment::Finish);
         }
-        self.changed(id);
+        self.wake(id, STATE_CHANGE);
         Ok(0)
     }
 

@@ -14,7 +14,7 @@ struct Noisy {
 }
 
 /// Text that depends on the clocks, on random numbers and on the order of threads.
-#[allow(clippy::disallowed_types)]
+#[allow(clippy::disallowed_types, reason = "it checks that these types are deterministic")]
 async fn noise() -> String {
     let order: std::collections::HashSet<u8> = (0..5).collect();
     let branch = tokio::select! { () = async {} => 0, () = async {} => 1 };

@@ -55,11 +55,7 @@ impl Program for Obedient {
                 Do::FailIfPrepared | Do::Symlink => make_link(),
                 Do::Spawn => drop(std::process::Command::new("/absent").status()),
                 Do::Ipv6 => drop(std::net::UdpSocket::bind("[::1]:0")),
-                Do::Timestamp => {
-                    #[allow(unsafe_code)]
-                    // SAFETY: every x86-64 processor has the instruction.
-                    host.emit(Ok(unsafe { std::arch::x86_64::_rdtsc() }.to_string()));
-                }
+                Do::Timestamp => host.emit(Ok(crate::foreign::rdtsc().to_string())),
                 Do::Panic => {
                     eprintln!("last words");
                     panic!("as asked")

@@ -5,12 +5,16 @@
 mod boundary;
 mod determinism;
 mod failures;
+#[allow(unsafe_code, reason = "mappings, C functions and `rdtsc` have no safe interface")]
+mod foreign;
 mod isolation;
 mod pitfalls;
 mod planted;
 mod real_kernel;
+mod real_network;
 mod semantics;
 
+use splitbrain::testing::Checked;
 use splitbrain::{Goal, Invariant, Observed, Scenario, broken};
 use splitbrain_process::{Output, Process, Program};
 
@@ -36,6 +40,11 @@ fn scenario<P: Program<Event = Result<String, String>>>(
 
 fn progress<P: Program<Event = Result<String, String>>>() -> Goal<Process<P>> {
     Goal::event("progress", "A node reports progress.", |it| matches!(it, Output::Event(Ok(_))))
+}
+
+/// Returns the counterexample as a failed test lists it.
+fn steps_of<P: Program>(checked: &Checked<Process<P>>) -> String {
+    checked.story().unwrap().steps_in_words().join("\n")
 }
 
 /// Returns a command that runs one ignored test of this program in a new process.

@@ -94,7 +94,7 @@ fn serve(case: Case) -> Option<Report> {
             Some(Ok("read".into()))
         }
         Case::Clocks => {
-            let clocks = read_clocks();
+            let clocks = crate::foreign::read_c_clocks();
             Some(expect(clocks == (1_704_067_200, 0), clocks))
         }
         Case::Assumed => {
@@ -148,21 +148,6 @@ fn call(case: Case) -> Option<Report> {
             Some(expect(read.is_ok(), read))
         }
         _ => stream.write_all(b"?").err().map(|it| expect(false, it)),
-    }
-}
-
-/// Returns the seconds of `timespec_get`, and the result of `clock`.
-#[allow(unsafe_code)]
-fn read_clocks() -> (i64, i64) {
-    unsafe extern "C" {
-        fn timespec_get(time: &mut libc::timespec, base: i32) -> i32;
-        fn clock() -> i64;
-    }
-    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-    // SAFETY: the declarations are those of C11, and 1 is `TIME_UTC`.
-    unsafe {
-        assert_eq!(timespec_get(&mut time, 1), 1);
-        (time.tv_sec, clock())
     }
 }
 

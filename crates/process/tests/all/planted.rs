@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use splitbrain::settings::Firing;
 use splitbrain::simulate::Storm;
-use splitbrain::testing::assert_reproduces;
+use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{Faults, Invariant, NodeId, Nothing, Observed, Scenario, Units, broken, data};
 use splitbrain_process::{Host, Output, Process, Program};
 
@@ -106,15 +106,33 @@ fn each_bug_is_found_shrunk_and_replayed_in_a_fresh_process() {
         for (engine, checked) in
             [("search", scenario.explore()), ("run", scenario.simulate(2000, 1))]
         {
-            let (file, text) =
-                (checked.assert_violates("kept"), checked.story().unwrap().to_text());
+            let (file, text) = (checked.assert_violates("kept"), crate::steps_of(&checked));
             assert_eq!(file.length(), shortest, "{bug:?} by {engine}:\n{text}");
             assert!(text.contains(r#"log "issued 1""#) && text.contains(r#""1\n""#), "{text}");
+            let explained = ["(choosing a power failure)", "(choosing to lose the "];
+            assert!(
+                bug == Bug::WritesInPlace || explained.iter().all(|it| text.contains(it)),
+                "{text}"
+            );
+            assert!(!text.contains("choosing ["), "{text}");
             file.save(&folder.path().join(format!("{bug:?}-{engine}.json"))).unwrap();
         }
     }
     let output = crate::child("planted::replays").env("FOLDER", folder.path()).output().unwrap();
     assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"), "{output:?}");
+}
+
+#[test]
+fn a_fix_is_proved_in_a_small_scenario_and_a_large_one_gives_up_early() {
+    let folder = tempfile::tempdir().unwrap();
+    let checked = tickets(Some(Bug::NoFileSync)).explore();
+    checked.assert_violates("kept").save(&folder.path().join("bug.json")).unwrap();
+    assert_fixed(&folder, &[tickets(None)]);
+    let large = tickets(None).faults(Faults { crashes: 9, restarts: 9, ..Faults::NONE });
+    let check = || assert_fixed_with(&folder, &[large], Recheck::default().runs(1));
+    let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(check)).unwrap_err();
+    let message = panic.downcast_ref::<String>().unwrap();
+    assert!(message.contains("20000 states") && message.contains("accept_sample"), "{message}");
 }
 
 #[test]

@@ -1,17 +1,23 @@
 //! Runs the same random calls in a node and on the real kernel, and compares every result.
+//! `real_network` does so for `epoll` and for traffic between nodes.
 
 use std::fmt::Debug;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, IoSlice, IoSliceMut, Read, Seek, SeekFrom, Write};
 use std::net::{Shutdown, TcpListener, TcpStream, UdpSocket};
-use std::os::fd::AsRawFd;
+use std::os::fd::AsFd;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 
+use nix::fcntl::{FcntlArg, fcntl};
+use rustix::event::{PollFd, PollFlags, Timespec};
+use rustix::fs::FallocateFlags;
 use splitbrain::{NodeId, RawNode, data};
 use splitbrain_process::{Host, Output, Process, Program, Timer};
+
+use crate::foreign::read_mapped;
 
 #[data(Copy, Saved)]
 enum Layer {
@@ -22,22 +28,31 @@ enum Layer {
     Pair,
 }
 
+/// A generator of random numbers.
+pub struct Random(pub u64);
+
+impl Random {
+    pub fn below(&mut self, n: u64) -> u64 {
+        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (self.0 >> 33) % n
+    }
+
+    pub fn bytes(&mut self) -> Vec<u8> {
+        (0..=self.below(9)).map(|_| self.below(256) as u8).collect()
+    }
+}
+
 /// A source of calls, and the record of their results.
 struct Script {
-    state: u64,
+    random: Random,
     results: Vec<String>,
     /// How long the real kernel gets to deliver what a call has sent.
-    patience: Duration,
+    pause: Duration,
 }
 
 impl Script {
     fn below(&mut self, n: u64) -> u64 {
-        self.state = self.state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        (self.state >> 33) % n
-    }
-
-    fn bytes(&mut self) -> Vec<u8> {
-        (0..=self.below(9)).map(|_| self.below(256) as u8).collect()
+        self.random.below(n)
     }
 
     fn note<T: Debug>(&mut self, call: impl Debug, result: io::Result<T>) {
@@ -50,23 +65,13 @@ impl Script {
         self.note(call, result);
     }
 
-    /// Records what `poll` reports for a socket.
-    #[allow(unsafe_code)]
-    fn poll(&mut self, socket: &impl AsRawFd) {
-        let events = libc::POLLIN | libc::POLLOUT | libc::POLLRDHUP;
-        let mut entry = libc::pollfd { fd: socket.as_raw_fd(), events, revents: 0 };
-        // SAFETY: the pointer is to one entry.
-        unsafe { libc::poll(&mut entry, 1, 0) };
-        self.note("poll", Ok(entry.revents));
-    }
-
     fn files(&mut self, root: &Path) {
         const NAMES: [&str; 8] = ["a", "b", "d", "e", "d/a", "d/e", "d/e/a", "d/../b"];
         let mut open: [Option<File>; 3] = Default::default();
         for _ in 0..150 {
             let names = [(); 2].map(|()| NAMES[self.below(8) as usize]);
             let [one, other] = names.map(|name| root.join(name));
-            let (slot, at, bytes) = (self.below(3) as usize, self.below(20), self.bytes());
+            let (slot, at, bytes) = (self.below(3) as usize, self.below(20), self.random.bytes());
             match (self.below(26), &mut open[slot]) {
                 (0, _) => self.note(("mkdir", names), fs::create_dir(one)),
                 (1, _) => self.note(("rmdir", names), fs::remove_dir(one)),
@@ -108,7 +113,7 @@ impl Script {
                 (19, Some(file)) => self.note("share", Ok(file.try_lock_shared().is_ok())),
                 (20, Some(file)) if at == 0 => self.note("sync", file.sync_data()),
                 (21, Some(file)) => self.note("fallocate", allocate(file, at)),
-                (22, Some(file)) => self.note("mmap", map(file)),
+                (22, Some(file)) => self.note("mmap", read_mapped(file)),
                 (23, Some(file)) => {
                     self.note("writev", file.write_vectored(&[IoSlice::new(&bytes); 2]));
                 }
@@ -143,9 +148,9 @@ impl Script {
                 2 => self.note("seek", file.seek(SeekFrom::Start(3))),
                 3 => self.note("flock", Ok(file.try_lock().is_ok())),
                 4..=11 if lock.l_type != libc::F_UNLCK as libc::c_short => {
-                    self.note(("query", request), lock_range(file, libc::F_OFD_GETLK, lock));
+                    self.note(("query", request), query_range(file, lock));
                 }
-                _ => self.note(("lock", request), lock_range(file, libc::F_OFD_SETLK, lock)),
+                _ => self.note(("lock", request), lock_range(file, lock)),
             }
         }
     }
@@ -160,7 +165,7 @@ impl Script {
             ends.iter().flatten().for_each(|it| it.set_nonblocking(true).unwrap());
             ends.iter().flatten().for_each(|it| it.set_nodelay(true).unwrap());
             for _ in 0..25 {
-                let (side, bytes) = (self.below(2) as usize, self.bytes());
+                let (side, bytes) = (self.below(2) as usize, self.random.bytes());
                 let Some(end) = &mut ends[side] else { continue };
                 self.note("side", Ok(side));
                 match self.below(20) {
@@ -171,9 +176,9 @@ impl Script {
                     12 | 13 => self.note("close", Ok(ends[side].take().is_some())),
                     14 => self.note("error", end.take_error().map(|it| it.map(|it| it.kind()))),
                     15 => self.note("peer", end.peer_addr().map(drop)),
-                    _ => self.poll(end),
+                    _ => self.note("poll", Ok(poll(end))),
                 }
-                std::thread::sleep(self.patience);
+                std::thread::sleep(self.pause);
             }
         }
         listener.set_nonblocking(true).unwrap();
@@ -187,20 +192,20 @@ impl Script {
         for _ in 0..60 {
             let (socket, to) =
                 (&sockets[self.below(3) as usize], addresses[self.below(3) as usize]);
-            let bytes = self.bytes();
+            let bytes = self.random.bytes();
             match self.below(10) {
                 0..=2 => self.note("send to", socket.send_to(&bytes[1..], to)),
                 3 => self.note("send", socket.send(&bytes)),
                 4 => self.note("too long", socket.send_to(&[0; 65_508], to)),
                 5 => self.read("peek", |buffer| socket.peek(buffer)),
-                6 => self.poll(socket),
+                6 => self.note("poll", Ok(poll(socket))),
                 7 => self.read("receive", |buffer| socket.recv(buffer)),
                 _ => {
                     let from = socket.recv_from(&mut [0; 4]);
                     self.note("from", from.map(|(n, from)| (n, addresses.map(|it| it == from))));
                 }
             }
-            std::thread::sleep(self.patience);
+            std::thread::sleep(self.pause);
         }
     }
 
@@ -209,13 +214,13 @@ impl Script {
         let (mut reader, mut writer) = io::pipe().unwrap();
         ends.iter().for_each(|it| it.set_nonblocking(true).unwrap());
         for _ in 0..40 {
-            let (end, bytes) = (&mut ends[self.below(2) as usize], self.bytes());
+            let (end, bytes) = (&mut ends[self.below(2) as usize], self.random.bytes());
             match self.below(20) {
                 0..=6 => self.note("write", end.write(&bytes)),
                 7..=12 => self.read("read", |buffer| end.read(buffer)),
                 13 => self.note("shutdown", end.shutdown(Shutdown::Write)),
                 14..=16 => self.note("write to pipe", writer.write(&bytes)),
-                _ => self.poll(end),
+                _ => self.note("poll", Ok(poll(end))),
             }
         }
         drop(writer);
@@ -224,45 +229,29 @@ impl Script {
     }
 }
 
-#[allow(unsafe_code)]
-fn allocate(file: &File, offset: u64) -> io::Result<()> {
-    // SAFETY: the call takes no pointer.
-    let result = unsafe { libc::fallocate(file.as_raw_fd(), 0, offset as i64, 4) };
-    if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+/// Returns what `poll` reports for a descriptor.
+pub fn poll(fd: impl AsFd) -> PollFlags {
+    let mut entries = [PollFd::new(&fd, PollFlags::IN | PollFlags::OUT | PollFlags::RDHUP)];
+    rustix::event::poll(&mut entries, Some(&Timespec::default())).unwrap();
+    entries[0].revents()
 }
 
-/// Runs a locking command of `fcntl`, and returns the fields of the lock afterwards.
-#[allow(unsafe_code)]
-fn lock_range(file: &File, command: i32, mut lock: libc::flock) -> io::Result<impl Debug + use<>> {
-    // SAFETY: the pointer is to the structure that these commands take.
-    if unsafe { libc::fcntl(file.as_raw_fd(), command, &raw mut lock) } != 0 {
-        return Err(io::Error::last_os_error());
-    }
+fn allocate(file: &File, offset: u64) -> io::Result<()> {
+    Ok(rustix::fs::fallocate(file, FallocateFlags::empty(), offset, 4)?)
+}
+
+/// Returns the fields of a lock that conflicts with `lock`, or those of `lock` as unlocked.
+fn query_range(file: &File, mut lock: libc::flock) -> io::Result<impl Debug + use<>> {
+    fcntl(file, FcntlArg::F_OFD_GETLK(&mut lock))?;
     Ok((lock.l_type, lock.l_whence, lock.l_start, lock.l_len, lock.l_pid))
 }
 
-/// Reads a file through a private mapping.
-#[allow(unsafe_code)]
-fn map(file: &File) -> io::Result<Vec<u8>> {
-    let (length, fd) = (file.metadata()?.len() as usize, file.as_raw_fd());
-    if length == 0 {
-        return Ok(Vec::new());
-    }
-    // SAFETY: the mapping is read only within the file's length, and before it is unmapped.
-    unsafe {
-        let at =
-            libc::mmap(std::ptr::null_mut(), length, libc::PROT_READ, libc::MAP_PRIVATE, fd, 0);
-        if at == libc::MAP_FAILED {
-            return Err(io::Error::last_os_error());
-        }
-        let bytes = std::slice::from_raw_parts(at.cast::<u8>(), length).to_vec();
-        libc::munmap(at, length);
-        Ok(bytes)
-    }
+fn lock_range(file: &File, lock: libc::flock) -> io::Result<i32> {
+    Ok(fcntl(file, FcntlArg::F_OFD_SETLK(&lock))?)
 }
 
-fn results(layer: Layer, seed: u64, root: &Path, patience: Duration) -> Vec<String> {
-    let mut script = Script { state: seed, results: Vec::new(), patience };
+fn results(layer: Layer, seed: u64, root: &Path, pause: Duration) -> Vec<String> {
+    let mut script = Script { random: Random(seed), results: Vec::new(), pause };
     match layer {
         Layer::Files => script.files(root),
         Layer::Locks => script.locks(root),
@@ -296,25 +285,32 @@ fn simulated(layer: Layer, seed: u64) -> Vec<String> {
     }
 }
 
+/// Asserts that the real kernel gives the `simulated` results. `real` gets the time for which it
+/// should pause after each call.
+#[track_caller]
+pub fn assert_agree(what: &str, simulated: &[String], real: impl Fn(Duration) -> Vec<String>) {
+    // Loopback delivers within the call, except under load; a descriptor can also linger in a child
+    // that another test is starting. So a difference counts only if it persists.
+    let mut last = Vec::new();
+    let agrees = [0, 1, 20, 50].into_iter().any(|millis| {
+        last = real(Duration::from_millis(millis));
+        last == simulated
+    });
+    let at = last.iter().zip(simulated).take_while(|(one, other)| one == other).count();
+    assert!(
+        agrees,
+        "{what}: after {:#?}\nreal: {:?}\nsimulated: {:?}",
+        &last[at.saturating_sub(30)..at],
+        last.get(at),
+        simulated.get(at)
+    );
+}
+
 fn compare(layer: Layer) {
     for seed in 0..crate::effort(100, 1000) {
-        let simulated = simulated(layer, seed);
-        // Loopback delivers within the call, except under load; a lock can also linger in a child
-        // that another test is starting. So a difference counts only if it persists.
-        let mut real = Vec::new();
-        let agrees = [0, 1, 20].into_iter().any(|millis| {
-            let root = tempfile::tempdir().unwrap();
-            real = results(layer, seed, root.path(), Duration::from_millis(millis));
-            real == simulated
+        assert_agree(&format!("seed {seed}"), &simulated(layer, seed), |pause| {
+            results(layer, seed, tempfile::tempdir().unwrap().path(), pause)
         });
-        let at = real.iter().zip(&simulated).take_while(|(one, other)| one == other).count();
-        assert!(
-            agrees,
-            "seed {seed}: after {:#?}\nreal: {:?}\nsimulated: {:?}",
-            &real[at.saturating_sub(20)..at],
-            real.get(at),
-            simulated.get(at)
-        );
     }
 }
 

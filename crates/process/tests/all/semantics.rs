@@ -8,8 +8,8 @@ use std::thread::{sleep, spawn};
 use std::time::Duration;
 
 use splitbrain::settings::Firing;
-use splitbrain::simulate::Storm;
-use splitbrain::{Faults, Goal, NodeId, Nothing, Scenario, Units, data};
+use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::{Faults, Goal, Invariant, NodeId, Nodes, Nothing, Scenario, Units, broken, data};
 use splitbrain_process::{Host, Output, Process, Program};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -127,6 +127,7 @@ fn crash(host: &Host<Case>, is_server: bool) {
     let Ok(mut stream) = TcpStream::connect("server:1") else { return };
     stream.set_read_timeout(Some(Duration::from_secs(1))).unwrap();
     if stream.read(&mut [0]).is_ok() {
+        std::fs::write("/closed", "").unwrap();
         let is_refused = TcpStream::connect("server:1").is_err();
         return host.emit(Ok(if is_refused { "closed, refused" } else { "closed, back" }.into()));
     }
@@ -146,6 +147,29 @@ fn a_kill_closes_connections_and_a_power_failure_leaves_them_half_open() {
         .goal(reports!("closed, back"))
         .goal(reports!("silent, reset"));
     scenario.explore().assert_holds();
+}
+
+#[test]
+fn peers_see_a_kill_while_the_node_is_down() {
+    let unnoticed = |_: &Process<Case>, nodes: &Nodes<Process<Case>>| {
+        let has_noticed = !nodes[0].up && nodes[1].state.file("/closed").is_some();
+        if has_noticed { broken("the client has noticed") } else { Ok(()) }
+    };
+    let only = |kinds| Storm::default().fault_kinds(kinds).lasts(1.s(), 1.s());
+    let scenario = Process::scenario("kill", Case::Crash, &["server", "client"])
+        .faults(Faults { crashes: 1, ..Faults::NONE })
+        .may_crash([NodeId(0)])
+        .storm(only(FaultKinds { crashes: true, ..FaultKinds::NONE }))
+        .invariant(Invariant::nodes("unnoticed", "Nobody notices.", unnoticed));
+    for checked in [scenario.explore(), scenario.simulate(100, 1)] {
+        // SYN, SYN-ACK, the kill, and FIN.
+        assert_eq!(checked.assert_violates("unnoticed").length(), 4);
+        let text = crate::steps_of(&checked);
+        assert!(text.contains("crash (choosing a kill)") && !text.contains("choosing ["), "{text}");
+        assert!(checked.story().unwrap().to_text().contains("a kill"));
+    }
+    let storm = only(FaultKinds { power: true, ..FaultKinds::NONE });
+    scenario.storm(storm).simulate(100, 1).assert_holds();
 }
 
 fn datagrams(host: &Host<Case>, is_server: bool) {
@@ -195,13 +219,22 @@ fn searches_deliver_late_by_default_and_say_so() {
     let mut scenario = case(Case::TwoSleeps).timer("timeouts", |_| true, Firing::Times(2));
     let checked = scenario.explore();
     assert_eq!(checked.assert_violates("correct").length(), 2);
-    assert!(checked.story().unwrap().to_text().contains("udp Ping(7)"));
+    let text = crate::steps_of(&checked);
+    assert!(text.contains("udp Ping(7) from client (choosing to delay it until"), "{text}");
     scenario.protocol.late_deliveries(0);
     scenario.explore().assert_holds();
     assert!(scenario.in_words().concat().contains("late deliveries per process: at most 0"));
 }
 
-#[allow(clippy::disallowed_types)]
+#[test]
+fn a_stall_report_distinguishes_first_starts_from_wipes() {
+    let never = Goal::event("never", "Nothing reports it.", |_| false);
+    let storm = Storm::default().fault_kinds(FaultKinds::NONE).lasts(1.s(), 5.s()).progress(never);
+    let text = case(Case::Echo).storm(storm).simulate(1, 1).story().unwrap().to_text();
+    assert!(text.contains("2 × start") && !text.contains("wiped"), "{text}");
+}
+
+#[allow(clippy::disallowed_types, reason = "it checks that `Instant` is virtual")]
 fn environment(host: &Host<Case>) {
     assert_eq!(std::fs::read_to_string("/etc/name").unwrap(), host.name());
     assert_eq!(std::fs::write("/etc/name", "").unwrap_err().kind(), ErrorKind::PermissionDenied);

@@ -1,0 +1,42 @@
+//! The calls of these tests that have no safe wrapper.
+
+use std::fs::File;
+use std::io;
+use std::ptr::null_mut;
+
+use rustix::mm::{MapFlags, ProtFlags, mmap, munmap};
+
+/// Reads a file through a private mapping. No other thread may use the file.
+pub fn read_mapped(file: &File) -> io::Result<Vec<u8>> {
+    let length = file.metadata()?.len() as usize;
+    if length == 0 {
+        return Ok(Vec::new());
+    }
+    // SAFETY: the mapping is read only within the file's length, and before it is unmapped.
+    unsafe {
+        let at = mmap(null_mut(), length, ProtFlags::READ, MapFlags::PRIVATE, file, 0)?;
+        let bytes = std::slice::from_raw_parts(at.cast::<u8>(), length).to_vec();
+        munmap(at, length)?;
+        Ok(bytes)
+    }
+}
+
+/// Returns the seconds of `timespec_get`, and the result of `clock`.
+pub fn read_c_clocks() -> (i64, i64) {
+    unsafe extern "C" {
+        fn timespec_get(time: &mut libc::timespec, base: i32) -> i32;
+        fn clock() -> i64;
+    }
+    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+    // SAFETY: the declarations are those of C11, and 1 is `TIME_UTC`.
+    unsafe {
+        assert_eq!(timespec_get(&mut time, 1), 1);
+        (time.tv_sec, clock())
+    }
+}
+
+/// Reads the processor's time stamp counter.
+pub fn rdtsc() -> u64 {
+    // SAFETY: every x86-64 processor has the instruction.
+    unsafe { std::arch::x86_64::_rdtsc() }
+}
