@@ -227,9 +227,21 @@ impl Machine {
         self.run(stimulus, late, context);
     }
 
+    /// Reads the time of the step, and fires the timer of the process.
+    ///
+    /// A trace also records whether the timer was on time. If it was, and the shrinker has removed
+    /// the wake-ups before it, this step includes those that have no effect. So a counterexample
+    /// needs one step for a timeout that a program counts in ticks.
     pub(crate) fn wake(&mut self, context: &mut Context<'_>) {
-        self.deadline = None;
-        self.run(Stimulus::Timer, 0, context);
+        let due = self.now.max(self.deadline.take().unwrap_or(0));
+        self.read_time(context.choices);
+        let is_on_time =
+            self.is_timed && context.choices.time(Span::micros(due)).as_micros() == due;
+        let stimulus = match is_on_time && self.now > due {
+            true => Stimulus::TimersUntil(std::mem::replace(&mut self.now, due)),
+            false => Stimulus::Timer,
+        };
+        self.run(stimulus, 0, context);
     }
 
     pub(crate) fn finish_sync(&mut self, context: &mut Context<'_>) {

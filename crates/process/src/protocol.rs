@@ -255,7 +255,9 @@ impl<P: Program> Protocol for Process<P> {
     }
 
     fn on_timeout(&self, machine: &mut Machine, timer: Timer, out: &mut Outbox<Self>) {
-        machine.read_time(out.choices());
+        if timer != Timer::Wake {
+            machine.read_time(out.choices());
+        }
         match timer {
             Timer::Wake => self.handle(machine, out, Machine::wake),
             Timer::Fsync => self.handle(machine, out, Machine::finish_sync),

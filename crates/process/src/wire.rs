@@ -43,6 +43,8 @@ pub(crate) enum Stimulus {
     /// deadline to the next until the node has an effect: tokio wakes up several times on the way
     /// to one timeout.
     Timer,
+    /// Like an early `Timer`, but the clock goes no further than this time.
+    TimersUntil(u64),
 }
 
 #[derive(Serialize, Deserialize, Debug)]

@@ -62,8 +62,8 @@ impl Random {
 /// What a step still does when all threads wait.
 enum Remainder {
     Nothing,
-    /// Goes from deadline to deadline until there is an effect.
-    UntilEffect,
+    /// Goes from deadline to deadline until there is an effect, but not past this time.
+    UntilEffect(u64),
     /// Applies the stimulus just before the wake-up of this number.
     Late(u8, Stimulus),
 }
@@ -138,8 +138,9 @@ impl Kernel {
             Stimulus::Input(input) => self.inputs.push_back(input),
             Stimulus::Synced => self.fs.finish_sync(),
             Stimulus::Timer if self.threads.deadline().is_some_and(|at| at > self.now) => {
-                self.remainder = Remainder::UntilEffect;
+                self.remainder = Remainder::UntilEffect(u64::MAX);
             }
+            Stimulus::TimersUntil(end) => return self.remainder = Remainder::UntilEffect(end),
             Stimulus::Timer => return,
         }
         self.threads.notify();
@@ -157,10 +158,10 @@ impl Kernel {
                 self.now = self.now.max(deadline.unwrap_or(0).saturating_sub(1000));
                 self.apply(stimulus);
             }
-            (Remainder::UntilEffect, Some(at)) if may_skip => {
-                (self.now, self.remainder) = (at, Remainder::UntilEffect);
+            (Remainder::UntilEffect(end), Some(at)) if may_skip && at <= end => {
+                (self.now, self.remainder) = (at, Remainder::UntilEffect(end));
             }
-            (Remainder::UntilEffect | Remainder::Nothing, _) => return false,
+            (Remainder::UntilEffect(_) | Remainder::Nothing, _) => return false,
         }
         self.wakeups += 1;
         true

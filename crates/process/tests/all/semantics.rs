@@ -7,9 +7,13 @@ use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::thread::{sleep, spawn};
 use std::time::Duration;
 
+use splitbrain::engine::Undisturbed;
 use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Faults, Goal, Invariant, NodeId, Nodes, Nothing, Scenario, Units, broken, data};
+use splitbrain::shrink::{Effort, shrink};
+use splitbrain::simulate::{FaultKinds, Plan, Storm, record};
+use splitbrain::{
+    Faults, Goal, Invariant, NodeId, Nodes, Nothing, Observed, Scenario, Units, broken, data,
+};
 use splitbrain_process::{Host, Output, Process, Program};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -20,6 +24,7 @@ enum Case {
     Crash,
     Datagrams,
     TwoSleeps,
+    Ticks,
     Environment,
 }
 
@@ -35,6 +40,10 @@ impl Program for Case {
             Case::Crash => crash(&host, is_server),
             Case::Datagrams => datagrams(&host, is_server),
             Case::TwoSleeps => two_sleeps(host, is_server),
+            Case::Ticks => {
+                (0..20).for_each(|_| sleep(Duration::from_millis(10)));
+                host.emit(Ok("done".into()));
+            }
             Case::Environment => environment(&host),
         }
     }
@@ -224,6 +233,21 @@ fn searches_deliver_late_by_default_and_say_so() {
     scenario.protocol.late_deliveries(0);
     scenario.explore().assert_holds();
     assert!(scenario.in_words().concat().contains("late deliveries per process: at most 0"));
+}
+
+#[test]
+fn shrinking_merges_wake_ups_that_have_no_effect() {
+    let silent = Invariant::history("silent", "Nothing is emitted.", (), |(), seen| match seen {
+        Observed::Event { .. } => broken("the ticks are over"),
+        _ => Ok(()),
+    });
+    let scenario = Process::scenario("ticks", Case::Ticks, &["server"]).invariant(silent);
+    let plan = Plan::calm(1.s());
+    let (_, trace) = record(&scenario, &plan, (1, 0), None);
+    let effort = Effort::default();
+    let shrunk = shrink(&scenario, &trace, "silent", None, effort, &mut Undisturbed).unwrap();
+    let after_chunks = shrunk.stages.iter().find(|(stage, ..)| *stage == "steps").unwrap().2;
+    assert!(trace.len() == 21 && after_chunks <= 2, "{} steps: {:?}", trace.len(), shrunk.stages);
 }
 
 #[test]
