@@ -152,7 +152,8 @@ fn simulated(
     let mut watch = CheckWatch::within(&scenario.name, time);
     let simulated =
         simulate(scenario, &campaign, &mut watch).map_err(|why| scenario.invalid(&why))?;
-    let effort = Some(Effort { states: 50_000, ..Effort::default() });
+    let states = scenario.protocol.affordable_states().unwrap_or(50_000);
+    let effort = Some(Effort { states, ..Effort::default() });
     let failure = simulated.failure.as_ref();
     let found = failure.and_then(|failure| of_failure(scenario, failure, effort, &mut watch));
     let counterexample = found.map(|found| (found.scenario, found.file));

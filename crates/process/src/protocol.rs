@@ -26,7 +26,7 @@ const ASSUMPTIONS: &str = "that threads switch only at system calls, that comput
     peers notice a wiped node only when they send data, and that directory changes, and the writes \
     to each file, reach the disk in order";
 
-/// The default limit of searches that look for a saved violation again.
+/// The default limit of searches for a shorter counterexample, or for a saved violation.
 const AFFORDABLE_STATES: usize = 20_000;
 
 /// A [`Program`] as a protocol. Most scenarios start with [`Process::scenario`].

@@ -4,15 +4,24 @@
 
 use std::time::Duration;
 
-use splitbrain::Scenario;
 use splitbrain::engine::Saved;
+use splitbrain::simulate::{plan_of, record};
 use splitbrain::testing::Checked;
+use splitbrain::{Scenario, Violation};
 
 /// Simulates `runs` runs from seed 1, unless `RUNS` or `SEED` is set.
 pub fn simulate<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Checked<P> {
     let checked = scenario.simulate_within(number("RUNS", runs), number("SEED", 1), time_limit());
     println!("{}: {} runs, {} steps", scenario.name, checked.covered.runs, checked.covered.steps);
     print_counterexample(checked)
+}
+
+/// Simulates like [`simulate`], but goes on after a failure, and does not shrink it. Returns the
+/// violation of each run, if it has one. `TIME_LIMIT` does not apply.
+pub fn violations<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Vec<Option<Violation>> {
+    let seed = number("SEED", 1);
+    let outcome = |run| record(scenario, &plan_of(scenario, seed, run), (seed, run), None).0;
+    (0..number("RUNS", runs)).map(|run| outcome(run).violation).collect()
 }
 
 /// Explores the scenario to the end, or to the first violation.

@@ -10,14 +10,18 @@ use raft_rust::net::run_client_request;
 use raft_rust::raft::kv::{self, Command};
 use raft_rust::{Request, Response};
 use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Goal, Held, Invariant, NodeId, Nothing, Observed, Scenario, Units, broken, data};
+use splitbrain::{
+    Goal, Held, Invariant, NodeId, Nothing, Observed, Scenario, Units, Violation, broken, data,
+};
 use splitbrain_process::{Host, Output, Process, Program};
 
-const HOSTS: [&str; 5] = ["s1", "s2", "s3", "writer", "reader"];
+const SERVERS: [&str; 3] = ["s1", "s2", "s3"];
 const PAUSE: Duration = Duration::from_millis(300);
 
 #[data(Copy, Saved)]
 struct Store {
+    /// The number of servers, from 1 to 3.
+    servers: u8,
     /// Whether the log file exists durably before the server first starts.
     prepares_log: bool,
     /// The number of entries after which a server takes a snapshot.
@@ -40,8 +44,8 @@ impl Program for Store {
 
     fn run(self, host: Host<Self>) {
         match host.name() {
-            "writer" => write(&host),
-            "reader" => read(&host),
+            "writer" => write(&host, self.servers),
+            "reader" => read(&host, self.servers),
             _ => {
                 if self.prepares_log {
                     fs::create_dir_all("/data").unwrap();
@@ -56,7 +60,7 @@ impl Program for Store {
     /// Without arguments, `raft-node` reads `config/node1.yaml`.
     fn files(&self, host: &str) -> Vec<(String, Vec<u8>)> {
         let Some(id) = host.strip_prefix('s') else { return Vec::new() };
-        let peers = ["1", "2", "3"].into_iter().filter(|peer| *peer != id);
+        let peers = (1..=self.servers).filter(|peer| peer.to_string() != id);
         let peers: Vec<_> =
             peers.map(|it| format!("{{id: {it}, addr: '192.0.2.{it}:7000'}}")).collect();
         let config = format!(
@@ -85,7 +89,7 @@ impl Program for Store {
 }
 
 /// Sends a request to one server after another, until one answers it.
-fn call(host: &Host<Store>, server: &mut u8, request: Request) -> kv::Response {
+fn call(host: &Host<Store>, (server, servers): (&mut u8, u8), request: Request) -> kv::Response {
     loop {
         let address = (host.address(NodeId(*server)), 7000).into();
         match run_client_request(address, request.clone(), Duration::from_secs(1)) {
@@ -93,31 +97,31 @@ fn call(host: &Host<Store>, server: &mut u8, request: Request) -> kv::Response {
                 return kv::decode(&bytes).unwrap();
             }
             Ok(other) => panic!("unexpected response: {other:?}"),
-            Err(_) => *server = (*server + 1) % 3,
+            Err(_) => *server = (*server + 1) % servers,
         }
         std::thread::sleep(PAUSE);
     }
 }
 
-fn write(host: &Host<Store>) {
+fn write(host: &Host<Store>, servers: u8) {
     let (client_id, mut server) = (uuid::Uuid::new_v4(), 0);
     for seq in 1.. {
         std::thread::sleep(PAUSE);
         host.emit(Event::Writing(seq));
         let command = kv::encode(&Command::Put { key: "x".into(), value: seq.to_string() });
         // The session makes retries safe.
-        call(host, &mut server, Request::WriteSession { client_id, seq, command });
+        call(host, (&mut server, servers), Request::WriteSession { client_id, seq, command });
         host.emit(Event::Written(seq));
     }
 }
 
-fn read(host: &Host<Store>) {
-    let mut server = 1;
+fn read(host: &Host<Store>, servers: u8) {
+    let mut server = 1 % servers;
     loop {
         std::thread::sleep(PAUSE);
         host.emit(Event::Reading);
         let request = Request::Read(kv::encode(&Command::Get { key: "x".into() }));
-        match call(host, &mut server, request) {
+        match call(host, (&mut server, servers), request) {
             kv::Response::Get(it) => host.emit(Event::Read(it.map_or(0, |it| it.parse().unwrap()))),
             other => panic!("unexpected response: {other:?}"),
         }
@@ -155,8 +159,9 @@ fn scenario(name: &str, store: Store, kinds: FaultKinds) -> Scenario<Process<Sto
     let written = Goal::event("written", "A write completes.", |it| {
         matches!(it, Output::Event(Event::Written(_)))
     });
-    Process::scenario(name, store, &HOSTS)
-        .may_crash([0, 1, 2].map(NodeId))
+    let hosts = [&SERVERS[..store.servers.into()], &["writer", "reader"]].concat();
+    Process::scenario(name, store, &hosts)
+        .may_crash((0..store.servers).map(NodeId))
         .storm(Storm::default().fault_kinds(kinds).lasts(10.s(), 120.s()).progress(written))
         .invariant(Invariant::history(
             "linearizable",
@@ -174,7 +179,8 @@ const CRASHES: FaultKinds =
     FaultKinds { crashes: true, power: true, waves: true, ..FaultKinds::NONE };
 
 /// The options are the defaults of `raft-node`. These runs do not reach the threshold.
-const STORE: Store = Store { prepares_log: true, snapshot_threshold: 1000, check_quorum: true };
+const STORE: Store =
+    Store { servers: 3, prepares_log: true, snapshot_threshold: 1000, check_quorum: true };
 
 #[track_caller]
 fn assert_panics(scenario: &Scenario<Process<Store>>, messages: &[&str]) {
@@ -186,6 +192,23 @@ fn assert_panics(scenario: &Scenario<Process<Store>>, messages: &[&str]) {
 #[test]
 fn the_store_is_linearizable_without_faults() {
     campaign::simulate(&scenario("no-faults", STORE, FaultKinds::NONE), 3).assert_holds();
+}
+
+/// The panics of the next two tests end some runs early. All others must be linearizable, and
+/// recover after faults stop.
+#[test]
+fn faults_cause_only_the_known_panics() {
+    let scenario = scenario("faults", STORE, FaultKinds { power: true, ..FaultKinds::ALL });
+    let violations = campaign::violations(&scenario, 30);
+    for (run, violation) in violations.iter().enumerate() {
+        let Some(Violation { reason, .. }) = violation else { continue };
+        let is_late = |kind| reason.contains(&format!("message: {kind}Response"));
+        let is_known = ["Client", "Append", "Heartbeat", "Read"].into_iter().any(is_late);
+        assert!(is_known && reason.contains("unexpected message"), "run {run}: {reason}");
+    }
+    let passed = violations.iter().filter(|it| it.is_none()).count();
+    println!("{passed} of {} runs pass", violations.len());
+    assert!(2 * passed > violations.len(), "most runs end in a panic, so they check little");
 }
 
 /// A follower forwards a request to the leader and then starts an election. Candidates and leaders
@@ -203,7 +226,7 @@ fn a_late_response_to_a_forwarded_request_panics_a_server() {
 #[test]
 fn a_late_response_panics_a_leader_that_has_stepped_down() {
     let storm = Storm::default().fault_kinds(PAUSES).lasts(10.s(), 2.s());
-    let scenario = Process::scenario("check-quorum", STORE, &HOSTS[..3]).storm(storm);
+    let scenario = Process::scenario("check-quorum", STORE, &SERVERS).storm(storm);
     assert_panics(&scenario, &["unexpected message", "Response { match_index"]);
 }
 
@@ -217,9 +240,9 @@ fn the_leader_panics_after_a_snapshot() {
 }
 
 /// `raft-node` syncs its log, but not the directory in which it has created the log. A power
-/// failure can therefore remove the whole file.
+/// failure can therefore remove the whole file. With three servers it takes two power failures.
 #[test]
-fn power_failures_lose_a_new_log_and_its_acknowledged_writes() {
-    let store = Store { prepares_log: false, ..STORE };
+fn a_power_failure_loses_a_new_log_and_its_acknowledged_writes() {
+    let store = Store { servers: 1, prepares_log: false, ..STORE };
     campaign::simulate(&scenario("new-log", store, CRASHES), 100).assert_violates("linearizable");
 }
