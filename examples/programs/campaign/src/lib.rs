@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
+use splitbrain::Scenario;
 use splitbrain::engine::Saved;
-use splitbrain::simulate::{plan_of, record};
+use splitbrain::simulate::{Outcome, plan_of, record};
 use splitbrain::testing::Checked;
-use splitbrain::{Scenario, Violation};
 
 /// Simulates `runs` runs from seed 1, unless `RUNS` or `SEED` is set.
 pub fn simulate<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Checked<P> {
@@ -17,11 +17,11 @@ pub fn simulate<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Checked<P> {
 }
 
 /// Simulates like [`simulate`], but goes on after a failure, and does not shrink it. Returns the
-/// violation of each run, if it has one. `TIME_LIMIT` does not apply.
-pub fn violations<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Vec<Option<Violation>> {
+/// outcome of each run. `TIME_LIMIT` does not apply.
+pub fn outcomes<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Vec<Outcome> {
     let seed = number("SEED", 1);
     let outcome = |run| record(scenario, &plan_of(scenario, seed, run), (seed, run), None).0;
-    (0..number("RUNS", runs)).map(|run| outcome(run).violation).collect()
+    (0..number("RUNS", runs)).map(outcome).collect()
 }
 
 /// Explores the scenario to the end, or to the first violation.

@@ -189,26 +189,30 @@ fn assert_panics(scenario: &Scenario<Process<Store>>, messages: &[&str]) {
     assert!(messages.iter().all(|it| reason.contains(it)), "{reason}");
 }
 
+const ALL: FaultKinds = FaultKinds { power: true, ..FaultKinds::ALL };
+
 #[test]
-fn the_store_is_linearizable_without_faults() {
-    campaign::simulate(&scenario("no-faults", STORE, FaultKinds::NONE), 3).assert_holds();
+fn one_server_is_linearizable_despite_faults() {
+    let scenario = scenario("one-server", Store { servers: 1, ..STORE }, ALL);
+    campaign::simulate(&scenario, 30).assert_holds();
 }
 
-/// The panics of the next two tests end some runs early. All others must be linearizable, and
-/// recover after faults stop.
+/// The panics of the next two tests end some runs early, even without faults. All other runs must
+/// be linearizable, and recover after faults stop.
 #[test]
-fn faults_cause_only_the_known_panics() {
-    let scenario = scenario("faults", STORE, FaultKinds { power: true, ..FaultKinds::ALL });
-    let violations = campaign::violations(&scenario, 30);
-    for (run, violation) in violations.iter().enumerate() {
-        let Some(Violation { reason, .. }) = violation else { continue };
+fn three_servers_fail_only_with_the_known_panics() {
+    let outcomes = campaign::outcomes(&scenario("three-servers", STORE, ALL), 30);
+    for (run, outcome) in outcomes.iter().enumerate() {
+        let Some(Violation { reason, .. }) = &outcome.violation else { continue };
         let is_late = |kind| reason.contains(&format!("message: {kind}Response"));
         let is_known = ["Client", "Append", "Heartbeat", "Read"].into_iter().any(is_late);
         assert!(is_known && reason.contains("unexpected message"), "run {run}: {reason}");
     }
-    let passed = violations.iter().filter(|it| it.is_none()).count();
-    println!("{passed} of {} runs pass", violations.len());
-    assert!(2 * passed > violations.len(), "most runs end in a panic, so they check little");
+    let passed: Vec<_> = outcomes.iter().filter(|it| it.violation.is_none()).collect();
+    println!("{} of {} runs pass", passed.len(), outcomes.len());
+    assert!(2 * passed.len() > outcomes.len(), "most runs end in a panic, so they check little");
+    assert!(passed.iter().all(|it| !it.cut_short), "a run has reached the limit on steps");
+    assert!(passed.iter().any(|it| it.goals[0]), "no run reads a written value");
 }
 
 /// A follower forwards a request to the leader and then starts an election. Candidates and leaders
