@@ -1,6 +1,8 @@
 //! tarpc's server and client, as published, with JSON over TCP. Concurrent calls share a connection
 //! and complete out of order.
 
+#![expect(clippy::disallowed_types, reason = "in a node, `Instant` is virtual")]
+
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
