@@ -257,7 +257,7 @@ fn connecting() -> Vec<(usize, Call)> {
     vec![(0, Call::Connect { is_refused: false }), (0, watch()), (1, Call::Accept), (1, watch())]
 }
 
-/// Returns random calls on `objects`. Then a peer is killed, and the other goes on using its stream.
+/// Returns random calls on `objects`. Then a peer is killed, and the other still uses its stream.
 fn random_calls(seed: u64, objects: &[Object]) -> Vec<(usize, Call)> {
     let (random, mut calls) = (&mut Random(seed), connecting());
     calls.extend((0..100).map(|_| (random.below(2) as usize, random_call(random, objects))));
