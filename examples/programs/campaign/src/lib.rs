@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use splitbrain::Scenario;
 use splitbrain::engine::Saved;
+use splitbrain::simulate::{Outcome, plan_of, record};
 use splitbrain::testing::Checked;
 
 /// Simulates `runs` runs from seed 1, unless `RUNS` or `SEED` is set.
@@ -13,6 +14,14 @@ pub fn simulate<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Checked<P> {
     let checked = scenario.simulate_within(number("RUNS", runs), number("SEED", 1), time_limit());
     println!("{}: {} runs, {} steps", scenario.name, checked.covered.runs, checked.covered.steps);
     print_counterexample(checked)
+}
+
+/// Simulates like [`simulate`], but goes on after a failure, and does not shrink it. Returns the
+/// outcome of each run. `TIME_LIMIT` does not apply.
+pub fn outcomes<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Vec<Outcome> {
+    let seed = number("SEED", 1);
+    let outcome = |run| record(scenario, &plan_of(scenario, seed, run), (seed, run), None).0;
+    (0..number("RUNS", runs)).map(outcome).collect()
 }
 
 /// Explores the scenario to the end, or to the first violation.
