@@ -249,6 +249,15 @@ fn reported(explored: &Exploration<Alone>) -> String {
     format!("{:#?}", Exploration { searched, evidence, ..explored.clone() })
 }
 
+#[test]
+fn a_start_outside_a_node_constraint_is_left_only_by_a_step_that_enters_it() {
+    let scenario = Scenario::new("outside", Alone { sends: false }, 3)
+        .node_constraint("n0 has counted", |_, me, node| me != NodeId(0) || node.state > 0);
+    let explored = explore_on_any_threads(&scenario, &Limits::default());
+    // The start, and the states in which n0 has counted.
+    assert_eq!((explored.states, explored.transitions), (1 + 3 * 4 * 4, 1 + 32 + 2 * 36));
+}
+
 /// Nodes that count independently. One must not reach two once another has counted.
 fn many(nodes: usize, sends: bool) -> Scenario<Alone> {
     Scenario::new("many", Alone { sends }, nodes).invariant(Invariant::nodes(

@@ -14,6 +14,7 @@ use crate::explore::packed::values::Values;
 use crate::explore::{DeadMail, Limits, Searched, Symmetry};
 use crate::observer::Observer;
 use crate::protocol::{ClientId, NodeId};
+use crate::scenario::Within;
 use crate::scenario::budget::Bound;
 use crate::scenario::invariant::Violation;
 use crate::scenario::refinement::RefinementKind;
@@ -72,6 +73,12 @@ impl<'a> Search<'a> for Packed<'a> {
             if !within {
                 findings.cut.insert(Bound::Boundary);
                 continue;
+            }
+            // The tables apply such a constraint only to the node that takes a step.
+            if scenario.boundary.as_ref().is_some_and(|it| matches!(it.within, Within::Nodes(_)))
+                && !scenario.includes(&here.world)
+            {
+                return Err("it starts outside the constraint on nodes".to_string());
             }
             let (reached, panics) = reached(scenario, &here, &goals);
             all_reached.extend(reached);
