@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
+use std::thread::available_parallelism;
 
 use rayon::{Scope, ThreadPool, Yield};
 use splitbrain_invariants::interrupt::{Interrupt, abandon};
@@ -94,15 +95,23 @@ fn stay_awake() {
     IS_AWAKE.set(false);
 }
 
+/// Returns the number of threads that can work on a phase at once, including this one.
+pub(crate) fn most_threads() -> usize {
+    static CORES: OnceLock<usize> = OnceLock::new();
+    match rayon::current_thread_index() {
+        Some(_) => rayon::current_num_threads(),
+        None => *CORES.get_or_init(|| available_parallelism().map_or(1, usize::from).max(2)),
+    }
+}
+
 /// Returns the pool, which has a thread for each core but the caller's. Returns `None` if the
 /// operating system refuses to start threads.
 fn own_pool() -> Option<&'static ThreadPool> {
     static POOL: OnceLock<Option<ThreadPool>> = OnceLock::new();
     let start = || {
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let asked = std::env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok());
         let pool = rayon::ThreadPoolBuilder::new().stack_size(STACK_BYTES.max(asked.unwrap_or(0)));
-        pool.num_threads(cores.max(2) - 1).build().ok()
+        pool.num_threads(most_threads() - 1).build().ok()
     };
     POOL.get_or_init(start).as_ref()
 }
@@ -212,10 +221,10 @@ fn run(phase: &str, threads: usize, count: usize, work: &(dyn Fn(usize) + Sync))
         let thread = if is_caller { 0 } else { 1 + started.fetch_add(1, Ordering::Relaxed) };
         let (first, end) = (thread * count / threads, (thread + 1) * count / threads);
         for at in (first..end).chain((0..first).rev()).chain((end..count).rev()) {
-            if !taken[at].swap(true, Ordering::Relaxed) {
-                if let Err(payload) = catch_unwind(AssertUnwindSafe(|| work(at))) {
-                    failures.lock().expect("pushing does not panic").push((at, payload));
-                }
+            if !taken[at].swap(true, Ordering::Relaxed)
+                && let Err(payload) = catch_unwind(AssertUnwindSafe(|| work(at)))
+            {
+                failures.lock().expect("pushing does not panic").push((at, payload));
             }
         }
     });

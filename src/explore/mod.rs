@@ -254,9 +254,13 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Returns these limits with one thread, if the protocol needs that.
+    /// Returns these limits with only the threads that can run. Each one costs memory.
     fn for_protocol(&self, protocol: &impl Protocol) -> Limits {
-        let threads = if protocol.needs_one_thread() { 1 } else { self.threads };
+        let threads = match self.threads {
+            _ if protocol.needs_one_thread() => 1,
+            many @ 3.. if !self.force_parallel => many.min(crate::parallel::most_threads()),
+            threads => threads,
+        };
         Limits { threads, ..self.clone() }
     }
 

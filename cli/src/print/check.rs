@@ -73,6 +73,8 @@ pub(crate) struct Overview {
     width: usize,
     /// The checks that were printed as summaries.
     passed: Vec<Summary>,
+    /// Whether any check was printed as a whole report, with its own bounds.
+    has_reports: bool,
     /// Whether the output so far ends in a summary, rather than a blank line.
     needs_gap: bool,
 }
@@ -95,7 +97,13 @@ impl Overview {
                 }
             }
         }
-        Overview { shared, width: widths.max().unwrap_or(0), passed: Vec::new(), needs_gap: false }
+        Overview {
+            shared,
+            width: widths.max().unwrap_or(0),
+            passed: Vec::new(),
+            has_reports: false,
+            needs_gap: false,
+        }
     }
 
     /// Prints a check that holds, with its duration if `seconds` is given.
@@ -116,6 +124,7 @@ impl Overview {
             page.line("");
         }
         page.line(report);
+        self.has_reports = true;
     }
 
     /// Returns the shared bounds and the notes, each with the checks that it applies to.
@@ -166,6 +175,8 @@ impl Overview {
             checks.iter().map(|&index| self.name(index)).collect::<Vec<_>>().join(", ")
         };
         match others.len() {
+            // The shorter scopes would seem to include the checks that did not pass.
+            _ if self.has_reports => names(checks),
             0 if checks.len() > 1 => "all checks".to_string(),
             _ if by_engine(false) => "exploration".to_string(),
             _ if by_engine(true) => "simulation".to_string(),

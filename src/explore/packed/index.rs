@@ -27,6 +27,8 @@ pub(super) struct Index {
     numbers: u32,
     /// The number of keys at which it grows.
     most: usize,
+    /// The capacity that it started with, from which all later ones follow.
+    first: usize,
 }
 
 /// The number of lookups that overlap.
@@ -296,11 +298,11 @@ impl Index {
         }
     }
 
-    /// Returns the size in bytes after `more` keys are added to `keys`.
+    /// Returns the size in bytes after `more` keys are added to `keys`. The candidates of a batch may
+    /// make the index grow a little earlier. That is ignored, because their number depends on the
+    /// threads.
     pub(super) fn bytes_with(&self, keys: usize, more: usize) -> usize {
-        let needed = keys + more;
-        let most = if needed > self.most { grown(self.most, needed) } else { self.most };
-        most * 4 * 10 / FULL
+        grown(self.first, keys + more) * 4 * 10 / FULL
     }
 
     /// Frees the cells. The index is unusable until it is rebuilt.
@@ -315,7 +317,8 @@ impl Index {
 
     /// Builds the index for keys that were stored without it, with room for more.
     pub(super) fn take_over<S: Narrow>(&mut self, keys: &KeyList<S>, threads: usize) {
-        self.build(keys, grown(keys.len(), FIRST), threads);
+        self.first = grown(keys.len(), keys.len() + 1).max(FIRST);
+        self.build(keys, self.first, threads);
     }
 
     /// Builds the index with a capacity of `most` keys.
@@ -365,13 +368,15 @@ impl Index {
     }
 }
 
-/// Returns the next capacity.
-fn grown(most: usize, needed: usize) -> usize {
-    let next = match most {
-        0 => FIRST,
-        small if small < SMALL => small * 4,
-        middle if middle < LARGE => middle * 2,
-        large => large + large / 2,
-    };
-    next.max(needed).min(u32::MAX as usize)
+/// Returns the first capacity from `most` on that has room for `needed` keys.
+fn grown(mut most: usize, needed: usize) -> usize {
+    while most < needed {
+        most = match most {
+            0 => FIRST,
+            small if small < SMALL => small * 4,
+            middle if middle < LARGE => middle * 2,
+            large => large + large / 2,
+        };
+    }
+    most.min(u32::MAX as usize)
 }
