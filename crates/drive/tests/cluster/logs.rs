@@ -32,9 +32,11 @@ fn check_real_logs(bug: Option<Bug>, folder: &Path) -> Followed {
     let start = || Cluster::of(&server(bug), &ports, &addresses, folder);
     for crashed in 0..3 {
         let mut cluster = start();
-        cluster.add(2 * crashed, 1);
+        // With two commands, a leader sends an append after a commit even if it then crashes.
+        cluster.add(3 * crashed, 1);
+        cluster.add(3 * crashed + 1, 1);
         drop(cluster.servers.remove(crashed as usize));
-        assert_eq!(cluster.add(2 * crashed + 1, 1), 2 * crashed + 2);
+        assert_eq!(cluster.add(3 * crashed + 2, 1), 3 * crashed + 3);
     }
     let log = Log::read(["n0", "n1", "n2"].map(|node| folder.join(node).with_extension("jsonl")));
     model("storm", 0).follow(&log.expect("the logs").always("all"))
