@@ -244,16 +244,25 @@ impl Files {
         self.syncs.push((log, last.map_or(0, |last| last + 1)));
     }
 
-    /// Completes the oldest `fsync`.
-    pub fn finish_sync(&mut self) {
-        let (log, covered) = self.syncs.remove(0);
+    pub fn pending_syncs(&self) -> usize {
+        self.syncs.len()
+    }
+
+    /// Names what the pending `fsync` with this index covers, for traces.
+    pub fn name_of_sync(&self, index: usize) -> String {
+        self.name_of(self.syncs[index].0)
+    }
+
+    /// Completes the pending `fsync` with this index.
+    pub fn finish_sync(&mut self, index: usize) {
+        let (log, covered) = self.syncs.remove(index);
         let mut changes = self.unsynced.remove(&log).unwrap_or_default();
         changes.drain(..covered).for_each(|change| self.durable.apply(&change));
         if !changes.is_empty() {
             self.unsynced.insert(log, changes);
         }
-        for (_, later) in self.syncs.iter_mut().filter(|(other, _)| *other == log) {
-            *later = later.saturating_sub(covered);
+        for (_, remaining) in self.syncs.iter_mut().filter(|(other, _)| *other == log) {
+            *remaining = remaining.saturating_sub(covered);
         }
     }
 

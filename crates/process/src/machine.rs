@@ -244,12 +244,18 @@ impl Machine {
         self.run(stimulus, 0, context);
     }
 
+    /// Completes any one of the pending `fsync` calls.
     pub(crate) fn finish_sync(&mut self, context: &mut Context<'_>) {
-        Arc::make_mut(&mut self.files).finish_sync();
+        let mut index = 0;
+        if let pending @ 2.. = self.files.pending_syncs() {
+            index = context.choices.choose(pending as u32) as usize;
+            context.choices.describe(|| format!("the fsync of {}", self.files.name_of_sync(index)));
+        }
+        Arc::make_mut(&mut self.files).finish_sync(index);
         if self.files.is_syncing() {
             context.actions.push(sync_timer());
         }
-        self.deliver(Stimulus::Synced, context);
+        self.deliver(Stimulus::Synced(index), context);
     }
 
     pub(crate) fn tick(&mut self) {

@@ -13,18 +13,25 @@ use crate::packet::Packet;
 use crate::program::{Output, Program, enter, from_json};
 use crate::wire::{Stimulus, WAKEUPS_PER_STEP};
 
-/// What searches and simulations both assume.
-const ASSUMPTIONS: &str = "that threads switch only at system calls, that computing takes no time, \
-    that clocks have no offset, drift or jumps, that a node crashes only while all its threads \
-    wait, that a program that keeps the result of `take_hook` calls it from its own panic hook, \
-    that nodes use neither `rdtsc`, `rdrand` nor the vDSO directly, that TCP has no keepalive and \
-    never gives up, that a reset discards no data that was already written, that no connection \
-    keeps `bind` from its port (as with `SO_REUSEADDR`), that there are no ICMP errors, that a \
-    waiting reader runs as soon as data arrives, that any write to a nearly full pipe may be \
-    split, that a killed node closes its connections and then answers nothing until it restarts, \
-    when it refuses connections until its process starts (within 500 ms in a simulation), that \
-    peers notice a wiped node only when they send data, and that directory changes, and the writes \
-    to each file, reach the disk in order";
+/// What searches and simulations both assume, by topic. `docs/unmodified-programs.md` explains each
+/// item. The size of socket buffers is a setting, so `assumes` adds it.
+const ASSUMPTIONS: [&str; 7] = [
+    "(threads) switches only at system calls, even in a spin loop; instant computing, except in \
+     busy loops",
+    "(time) no clock offset, drift or jumps; no direct `rdtsc`, `rdrand` or vDSO",
+    "(process) all nodes first start at once; a constant pid; no signals or descriptor limits; a \
+     fallback for optional calls, such as `splice` and `copy_file_range`",
+    "(panics) caught ones count; `resume_unwind` and the main thread's thread-local destructors do \
+     not; a panic hook calls the one it took",
+    "(crashes) a node crashes only while all its threads wait; a killed node is silent until it \
+     restarts, then refuses connections until its process starts; peers notice a wipe only by \
+     sending",
+    "(files) no disk errors or full disks; directory changes, and each file's writes, reach the \
+     disk in order; constant permissions and timestamps; no /proc or /sys, and few devices",
+    "(network) no keepalive, TCP timeout, MTU or ICMP errors; a reset discards no written data; \
+     `SO_REUSEADDR` on every TCP socket; unlimited accept queues; a waiting reader runs at once; \
+     any write to a nearly full pipe may be split",
+];
 
 /// The default limit of searches for a shorter counterexample, or for a saved violation.
 const AFFORDABLE_STATES: usize = 20_000;
@@ -51,7 +58,7 @@ pub(crate) struct Settings {
 pub enum Timer {
     /// The earliest sleep or timeout of the process ends.
     Wake,
-    /// The oldest pending `fsync` completes.
+    /// One of the pending `fsync` calls completes.
     Fsync,
     /// A killed process starts again.
     Boot,
@@ -94,7 +101,8 @@ impl<P: Program> Process<P> {
     }
 
     /// Sets how many unread bytes a connection holds in each direction before writes block, and a
-    /// UDP socket before it drops datagrams. The default is 256 KiB.
+    /// UDP socket before it drops datagrams. A datagram counts as 768 bytes more than its payload.
+    /// The default is 256 KiB. Pipes always hold 64 KiB.
     ///
     /// # Panics
     /// If `bytes` is 0.
@@ -308,7 +316,8 @@ impl<P: Program> Protocol for Process<P> {
     }
 
     fn assumes(&self) -> Option<String> {
-        Some(ASSUMPTIONS.to_string())
+        let (topics, bytes) = (ASSUMPTIONS.join(". "), self.settings.buffer);
+        Some(format!("{topics}; buffers of {bytes} bytes despite `SO_SNDBUF` and `SO_RCVBUF`"))
     }
 
     fn affordable_states(&self) -> Option<usize> {

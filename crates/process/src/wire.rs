@@ -37,8 +37,8 @@ pub(crate) enum Stimulus {
     Segments(NodeId, Connection, Vec<Segment>),
     Datagram(NodeId, Datagram),
     Input(Vec<u8>),
-    /// The oldest pending `fsync` completes.
-    Synced,
+    /// The pending `fsync` with this index completes. The oldest has index 0.
+    Synced(usize),
     /// The node's deadline has come. If the request is earlier than that, the clock goes from one
     /// deadline to the next until the node has an effect: tokio wakes up several times on the way
     /// to one timeout.

@@ -19,16 +19,17 @@ pub(super) struct FileSystem {
     image: Image,
     directory: u32,
     syncs_started: u64,
-    syncs_finished: u64,
+    /// The numbers of the `fsync` calls in progress, oldest first.
+    syncing: Vec<u64>,
 }
 
 impl FileSystem {
     pub fn new(image: Image) -> FileSystem {
-        FileSystem { image, directory: ROOT, syncs_started: 0, syncs_finished: 0 }
+        FileSystem { image, directory: ROOT, syncs_started: 0, syncing: Vec::new() }
     }
 
-    pub fn finish_sync(&mut self) {
-        self.syncs_finished += 1;
+    pub fn finish_sync(&mut self, index: usize) {
+        self.syncing.remove(index);
     }
 }
 
@@ -127,13 +128,15 @@ impl Kernel {
 
     pub fn open(&mut self, path: Path<'_>, flags: i32) -> Result {
         let kept = flags & (O_ACCMODE | O_APPEND | O_NONBLOCK | O_SYNC);
-        match path.1 {
-            "/dev/null" => return Ok(self.table.open(Object::Null, kept)),
-            "/dev/random" | "/dev/urandom" => return Ok(self.table.open(Object::Random, kept)),
-            "/dev/stdout" | "/dev/stderr" => return Ok(self.table.open(Object::Log, kept)),
-            // A file system may refuse this, so callers have a fallback.
-            _ if flags & O_TMPFILE == O_TMPFILE => return errno(EOPNOTSUPP),
-            _ => {}
+        if flags & O_DIRECT != 0 {
+            return unsupported("`O_DIRECT`");
+        }
+        if let Some(device) = device(path.1) {
+            return Ok(self.table.open(device, kept));
+        }
+        // A file system may refuse this, so callers have a fallback.
+        if flags & O_TMPFILE == O_TMPFILE {
+            return errno(EOPNOTSUPP);
         }
         let (place, creates) = (self.locate(path)?, flags & O_CREAT != 0);
         let inode = match place.inode {
@@ -182,6 +185,26 @@ impl Kernel {
         if flags & O_DSYNC != 0 { self.sync(fd, bytes.len()) } else { Ok(bytes.len()) }
     }
 
+    /// Writes up to `most` bytes of the file `from` to `to`. If the write blocks, the repeated call
+    /// reads the same range again.
+    pub fn send_file(&mut self, to: i32, from: i32, at: Option<usize>, most: usize) -> Result {
+        self.accessible(from, O_WRONLY)?;
+        let Ok(&mut OpenFile { inode, offset, .. }) = self.file(from) else {
+            return unsupported("`sendfile` from something other than a file");
+        };
+        if self.flags(to)? & O_APPEND != 0 || self.is_directory(inode) {
+            return errno(EINVAL);
+        }
+        let start = at.unwrap_or(offset);
+        let mut bytes = vec![0; most.min(self.size(inode).saturating_sub(start))];
+        self.read_file(from, &mut bytes, Some(start))?;
+        // The file may have shrunk while the call waited.
+        let written = self.threads.current().call.written;
+        let sent = if bytes.len() <= written { written } else { self.write(to, &bytes)? };
+        self.file(from)?.offset += if at.is_none() { sent } else { 0 };
+        Ok(sent)
+    }
+
     /// Blocks until the harness has made the file durable, and then returns `result`. A crash can
     /// come in between.
     pub fn sync(&mut self, fd: i32, result: usize) -> Result {
@@ -189,11 +212,12 @@ impl Kernel {
             self.table.id(fd)?;
             let inode = self.file(fd).map_err(|_| Stop::Errno(EINVAL))?.inode;
             self.fs.syncs_started += 1;
+            self.fs.syncing.push(self.fs.syncs_started);
             self.threads.current().call.sync = Some((self.fs.syncs_started, result));
             self.report(Effect::Sync(inode));
         }
         match self.threads.current().call.sync {
-            Some((number, result)) if number <= self.fs.syncs_finished => Ok(result),
+            Some((number, result)) if !self.fs.syncing.contains(&number) => Ok(result),
             _ => self.wait_for_io(),
         }
     }
@@ -237,7 +261,7 @@ impl Kernel {
         match mode {
             0 => self.resize(inode, end.max(self.size(inode))).map(|()| 0),
             FALLOC_FL_KEEP_SIZE => Ok(0),
-            _ => errno(EOPNOTSUPP),
+            _ => unsupported(format!("`fallocate` with the mode {mode:#x}")),
         }
     }
 
@@ -334,6 +358,7 @@ impl Kernel {
                     _ => return special(S_IFCHR),
                 }
             }
+            (_, name) if device(name).is_some() => return special(S_IFCHR),
             _ => self.locate(path)?.existing()?,
         };
         let (mode, links) = match self.is_directory(inode) {
@@ -443,6 +468,15 @@ impl Kernel {
         let mut paths = self.fs.image.walk().into_iter().chain([("/".to_string(), ROOT)]);
         let found = paths.find(|(_, inode)| *inode == self.fs.directory);
         found.map(|(path, _)| path).ok_or(Stop::Errno(ENOENT))
+    }
+}
+
+fn device(path: &str) -> Option<Object> {
+    match path {
+        "/dev/null" => Some(Object::Null),
+        "/dev/random" | "/dev/urandom" => Some(Object::Random),
+        "/dev/stdout" | "/dev/stderr" => Some(Object::Log),
+        _ => None,
     }
 }
 

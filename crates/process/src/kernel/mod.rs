@@ -16,7 +16,13 @@ use std::collections::VecDeque;
 
 use splitbrain::NodeId;
 
+use crate::files::Change;
 use crate::wire::{Boot, Effect, End, Reply, Request, Stimulus, WAKEUPS_PER_STEP};
+
+/// The most log lines and events in one step.
+const LINES_PER_STEP: usize = 50_000;
+/// The most memory for the effects of one step, in MiB.
+const MEBIBYTES_PER_STEP: usize = 128;
 
 /// Why a system call has no result.
 #[derive(Debug)]
@@ -88,6 +94,10 @@ pub(crate) struct Kernel {
     /// The unfinished line of stdout and stderr.
     line: Vec<u8>,
     effects: Vec<Effect>,
+    /// The number of log lines and events among the effects.
+    output_lines: usize,
+    /// The approximate size of the effects. TCP data is left out, because windows limit it.
+    output_bytes: usize,
     remainder: Remainder,
     wakeups: u8,
 }
@@ -111,6 +121,8 @@ impl Kernel {
             inputs: VecDeque::new(),
             line: Vec::new(),
             effects: Vec::new(),
+            output_lines: 0,
+            output_bytes: 0,
             remainder: Remainder::Nothing,
             wakeups: 0,
         }
@@ -121,7 +133,7 @@ impl Kernel {
         // Seeded by the time, so that removing a step from a trace does not change the others.
         self.decisions = Random::of([self.seed.into(), at, 0]);
         self.threads.begin_step();
-        self.wakeups = 0;
+        (self.wakeups, self.output_lines, self.output_bytes) = (0, 0, 0);
         match late {
             0 => self.apply(stimulus),
             _ => self.remainder = Remainder::Late(late, stimulus),
@@ -136,7 +148,7 @@ impl Kernel {
             }
             Stimulus::Datagram(from, datagram) => self.receive_datagram(from, datagram),
             Stimulus::Input(input) => self.inputs.push_back(input),
-            Stimulus::Synced => self.fs.finish_sync(),
+            Stimulus::Synced(index) => self.fs.finish_sync(index),
             Stimulus::Timer if self.threads.deadline().is_some_and(|at| at > self.now) => {
                 self.remainder = Remainder::UntilEffect(u64::MAX);
             }
@@ -177,7 +189,30 @@ impl Kernel {
     }
 
     pub fn report(&mut self, effect: Effect) {
+        let payload = match &effect {
+            Effect::Event(json) => json.len(),
+            Effect::Datagram(_, datagram) => datagram.bytes.0.len(),
+            Effect::Change(Change::Write { bytes, .. }) => bytes.0.len(),
+            // `log` has counted the bytes of a line.
+            _ => 0,
+        };
+        self.output_bytes += size_of::<Effect>() + payload;
+        self.output_lines += usize::from(matches!(effect, Effect::Log(_) | Effect::Event(_)));
         self.effects.push(effect);
+    }
+
+    /// Discards the effects of the step if they exceed a limit, and returns which, for the verdict.
+    pub fn discard_excess_output(&mut self) -> Option<String> {
+        let limit = if self.output_lines > LINES_PER_STEP {
+            format!("{LINES_PER_STEP} log lines and events")
+        } else if self.output_bytes > MEBIBYTES_PER_STEP << 20 {
+            format!("{MEBIBYTES_PER_STEP} MiB of output")
+        } else {
+            return None;
+        };
+        self.effects.clear();
+        self.line.clear();
+        Some(format!("a step with more than {limit}"))
     }
 
     pub fn next_input(&mut self) -> Result<Vec<u8>> {
@@ -192,11 +227,12 @@ impl Kernel {
     }
 
     fn log(&mut self, bytes: &[u8]) {
+        self.output_bytes += bytes.len();
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.line.extend(part);
             if part.ends_with(b"\n") {
                 let line = String::from_utf8_lossy(&self.line).trim_end().to_string();
-                self.effects.push(Effect::Log(line));
+                self.report(Effect::Log(line));
                 self.line.clear();
             }
         }

@@ -15,6 +15,8 @@ pub(super) struct Interest {
     token: u64,
     /// Whether `epoll_wait` looks at it. Reporting it clears this, unless it is level-triggered.
     is_armed: bool,
+    /// Whether Linux would have it on the ready list. Such interests are in the order of that list.
+    is_queued: bool,
 }
 
 /// The cause of an edge that concerns every interest, such as the end of a connection.
@@ -26,8 +28,17 @@ impl Kernel {
     pub(super) fn wake(&mut self, id: Id, event: i32) {
         for description in self.table.descriptions.iter_mut().flatten() {
             let Object::Epoll(interests) = &mut description.object else { continue };
-            for it in interests.iter_mut().filter(|it| it.id == id) {
-                it.is_armed |= it.events & EPOLLONESHOT == 0 && (it.events | EPOLLHUP) & event != 0;
+            let has_edge = |it: &Interest| {
+                it.id == id && it.events & EPOLLONESHOT == 0 && (it.events | EPOLLHUP) & event != 0
+            };
+            interests.iter_mut().for_each(|it| it.is_armed |= has_edge(it));
+            // A one-shot interest is armed only by `epoll_ctl`.
+            let joins = |it: &Interest| {
+                it.id == id && it.is_armed && !it.is_queued && (it.events | EPOLLHUP) & event != 0
+            };
+            while let Some(at) = interests.iter().position(joins) {
+                interests[at].is_queued = true;
+                interests[at..].rotate_left(1);
             }
         }
         self.threads.notify();
@@ -89,12 +100,20 @@ impl Kernel {
             Object::File(_) | Object::Null => return errno(EPERM),
             _ => {}
         }
+        let (events, token) = event;
+        let mut interest = Interest { id, fd, events, token, is_armed: true, is_queued: false };
+        interest.is_queued = self.pending(&interest) != 0;
         let interests = self.interests(self.table.id(epoll)?)?;
-        let interest = Interest { id, fd, events: event.0, token: event.1, is_armed: true };
         match (op, interests.iter().position(|it| (it.id, it.fd) == (id, fd))) {
             (EPOLL_CTL_ADD, None) => interests.push(interest),
             (EPOLL_CTL_ADD, Some(_)) => return errno(EEXIST),
-            (EPOLL_CTL_MOD, Some(at)) => interests[at] = interest,
+            (EPOLL_CTL_MOD, Some(at)) if interests[at].is_queued => {
+                interests[at] = Interest { is_queued: true, ..interest };
+            }
+            (EPOLL_CTL_MOD, Some(at)) => {
+                interests.remove(at);
+                interests.push(interest);
+            }
             (EPOLL_CTL_DEL, Some(at)) => drop(interests.remove(at)),
             (EPOLL_CTL_MOD | EPOLL_CTL_DEL, None) => return errno(ENOENT),
             _ => return errno(EINVAL),
@@ -115,8 +134,10 @@ impl Kernel {
         while count < ready.len() && visited < interests.len() {
             let interest = &mut interests[visited];
             visited += 1;
+            interest.is_queued = false;
             if let events @ 1.. = self.pending(interest) {
                 interest.is_armed = interest.events & (EPOLLET | EPOLLONESHOT) == 0;
+                interest.is_queued = interest.is_armed;
                 ready[count] = epoll_event { events: events as u32, u64: interest.token };
                 count += 1;
             }

@@ -8,11 +8,13 @@ use splitbrain::NodeId;
 
 use super::descriptors::{Id, Object};
 use super::tcp::Stream;
-use super::{Kernel, Result, Stop, errno, unsupported};
+use super::{Kernel, Random, Result, Stop, errno, unsupported};
 use crate::packet::{Bytes, Datagram, address};
 use crate::wire::Effect;
 
 const LARGEST_DATAGRAM: usize = 65_507;
+/// About what Linux charges a receive buffer for a datagram, in addition to its payload.
+const DATAGRAM_OVERHEAD: usize = 768;
 const EPHEMERAL_PORTS: std::ops::Range<u16> = 32_768..61_000;
 
 /// The integer options that are stored and have no effect on the simulated network.
@@ -57,17 +59,28 @@ pub(crate) struct Socket {
 }
 
 impl Socket {
-    pub(super) fn object(state: State, ends: Option<[SocketAddrV4; 2]>) -> Object {
+    pub(super) fn object(state: State) -> Object {
         Object::Socket(Box::new(Socket {
             state,
-            local: ends.map(|[local, _]| local),
-            peer: ends.map(|[_, peer]| peer),
+            local: None,
+            peer: None,
             error: 0,
             receive_timeout: None,
             send_timeout: None,
             resets_on_close: false,
             options: BTreeMap::new(),
         }))
+    }
+
+    /// Returns a connection of this listener, which inherits its options.
+    pub(super) fn accepted(&self, state: State, [local, peer]: [SocketAddrV4; 2]) -> Object {
+        let (local, peer, options) = (Some(local), Some(peer), self.options.clone());
+        Object::Socket(Box::new(Socket { state, local, peer, error: 0, options, ..*self }))
+    }
+
+    /// Returns whether this is a UDP socket that may share its port with another such socket.
+    fn shares_port(&self) -> bool {
+        self.is_udp() && self.options.get(&(SOL_SOCKET, SO_REUSEADDR)).is_some_and(|it| *it != 0)
     }
 
     pub(super) fn readiness(&self) -> i32 {
@@ -175,12 +188,12 @@ impl Kernel {
                 return unsupported(format!("a socket of domain {domain} and type {}", kind & 0xf));
             }
         };
-        Ok(self.table.open(Socket::object(state, None), O_RDWR | kind & O_NONBLOCK))
+        Ok(self.table.open(Socket::object(state), O_RDWR | kind & O_NONBLOCK))
     }
 
     pub fn bind(&mut self, fd: i32, mut wanted: SocketAddrV4) -> Result {
         let (ip, socket) = (*wanted.ip(), self.socket(fd)?);
-        let is_udp = socket.is_udp();
+        let (is_udp, shares_port) = (socket.is_udp(), socket.shares_port());
         if socket.local.is_some() {
             return errno(EINVAL);
         }
@@ -188,10 +201,14 @@ impl Kernel {
             return errno(EADDRNOTAVAIL);
         }
         let is_ephemeral = wanted.port() == 0;
+        // Each process starts at another port. The seed has no part in it, because the shrinker
+        // changes seeds and must keep the packets of a trace.
+        let first =
+            Random::of([self.me.0.into(), self.incarnation, 0]).below(EPHEMERAL_PORTS.len());
         for _ in 0..if is_ephemeral { EPHEMERAL_PORTS.len() } else { 1 } {
             if is_ephemeral {
                 self.net.ports += 1;
-                let offset = self.net.ports % EPHEMERAL_PORTS.len();
+                let offset = (first + self.net.ports) % EPHEMERAL_PORTS.len();
                 wanted.set_port(EPHEMERAL_PORTS.start + offset as u16);
             }
             // As with `SO_REUSEADDR`, a connection does not keep a listener from its port.
@@ -201,9 +218,12 @@ impl Kernel {
                     && other.is_udp() == is_udp
                     && other.local.is_some_and(|it| overlap(it, wanted))
             });
-            if conflict.is_none() {
+            let Some(other) = conflict else {
                 self.socket(fd)?.local = Some(wanted);
                 return Ok(0);
+            };
+            if !is_ephemeral && shares_port && self.socket_at(other).shares_port() {
+                return unsupported("a port that two UDP sockets share with `SO_REUSEADDR`");
             }
         }
         errno(EADDRINUSE)
@@ -273,7 +293,7 @@ impl Kernel {
                     buffer[..copied].copy_from_slice(&bytes[..copied]);
                     if !peeks {
                         queue.pop_front();
-                        *queued -= length;
+                        *queued -= length + DATAGRAM_OVERHEAD;
                     }
                     Ok((length, Some(from)))
                 }
@@ -299,7 +319,7 @@ impl Kernel {
         if let State::Udp { queue, bytes } = &mut self.socket_at(id).state
             && *bytes < capacity
         {
-            *bytes += payload.len();
+            *bytes += payload.len() + DATAGRAM_OVERHEAD;
             queue.push_back((from, payload));
             self.wake(id, EPOLLIN);
         }

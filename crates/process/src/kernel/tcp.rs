@@ -17,6 +17,9 @@ use super::{Kernel, Result, Stop, errno};
 use crate::packet::{Bytes, Connection, Segment, address};
 use crate::wire::Effect;
 
+/// The default capacity of a pipe on Linux.
+const PIPE_CAPACITY: usize = 64 << 10;
+
 /// One end of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct End {
@@ -49,6 +52,8 @@ pub(super) struct Stream {
     /// Whether it is a pipe or a socket pair.
     pub is_pair: bool,
     pub inbox: VecDeque<u8>,
+    /// The number of unread bytes that each direction holds.
+    capacity: usize,
     /// The number of bytes that the peer has room for.
     window: usize,
     /// The number of bytes read that the peer has not heard of.
@@ -89,13 +94,14 @@ impl Stream {
 }
 
 impl Kernel {
-    fn new_stream(&self, end: End, phase: Phase, is_pair: bool) -> State {
+    fn new_stream(end: End, phase: Phase, is_pair: bool, capacity: usize) -> State {
         State::Stream(Stream {
             end,
             phase,
             is_pair,
             inbox: VecDeque::new(),
-            window: self.buffer,
+            capacity,
+            window: capacity,
             consumed: 0,
             has_sent_fin: false,
             has_received_fin: false,
@@ -115,9 +121,10 @@ impl Kernel {
         // Pairs have numbers of their own, so that traces count only connections.
         let (client, number) = (self.me, self.net.ports as u32);
         let connection = Connection { client, incarnation: u64::MAX, number, port: 0 };
+        let capacity = if flags[0] & O_ACCMODE == O_RDWR { self.buffer } else { PIPE_CAPACITY };
         [0, 1].map(|side| {
             let end = End { connection, is_client: side == 0, peer: self.me };
-            let object = Socket::object(self.new_stream(end, Phase::Open, true), None);
+            let object = Socket::object(Self::new_stream(end, Phase::Open, true, capacity));
             let id = self.table.describe(object, flags[side]);
             self.net.ends.insert(end, id);
             self.table.attach(id) as i32
@@ -154,7 +161,7 @@ impl Kernel {
             let (from, to) =
                 (with_source(self.bound(fd)?, source), SocketAddrV4::new(ip, to.port()));
             let end = End { connection: self.new_connection(to.port()), is_client: true, peer };
-            let state = self.new_stream(end, Phase::Connecting, false);
+            let state = Self::new_stream(end, Phase::Connecting, false, self.buffer);
             let socket = self.socket_at(id);
             (socket.state, socket.local, socket.peer) = (state, Some(from), Some(to));
             self.net.ends.insert(end, id);
@@ -184,7 +191,8 @@ impl Kernel {
             matches!(it.state, State::Listening(_)) && it.local.is_some_and(|it| overlap(it, to))
         });
         let Some(listener) = listener else { return self.transmit(end, Segment::Abort) };
-        let object = Socket::object(self.new_stream(end, Phase::Open, false), Some([to, from]));
+        let state = Self::new_stream(end, Phase::Open, false, self.buffer);
+        let object = self.socket_at(listener).accepted(state, [to, from]);
         let id = self.table.describe(object, O_RDWR);
         self.net.ends.insert(end, id);
         if let State::Listening(queue) = &mut self.socket_at(listener).state {
@@ -261,7 +269,7 @@ impl Kernel {
     }
 
     pub(super) fn read_stream(&mut self, id: Id, buffer: &mut [u8], peeks: bool) -> Result {
-        let (capacity, socket) = (self.buffer, self.socket_at(id));
+        let socket = self.socket_at(id);
         let State::Stream(stream) = &mut socket.state else { return errno(ENOTCONN) };
         if stream.inbox.is_empty() {
             let is_over = stream.phase == Phase::Broken || stream.is_read_shut;
@@ -279,7 +287,7 @@ impl Kernel {
         if !peeks {
             stream.inbox.drain(..length);
             stream.consumed += length;
-            if stream.consumed >= capacity.div_ceil(2) && stream.phase == Phase::Open {
+            if stream.consumed >= stream.capacity.div_ceil(2) && stream.phase == Phase::Open {
                 let (end, bytes) = (stream.end, std::mem::take(&mut stream.consumed));
                 self.transmit(end, Segment::Window(bytes as u32));
             }

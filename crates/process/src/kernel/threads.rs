@@ -7,6 +7,12 @@ pub(crate) const PID: usize = 1000;
 /// After this many polls or yields in one step, each further one waits for a millisecond. Otherwise
 /// a busy loop would never see time pass or a packet arrive.
 const BUSY_POLLS: u32 = 1000;
+/// A thread that never waits is paused each time it has made this many calls of any kind, including
+/// clock reads. The first pause is a millisecond, and each further one is twice as long.
+const BUSY_CALLS: u64 = 100_000;
+/// After this many pauses, about a second in all, a loop counts as endless and runs into the limit
+/// on CPU time.
+const BUSY_PAUSES: u64 = 10;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Wait {
@@ -43,6 +49,10 @@ pub(crate) struct Thread {
     pub registers: Registers,
     pub call: Call,
     wait: Option<Wait>,
+    /// Orders the threads by when they began to wait.
+    ticket: u64,
+    /// The number of calls since the thread last waited of its own accord.
+    calls: u64,
 }
 
 pub(crate) struct Threads {
@@ -50,12 +60,13 @@ pub(crate) struct Threads {
     current: usize,
     last_id: usize,
     polls: u32,
+    tickets: u64,
 }
 
 impl Threads {
     pub(super) fn new() -> Threads {
         let all = vec![Thread { id: PID, ..Thread::default() }];
-        Threads { all, current: 0, last_id: PID, polls: 0 }
+        Threads { all, current: 0, last_id: PID, polls: 0, tickets: 0 }
     }
 
     pub(super) fn begin_step(&mut self) {
@@ -94,14 +105,38 @@ impl Threads {
             thread.wait = None;
         }
     }
-
-    pub fn wake_futex(&mut self, address: usize, most: usize) -> usize {
-        let waiting = self.all.iter_mut().filter(|it| it.wait == Some(Wait::Futex(address)));
-        waiting.take(most).map(|it| (it.wait, it.call.is_woken) = (None, true)).count()
-    }
 }
 
 impl Kernel {
+    /// Wakes up to `most` waiters. Seed 0 takes those that have waited longest, as Linux usually
+    /// does. Other seeds take any, as its manual allows.
+    pub fn wake_futex(&mut self, address: usize, most: usize) -> usize {
+        let all = self.threads.all.iter_mut();
+        let mut waiting: Vec<_> = all.filter(|it| it.wait == Some(Wait::Futex(address))).collect();
+        waiting.sort_by_key(|it| it.ticket);
+        if self.seed != 0 && waiting.len() > most {
+            let first = self.decisions.below(waiting.len());
+            waiting.rotate_left(first);
+        }
+        waiting.into_iter().take(most).map(|it| (it.wait, it.call.is_woken) = (None, true)).count()
+    }
+
+    /// Counts a call of the current thread. Returns the length of a pause if one is due.
+    pub fn count_call(&mut self) -> Option<u64> {
+        let calls = &mut self.threads.current().calls;
+        *calls += 1;
+        let pause = *calls / BUSY_CALLS;
+        (calls.is_multiple_of(BUSY_CALLS) && pause <= BUSY_PAUSES).then(|| 1000 << (pause - 1))
+    }
+
+    /// Makes a busy thread wait. Unlike other waits, this does not reset its count of calls.
+    pub fn pause_thread(&mut self, micros: u64) -> Result<()> {
+        let calls = self.threads.current().calls;
+        let result = self.wait(Wait::Time, Some(micros));
+        self.threads.current().calls = calls;
+        result
+    }
+
     /// Makes a runnable thread the current one. Returns `false` if all threads wait.
     pub fn pick_thread(&mut self) -> bool {
         let Threads { all, current, .. } = &mut self.threads;
@@ -123,7 +158,8 @@ impl Kernel {
 
     /// Blocks the current call. Returns `Ok` only once `timeout` has passed since it first blocked.
     pub fn wait(&mut self, wait: Wait, timeout: Option<u64>) -> Result<()> {
-        let thread = self.threads.current();
+        self.threads.tickets += 1;
+        let (ticket, thread) = (self.threads.tickets, self.threads.current());
         if !std::mem::replace(&mut thread.call.has_waited, true) {
             // Nothing that is centuries away ever happens.
             thread.call.until = timeout.filter(|it| *it < 1 << 52).map(|it| self.now + it);
@@ -131,7 +167,7 @@ impl Kernel {
         if thread.call.until.is_some_and(|until| until <= self.now) {
             return Ok(());
         }
-        thread.wait = Some(wait);
+        (thread.wait, thread.ticket, thread.calls) = (Some(wait), ticket, 0);
         Err(Stop::Blocked)
     }
 

@@ -256,6 +256,7 @@ pub(super) fn call<T>(mut attempt: impl FnMut(&mut Kernel) -> kernel::Result<T>)
             }
             (result, thread.id)
         });
+        limit_output();
         match result {
             Ok(value) => return Ok(value),
             Err(Stop::Errno(number)) => return Err(number),
@@ -267,6 +268,24 @@ pub(super) fn call<T>(mut attempt: impl FnMut(&mut Kernel) -> kernel::Result<T>)
 
 pub(crate) fn report(effect: Effect) {
     with_kernel(|kernel| kernel.report(effect));
+    limit_output();
+}
+
+/// Ends the node before a loop that keeps writing uses up the memory.
+fn limit_output() {
+    if let Some(what) = with_kernel(Kernel::discard_excess_output) {
+        end(End::Unsupported { what, stack: stack() });
+    }
+}
+
+/// Counts a call, and lets time pass if the thread has made many without waiting.
+pub(super) fn pause_if_busy() {
+    // An allocator may read the time while the kernel is borrowed.
+    if !NODE.load(Relaxed).is_null()
+        && let Some(micros) = with_kernel(Kernel::count_call)
+    {
+        call(|kernel| kernel.pause_thread(micros)).expect("a pause cannot fail");
+    }
 }
 
 pub(crate) fn next_input() -> Vec<u8> {
@@ -354,7 +373,7 @@ pub(super) fn exit_thread() -> ! {
     let (me, has_others) = with_kernel(|kernel| {
         let (me, tid) = (kernel.threads.current().id, kernel.threads.current().registers.clear_tid);
         Pointer(tid).write(0i32);
-        kernel.threads.wake_futex(tid, usize::MAX);
+        kernel.wake_futex(tid, usize::MAX);
         (me, kernel.threads.exit())
     });
     if has_others {

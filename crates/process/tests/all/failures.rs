@@ -1,5 +1,12 @@
 //! Bugs of a program are violations, and limits of the harness are inconclusive.
 
+use std::fs::File;
+use std::io::{Read, Write};
+use std::net::SocketAddrV4;
+use std::os::unix::fs::OpenOptionsExt;
+
+use rustix::fs::{FallocateFlags, OFlags};
+use rustix::net::{AddressFamily, SocketType};
 use splitbrain::engine::{Interrupt, Replay, Undisturbed, replay};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::shrink::{Effort, Minimality, shrink};
@@ -15,6 +22,15 @@ enum Do {
     Symlink,
     Spawn,
     Ipv6,
+    OpenDirect,
+    SetDirect,
+    PunchHole,
+    LimitFiles(u64),
+    ResetSigpipe,
+    SharePort,
+    SendPipe,
+    LogForever,
+    WriteForever,
     Timestamp,
     Panic,
     PanicInTask,
@@ -22,6 +38,7 @@ enum Do {
     Abort,
     Overflow,
     Spin,
+    ReadAtEndForever,
 }
 
 #[data(Saved)]
@@ -30,6 +47,12 @@ struct Obedient;
 #[inline(never)]
 fn make_link() {
     let _ = std::hint::black_box(std::os::unix::fs::symlink("/a", "/b"));
+}
+
+fn bind_shared() -> rustix::io::Result<std::os::fd::OwnedFd> {
+    let socket = rustix::net::socket(AddressFamily::INET, SocketType::DGRAM, None)?;
+    rustix::net::sockopt::set_socket_reuseaddr(&socket, true)?;
+    rustix::net::bind(&socket, &SocketAddrV4::new([127, 0, 0, 1].into(), 1)).map(|()| socket)
 }
 
 fn recurse(depth: u64) -> u64 {
@@ -47,6 +70,7 @@ impl Program for Obedient {
     #[tokio::main(flavor = "current_thread")]
     async fn run(self, host: Host<Self>) {
         let mut is_prepared = false;
+        let file = || File::create("/file").unwrap();
         loop {
             match host.input().await {
                 Do::Nothing => {}
@@ -55,6 +79,27 @@ impl Program for Obedient {
                 Do::FailIfPrepared | Do::Symlink => make_link(),
                 Do::Spawn => drop(std::process::Command::new("/absent").status()),
                 Do::Ipv6 => drop(std::net::UdpSocket::bind("[::1]:0")),
+                Do::OpenDirect => {
+                    drop(File::options().read(true).custom_flags(libc::O_DIRECT).open("/"))
+                }
+                Do::SetDirect => rustix::fs::fcntl_setfl(file(), OFlags::DIRECT).unwrap(),
+                Do::PunchHole => {
+                    let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
+                    rustix::fs::fallocate(file(), mode, 0, 1).unwrap();
+                }
+                Do::LimitFiles(limit) => crate::foreign::limit_open_files(limit),
+                Do::ResetSigpipe => crate::foreign::reset_sigpipe(),
+                Do::SharePort => drop([bind_shared().unwrap(), bind_shared().unwrap()]),
+                Do::SendPipe => {
+                    rustix::fs::sendfile(file(), std::io::pipe().unwrap().0, None, 1).unwrap();
+                }
+                Do::LogForever => loop {
+                    println!("retrying");
+                },
+                Do::WriteForever => loop {
+                    file().write_all(&vec![0; 1 << 20]).unwrap();
+                },
+                Do::ReadAtEndForever => while std::io::stdin().read(&mut [0]).is_ok() {},
                 Do::Timestamp => host.emit(Ok(crate::foreign::rdtsc().to_string())),
                 Do::Panic => {
                     eprintln!("last words");
@@ -105,6 +150,32 @@ fn an_unsupported_call_is_inconclusive_in_both_engines_and_names_its_caller() {
 }
 
 #[test]
+fn a_call_whose_effect_is_not_simulated_is_inconclusive() {
+    for (input, what) in [
+        (Do::OpenDirect, "`O_DIRECT`"),
+        (Do::SetDirect, "`O_DIRECT`"),
+        (Do::PunchHole, "`fallocate` with the mode 0x3"),
+        (Do::LimitFiles(32), "`setrlimit`"),
+        (Do::ResetSigpipe, "`SIGPIPE`"),
+        (Do::SharePort, "two UDP sockets"),
+        (Do::SendPipe, "`sendfile`"),
+    ] {
+        let why = why_inconclusive(obeying(&[input]).explore().verdict);
+        assert!(why.contains(what), "{why}");
+    }
+    // Many servers raise the limit to its maximum.
+    obeying(&[Do::LimitFiles(1 << 16)]).explore().assert_holds();
+}
+
+#[test]
+fn a_step_with_endless_output_is_inconclusive() {
+    for (input, what) in [(Do::LogForever, "50000 log lines"), (Do::WriteForever, "128 MiB")] {
+        let why = why_inconclusive(obeying(&[input]).explore().verdict);
+        assert!(why.contains(what), "{why}");
+    }
+}
+
+#[test]
 fn an_unsupported_call_is_inconclusive_in_a_search_on_two_threads() {
     let inputs = [Do::Nothing, Do::Nothing, Do::Prepare, Do::Nothing, Do::Symlink];
     let scenario = crate::scenario(Obedient, &["a", "b"]).client(inputs.map(|it| (To::Any, it)));
@@ -145,6 +216,7 @@ fn a_node_that_dies_or_never_yields_violates_no_panic() {
         (Do::Abort, "aborted"),
         (Do::Overflow, "stack overflow"),
         (Do::Spin, "may never yield"),
+        (Do::ReadAtEndForever, "may never yield"),
     ] {
         let mut scenario = obeying(&[Do::Nothing, input]);
         scenario.protocol.cpu_seconds(1);

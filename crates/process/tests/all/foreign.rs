@@ -35,6 +35,19 @@ pub fn read_c_clocks() -> (i64, i64) {
     }
 }
 
+/// Sets the limit on open files.
+pub fn limit_open_files(limit: u64) {
+    let limits = libc::rlimit { rlim_cur: limit, rlim_max: limit };
+    // SAFETY: the structure is readable.
+    assert_eq!(unsafe { libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limits) }, 0);
+}
+
+/// Makes `SIGPIPE` kill the process.
+pub fn reset_sigpipe() {
+    // SAFETY: no handler is installed.
+    unsafe { libc::signal(libc::SIGPIPE, libc::SIG_DFL) };
+}
+
 /// Reads the processor's time stamp counter.
 pub fn rdtsc() -> u64 {
     // SAFETY: every x86-64 processor has the instruction.

@@ -2,10 +2,15 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::{TcpListener, TcpStream, UdpSocket};
+use std::os::fd::OwnedFd;
+use std::os::unix::fs::FileTypeExt;
+use std::os::unix::net::UnixStream;
+use std::sync::{Condvar, Mutex, mpsc};
 use std::thread::{park, sleep, spawn};
 use std::time::Duration;
 
+use rustix::event::epoll::{self, EventData, EventFlags};
 use splitbrain::settings::Firing;
 use splitbrain::simulate::Storm;
 use splitbrain::{Faults, Invariant, NodeId, Nothing, Scenario, Units, broken, data};
@@ -27,6 +32,24 @@ enum Case {
     BusyLoop,
     Clocks,
     Assumed,
+    /// The server acknowledges a write after the `fsync` of another file, which started later.
+    OtherSync {
+        awaits_both: bool,
+    },
+    /// The server expects the same ephemeral port after a restart.
+    SamePort,
+    /// Two kinds of waiter share a condition variable, and only one waiter is notified.
+    NotifyOne {
+        waits_longest: bool,
+    },
+    EpollOrder,
+    PipeCapacity,
+    DatagramBurst,
+    InheritedTimeout,
+    Devices,
+    SendFile,
+    BusyOnFile,
+    BusyOnClock,
 }
 
 type Report = Result<String, String>;
@@ -106,7 +129,138 @@ fn serve(case: Case) -> Option<Report> {
             stream.write_all(b"answer").unwrap();
             None
         }
+        Case::OtherSync { awaits_both } => Some(other_sync(awaits_both)),
+        Case::SamePort => {
+            let listener = TcpListener::bind("0.0.0.0:0").unwrap();
+            let port = listener.local_addr().unwrap().port().to_string();
+            if let Ok(old) = fs::read_to_string("/port") {
+                return Some(expect(old.is_empty() || old == port, "the port"));
+            }
+            fs::write("/port", port).unwrap();
+            Some(Ok("saved".into()))
+        }
+        Case::NotifyOne { waits_longest } => Some(notify_one(waits_longest)),
+        Case::EpollOrder => {
+            let order = epoll_order();
+            Some(expect(order == EPOLL_ORDER, order))
+        }
+        Case::PipeCapacity => {
+            let (_reader, mut writer) = std::io::pipe().unwrap();
+            rustix::io::ioctl_fionbio(&writer, true).unwrap();
+            let written = writer.write(&vec![0; 100_000]).unwrap();
+            Some(expect(written == 65_536, written))
+        }
+        Case::DatagramBurst => {
+            let socket = UdpSocket::bind("127.0.0.1:1").unwrap();
+            socket.set_nonblocking(true).unwrap();
+            let kept = [(); 2].map(|()| {
+                (0..1000).for_each(|_| drop(socket.send_to(&[0; 16], "127.0.0.1:1")));
+                std::iter::from_fn(|| socket.recv(&mut [0; 16]).ok()).count()
+            });
+            Some(expect(kept[0] == kept[1] && (200..400).contains(&kept[0]), kept))
+        }
+        Case::InheritedTimeout => {
+            let listener = TcpListener::bind("127.0.0.1:1").unwrap();
+            let timeout = Some(Duration::from_secs(1));
+            let same = TcpStream::from(OwnedFd::from(listener.try_clone().unwrap()));
+            same.set_read_timeout(timeout).unwrap();
+            let _client = TcpStream::connect("127.0.0.1:1").unwrap();
+            let inherited = listener.accept().unwrap().0.read_timeout().unwrap();
+            Some(expect(inherited == timeout, inherited))
+        }
+        Case::Devices => {
+            let is_device = |path| fs::metadata(path).unwrap().file_type().is_char_device();
+            Some(expect(["/dev/null", "/dev/urandom"].into_iter().all(is_device), "devices"))
+        }
+        Case::SendFile => Some(send_file()),
+        Case::BusyOnFile => {
+            spawn(|| fs::write("/ready", ""));
+            while !fs::exists("/ready").unwrap() {}
+            Some(Ok("ready".into()))
+        }
+        #[allow(clippy::disallowed_types, reason = "`Instant` is virtual in a node")]
+        Case::BusyOnClock => {
+            let start = std::time::Instant::now();
+            while start.elapsed() < Duration::from_millis(2) {}
+            Some(expect(start.elapsed() == Duration::from_millis(3), start.elapsed()))
+        }
     }
+}
+
+fn other_sync(awaits_both: bool) -> Report {
+    if fs::exists("/data").unwrap() {
+        let is_lost = fs::read("/data").unwrap() != b"data";
+        return expect(!(is_lost && fs::exists("/acknowledged").unwrap()), "the data");
+    }
+    let [mut data, log] = ["/data", "/log"].map(|it| fs::File::create(it).unwrap());
+    data.write_all(b"data").unwrap();
+    let background = spawn(move || data.sync_all().unwrap());
+    sleep(Duration::from_millis(1));
+    log.sync_all().unwrap();
+    if awaits_both {
+        background.join().unwrap();
+    }
+    fs::write("/acknowledged", "").unwrap();
+    Ok("acknowledged".into())
+}
+
+fn notify_one(waits_longest: bool) -> Report {
+    static FLAGS: Mutex<[bool; 2]> = Mutex::new([false; 2]);
+    static CHANGED: Condvar = Condvar::new();
+    let (done, wait) = mpsc::channel();
+    // The thread that waits first is the younger one.
+    for (index, delay) in [(0, 10), (1, 0)] {
+        let done = done.clone();
+        spawn(move || {
+            sleep(Duration::from_millis(delay));
+            drop(CHANGED.wait_while(FLAGS.lock().unwrap(), |flags| !flags[index]));
+            done.send(())
+        });
+    }
+    sleep(Duration::from_millis(500));
+    FLAGS.lock().unwrap()[usize::from(waits_longest)] = true;
+    CHANGED.notify_one();
+    expect(wait.recv_timeout(Duration::from_millis(500)).is_ok(), "the wake-up")
+}
+
+const EPOLL_ORDER: [[u64; 3]; 2] = [[1, 2, 0], [2, 0, 1]];
+
+/// Makes three pipes readable, twice, and returns the order in which `epoll` reports them.
+fn epoll_order() -> [Vec<u64>; 2] {
+    let set = epoll::create(epoll::CreateFlags::CLOEXEC).unwrap();
+    let mut pipes = [0, 1, 2].map(|token| {
+        let pipe = std::io::pipe().unwrap();
+        let events = EventFlags::IN | EventFlags::ET;
+        epoll::add(&set, &pipe.0, EventData::new_u64(token), events).unwrap();
+        pipe
+    });
+    EPOLL_ORDER.map(|order| {
+        // The second write to the first pipe does not move it.
+        for index in order.into_iter().chain([order[0]]) {
+            pipes[index as usize].1.write_all(b"x").unwrap();
+        }
+        let mut events = Vec::with_capacity(3);
+        epoll::wait(&set, rustix::buffer::spare_capacity(&mut events), None).unwrap();
+        events.iter().map(|it| it.data.u64()).collect()
+    })
+}
+
+/// Copies a file, and sends parts of it through a socket with a smaller buffer.
+fn send_file() -> Report {
+    let bytes: Vec<u8> = (0..4 * BUFFER as u8).collect();
+    fs::write("/original", &bytes).unwrap();
+    fs::copy("/original", "/copy").unwrap();
+    let (mut from, to) = UnixStream::pair().unwrap();
+    let sender = spawn(move || {
+        let (file, mut offset) = (fs::File::open("/copy").unwrap(), 2);
+        let send = |offset, most| rustix::fs::sendfile(&to, &file, offset, most).unwrap();
+        let sent = [send(None, 2), send(Some(&mut offset), 1000), send(None, 1)];
+        assert_eq!((sent, offset), ([2, 4 * BUFFER - 2, 1], 4 * BUFFER as u64));
+    });
+    let mut received = Vec::new();
+    from.read_to_end(&mut received).unwrap();
+    sender.join().unwrap();
+    expect(received == [&bytes[..], &[2]].concat(), received)
 }
 
 fn call(case: Case) -> Option<Report> {
@@ -163,7 +317,17 @@ impl Program for Case {
 }
 
 fn case(case: Case) -> Scenario<Process<Case>> {
-    let mut scenario = crate::scenario(case, &["server", "client"])
+    on_hosts(case, &["server", "client"])
+}
+
+fn alone(case: Case) -> Scenario<Process<Case>> {
+    let mut scenario = on_hosts(case, &["server"]);
+    scenario.protocol.cpu_seconds(10);
+    scenario
+}
+
+fn on_hosts(case: Case, hosts: &[&'static str]) -> Scenario<Process<Case>> {
+    let mut scenario = crate::scenario(case, hosts)
         .timer("timeouts", |_| true, Firing::Times(4))
         .storm(Storm::default().lasts(3.s(), 1.s()));
     scenario.protocol.socket_buffer(BUFFER as u32).cpu_seconds(1).late_deliveries(0);
@@ -226,13 +390,92 @@ fn the_clocks_of_c_are_virtual() {
     case(Case::Clocks).explore().assert_holds();
 }
 
+const ONE_CRASH: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
+
+#[test]
+fn concurrent_syncs_complete_in_any_order() {
+    let scenario = |awaits_both| alone(Case::OtherSync { awaits_both }).faults(ONE_CRASH);
+    let checked = scenario(false).explore();
+    checked.assert_violates("correct");
+    let text = crate::steps_of(&checked);
+    assert!(text.contains("choosing the fsync of /log"), "{text}");
+    scenario(true).explore().assert_holds();
+}
+
+#[test]
+fn ephemeral_ports_change_with_a_restart() {
+    alone(Case::SamePort).faults(ONE_CRASH).explore().assert_violates("correct");
+}
+
+#[test]
+fn a_search_wakes_the_longest_waiter_and_a_simulation_wakes_any() {
+    alone(Case::NotifyOne { waits_longest: false }).explore().assert_violates("correct");
+    let lucky = alone(Case::NotifyOne { waits_longest: true });
+    lucky.explore().assert_holds();
+    lucky.simulate(40, 1).assert_violates("correct");
+}
+
+#[test]
+fn epoll_reports_in_the_order_of_readiness() {
+    assert_eq!(epoll_order(), EPOLL_ORDER, "on the real kernel");
+    alone(Case::EpollOrder).explore().assert_holds();
+}
+
+#[test]
+fn a_pipe_holds_64_kib_whatever_sockets_hold() {
+    alone(Case::PipeCapacity).explore().assert_holds();
+}
+
+#[test]
+fn a_burst_of_small_datagrams_overflows_the_buffer() {
+    let mut scenario = alone(Case::DatagramBurst);
+    scenario.protocol.socket_buffer(256 << 10);
+    scenario.explore().assert_holds();
+}
+
+#[test]
+fn a_connection_inherits_the_timeout_of_its_listener() {
+    alone(Case::InheritedTimeout).explore().assert_holds();
+}
+
+#[test]
+fn devices_have_metadata() {
+    alone(Case::Devices).explore().assert_holds();
+}
+
+#[test]
+fn sendfile_waits_for_the_reader_and_advances_the_right_offset() {
+    alone(Case::SendFile).explore().assert_holds();
+}
+
+#[test]
+fn a_busy_loop_on_any_call_or_on_the_clock_makes_progress() {
+    alone(Case::BusyOnFile).explore().assert_holds();
+    alone(Case::BusyOnClock).explore().assert_holds();
+}
+
 #[test]
 fn what_is_not_simulated_is_printed_as_an_assumption() {
     let scenario = case(Case::Assumed);
     scenario.explore().assert_holds();
-    let lines = scenario.in_words();
-    let assumed = lines.iter().find(|it| it.starts_with("assuming")).unwrap();
-    for gap in ["a reset", "`SO_REUSEADDR`", "ICMP", "all its threads wait", "panic hook", "pipe"] {
-        assert!(assumed.contains(gap), "{assumed}");
+    let gaps = [
+        "a reset",
+        "`SO_REUSEADDR`",
+        "ICMP",
+        "all its threads wait",
+        "panic hook",
+        "pipe",
+        "start at once",
+        "pid",
+        "permissions",
+        "disk errors",
+        "accept queues",
+        "buffers of 8 bytes",
+    ];
+    for lines in [scenario.in_words(), scenario.runs_in_words()] {
+        let assumed = lines.iter().find(|it| it.starts_with("assuming")).unwrap();
+        for gap in gaps {
+            assert!(assumed.contains(gap), "{assumed}");
+        }
     }
 }

@@ -21,6 +21,12 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_pwrite64 => kernel.write_file(fd, Pointer(b).slice(c), Some(d)),
         SYS_preadv => scatter(b, c, |buffer| kernel.read_file(fd, buffer, Some(d))),
         SYS_pwritev => kernel.write_file(fd, &gather(b, c), Some(d)),
+        SYS_sendfile => {
+            let at = Pointer(c).read::<usize>();
+            let sent = kernel.send_file(fd, b as i32, at, d)?;
+            Pointer(c).write(at.unwrap_or(0) + sent);
+            Ok(sent)
+        }
         SYS_lseek => kernel.seek(fd, b as isize, c as i32),
         SYS_fsync | SYS_fdatasync => kernel.sync(fd, 0),
         SYS_ftruncate => kernel.truncate(fd, b as isize),

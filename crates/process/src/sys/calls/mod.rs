@@ -23,6 +23,7 @@ const MONOTONIC_START: u64 = 1_000_000_000_000;
 /// Returns the result of a system call, or the negative error number.
 pub(super) fn answer(number: c_long, arguments: [usize; 6]) -> isize {
     let [a, b, c, ..] = arguments;
+    node::pause_if_busy();
     // These do not borrow the kernel.
     match number {
         SYS_clock_gettime => Pointer(b).write(split(clock(a as i32), 1000)),
@@ -101,11 +102,14 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
                 field[..64].iter_mut().zip(text.bytes()).for_each(|(to, byte)| *to = byte as _);
             }
         }),
-        SYS_prlimit64 => Pointer(d).write(match b as u32 {
-            RLIMIT_NOFILE => [OPEN_FILES as u64; 2],
-            RLIMIT_STACK => [8 << 20, RLIM_INFINITY],
-            _ => [RLIM_INFINITY; 2],
-        }),
+        SYS_prlimit64 => resource_limit(b as u32, Pointer(c), Pointer(d))?,
+        // Rust programs start with this signal ignored. By default, it would kill the process.
+        SYS_rt_sigaction if a as i32 == SIGPIPE => {
+            if Pointer(b).read() == Some(SIG_DFL) {
+                return unsupported("the default action of `SIGPIPE`");
+            }
+            Pointer(c).write([SIG_IGN, 0, 0, 0]);
+        }
         // No signal is ever delivered to the program, so its handlers and masks have no effect.
         SYS_rt_sigaction => Pointer(c).write([0u64; 4]),
         SYS_rt_sigprocmask => Pointer(c).write(0u64),
@@ -114,19 +118,33 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
         SYS_set_robust_list | SYS_rseq | SYS_sched_setaffinity | SYS_setpriority => {}
         SYS_prctl if matches!(a as i32, PR_SET_NAME | PR_SET_VMA) => {}
         // An old kernel lacks these, so callers fall back to calls that are simulated.
-        SYS_clone3 | SYS_membarrier | SYS_copy_file_range | SYS_sendfile | SYS_splice
-        | SYS_faccessat2 | SYS_openat2 => return errno(ENOSYS),
+        SYS_clone3 | SYS_membarrier | SYS_copy_file_range | SYS_splice | SYS_faccessat2
+        | SYS_openat2 => return errno(ENOSYS),
         SYS_clone | SYS_fork | SYS_vfork | SYS_execve => return unsupported("a child process"),
         _ => return net::dispatch(kernel, number, arguments),
     }
     Ok(0)
 }
 
+/// Reports a limit. None is enforced, so a program cannot change one, except that on core dumps.
+fn resource_limit(resource: u32, new: Pointer, old: Pointer) -> Result<()> {
+    let limits = match resource {
+        RLIMIT_NOFILE => [OPEN_FILES as u64; 2],
+        RLIMIT_STACK => [8 << 20, RLIM_INFINITY],
+        _ => [RLIM_INFINITY; 2],
+    };
+    if resource != RLIMIT_CORE && new.read::<u64>().is_some_and(|soft| soft != limits[0]) {
+        return unsupported(format!("`setrlimit` with a new limit for resource {resource}"));
+    }
+    old.write(limits);
+    Ok(())
+}
+
 fn futex(kernel: &mut Kernel, [address, operation, value, timeout, _, mask]: [usize; 6]) -> Result {
     let (operation, value) = (operation as i32, value as u32);
     let matches_all = mask as i32 == FUTEX_BITSET_MATCH_ANY;
     let start = match operation & !(FUTEX_PRIVATE_FLAG | FUTEX_CLOCK_REALTIME) {
-        FUTEX_WAKE => return Ok(kernel.threads.wake_futex(address, value as usize)),
+        FUTEX_WAKE => return Ok(kernel.wake_futex(address, value as usize)),
         FUTEX_WAIT => 0,
         FUTEX_WAIT_BITSET if matches_all && operation & FUTEX_CLOCK_REALTIME != 0 => {
             clock(CLOCK_REALTIME)

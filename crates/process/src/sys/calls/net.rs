@@ -20,6 +20,7 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_fcntl => control(kernel, fd, b as i32, c),
         SYS_ioctl => device_control(kernel, fd, b as u32 as c_ulong, Pointer(c)),
         SYS_eventfd2 => kernel.open_counter(u64::from(a as u32), b as i32),
+        SYS_pipe2 if b as i32 & O_DIRECT != 0 => unsupported("`O_DIRECT`"),
         SYS_pipe | SYS_pipe2 => {
             let flags = if number == SYS_pipe { 0 } else { b as i32 & O_NONBLOCK };
             Pointer(a).write(kernel.open_pair([O_RDONLY | flags, O_WRONLY | flags]));
@@ -82,6 +83,7 @@ fn control(kernel: &mut Kernel, fd: i32, command: i32, argument: usize) -> Resul
     match command {
         F_DUPFD | F_DUPFD_CLOEXEC => kernel.duplicate(fd, argument as i32),
         F_GETFL => Ok(flags as usize),
+        F_SETFL if argument as i32 & O_DIRECT != 0 => unsupported("`O_DIRECT`"),
         F_SETFL => kernel.set_flags(fd, argument as i32),
         // There is no `exec`, and no other process that could hold a record lock.
         F_GETFD => Ok(FD_CLOEXEC as usize),
