@@ -42,6 +42,15 @@ pub enum Omission {
         /// The limit.
         steps: u64,
     },
+    /// Simulated runs left the state constraint before they reached the progress goal.
+    ConstrainedRuns {
+        /// The number of such runs.
+        runs: u64,
+        /// The name of the goal.
+        goal: String,
+    },
+    /// A simulation was asked for a fault that cannot occur. Holds the fault and the reason.
+    FaultNotInjected(String),
     /// The search discarded candidates that it had not ruled out, or sampled them. Holds the reason.
     Pruned(String),
     /// A part of the input was not checked. Holds the reason.
@@ -66,6 +75,15 @@ impl fmt::Display for Omission {
                     f,
                     "the declaration of obsolete messages (Protocol::ignores) is wrong: {why}"
                 )
+            }
+            Omission::ConstrainedRuns { runs, goal } => write!(
+                f,
+                "{} ended at the state constraint before `{goal}` was reached: relax the \
+                 constraint for simulation",
+                many(*runs, "run")
+            ),
+            Omission::FaultNotInjected(why) => {
+                write!(f, "a requested fault cannot be injected: {why}")
             }
             Omission::TruncatedRuns { runs: 1, steps } => {
                 write!(f, "a run was cut short after {}", many(*steps, "step"))

@@ -321,9 +321,10 @@ impl<P: Protocol> Scenario<P> {
     ///   and exploration tries every order.
     /// - Loss, partitions, duplication and wiped disks are allowed if the [fault
     ///   budget](Scenario::faults) or [`Links::Set`] allows them.
-    /// - Crashes need a budget of both crashes and restarts, because simulated nodes always come
-    ///   back. Messages to a node that is down are lost, so crashes also need a budget of drops if
-    ///   the links are lossless, or if a check depends on messages in flight or on quiescence.
+    /// - Crashes are allowed if the budget has crashes. If it has no restarts, up to that many nodes
+    ///   crash and stay down.
+    ///
+    /// Invariants, goals and refinements have no effect on the result.
     pub fn storm_kinds(&self) -> FaultKinds {
         if self.names_kinds() {
             return self.storm.kinds;
@@ -332,21 +333,31 @@ impl<P: Protocol> Scenario<P> {
         let any = self.links == Links::Set;
         let (drops, duplicates) = (drops > 0 || any, duplicates > 0 || any);
         let loses = drops && !self.lost_only_when_down;
-        let mail_counts =
-            !self.loses_freely() || self.looks_at_mail() || self.waits_for_quiet().is_some();
-        let crashes = crashes > 0 && (drops || !mail_counts);
+        let crashes = crashes > 0;
         FaultKinds {
             loss: loses,
             duplication: duplicates,
             partitions: loses,
             pauses: true,
             slow: true,
-            crashes: crashes && restarts > 0,
+            crashes,
             power: crashes && restarts > 0,
             wipes: crashes && wipes > 0,
             clocks: !self.clocks.of.is_empty(),
             ..FaultKinds::NONE
         }
+    }
+
+    /// Whether a simulated message is lost if its receiver is down. Otherwise it waits for the
+    /// restart.
+    pub(crate) fn allows_loss(&self) -> bool {
+        let FaultKinds { loss, partitions, patterns, .. } = self.storm_kinds();
+        self.faults.drops > 0 || self.links == Links::Set || loss || partitions || patterns
+    }
+
+    /// Returns how many nodes may crash in a simulated run, if crashed nodes never restart.
+    pub(crate) fn permanent_crashes(&self) -> Option<u16> {
+        (!self.names_kinds() && self.faults.restarts == 0).then_some(self.faults.crashes)
     }
 
     /// Whether the kinds of fault were set explicitly.

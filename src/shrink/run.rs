@@ -12,7 +12,7 @@ use crate::protocol::time::Span;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::Violation;
 use crate::shrink::{Effort, Failing, Minimality, Origin, Shrinker, Stage};
-use crate::simulate::{Failure, Later, Plan, PlanTree, Rerun};
+use crate::simulate::{Failure, Later, Plan, PlanTree, Rerun, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 
 /// A shrunk run, with statistics.
@@ -130,7 +130,11 @@ impl Shrinker<'_, Rerun> {
                 break;
             }
         }
-        let ends = self.failing.plan.faults.iter().map(|timed| timed.at + timed.lasts).max();
+        let end = |timed: &TimedFault| match timed.is_permanent() {
+            true => timed.at + Span::millis(1),
+            false => timed.at + timed.lasts,
+        };
+        let ends = self.failing.plan.faults.iter().map(end).max();
         let mut least = ends.unwrap_or(Span::millis(1)).as_micros();
         // Bisect between a length that may be too short and one known to fail, to a millisecond.
         while least < self.failing.plan.stormy.as_micros() && !self.spent() {

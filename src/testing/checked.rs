@@ -162,7 +162,7 @@ fn simulated(
     let Tally { steps, requests, .. } = simulated.tally;
     let covered = Covered { runs: simulated.runs, steps, requests, ..Covered::default() };
     let (verdict, untested) = (simulated_verdict(scenario, &simulated), simulated.untested);
-    let mut system = scenario.storm_in_words();
+    let mut system = scenario.storm_in_words(&simulated.tally);
     if watch.gave_up {
         system.push_str(
             "; shrinking reached its time limit, so the counterexample may not be minimal",
@@ -173,14 +173,14 @@ fn simulated(
 }
 
 impl AnyScenario {
-    fn storm_in_words(&self) -> String {
+    fn storm_in_words(&self, tally: &Tally) -> String {
         let healed = match &self.storm.progress {
             Some(goal) => format!(", then up to {} for `{}`", self.storm.healed, goal.name),
             None => String::new(),
         };
         let (name, stormy) = (&self.name, self.storm.stormy);
         let words = self.runs_in_words().join("; ");
-        let kinds = self.storm_kinds().in_words();
+        let kinds = tally.occurred().in_words();
         format!("{name}, simulated: {words}; faults for up to {stormy}: {kinds}{healed}")
     }
 

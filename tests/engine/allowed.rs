@@ -25,6 +25,7 @@ fn runs_have_the_kinds_of_fault_that_the_scenario_allows() {
     let slow = FaultKinds { pauses: true, slow: true, ..FaultKinds::NONE };
     let lossy = FaultKinds { loss: true, partitions: true, ..slow };
     let crashing = FaultKinds { crashes: true, power: true, ..slow };
+    let stopping = FaultKinds { crashes: true, ..slow };
     let beacons = || beacons(3);
     let with = |faults| beacons().faults(faults);
     let back = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
@@ -41,14 +42,14 @@ fn runs_have_the_kinds_of_fault_that_the_scenario_allows() {
         ("set links", beacons().links(Links::Set), FaultKinds { duplication: true, ..lossy }),
         ("clocks", beacons().clocks(clocks), FaultKinds { clocks: true, ..slow }),
         ("crashes", with(back), crashing),
-        ("crashes for good", with(Faults { restarts: 0, ..back }), slow),
+        ("crashes for good", with(Faults { restarts: 0, ..back }), stopping),
         (
             "wiped disks",
             with(Faults { restarts: 0, wipes: 1, ..back }),
-            FaultKinds { wipes: true, ..slow },
+            FaultKinds { wipes: true, ..stopping },
         ),
-        ("crashes that lose messages", with(back).links(Links::Fifo), slow),
-        ("crashes that bring rest", with(back).invariant(quiet()), slow),
+        ("crashes on FIFO links", with(back).links(Links::Fifo), crashing),
+        ("crashes that bring rest", with(back).invariant(quiet()), crashing),
         (
             "kinds that are named",
             beacons().storm(Storm::default().fault_kinds(FaultKinds::ALL).repeats(false)),

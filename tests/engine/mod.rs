@@ -24,6 +24,8 @@ mod files;
 #[cfg(thorough)]
 mod guidance;
 #[cfg(thorough)]
+mod injected;
+#[cfg(thorough)]
 mod interrupts;
 mod liars;
 #[cfg(thorough)]

@@ -4,6 +4,7 @@
 
 mod embedding;
 mod refactoring;
+mod simulation;
 pub mod table;
 
 use std::collections::BTreeMap;

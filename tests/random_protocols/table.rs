@@ -6,7 +6,8 @@ use proptest::sample::subsequence;
 use serde::{Deserialize, Serialize};
 use splitbrain::settings::{Clocks, Firing};
 use splitbrain::{
-    Faults, Goal, Invariant, Links, NodeId, Observed, Outbox, Protocol, Scenario, To, Units, broken,
+    Faults, Goal, Invariant, Links, NodeId, Observed, Outbox, Protocol, Scenario, Span, To, Units,
+    broken,
 };
 
 /// The number of states, messages, timers and inputs in a random protocol.
@@ -56,6 +57,8 @@ pub struct Table {
     pub ignored: Vec<bool>,
     /// By state and message: whether it is deferred.
     pub deferred: Vec<bool>,
+    /// The range of every timer's delay.
+    pub delays: (Span, Span),
 }
 
 impl Table {
@@ -74,7 +77,7 @@ impl Table {
             out.send(NodeId(to as u8), message);
         }
         match effect.timer {
-            Some((timer, true)) => out.set_timer(timer, 10.ms()..50.ms()),
+            Some((timer, true)) => out.set_timer(timer, self.delays.0..self.delays.1),
             Some((timer, false)) => out.cancel_timer(timer),
             None => {}
         }
@@ -94,7 +97,7 @@ impl Protocol for Table {
 
     fn start(&self, out: &mut Outbox<Self>) -> u8 {
         for timer in &self.set_at_start {
-            out.set_timer(*timer, 10.ms()..50.ms());
+            out.set_timer(*timer, self.delays.0..self.delays.1);
         }
         let [only] = self.starts[..] else {
             let state = out.pick(&self.starts);
@@ -259,7 +262,8 @@ fn scenario(
     scenario
 }
 
-fn tables(clocks: bool) -> impl Strategy<Value = Table> {
+/// Generates random protocols, which read their clocks if `clocks` is set.
+pub fn tables(clocks: bool) -> impl Strategy<Value = Table> {
     let rules = |clocks| vec(rule(clocks), usize::from(KINDS * KINDS));
     (
         rules(clocks),
@@ -280,6 +284,7 @@ fn tables(clocks: bool) -> impl Strategy<Value = Table> {
                 set_at_start,
                 ignored: Vec::new(),
                 deferred,
+                delays: (10.ms(), 50.ms()),
             }
         })
 }

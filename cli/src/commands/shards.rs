@@ -97,7 +97,10 @@ pub(super) fn run(
     })?;
 
     // Goals are left to the merge: another shard may reach the one that this one missed.
-    let unchecked = unchecked_runs(&results);
+    let progress = model.describe(request)?.progress;
+    let checks_progress =
+        progress.is_some_and(|(goal, ..)| whole.only.as_ref().is_none_or(|only| *only == goal));
+    let unchecked = unchecked_runs(&results, checks_progress);
     let omitted = stopped.iter().cloned().map(Omission::Stopped);
     let omitted = omitted.chain(unchecked.iter().cloned().map(Omission::Unchecked)).collect();
     let violation = results
@@ -138,8 +141,10 @@ pub(super) fn run(
 }
 
 /// Describes the runs of a shard that were not checked to their end.
-fn unchecked_runs(results: &Books) -> Vec<String> {
+fn unchecked_runs(results: &Books, checks_progress: bool) -> Vec<String> {
+    let constrained = if checks_progress { results.at_boundary } else { 0 };
     let kinds = [
+        (constrained, "ended at the state constraint before the progress goal"),
         (results.cut_short, "reached the limit on steps"),
         (results.recovery_undecided, "left recovery undecided"),
     ];

@@ -129,7 +129,14 @@ fn made(
     watch.threads = campaign.threads;
     let Some(path) = &long.campaign else {
         watch.run_for(long.for_time, Duration::ZERO);
-        return Ok((model.simulate(request, campaign, effort, &mut watch)?, None));
+        let report = match model.simulate(request, campaign, effort, &mut watch) {
+            // Merged shards whose runs cannot be repeated can still be reported.
+            Err(Error::Scenario(why)) if campaign.from.is_some() => {
+                model.as_it_stood(request, campaign, &why, &mut watch)
+            }
+            report => report,
+        };
+        return Ok((report?, None));
     };
     let (campaign_file, there) =
         CampaignFile::open(path, (model, request), campaign, long.for_time)?;

@@ -25,10 +25,9 @@ impl LinkFaults {
     pub(in crate::conformance) fn of(scenario: &AnyScenario) -> LinkFaults {
         let (faults, storm) = (scenario.faults, scenario.storm_kinds());
         let in_order = scenario.links == Links::Fifo;
-        let in_simulation = storm.loss || storm.partitions || storm.patterns || storm.crashes;
         LinkFaults {
             in_order,
-            loses: !in_order || faults.drops > 0 || in_simulation,
+            loses: !in_order || scenario.allows_loss() || scenario.names_kinds() && storm.crashes,
             duplicates: scenario.links == Links::Set || faults.duplicates > 0 || storm.duplication,
         }
     }

@@ -35,6 +35,7 @@ use crate::simulate::campaign::kinds::Kinds;
 use crate::simulate::campaign::totals::{Books, CampaignTotals, chained};
 use crate::simulate::campaign::twice::twice;
 use crate::simulate::plan::Plan;
+use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::plan::preset::Plans;
 use crate::simulate::plan::strategy::Storms;
 use crate::simulate::run::PreparedScenario;
@@ -253,7 +254,7 @@ pub(in crate::simulate) fn simulate(
     if let Some(guidance) = &campaign.guided {
         return Ok(guide::simulate(&ready, &storms, campaign, guidance, observer));
     }
-    let mut totals = CampaignTotals::none(scenario);
+    let mut totals = CampaignTotals::none(scenario, campaign);
     let mut kinds = Kinds::none(scenario, campaign.keeps);
     let mut stopped = None;
     if let Some(results) = &campaign.from {
@@ -484,10 +485,10 @@ fn sought<'a>(scenario: &'a AnyScenario, violation: &Violation) -> Cow<'a, AnySc
 impl CampaignTotals {
     /// Adds a run to the totals.
     pub(in crate::simulate) fn add(&mut self, outcome: &Outcome) {
-        let results = &mut self.results;
-        if results.runs == 0 {
-            self.first_digest = outcome.digest;
+        if self.results.runs == 0 {
+            self.first_digest = self.stamped(outcome.digest);
         }
+        let results = &mut self.results;
         if outcome.measures.is_hardly_served() {
             results.unserved += 1;
             results.one_unserved.get_or_insert(results.runs);
@@ -560,20 +561,34 @@ impl CampaignTotals {
             let (runs, steps) = (results.cut_short, scenario.storm.steps);
             omitted.push(Omission::TruncatedRuns { runs, steps });
         }
+        omitted.extend(not_injected(scenario, &campaign.plans));
+        let is_asked = |name: &str| campaign.only.as_ref().is_none_or(|only| only == name);
+        if let Some(goal) = &scenario.storm.progress
+            && is_asked(goal.name)
+            && results.at_boundary > 0
+        {
+            let (runs, goal) = (results.at_boundary, goal.name.to_string());
+            omitted.push(Omission::ConstrainedRuns { runs, goal });
+        }
         if results.recovery_undecided > 0 {
-            let recovers =
-                scenario.invariants.iter().filter(|it| it.kind() == InvariantKind::Recovers);
+            let is_constrained = results.at_boundary > 0;
+            let recovers = scenario.invariants.iter().filter(|it| {
+                it.kind() == InvariantKind::Recovers
+                    || it.kind() == InvariantKind::Converges && is_constrained
+            });
             let invariant = recovers.map(|it| it.name).collect::<Vec<_>>().join("` or `");
-            let why = format!(
+            let mut why = format!(
                 "after {}, a sampled schedule had not recovered at its limit (Calm::timeouts for \
                  each node); if terms or counters grow for ever, name them in Protocol::terms_in_state",
                 many(results.recovery_undecided, "run")
             );
+            if is_constrained {
+                why.push_str("; or a run left the state constraint before it could be checked");
+            }
             omitted.push(Omission::Recovery { invariant, why });
         }
         for invariant in &scenario.invariants {
-            let is_asked = campaign.only.as_ref().is_none_or(|only| only == invariant.name);
-            if is_asked && invariant.kind() == InvariantKind::Temporal {
+            if is_asked(invariant.name) && invariant.kind() == InvariantKind::Temporal {
                 let why = "a simulation cannot check it; use exploration";
                 omitted.push(Omission::liveness(invariant.name, why));
             }

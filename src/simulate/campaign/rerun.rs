@@ -108,6 +108,11 @@ impl Rerun {
             None if outcome.at_boundary => {
                 "the run ends at the scenario's state constraint".to_string()
             }
+            None if self.needs_forbidden_loss(scenario, goal) => {
+                "it stalled only because an earlier release lost a message to a node that was \
+                 down, which the scenario does not allow: remove the file, or allow drops"
+                    .to_string()
+            }
             None => return Replay::RanToEnd,
         };
         match journal.steps.into_iter().next_back() {
@@ -117,6 +122,18 @@ impl Rerun {
             }
             None => Replay::RanToEnd,
         }
+    }
+
+    /// Returns whether the run stalls exactly as saved if messages to nodes that are down are lost,
+    /// although the scenario does not allow that.
+    fn needs_forbidden_loss(&self, scenario: &AnyScenario, goal: &str) -> bool {
+        if scenario.allows_loss() || self.plan.has_loss() {
+            return false;
+        }
+        let mut lossy = scenario.clone();
+        lossy.faults.drops = 1;
+        let (outcome, journal) = self.count(&lossy, goal);
+        journal.many == self.steps && outcome.violation.is_some_and(|it| it.invariant == goal)
     }
 
     /// Tries the plan with other random streams, and returns the first run that misses `goal`.

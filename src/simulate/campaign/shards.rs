@@ -27,7 +27,7 @@ pub(crate) fn run(
 ) -> Result<(Books, Option<String>), String> {
     let (ready, storms) = prepare(scenario, shard)?;
     let (mut totals, mut kinds) =
-        (CampaignTotals::none(scenario), Kinds::none(scenario, usize::MAX));
+        (CampaignTotals::none(scenario, shard), Kinds::none(scenario, usize::MAX));
     if let Some(results) = &shard.from {
         let interrupt = observer.interrupt(Duration::ZERO);
         if let Some(why) =
@@ -51,7 +51,7 @@ pub(crate) fn append(
 ) -> Result<Books, String> {
     let (ready, storms) = prepare(scenario, campaign)?;
     let (mut all, mut kinds) =
-        (CampaignTotals::none(scenario), Kinds::none(scenario, campaign.keeps));
+        (CampaignTotals::none(scenario, campaign), Kinds::none(scenario, campaign.keeps));
     if let Some(results) = &campaign.from {
         all.take(results, campaign)?;
         all.results.goals.clone_from(&results.goals);
@@ -59,15 +59,23 @@ pub(crate) fn append(
     }
     // The machine that made the shard may have run other code.
     let range = Campaign { first: campaign.first + all.results.runs, ..campaign.clone() };
-    let mut part = CampaignTotals::none(scenario);
+    let mut part = CampaignTotals::none(scenario, campaign);
     let its_kinds = &mut Kinds::none(scenario, usize::MAX);
-    part.resume(shard, (&ready, &storms), &range, its_kinds, &Interrupt::default())?;
+    let resumed = part.resume(shard, (&ready, &storms), &range, its_kinds, &Interrupt::default());
+    // The shard of an earlier release is still reported, but the sum must not be resumed.
+    let is_outdated = part.is_outdated;
+    if !is_outdated {
+        resumed?;
+    }
     let chain = |start| digests.iter().copied().fold(start, chained);
     if digests.len() as u64 != shard.runs || chain(0) != part.digest {
         return Err("the fingerprints of its runs do not match its totals".to_string());
     }
     if all.results.runs == 0 {
         all.first_digest = part.first_digest;
+    }
+    if is_outdated {
+        all.first_digest = 0;
     }
     all.digest = chain(all.digest);
     all.results.add(shard);

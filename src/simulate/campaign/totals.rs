@@ -5,14 +5,17 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use splitbrain_invariants::interrupt::Interrupt;
 
+use crate::protocol::mail::Links;
 use crate::protocol::time::Span;
 use crate::scenario::invariant::DETERMINISTIC;
 use crate::simulate::campaign::kinds::{Kept, Kinds};
 use crate::simulate::campaign::{Campaign, Simulation, one};
+use crate::simulate::plan::preset::Plans;
 use crate::simulate::plan::strategy::Storms;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::Tally;
+use crate::simulate::run::recovery::RecoveryCheck;
 use crate::system::untested::Unmoved;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Evidence;
@@ -106,11 +109,43 @@ pub(in crate::simulate) struct CampaignTotals {
     pub(in crate::simulate) results: Books,
     pub(in crate::simulate) digest: u64,
     pub(in crate::simulate) first_digest: u64,
+    /// How releases up to 0.1.1 simulated this campaign differently, if they did.
+    correction: Option<&'static str>,
+    /// Whether resuming failed because the saved state may be from such a release.
+    pub(in crate::simulate) is_outdated: bool,
+}
+
+/// Returns how releases up to 0.1.1 simulated a campaign differently, if they did.
+fn correction(scenario: &AnyScenario, plans: &Plans) -> Option<&'static str> {
+    let kinds = scenario.storm_kinds();
+    let (crashes, loses, duplicates) = match plans {
+        Plans::Given(plan) => (
+            plan.faults.iter().any(|timed| timed.fault.is_crash()),
+            plan.has_loss(),
+            plan.has_duplication(),
+        ),
+        Plans::Drawn | Plans::Preset(_) if scenario.permanent_crashes() > Some(0) => {
+            return Some("injected no crashes without restarts");
+        }
+        Plans::Drawn | Plans::Preset(_) => {
+            (kinds.crashes || kinds.waves || kinds.wipes || kinds.power, false, kinds.duplication)
+        }
+    };
+    if crashes && !loses && !scenario.allows_loss() {
+        Some("left out crashes, or lost the messages to nodes that were down")
+    } else if duplicates && scenario.links == Links::Fifo {
+        Some("duplicated no messages on FIFO links")
+    } else if scenario.boundary.is_some() && RecoveryCheck::of(scenario, None) == RecoveryCheck::Due
+    {
+        Some("did not check recovery in runs that ended at the state constraint")
+    } else {
+        None
+    }
 }
 
 impl CampaignTotals {
     /// Returns the totals before the first run.
-    pub(in crate::simulate) fn none(scenario: &AnyScenario) -> CampaignTotals {
+    pub(in crate::simulate) fn none(scenario: &AnyScenario, campaign: &Campaign) -> CampaignTotals {
         let counts = vec![0; scenario.storm.counts.len()];
         let results = Books {
             unmoved: Unmoved::first(scenario).left,
@@ -119,7 +154,14 @@ impl CampaignTotals {
             as_allowed: !scenario.names_kinds(),
             ..Books::default()
         };
-        CampaignTotals { results, digest: 0, first_digest: 0 }
+        let correction = correction(scenario, &campaign.plans);
+        CampaignTotals { results, digest: 0, first_digest: 0, correction, is_outdated: false }
+    }
+
+    /// Returns the saved form of the first run's fingerprint. A correction changes it, because that
+    /// run may be one that the correction does not affect.
+    pub(in crate::simulate) fn stamped(&self, digest: u64) -> u64 {
+        if self.correction.is_some() { chained(digest, 1) } else { digest }
     }
 
     /// Returns the state to save.
@@ -205,8 +247,17 @@ impl CampaignTotals {
             )
         };
         let compared = interrupt.run(|| {
-            if results.runs > 0 && again(campaign.first).digest != self.first_digest {
-                return Err(changed(campaign.first));
+            if results.runs > 0 && self.stamped(again(campaign.first).digest) != self.first_digest {
+                self.is_outdated = self.correction.is_some();
+                return Err(match self.correction {
+                    Some(correction) => format!(
+                        "run {} gave a different result when it was repeated: the model or the \
+                         program has changed, or the file is from an earlier release, which \
+                         {correction}; name another file",
+                        campaign.first
+                    ),
+                    None => changed(campaign.first),
+                });
             }
             for kept in results.kept.iter().filter(|kept| kept.invariant != DETERMINISTIC) {
                 if again(kept.run).violation != Some(kept.violation()) {
@@ -263,7 +314,7 @@ pub(crate) fn as_it_stood(
     campaign: &Campaign,
     (results, why): (&Books, &str),
 ) -> Result<Simulation, String> {
-    let mut totals = CampaignTotals::none(scenario);
+    let mut totals = CampaignTotals::none(scenario, campaign);
     totals.take(results, campaign)?;
     let broken = results.kept.first().map(Kept::violation);
     let evidence = totals.judge(scenario, campaign, broken.as_ref(), Some(why.to_string()));

@@ -80,9 +80,7 @@ fn has_clique(reach: &[Vec<bool>], least: usize, among: Vec<usize>) -> bool {
 impl Fault {
     /// Returns whether the fault stops nodes or cuts links.
     fn takes_nodes(&self) -> bool {
-        let stops =
-            matches!(self, Fault::Crash(_) | Fault::Wipe(_) | Fault::PowerCut(_) | Fault::Pause(_));
-        stops || self.is_partition()
+        self.is_crash() || matches!(self, Fault::Pause(_)) || self.is_partition()
     }
 }
 

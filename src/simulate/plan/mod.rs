@@ -2,7 +2,8 @@
 //!
 //! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `alive` keeps enough
 //!   nodes alive, and `preset` selects a campaign's plans.
-//! - `compose` builds plans by hand, and `validate` checks them.
+//! - `compose` builds plans by hand, and `validate` checks them. `injectable` finds the requested
+//!   faults that cannot occur.
 //! - `script` reads and writes TOML, using `spans` for durations and `json` for line numbers.
 //! - `topology` describes networks and `networks` has the presets. `latency` samples delays with
 //!   `curves`.
@@ -13,6 +14,7 @@ pub(crate) mod compose;
 pub(crate) mod curves;
 #[cfg(test)]
 mod figures;
+pub(crate) mod injectable;
 mod json;
 pub(crate) mod latency;
 pub(crate) mod networks;
@@ -87,11 +89,22 @@ pub struct TimedFault {
     /// When it begins.
     #[serde(with = "spans")]
     pub at: Span,
-    /// How long it lasts. It ends with the fault phase at the latest.
-    #[serde(with = "spans")]
+    /// How long it lasts. It ends with the fault phase at the latest, unless it is a crash that
+    /// lasts [`FOREVER`](TimedFault::FOREVER).
+    #[serde(with = "spans::or_forever")]
     pub lasts: Span,
     /// What happens.
     pub fault: Fault,
+}
+
+impl TimedFault {
+    /// The duration of a crash from which the node never restarts: `"forever"` in a file.
+    pub const FOREVER: Span = Span::micros(u64::MAX);
+
+    /// Returns whether this is a crash from which the node never restarts.
+    pub(crate) fn is_permanent(&self) -> bool {
+        self.lasts == TimedFault::FOREVER && self.fault.is_crash()
+    }
 }
 
 /// A fault. Overlapping faults compose, and each ends at its own end.
@@ -222,6 +235,17 @@ impl Fault {
         }
     }
 
+    /// Returns whether the fault is a partition that cuts no link among `nodes` nodes.
+    pub(crate) fn is_empty_partition(&self, nodes: usize) -> bool {
+        let all = || (0..nodes).map(NodeId::at);
+        self.is_partition() && !all().any(|from| all().any(|to| self.cuts(from, to)))
+    }
+
+    /// Returns whether the fault takes a node down.
+    pub(crate) fn is_crash(&self) -> bool {
+        matches!(self, Fault::Crash(_) | Fault::Wipe(_) | Fault::PowerCut(_))
+    }
+
     /// Returns the nodes that the fault names.
     pub(crate) fn nodes(&self) -> Vec<NodeId> {
         match self {
@@ -300,6 +324,19 @@ impl fmt::Display for Fault {
     }
 }
 
+impl Plan {
+    /// Returns whether the plan loses messages, at random or in a partition.
+    pub(crate) fn has_loss(&self) -> bool {
+        let at_random = self.network.as_ref().map_or(self.loss > 0, Network::loses);
+        at_random || self.faults.iter().any(|timed| timed.fault.is_partition())
+    }
+
+    /// Returns whether the plan duplicates messages.
+    pub(crate) fn has_duplication(&self) -> bool {
+        self.network.as_ref().map_or(self.duplication > 0, Network::duplicates)
+    }
+}
+
 /// Formats the plan as a timeline.
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -318,8 +355,11 @@ impl fmt::Display for Plan {
             let (offset, drift) = (offset.unsigned_abs(), drift.unsigned_abs());
             writeln!(f, "{node}'s clock is {offset}us {apart} and {drift}ppm {pace}")?;
         }
-        for TimedFault { at, lasts, fault } in &self.faults {
-            writeln!(f, "{at} to {}: {fault}", *at + *lasts)?;
+        for timed @ TimedFault { at, lasts, fault } in &self.faults {
+            match timed.is_permanent() {
+                true => writeln!(f, "from {at} on: {fault}")?,
+                false => writeln!(f, "{at} to {}: {fault}", *at + *lasts)?,
+            }
         }
         Ok(())
     }

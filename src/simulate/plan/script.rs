@@ -45,7 +45,7 @@ struct Script {
 struct Repeated {
     #[serde(with = "spans")]
     at: Span,
-    #[serde(with = "spans")]
+    #[serde(with = "spans::or_forever")]
     lasts: Span,
     fault: Fault,
     repeat: Option<Repeat>,
@@ -240,6 +240,7 @@ impl Plan {
             text.push_str(&format!("node = \"{node}\"\noffset = {offset}\ndrift = {drift}\n"));
         }
         for TimedFault { at, lasts, fault } in faults {
+            let lasts = spans::or_forever::text(*lasts);
             text.push_str("\n[[faults]]\n");
             text.push_str(&format!("at = \"{at}\"\nlasts = \"{lasts}\"\n"));
             text.push_str(&format!("fault = {}\n", inline(fault)));

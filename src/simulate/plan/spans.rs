@@ -87,6 +87,49 @@ pub(crate) mod signed {
     }
 }
 
+/// The duration of a fault, which may be `forever`.
+pub(crate) mod or_forever {
+    use super::*;
+    use crate::simulate::plan::TimedFault;
+
+    const FOREVER: &str = "forever";
+
+    /// Formats the duration as it is written in a file.
+    pub(crate) fn text(span: Span) -> String {
+        if span == TimedFault::FOREVER { FOREVER.to_string() } else { span.to_string() }
+    }
+
+    pub(crate) fn serialize<S: Serializer>(span: &Span, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(&text(*span))
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Span, D::Error> {
+        from.deserialize_any(OrForever)
+    }
+
+    struct OrForever;
+
+    impl Visitor<'_> for OrForever {
+        type Value = Span;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            SpanVisitor.expecting(f)
+        }
+
+        fn visit_str<E: Error>(self, text: &str) -> Result<Span, E> {
+            if text == FOREVER { Ok(TimedFault::FOREVER) } else { SpanVisitor.visit_str(text) }
+        }
+
+        fn visit_u64<E: Error>(self, number: u64) -> Result<Span, E> {
+            Err(unitless(number))
+        }
+
+        fn visit_i64<E: Error>(self, number: i64) -> Result<Span, E> {
+            Err(unitless(number))
+        }
+    }
+}
+
 /// An optional duration.
 pub(crate) mod optional {
     use super::*;

@@ -45,8 +45,10 @@ pub struct Storms {
     /// The maximum clock offset in microseconds.
     pub(in crate::simulate) clock_error: u64,
     stormy: Span,
-    kinds: FaultKinds,
-    keeps: Keeps,
+    pub(in crate::simulate) kinds: FaultKinds,
+    pub(in crate::simulate) keeps: Keeps,
+    /// How many nodes may crash, if they never restart.
+    permanent_crashes: Option<u16>,
     clients: u8,
     /// The space of workloads, if the scenario has operations.
     demand: Option<Demand>,
@@ -69,6 +71,7 @@ impl Storms {
             stormy: storm.stormy,
             kinds: scenario.storm_kinds(),
             keeps: storm.keeps,
+            permanent_crashes: scenario.permanent_crashes(),
             clients: match storm.says_requests() {
                 true => storm.clients,
                 false => scenario.lanes.len() as u8,
@@ -94,15 +97,22 @@ impl Storms {
             Plans::Drawn => {}
             Plans::Preset(preset) => {
                 self.kinds = preset.kinds(self.kinds);
-                let nothing = self.kinds == FaultKinds::NONE && *preset != Preset::Calm;
-                if nothing && !scenario.names_kinds() {
+                if *preset != Preset::Calm && self.injectable() == FaultKinds::NONE {
                     return Err(format!(
                         "it allows no fault of the preset `{preset}`: allow some \
-                         (Scenario::faults), or name the kinds to simulate (Storm::kinds)"
+                         (Scenario::faults, Scenario::clocks, Storm::fault_kinds), or choose \
+                         another preset"
                     ));
                 }
             }
             Plans::Given(plan) => plan.fits(scenario).map_err(|error| error.to_string())?,
+        }
+        let FaultKinds { loss, partitions, patterns, .. } = self.kinds;
+        let is_sampled = !matches!(plans, Plans::Given(_));
+        if is_sampled && scenario.lost_only_when_down && (loss || partitions || patterns) {
+            return Err("it assumes that messages are lost only at nodes that are down: remove \
+                        loss and partitions from Storm::fault_kinds"
+                .to_string());
         }
         self.plans = plans.clone();
         Ok(self)
@@ -166,8 +176,22 @@ impl Storms {
         self.keeping(plan)
     }
 
-    /// Removes the faults that would leave too few nodes alive.
-    pub(in crate::simulate) fn keeping(&self, plan: Plan) -> Plan {
+    /// Removes the faults that would have no effect, crash too many nodes permanently, or leave too
+    /// few nodes alive.
+    pub(in crate::simulate) fn keeping(&self, mut plan: Plan) -> Plan {
+        plan.faults.retain(|timed| !timed.fault.is_empty_partition(usize::from(self.nodes)));
+        if let Some(most) = self.permanent_crashes {
+            let mut down = Vec::new();
+            plan.faults.retain_mut(|timed| match timed.fault {
+                Fault::Crash(node) if down.len() < usize::from(most) && !down.contains(&node) => {
+                    down.push(node);
+                    timed.lasts = TimedFault::FOREVER;
+                    true
+                }
+                Fault::Crash(_) => false,
+                _ => true,
+            });
+        }
         plan.keeping(self.keeps, self.nodes)
     }
 
@@ -429,6 +453,8 @@ impl PlanTree {
                 plan.workload.keys = plan.workload.keys.map(|_| Keys::One);
             }
             Simplification::Calm(_) => plan.workload.repeats = false,
+            // A shorter crash would end in a restart, which the scenario may not allow.
+            Simplification::Shorten { fault, .. } if plan.faults[fault].is_permanent() => {}
             Simplification::Shorten { fault, .. } => {
                 let lasts = &mut plan.faults[fault].lasts;
                 *lasts = Span::micros(lasts.as_micros() / 2);

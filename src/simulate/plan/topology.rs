@@ -243,6 +243,11 @@ impl Network {
         })
     }
 
+    /// Returns whether a link has a rate of duplication although it is FIFO, and so duplicates none.
+    pub(in crate::simulate) fn ignores_duplication(&self) -> bool {
+        self.links().into_iter().any(|link| link.fifo && link.duplication > 0)
+    }
+
     /// Returns whether any link duplicates messages.
     pub(in crate::simulate) fn duplicates(&self) -> bool {
         self.links().into_iter().any(|link| link.duplication > 0)

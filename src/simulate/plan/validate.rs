@@ -174,6 +174,9 @@ impl TimedFault {
                  or increase `stormy`"
             ));
         }
+        if *lasts == TimedFault::FOREVER && !fault.is_crash() {
+            return Some(format!("{fault}, forever, but only a crash can outlast the fault phase"));
+        }
         is_over_at_once.then(|| format!("{fault}, for no time at all; say how long it lasts"))
     }
 }

@@ -111,8 +111,18 @@ pub(in crate::simulate) enum Due {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::simulate) enum Delivery {
     Arrives,
+    /// It arrives, and is duplicated just before. On a FIFO link only the first message can be
+    /// duplicated, so the step cannot be taken earlier. The copy is the next message on the link.
+    Duplicated,
     Lost,
     Cut,
+}
+
+impl Delivery {
+    /// Returns whether the message reaches its receiver.
+    pub(in crate::simulate) fn arrives(self) -> bool {
+        matches!(self, Delivery::Arrives | Delivery::Duplicated)
+    }
 }
 
 #[cfg(test)]

@@ -1,16 +1,10 @@
 //! Starts and ends the faults of a run, and ends the fault phase.
 
-use crate::protocol::mail::Links;
 use crate::protocol::time::Span;
 use crate::protocol::{ClientId, NodeId};
-use crate::scenario::budget::Faults;
-use crate::scenario::invariant::{InvariantKind, Scope, Violation};
 use crate::simulate::plan::{Fault, TimedFault};
 use crate::simulate::run::Run;
-use crate::simulate::run::agenda::Due;
-use crate::system::calm::Recovery;
-use crate::system::checks::asked_now;
-use crate::system::untyped::numbered_cluster::{ClusterEvent, Since};
+use crate::system::untyped::numbered_cluster::ClusterEvent;
 
 impl Run<'_> {
     pub(in crate::simulate) fn begin_fault(&mut self, index: usize) {
@@ -24,7 +18,7 @@ impl Run<'_> {
             | Fault::Bridge { .. }
             | Fault::OneWay { .. }
             | Fault::Circle { .. } => {
-                tally.partitions += 1;
+                tally.partitions += u64::from(!fault.is_empty_partition(self.scenario.nodes));
             }
             Fault::SlowNode { .. } | Fault::SlowLink { .. } => {
                 tally.slowed += 1;
@@ -90,13 +84,7 @@ impl Run<'_> {
             }
             Fault::Pause(node) => {
                 self.nodes[node.index()].paused -= 1;
-                if self.nodes[node.index()].paused == 0 {
-                    for (number, due) in std::mem::take(&mut self.nodes[node.index()].late) {
-                        if self.outcome.violation.is_none() {
-                            self.happen(number, due);
-                        }
-                    }
-                }
+                self.resume(*node);
             }
             Fault::Jump { node, by } => {
                 if let Some(clock) = &mut self.nodes[node.index()].clock {
@@ -110,9 +98,20 @@ impl Run<'_> {
                     self.check_crash_stop();
                     if self.outcome.violation.is_none() {
                         self.restart(node);
+                        self.resume(node);
                     }
                 }
             }
+        }
+    }
+
+    /// Processes the events that have waited for a node, unless they must still wait.
+    fn resume(&mut self, node: NodeId) {
+        while !self.is_suspended(node)
+            && !self.is_over()
+            && let Some((number, due)) = self.nodes[node.index()].late.pop_front()
+        {
+            self.happen(number, due);
         }
     }
 
@@ -128,7 +127,7 @@ impl Run<'_> {
         }
     }
 
-    fn restart(&mut self, node: NodeId) {
+    pub(in crate::simulate) fn restart(&mut self, node: NodeId) {
         let place = &mut self.nodes[node.index()];
         place.up = true;
         self.awaiting += usize::from(place.waiting > 0);
@@ -149,83 +148,19 @@ impl Run<'_> {
         self.outcome.tally.torn += self.output.lost.torn;
     }
 
-    /// Every simulated crash ends in a restart. If the scenario allows crashes but no restarts, the
-    /// system must also recover without this one, provided that no more nodes are down than may
-    /// crash.
-    fn check_crash_stop(&mut self) {
-        let down = self.nodes.iter().filter(|place| !place.up).count();
-        let Faults { crashes, restarts, .. } = self.scenario.faults;
-        if restarts == 0 && down <= usize::from(crashes) {
-            self.check_recovery(self.scenario.loses_freely());
-        }
-    }
-
-    /// Checks the `recovers` invariants as if faults stopped now, and on request those of
-    /// `converges`.
-    fn check_recovery(&mut self, settles: bool) {
-        let (scenario, only) = (self.scenario, self.only);
-        let mut world = None;
-        for invariant in
-            scenario.invariants.iter().filter(|it| only.is_none_or(|only| only == it.name))
-        {
-            let reason = match &invariant.scope {
-                _ if self.outcome.violation.is_some() => return,
-                Scope::Recovers(rules, well) => {
-                    let world = world.get_or_insert_with(|| self.cluster.world(&self.in_flight()));
-                    let lost = Recovery::new(scenario, *rules, &**well).seems_lost(world);
-                    self.outcome.recovery_undecided |= lost.is_err();
-                    lost.ok().flatten().map(|lost| lost.to_string())
-                }
-                Scope::Settles(..) if settles => {
-                    let result = asked_now(invariant, scenario, &self.cluster.world(&[]), None);
-                    result.err().map(|broken| broken.to_string())
-                }
-                _ => None,
-            };
-            let invariant = invariant.name.to_string();
-            self.outcome.violation = reason.map(|reason| Violation { invariant, reason });
-        }
-    }
-
-    /// Returns receiver, sender and slot of each message in flight, in the order of arrival.
-    fn in_flight(&self) -> Vec<(NodeId, NodeId, u32)> {
-        // A replay on set links cannot know which messages were in flight: they are all lost, or
-        // all kept.
-        if self.scenario.links == Links::Set {
-            return Vec::new();
-        }
-        let deferred =
-            self.deferred.letters().iter().map(|&(to, from, (_, slot))| (to, from, slot));
-        let paused = self.nodes.iter().flat_map(|place| &place.late).map(|(_, due)| *due);
-        let arriving = paused.chain(self.agenda.all()).filter_map(|due| match due {
-            Due::Arrive { to, from, slot, .. } => Some((to, from, slot)),
-            _ => None,
-        });
-        deferred.chain(arriving).collect()
-    }
-
-    /// Ends the fault phase: all faults end, messages are no longer lost, and the progress goal
-    /// must be reached again.
+    /// Ends the fault phase: all faults but permanent crashes end, messages are no longer lost, and
+    /// the progress goal must be reached again.
     pub(in crate::simulate) fn heal(&mut self) {
-        for index in 0..self.active.len() {
-            if self.active[index] && self.outcome.violation.is_none() {
+        for (index, timed) in self.plan.faults.iter().enumerate() {
+            if !timed.is_permanent() && !self.is_over() {
                 self.end_fault(index);
             }
         }
         self.in_fault_phase = false;
         self.gauge.heals(self.now);
-        if self.outcome.violation.is_none() && self.scenario.has_invariant(InvariantKind::Converges)
-        {
-            // From here on there are no faults.
-            self.settling = true;
-            self.check_invariants(Since::Anything);
-        } else if self.outcome.violation.is_none()
-            && self.scenario.has_invariant(InvariantKind::Recovers)
-        {
-            self.outcome.asked_to_settle += 1;
-            self.check_invariants(Since::Anything);
+        if !self.is_over() {
+            self.begin_recovery();
         }
-        self.check_recovery(false);
         for client in 0..self.asked.len() {
             self.think(ClientId(client as u8));
         }

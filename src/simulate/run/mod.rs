@@ -9,6 +9,7 @@
 //! - `clients` sends requests, and `sessions` handles more complex workloads.
 //! - `faults` starts and ends faults, `byzantine` schedules forged messages, and `clock` is a
 //!   node's local clock.
+//! - `recovery` checks that the system recovers after faults stop.
 //! - `outcome` is the result. `measures` collects client metrics in a `histogram`, and `measured`
 //!   summarizes them for reports.
 
@@ -23,10 +24,11 @@ pub(crate) mod measured;
 pub(crate) mod measures;
 pub(crate) mod network;
 pub(crate) mod outcome;
+pub(crate) mod recovery;
 pub(crate) mod sessions;
 pub(crate) mod wires;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use splitbrain_invariants::interrupt;
 
@@ -43,6 +45,7 @@ use crate::simulate::run::clients::ClientCursor;
 use crate::simulate::run::clock::Clock;
 use crate::simulate::run::measures::{Gauge, Measures};
 use crate::simulate::run::outcome::{Outcome, Tally};
+use crate::simulate::run::recovery::RecoveryCheck;
 use crate::simulate::run::sessions::Sessions;
 use crate::simulate::run::wires::RunNetwork;
 use crate::system::untyped::AnyScenario;
@@ -78,7 +81,24 @@ impl<'a> PreparedScenario<'a> {
     ) -> (Outcome, Journal) {
         let listener = listener.map(|listener| listener as &mut dyn Listener);
         let mut cluster = self.clusters.begin(streams, only, keeps, listener);
-        let outcome = Run::new(self.scenario, &mut *cluster, plan, streams, only).go();
+        let (mut outcome, recovery) =
+            Run::new(self.scenario, &mut *cluster, plan, streams, only).go();
+        if outcome.at_boundary && recovery == RecoveryCheck::Due {
+            // The run has overwritten its last state within the constraint, so repeat it up to there.
+            let Some(steps) = outcome.tally.steps.checked_sub(1) else {
+                outcome.recovery_undecided = true;
+                return (outcome, cluster.journal());
+            };
+            let mut repeated = self.clusters.begin(streams, only, keeps, None);
+            let mut run = Run::new(self.scenario, &mut *repeated, plan, streams, only);
+            (run.step_limit, run.recovery) = (steps, RecoveryCheck::AtStepLimit);
+            let (shorter, _) = run.go();
+            if shorter.violation.is_some() {
+                return (shorter, repeated.journal());
+            }
+            outcome.recovery_undecided |= shorter.recovery_undecided;
+            outcome.asked_to_settle = shorter.asked_to_settle;
+        }
         (outcome, cluster.journal())
     }
 }
@@ -89,11 +109,18 @@ pub(in crate::simulate) struct Run<'a> {
     pub(in crate::simulate) cluster: &'a mut dyn Cluster,
     pub(in crate::simulate) plan: &'a Plan,
     /// If set, the only invariant that is checked.
-    only: Option<&'a str>,
+    pub(in crate::simulate) only: Option<&'a str>,
     /// Whether anything in the scenario reads the messages in flight.
     pub(in crate::simulate) tracks_in_flight: bool,
     /// Whether the scenario has an [`Invariant::quiescent`](crate::Invariant::quiescent).
     checks_quiet: bool,
+    /// Whether a message to a node that is down is lost. Otherwise it waits for the restart.
+    pub(in crate::simulate) loses_when_down: bool,
+    /// The number of steps after which the run is over.
+    step_limit: u64,
+    pub(in crate::simulate) recovery: RecoveryCheck,
+    /// Receiver, sender and slot of the messages that the last step sent and that are duplicated.
+    pub(in crate::simulate) to_duplicate: Vec<(NodeId, NodeId, u32)>,
     /// The output of the last step.
     pub(in crate::simulate) output: StepOutput,
     pub(in crate::simulate) nodes: Vec<RunNode>,
@@ -139,8 +166,8 @@ pub(in crate::simulate) struct RunNode {
     /// Whether the node's disk was wiped, and whether it lost power, during this crash.
     pub(in crate::simulate) wiped: bool,
     pub(in crate::simulate) powerless: bool,
-    /// The events that came due during a pause, with their sequence numbers.
-    pub(in crate::simulate) late: Vec<(u64, Due)>,
+    /// The events that wait for the end of a pause or for a restart, with their sequence numbers.
+    pub(in crate::simulate) late: VecDeque<(u64, Due)>,
 }
 
 impl<'a> Run<'a> {
@@ -167,7 +194,7 @@ impl<'a> Run<'a> {
             paused: 0,
             wiped: false,
             powerless: false,
-            late: Vec::new(),
+            late: VecDeque::new(),
         };
         Run {
             scenario,
@@ -176,6 +203,10 @@ impl<'a> Run<'a> {
             only,
             tracks_in_flight: scenario.looks_at_mail(),
             checks_quiet: scenario.has_invariant(InvariantKind::Quiescent),
+            loses_when_down: scenario.allows_loss() || plan.has_loss(),
+            step_limit: storm.steps,
+            recovery: RecoveryCheck::of(scenario, only),
+            to_duplicate: Vec::new(),
             output: StepOutput {
                 reached: vec![false; scenario.goals.len() + usize::from(storm.progress.is_some())],
                 counts: vec![0; storm.counts.len()],
@@ -218,20 +249,22 @@ impl<'a> Run<'a> {
     }
 
     /// Runs until a violation, the state constraint, progress after faults stop, or the time limit.
-    fn go(mut self) -> Outcome {
+    fn go(mut self) -> (Outcome, RecoveryCheck) {
         // Catch panics once per run, so that steps do not pay for it.
         if let Err(Panicked(sentence)) = caught(|| self.run()) {
             self.outcome.violation = Some(self.cluster.panicked(&sentence, &mut self.output));
             self.count_lost();
             self.outcome.cut_short = self.outcome.tally.steps >= self.scenario.storm.steps;
         }
-        self.outcome.at_boundary = self.output.outside && self.outcome.violation.is_none();
+        let is_complete = self.outcome.violation.is_some() || self.progressed();
+        self.outcome.at_boundary = self.output.outside && !is_complete;
+        self.outcome.recovery_undecided |= self.outcome.at_boundary && self.settling;
         self.outcome.lasted = Span::micros(self.now);
         self.outcome.measures = self.gauge.ends(self.now);
         self.outcome.measures.counts = self.output.counts;
         self.outcome.unmoved = self.cluster.unmoved().to_vec();
         self.outcome.goals = self.output.reached[..self.scenario.goals.len()].to_vec();
-        self.outcome
+        (self.outcome, self.recovery)
     }
 
     fn run(&mut self) {
@@ -239,7 +272,7 @@ impl<'a> Run<'a> {
         let storm = &self.scenario.storm;
         let healed = if storm.progress.is_some() { storm.healed } else { Span::ZERO };
         let end = (self.plan.stormy + healed).as_micros();
-        while self.outcome.violation.is_none() && !self.output.outside && !self.progressed() {
+        while !self.is_over() && !self.progressed() {
             let Some((at, number, due)) = self.agenda.pop(end) else {
                 self.now = end;
                 self.check_progress(healed);
@@ -248,11 +281,23 @@ impl<'a> Run<'a> {
             interrupt::poll();
             self.now = at;
             self.dispatch(number, due);
-            if self.outcome.tally.steps >= self.scenario.storm.steps {
-                self.outcome.cut_short = true;
-                break;
-            }
         }
+        match self.recovery {
+            RecoveryCheck::AtStepLimit => self.check_recovery_now(),
+            _ => self.outcome.cut_short = self.outcome.tally.steps >= self.step_limit,
+        }
+    }
+
+    /// Whether the current state violates an invariant or is outside the state constraint.
+    #[inline]
+    pub(in crate::simulate) fn has_ended(&self) -> bool {
+        self.outcome.violation.is_some() || self.output.outside
+    }
+
+    /// Whether the run must take no further step.
+    #[inline]
+    pub(in crate::simulate) fn is_over(&self) -> bool {
+        self.has_ended() || self.outcome.tally.steps >= self.step_limit
     }
 
     /// Starts every node, and schedules the faults and the clients.
@@ -277,7 +322,9 @@ impl<'a> Run<'a> {
             if timed.at < fault_phase {
                 self.agenda.put(timed.at.as_micros(), Due::Begin(index));
                 let end = (timed.at + timed.lasts).min(fault_phase);
-                self.agenda.put(end.as_micros(), Due::End(index));
+                if !timed.is_permanent() {
+                    self.agenda.put(end.as_micros(), Due::End(index));
+                }
             }
         }
         self.agenda.put(self.plan.stormy.as_micros(), Due::Heal);
@@ -285,6 +332,7 @@ impl<'a> Run<'a> {
             self.think(ClientId(client as u8));
         }
         self.check_invariants(Since::Anything);
+        self.duplicate_sent();
     }
 
     /// Whether the progress goal was reached in the healed phase.
@@ -322,10 +370,8 @@ impl<'a> Run<'a> {
     #[inline]
     pub(in crate::simulate) fn happen(&mut self, number: u64, due: Due) {
         match due {
-            Due::Arrive { to, .. } | Due::Fire { node: to, .. }
-                if self.nodes[to.index()].paused > 0 =>
-            {
-                self.nodes[to.index()].late.push((number, due));
+            Due::Arrive { to, .. } | Due::Fire { node: to, .. } if self.is_suspended(to) => {
+                self.nodes[to.index()].late.push_back((number, due));
             }
             Due::Arrive { to, from, delivery, slot } => self.arrive(to, from, delivery, slot),
             Due::Fire { node, timer } => self.fire(node, timer, number),
@@ -338,6 +384,13 @@ impl<'a> Run<'a> {
             Due::End(index) => self.end_fault(index as usize),
             Due::Heal => self.heal(),
         }
+    }
+
+    /// Whether the events of a node must wait: it is paused, or it is down and may lose no message.
+    #[inline]
+    pub(in crate::simulate) fn is_suspended(&self, node: NodeId) -> bool {
+        let node = &self.nodes[node.index()];
+        node.paused > 0 || !node.up && !self.loses_when_down
     }
 
     fn fire(&mut self, node: NodeId, timer: u32, set: u64) {
@@ -389,11 +442,15 @@ impl<'a> Run<'a> {
             self.note_marks();
         }
         if !judges_at_once {
-            return self.check_invariants(Since::Step(me));
+            self.check_invariants(Since::Step(me));
+        } else {
+            self.note_quiet(self.awaiting == 0);
+            if result == StepResult::No {
+                self.outcome.violation = self.cluster.violation();
+            }
         }
-        self.note_quiet(self.awaiting == 0);
-        if result == StepResult::No {
-            self.outcome.violation = self.cluster.violation();
+        if !self.to_duplicate.is_empty() {
+            self.duplicate_sent();
         }
     }
 

@@ -21,11 +21,47 @@ impl Run<'_> {
             true => self.routed_trip(from, to),
             false => self.direct_trip(from, to),
         };
-        self.travel(from, to, slot, delivery, takes);
-        if let Some(takes) = double {
-            self.outcome.tally.duplicated += 1;
-            let again = self.cluster.double(to, from, slot);
-            self.travel(from, to, again, delivery, takes);
+        if self.tracks_in_flight {
+            self.cluster.post(to, from, slot);
+        }
+        match double {
+            None => self.travel(from, to, slot, delivery, takes),
+            Some(later) => self.send_twice(from, to, slot, [takes, later]),
+        }
+    }
+
+    /// Schedules a message and its copy. The step that duplicates it is taken later.
+    #[cold]
+    fn send_twice(&mut self, from: NodeId, to: NodeId, slot: u32, takes: [u64; 2]) {
+        let copy = self.cluster.copy(slot);
+        let delivery = match self.scenario.links {
+            Links::Fifo => Delivery::Duplicated,
+            Links::Unordered | Links::Set => {
+                self.to_duplicate.push((to, from, slot));
+                Delivery::Arrives
+            }
+        };
+        self.travel(from, to, slot, delivery, takes[0]);
+        self.travel(from, to, copy, Delivery::Arrives, takes[1]);
+    }
+
+    /// Takes the steps that duplicate the messages just sent, once the state without the copies has
+    /// been checked.
+    #[cold]
+    pub(in crate::simulate) fn duplicate_sent(&mut self) {
+        for (to, from, slot) in std::mem::take(&mut self.to_duplicate) {
+            if !self.has_ended() {
+                self.duplicate(to, from, slot);
+            }
+        }
+    }
+
+    #[cold]
+    fn duplicate(&mut self, to: NodeId, from: NodeId, slot: u32) {
+        self.outcome.tally.duplicated += 1;
+        self.cluster.duplicate(to, from, slot);
+        if self.tracks_in_flight {
+            self.check_invariants(Since::Mail);
         }
     }
 
@@ -39,14 +75,9 @@ impl Run<'_> {
             false if self.has_network_fault(plan.loss) => Delivery::Lost,
             false => Delivery::Arrives,
         };
-        let twice = self.has_network_fault(plan.duplication) && self.can_duplicate(delivery);
+        let twice = self.has_network_fault(plan.duplication) && delivery.arrives();
         let takes = self.travel_time(from, to);
         Trip { delivery, takes, double: twice.then(|| self.travel_time(from, to)) }
-    }
-
-    /// Returns whether a message with this delivery may be duplicated.
-    pub(in crate::simulate) fn can_duplicate(&self, delivery: Delivery) -> bool {
-        delivery == Delivery::Arrives && self.scenario.links != Links::Fifo
     }
 
     /// Returns true with a probability of `millionths` during the fault phase, and false after it.
@@ -60,15 +91,22 @@ impl Run<'_> {
     }
 
     #[inline(always)]
+    fn count_in_flight(&mut self, to: NodeId) {
+        let node = &mut self.nodes[to.index()];
+        node.waiting += 1;
+        self.awaiting += usize::from(node.waiting == 1 && node.up);
+    }
+
+    #[inline(always)]
+    fn count_arrived(&mut self, to: NodeId) {
+        let node = &mut self.nodes[to.index()];
+        node.waiting -= 1;
+        self.awaiting -= usize::from(node.waiting == 0 && node.up);
+    }
+
+    #[inline(always)]
     fn travel(&mut self, from: NodeId, to: NodeId, slot: u32, delivery: Delivery, takes: u64) {
-        let place = &mut self.nodes[to.index()];
-        place.waiting += 1;
-        if place.waiting == 1 && place.up {
-            self.awaiting += 1;
-        }
-        if self.tracks_in_flight {
-            self.cluster.post(to, from, slot);
-        }
+        self.count_in_flight(to);
         let mut at = self.now + takes;
         if self.scenario.links == Links::Fifo {
             let last = self.last_arrival.entry((from, to)).or_default();
@@ -86,11 +124,7 @@ impl Run<'_> {
         delivery: Delivery,
         slot: u32,
     ) {
-        let place = &mut self.nodes[to.index()];
-        place.waiting -= 1;
-        if place.waiting == 0 && place.up {
-            self.awaiting -= 1;
-        }
+        self.count_arrived(to);
         if !self.deferred.is_empty() {
             return self.arrive_while_deferred(to, from, delivery, slot);
         }
@@ -112,7 +146,7 @@ impl Run<'_> {
     pub(in crate::simulate) fn can_deliver_deferred(&self) -> bool {
         let taken = |to: NodeId, from, (delivery, slot): &(Delivery, u32)| {
             self.nodes[to.index()].up
-                && (*delivery != Delivery::Arrives || self.cluster.takes(to, from, *slot))
+                && (!delivery.arrives() || self.cluster.takes(to, from, *slot))
         };
         self.deferred.first(taken).is_some()
     }
@@ -120,18 +154,18 @@ impl Run<'_> {
     /// Returns the index of the first deferred message that `me` now accepts.
     fn first_not_deferred(&self, me: NodeId) -> Option<usize> {
         self.deferred.first(|to, from, (delivery, slot)| {
-            to == me && (*delivery != Delivery::Arrives || self.cluster.takes(to, from, *slot))
+            to == me && (!delivery.arrives() || self.cluster.takes(to, from, *slot))
         })
     }
 
     /// Delivers, in order, the deferred messages that `me` now accepts. A crashed node loses all of
-    /// them.
+    /// them, if loss is allowed.
     #[cold]
     pub(in crate::simulate) fn deliver_deferred(&mut self, me: NodeId) {
-        while self.outcome.violation.is_none() {
+        while !self.is_over() {
             let next = match self.nodes[me.index()].up {
                 true => self.first_not_deferred(me),
-                false => self.deferred.first(|to, _, _| to == me),
+                false => self.deferred.first(|to, _, _| to == me && self.loses_when_down),
             };
             let Some(place) = next else { return };
             let (_, from, (delivery, slot)) = self.deferred.take(place);
@@ -142,12 +176,21 @@ impl Run<'_> {
     /// Delivers a message, or drops it if it is lost or its receiver is down.
     #[inline(always)]
     fn deliver_or_drop(&mut self, to: NodeId, from: NodeId, delivery: Delivery, slot: u32) {
+        if delivery == Delivery::Duplicated {
+            // The message is still in flight in the state that this step leads to.
+            self.count_in_flight(to);
+            self.duplicate(to, from, slot);
+            self.count_arrived(to);
+            if self.has_ended() {
+                return;
+            }
+        }
         match delivery {
-            Delivery::Arrives if self.nodes[to.index()].up => {
+            Delivery::Arrives | Delivery::Duplicated if self.nodes[to.index()].up => {
                 self.outcome.tally.delivered += 1;
                 self.take_step(to, ClusterEvent::Message { from, slot });
             }
-            Delivery::Arrives | Delivery::Lost | Delivery::Cut => {
+            Delivery::Arrives | Delivery::Duplicated | Delivery::Lost | Delivery::Cut => {
                 let tally = &mut self.outcome.tally;
                 let count =
                     if delivery == Delivery::Lost { &mut tally.lost } else { &mut tally.cut };

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::time::Span;
 use crate::scenario::invariant::Violation;
+use crate::scenario::storm::FaultKinds;
 use crate::simulate::run::measures::Measures;
 
 /// The result of a run.
@@ -118,6 +119,23 @@ impl Tally {
         self.slowed += slowed;
         self.unsynced += unsynced;
         self.torn += torn;
+    }
+
+    /// Returns the kinds of fault that occurred. Clock offsets and power failures that lost nothing
+    /// are not counted, so they are missing here.
+    pub(crate) fn occurred(&self) -> FaultKinds {
+        FaultKinds {
+            loss: self.lost + self.cut > 0,
+            duplication: self.duplicated > 0,
+            partitions: self.partitions > 0,
+            pauses: self.pauses > 0,
+            slow: self.slowed > 0,
+            crashes: self.crashes > 0,
+            wipes: self.wipes > 0,
+            power: self.unsynced > 0,
+            clocks: self.jumps > 0,
+            ..FaultKinds::NONE
+        }
     }
 
     /// Returns how many kinds of fault occurred. Consequences, such as restarts and lost records,

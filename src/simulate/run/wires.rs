@@ -212,7 +212,7 @@ impl Run<'_> {
         };
         let wires = self.network.wires.as_mut().expect("the plan has a network");
         let trip = wires.carry((from, to), &conditions, &mut self.stream);
-        Trip { double: trip.double.filter(|_| self.can_duplicate(trip.delivery)), ..trip }
+        Trip { double: trip.double.filter(|_| trip.delivery.arrives()), ..trip }
     }
 
     /// Samples the latency of a message sent now, in microseconds.

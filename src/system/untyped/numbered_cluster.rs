@@ -75,8 +75,12 @@ pub(crate) trait Cluster {
     /// Returns `false` if the client has no more requests.
     fn ask(&mut self, request: AnyRequest, takers: &mut Vec<NodeId>) -> bool;
 
-    /// Duplicates a message in flight, and returns the slot of the copy.
-    fn double(&mut self, to: NodeId, from: NodeId, slot: u32) -> u32;
+    /// Copies a message to a new slot, and returns that. The copy is not in flight before
+    /// [`duplicate`](Cluster::duplicate) is called.
+    fn copy(&mut self, slot: u32) -> u32;
+
+    /// Takes the step that duplicates a deliverable message.
+    fn duplicate(&mut self, to: NodeId, from: NodeId, slot: u32);
 
     /// Returns whether a node would handle a message now, rather than defer it.
     fn takes(&self, to: NodeId, from: NodeId, slot: u32) -> bool;

@@ -527,13 +527,19 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         true
     }
 
-    fn double(&mut self, to: NodeId, from: NodeId, slot: u32) -> u32 {
-        let message = self.mail.at(slot).clone();
-        if self.keeps != RecordLevel::Nothing && self.scenario.links == Links::Unordered {
-            self.note(Step::new(to, Act::Duplicate { from, message: message.clone() }));
+    fn copy(&mut self, slot: u32) -> u32 {
+        self.mail.put(self.mail.at(slot).clone())
+    }
+
+    fn duplicate(&mut self, to: NodeId, from: NodeId, slot: u32) {
+        let (links, message) = (self.scenario.links, self.mail.at(slot).clone());
+        if self.keeps_mail {
+            Arc::make_mut(&mut self.world.mail[to.index()]).copy(links, from, &message);
         }
         self.refine(|refinement, _, run| refinement.network_fault((to, from, &message), true, run));
-        self.mail.put(message)
+        if self.keeps != RecordLevel::Nothing && links != Links::Set {
+            self.note(Step::new(to, Act::Duplicate { from, message }));
+        }
     }
 
     #[inline]

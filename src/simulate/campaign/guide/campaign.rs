@@ -47,7 +47,7 @@ pub(in crate::simulate) fn simulate(
         failures: Vec::new(),
         interrupt: observer.interrupt(GRACE),
     };
-    let mut totals = CampaignTotals::none(scenario);
+    let mut totals = CampaignTotals::none(scenario, campaign);
     let mut kinds = Kinds::none(scenario, campaign.keeps);
     let stopped = totals.make(ready, campaign, &mut by_rarity, &mut kinds, observer);
     let ByRarity { corpus, mut guided, failures, .. } = by_rarity;

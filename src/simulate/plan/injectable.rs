@@ -1,0 +1,88 @@
+//! Finds the requested faults that no run can inject.
+
+use crate::scenario::storm::FaultKinds;
+use crate::simulate::plan::preset::Plans;
+use crate::simulate::plan::strategy::Storms;
+use crate::simulate::plan::{Fault, Plan};
+use crate::system::untyped::AnyScenario;
+use crate::verdict::Omission;
+
+impl Storms {
+    /// Returns the enabled kinds of fault that have something to act on in this cluster.
+    pub(in crate::simulate) fn injectable(&self) -> FaultKinds {
+        let kinds = self.kinds;
+        let may_stop = self.keeps.of(self.nodes) < self.nodes;
+        let may_crash = may_stop && !self.may_crash.is_empty();
+        let may_split = may_stop && self.nodes > 1;
+        let has_clocks = !self.clocks.is_empty();
+        FaultKinds {
+            partitions: kinds.partitions && may_split,
+            patterns: kinds.patterns && may_split,
+            pauses: kinds.pauses && may_stop,
+            crashes: kinds.crashes && may_crash,
+            waves: kinds.waves && may_crash,
+            wipes: kinds.wipes && may_crash,
+            power: kinds.power && may_crash,
+            clocks: kinds.clocks && has_clocks,
+            corrections: kinds.corrections && has_clocks,
+            // A network is not a fault.
+            networks: false,
+            ..kinds
+        }
+    }
+
+    /// Describes the requested kinds of fault that cannot be injected.
+    ///
+    /// The basic kinds are usually named together, as `FaultKinds::ALL`, which asks for whichever of
+    /// them apply. So they count as left out only if none does.
+    fn left_out(&self, scenario: &AnyScenario) -> Option<String> {
+        let (asked, can) = (self.kinds, self.injectable());
+        let missing = if !scenario.names_kinds() {
+            // `may_crash` is a declared bound of both engines, but `keeps` limits only simulation.
+            let crashes = asked.crashes && !can.crashes && !self.may_crash.is_empty();
+            FaultKinds { crashes, ..FaultKinds::NONE }
+        } else if can == FaultKinds::NONE {
+            FaultKinds { networks: false, ..asked }
+        } else {
+            FaultKinds {
+                wipes: asked.wipes && !can.wipes,
+                power: asked.power && !can.power,
+                waves: asked.waves && !can.waves,
+                patterns: asked.patterns && !can.patterns,
+                corrections: asked.corrections && !can.corrections,
+                ..FaultKinds::NONE
+            }
+        };
+        (missing != FaultKinds::NONE).then(|| {
+            format!(
+                "{}: no node is eligible (Scenario::clocks, Scenario::may_crash, Storm::keeps)",
+                missing.in_words()
+            )
+        })
+    }
+}
+
+impl Plan {
+    /// Describes the first fault that has no effect on `nodes` nodes.
+    fn left_out(&self, nodes: usize) -> Option<String> {
+        let fault = self.faults.iter().map(|timed| &timed.fault).find_map(|fault| match fault {
+            Fault::SlowNode { times: 1, .. } | Fault::SlowLink { times: 1, .. } => {
+                Some(format!("\"{fault}\" slows nothing"))
+            }
+            _ => fault.is_empty_partition(nodes).then(|| format!("\"{fault}\" cuts no link")),
+        });
+        let is_ignored = self.network.as_ref().is_some_and(|it| it.ignores_duplication());
+        fault.or_else(|| is_ignored.then(|| "a link with `fifo` duplicates nothing".to_string()))
+    }
+}
+
+/// Returns the omission if `plans` ask for a fault that no run can inject.
+pub(in crate::simulate) fn not_injected(scenario: &AnyScenario, plans: &Plans) -> Option<Omission> {
+    let fault = match plans {
+        Plans::Drawn => Storms::of(scenario).left_out(scenario),
+        // A preset asks for whichever of its faults apply, and is refused if none does.
+        Plans::Preset(_) => None,
+        Plans::Given(plan) => plan.left_out(scenario.nodes),
+    };
+    fault.map(Omission::FaultNotInjected)
+}

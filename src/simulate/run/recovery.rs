@@ -1,0 +1,139 @@
+//! Checks the `recovers` and `converges` invariants of a run.
+
+use crate::protocol::NodeId;
+use crate::protocol::mail::Links;
+use crate::scenario::budget::Faults;
+use crate::scenario::invariant::{InvariantKind, Scope, Violation};
+use crate::simulate::run::Run;
+use crate::simulate::run::agenda::{Delivery, Due};
+use crate::system::calm::Recovery;
+use crate::system::checks::asked_now;
+use crate::system::untyped::AnyScenario;
+use crate::system::untyped::numbered_cluster::Since;
+
+/// When a run checks recovery.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::simulate) enum RecoveryCheck {
+    /// It has been checked, or there is nothing to check.
+    Done,
+    /// At the end of the fault phase.
+    Due,
+    /// After the last step, whose successor is outside the state constraint.
+    AtStepLimit,
+}
+
+impl RecoveryCheck {
+    /// Returns the state at the start of a run that checks the invariant `only`, or all.
+    pub(in crate::simulate) fn of(scenario: &AnyScenario, only: Option<&str>) -> RecoveryCheck {
+        let mut checked = scenario.invariants.iter().filter(|it| only.is_none_or(|n| n == it.name));
+        match checked.any(|it| matches!(it.scope, Scope::Recovers(..) | Scope::Settles(..))) {
+            true => RecoveryCheck::Due,
+            false => RecoveryCheck::Done,
+        }
+    }
+}
+
+impl Run<'_> {
+    /// Checks recovery at the end of the fault phase. `converges` may have to wait for quiescence.
+    pub(in crate::simulate) fn begin_recovery(&mut self) {
+        if self.scenario.has_invariant(InvariantKind::Converges) {
+            self.settling = true;
+            self.check_invariants(Since::Anything);
+        } else if self.scenario.has_invariant(InvariantKind::Recovers) {
+            self.outcome.asked_to_settle += 1;
+            self.check_invariants(Since::Anything);
+        }
+        self.check_recovery(false);
+        if self.recovery == RecoveryCheck::Due {
+            self.recovery = RecoveryCheck::Done;
+        }
+    }
+
+    /// Checks recovery as if faults stopped in the current state, which is the last of the run.
+    pub(in crate::simulate) fn check_recovery_now(&mut self) {
+        // The check assumes that no node restarts unless the budget has restarts.
+        if self.scenario.faults.restarts == 0 && !self.may_stay_down() {
+            for node in self.scenario.node_ids() {
+                if !self.nodes[node.index()].up && self.outcome.violation.is_none() {
+                    self.restart(node);
+                }
+            }
+        }
+        let settles =
+            self.scenario.loses_freely() || self.awaiting == 0 && self.deferred.is_empty();
+        self.outcome.recovery_undecided |=
+            !settles && self.scenario.has_invariant(InvariantKind::Converges);
+        self.outcome.asked_to_settle += 1;
+        self.check_recovery(settles);
+    }
+
+    /// Called before a restart. If the budget has crashes but no restarts, the system must also
+    /// recover without it.
+    pub(in crate::simulate) fn check_crash_stop(&mut self) {
+        if self.may_stay_down() {
+            self.check_recovery(self.scenario.loses_freely());
+        }
+    }
+
+    /// Whether the budget allows the nodes that are down to stay down.
+    fn may_stay_down(&self) -> bool {
+        let down = self.nodes.iter().filter(|node| !node.up).count();
+        let Faults { crashes, restarts, .. } = self.scenario.faults;
+        restarts == 0 && down <= usize::from(crashes)
+    }
+
+    /// Checks the `recovers` invariants as if faults stopped now, and on request those of
+    /// `converges`.
+    fn check_recovery(&mut self, settles: bool) {
+        let (scenario, only) = (self.scenario, self.only);
+        let mut world = None;
+        for invariant in
+            scenario.invariants.iter().filter(|it| only.is_none_or(|only| only == it.name))
+        {
+            let reason = match &invariant.scope {
+                _ if self.outcome.violation.is_some() => return,
+                Scope::Recovers(rules, well) => {
+                    let world = world.get_or_insert_with(|| self.cluster.world(&self.in_flight()));
+                    let lost = Recovery::new(scenario, *rules, &**well).seems_lost(world);
+                    self.outcome.recovery_undecided |= lost.is_err();
+                    lost.ok().flatten().map(|lost| lost.to_string())
+                }
+                Scope::Settles(..) if settles => {
+                    let result = asked_now(invariant, scenario, &self.cluster.world(&[]), None);
+                    result.err().map(|broken| broken.to_string())
+                }
+                _ => None,
+            };
+            let invariant = invariant.name.to_string();
+            self.outcome.violation = reason.map(|reason| Violation { invariant, reason });
+        }
+    }
+
+    /// Returns receiver, sender and slot of each message in flight, in the order of arrival.
+    fn in_flight(&self) -> Vec<(NodeId, NodeId, u32)> {
+        // A replay on set links cannot know which messages were in flight: they are all lost, or
+        // all kept.
+        if self.scenario.links == Links::Set {
+            return Vec::new();
+        }
+        let deferred = self.deferred.letters().iter().copied();
+        let waiting = self.nodes.iter().flat_map(|node| &node.late).map(|(_, due)| *due);
+        let arriving = waiting.chain(self.agenda.all()).filter_map(|due| match due {
+            Due::Arrive { to, from, delivery, slot } => Some((to, from, (delivery, slot))),
+            _ => None,
+        });
+        // The links whose next message is a copy that no step has made yet.
+        let (mut in_flight, mut unmade) = (Vec::new(), Vec::new());
+        for (to, from, (delivery, slot)) in deferred.chain(arriving) {
+            if let Some(at) = unmade.iter().position(|link| *link == (to, from)) {
+                unmade.swap_remove(at);
+                continue;
+            }
+            if delivery == Delivery::Duplicated {
+                unmade.push((to, from));
+            }
+            in_flight.push((to, from, slot));
+        }
+        in_flight
+    }
+}

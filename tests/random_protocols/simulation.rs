@@ -1,0 +1,234 @@
+//! Compares simulation with exploration on a random protocol for each combination of links, faults,
+//! state constraint, timing assumption and kind of invariant.
+
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+
+use proptest::strategy::{Strategy, ValueTree};
+use proptest::test_runner::TestRunner;
+use splitbrain::engine::{Undisturbed, follow_all, walk};
+use splitbrain::explore::{Limits, explore};
+use splitbrain::settings::Clocks;
+use splitbrain::simulate::{Campaign, Storm, plan_of, record, simulate};
+use splitbrain::{
+    Act, Calm, Enabled, Faults, Held, Invariant, Links, Mapping, NodeId, Nodes, Observed, Scenario,
+    Step, To, Transitions, Units, broken, data,
+};
+
+use super::table::{Table, tables};
+
+/// The depth of the search.
+const DEPTH: u32 = 5;
+/// The number of runs in which simulation must match the search.
+const RUNS: u64 = 2_000;
+
+const CRASH: Faults = Faults { crashes: 1, ..Faults::NONE };
+const FAULTS: [Faults; 7] = [
+    Faults::NONE,
+    CRASH,
+    Faults { restarts: 1, ..CRASH },
+    Faults { wipes: 1, ..CRASH },
+    Faults { restarts: 1, drops: 1, ..CRASH },
+    Faults { drops: 1, ..Faults::NONE },
+    Faults { duplicates: 1, ..Faults::NONE },
+];
+
+/// A specification whose state, the number of nodes in state 2, never decreases.
+#[data]
+struct Growing;
+
+impl Transitions for Growing {
+    type State = usize;
+    type Action = ();
+
+    fn first(&self) -> Vec<usize> {
+        vec![0, 1, 2]
+    }
+
+    fn next(&self, _: &usize, enabled: &mut Enabled<'_, Self>) {
+        enabled.add((), |count| *count = 2.min(*count + 1));
+    }
+}
+
+fn require(holds: bool) -> Held {
+    if holds { Ok(()) } else { broken("the table says so") }
+}
+
+fn agree(_: &Table, nodes: &Nodes<Table>) -> Held {
+    require(nodes[0].state != 2 || nodes[1].state == 2)
+}
+
+/// The number of kinds of invariant that `with_invariant` knows.
+const INVARIANTS: usize = 8;
+
+fn with_invariant(scenario: Scenario<Table>, kind: usize) -> Scenario<Table> {
+    let (name, sentence) = ("it", "It holds.");
+    let invariant = match kind {
+        0 => Invariant::node(name, sentence, |_, _, node| require(node.state != 2)),
+        1 => Invariant::nodes(name, sentence, |_, nodes| {
+            require(nodes[0].state + nodes[1].state != 3)
+        }),
+        2 => {
+            Invariant::world(name, sentence, |_, world| require(world.mail[0].letters().len() < 2))
+        }
+        3 => Invariant::history(name, sentence, 0_u8, |events, observed| {
+            *events += u8::from(matches!(observed, Observed::Event { .. }));
+            require(*events < 2)
+        }),
+        4 => Invariant::quiescent(name, sentence, agree),
+        5 => Invariant::recovers(name, sentence, Calm::default(), agree),
+        6 => Invariant::converges(name, sentence, 60.s(), agree),
+        _ => {
+            let count = Mapping::<Table, _>::world(|_, world| {
+                world.nodes.iter().filter(|node| node.state == 2).count()
+            });
+            return scenario.refines(Growing, count);
+        }
+    };
+    scenario.invariant(invariant)
+}
+
+/// Returns a random protocol whose exchanges of messages end, and whose timers overlap with the
+/// simulator's latencies and faults.
+fn table(runner: &mut TestRunner, clocks: bool) -> Table {
+    let mut table = tables(clocks).new_tree(runner).expect("a table").current();
+    for (index, rule) in table.messages.iter_mut().enumerate() {
+        let is_later = |(_, message): &(u8, u8)| usize::from(*message) > index % 3;
+        rule.effects.iter_mut().for_each(|effect| effect.sends.retain(is_later));
+    }
+    let rules = [&mut table.messages, &mut table.timers, &mut table.inputs].into_iter().flatten();
+    rules.flat_map(|rule| &mut rule.effects).for_each(|effect| effect.panics = false);
+    Table {
+        delays: (1.ms(), std::env::var("D").map_or(400, |it| it.parse().unwrap()).ms()),
+        ..table
+    }
+}
+
+/// Returns the valid scenarios of all combinations.
+fn scenarios() -> Vec<Scenario<Table>> {
+    let (mut runner, mut all) = (TestRunner::deterministic(), Vec::new());
+    for links in [Links::Unordered, Links::Fifo, Links::Set] {
+        // The last kind of fault is clock skew.
+        for faults in FAULTS.map(Some).into_iter().chain([None]) {
+            for case in 0..3 * 3 * INVARIANTS {
+                let (constraint, timing, invariant) = (case % 3, case / 3 % 3, case / 9);
+                let name = format!("{links:?}, {faults:?}, {constraint}, {timing}, {invariant}");
+                let mut storm = Storm::default()
+                    .lasts(std::env::var("S").map_or(3000, |it| it.parse().unwrap()).ms(), 0.s())
+                    .repeats(false);
+                storm.steps = 60;
+                let mut scenario = Scenario::new(&name, table(&mut runner, faults.is_none()), 2)
+                    .links(links)
+                    .faults(faults.unwrap_or(Faults::NONE))
+                    .client([(To::Any, 1)])
+                    .storm(storm);
+                if faults.is_none() {
+                    let of = vec![NodeId(0), NodeId(1)];
+                    scenario = scenario.clocks(Clocks { of, until: 2, apart: 1, tick: 200.ms() });
+                }
+                scenario = match constraint {
+                    0 => scenario,
+                    1 => scenario.node_constraint("n1 avoids state 1", |_, me, node| {
+                        me == NodeId(0) || node.state != 1
+                    }),
+                    _ => scenario.constraint("at most 3 messages", |_, world| {
+                        world.mail.iter().map(|mail| mail.letters().len()).sum::<usize>() <= 3
+                    }),
+                };
+                scenario = match timing {
+                    0 => scenario,
+                    1 => scenario.lost_only_when_down(),
+                    _ => scenario.timers_wait_for("0 waits", |it| *it == 0, |me, it| it.to == me),
+                };
+                let scenario = with_invariant(scenario, invariant);
+                all.extend(scenario.validate().is_ok().then_some(scenario));
+            }
+        }
+    }
+    all
+}
+
+/// Returns the steps of a run that no invariant ends.
+fn steps_of(scenario: &Scenario<Table>, run: u64) -> Vec<Step<Table>> {
+    record(scenario, &plan_of(scenario, 1, run), (1, run), Some("no-panic")).1
+}
+
+/// Returns the number of steps at the start of a trace that only record the nodes' first choices.
+fn starts(scenario: &Scenario<Table>) -> usize {
+    if scenario.protocol.starts.len() > 1 { scenario.nodes } else { 0 }
+}
+
+/// Returns how many of `steps` a search of the scenario could take in turn.
+fn explorable(scenario: &Scenario<Table>, steps: &[Step<Table>]) -> usize {
+    let is_explorable = |at: &usize| {
+        let state = follow_all(scenario, &steps[..*at]).expect("the earlier steps are enabled");
+        let mut constraint = scenario.boundary.iter();
+        let enabled = state.acts(scenario, &mut BTreeSet::new());
+        constraint.all(|it| it.includes(&scenario.protocol, &state.world))
+            && enabled.iter().any(|it| (it.node, &it.act) == (steps[*at].node, &steps[*at].act))
+    };
+    (starts(scenario)..steps.len()).find(|at| !is_explorable(at)).unwrap_or(steps.len())
+}
+
+#[test]
+fn exploration_could_take_every_simulated_step() {
+    for (index, scenario) in (0..).zip(scenarios()) {
+        let mut larger = scenario.clone();
+        let Faults { crashes, restarts, wipes, drops, duplicates } = &mut larger.faults;
+        // Crashes without any restart are limited in simulation too.
+        let crashes = (*restarts + *wipes > 0).then_some(crashes);
+        for budget in [restarts, wipes, drops, duplicates].into_iter().chain(crashes) {
+            *budget = if *budget > 0 { Faults::ANY } else { 0 };
+        }
+        larger.clocks.until = u64::MAX;
+        for run in 6 * index..6 * (index + 1) {
+            let mut steps = steps_of(&scenario, run);
+            steps.truncate(20);
+            let taken = explorable(&larger, &steps);
+            assert_eq!(steps.get(taken), None, "{}: run {run}: {steps:#?}", scenario.name);
+        }
+    }
+}
+
+#[test]
+fn every_kind_of_explored_step_is_simulated() {
+    for scenario in scenarios() {
+        let mut missing = Vec::new();
+        for run in 0..10 {
+            let steps = walk(&scenario, (1, run), 3);
+            let taken = &steps[starts(&scenario)..explorable(&scenario, &steps)];
+            // A run records a tick only when a handler reads the clock.
+            missing.extend(taken.iter().map(|it| it.act.clone()).filter(|it| *it != Act::Tick));
+        }
+        for run in 0..RUNS {
+            if missing.is_empty() {
+                break;
+            }
+            let steps = &steps_of(&scenario, run)[starts(&scenario)..];
+            missing.retain(|act| steps.iter().all(|it| discriminant(&it.act) != discriminant(act)));
+        }
+        assert_eq!(missing, [], "{}", scenario.name);
+    }
+}
+
+#[test]
+fn simulation_finds_the_violations_that_are_within_five_steps() {
+    let (mut violated, mut missed) = (0, Vec::new());
+    for scenario in scenarios() {
+        let limits = Limits { states: Some(5_000), ..Limits::default() };
+        let explored = explore(&scenario.clone().depth(DEPTH), &limits, &mut Undisturbed);
+        let Some(found) = explored.expect("a valid scenario").found.pop() else { continue };
+        violated += 1;
+        let simulated = simulate(&scenario, &Campaign::new(RUNS, 1), &mut Undisturbed);
+        match simulated.expect("a valid scenario").failure {
+            Some(failure) => assert!(failure.replays, "{}: {:?}", scenario.name, failure.violation),
+            None => {
+                let steps: Vec<String> = found.trace.iter().map(Step::to_string).collect();
+                missed.push(format!("{}: {}", scenario.name, steps.join("; ")));
+            }
+        }
+    }
+    let summary = format!("{} of {violated} were missed:\n{}", missed.len(), missed.join("\n"));
+    assert!(violated > 500 && missed.len() * 100 <= violated, "{summary}");
+    println!("{summary}");
+}
