@@ -32,6 +32,9 @@ pub(crate) struct Linearize {
     /// operations are ignored
     #[arg(long)]
     pub(crate) fail_is_refusal: bool,
+    /// The names of the operations 0, 1, and so on, if the history numbers them: get,put,append
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    pub(crate) op_names: Vec<String>,
     /// Sort the records by their `index` field, or by `time` if they have none
     #[arg(long)]
     pub(crate) sort: bool,
@@ -48,7 +51,7 @@ pub(crate) struct CheckIsolation {
     /// lists or registers, in the format of Jepsen's checker Elle
     pub(crate) history: PathBuf,
     /// The isolation level to check
-    #[arg(long = "as", value_name = "LEVEL", value_enum, default_value_t = Level::Serializable)]
+    #[arg(long = "as", value_name = "LEVEL", value_enum, ignore_case = true, default_value_t = Level::Serializable)]
     pub(crate) level: Level,
     /// The initial value of each register [default: nil]
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]

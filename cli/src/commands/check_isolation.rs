@@ -25,9 +25,9 @@ pub(super) fn check_isolation(
         Limits::new(Watch::new("check-isolation", &asked.resources, session.progress)?, "step");
     let records = Records::read_transactions_while(&text, &mut || limits.allow(None));
     drop(text);
-    let (mut notes, mut unanswered, mut history) = (Vec::new(), None, None);
+    let (mut notes, mut unanswered, mut errors, mut history) = (Vec::new(), None, None, None);
     if let Some(records) = records.map_err(problem)? {
-        (notes, unanswered) = (records.notes(), records.unanswered());
+        (notes, unanswered, errors) = (records.notes(), records.unanswered(), records.errors());
         history = Transactions::of_while(records, initial.as_ref(), &mut || limits.allow(None))
             .map_err(problem)?;
     }
@@ -45,6 +45,7 @@ pub(super) fn check_isolation(
     let steps = || format!("reached the step limit (--steps {})", count(most));
     let why = limits.finish().unwrap_or_else(steps);
     notes.extend(history.notes(level));
+    notes.extend(errors.filter(|_| history.reads() == 0));
     notes.extend(unanswered.filter(|_| *findings.at(level) == Finding::Holds));
     let mut page = Page::new(session.colour);
     let (value, code) =

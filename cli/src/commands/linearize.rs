@@ -24,6 +24,7 @@ pub(super) fn linearize(session: &mut Session<'_>, asked: &Linearize) -> Result<
     options.object = asked.object;
     options.initial = initial(asked.initial.as_deref())?;
     options.nil_is_unknown = asked.nil_is_unknown;
+    options.op_names = asked.op_names.clone();
     options.sort = asked.sort;
     options.ok_false = asked.ok_false;
     options.fail_is_refusal = asked.fail_is_refusal;
@@ -130,12 +131,26 @@ pub(super) fn text_of(path: &Path) -> Result<(String, String), Problem> {
 /// Decodes a file, decompressing it first if it is gzipped.
 fn text(bytes: Vec<u8>) -> io::Result<String> {
     if !bytes.starts_with(&[0x1F, 0x8B]) {
-        return decoded(bytes);
+        return decoded(with_latin_1(bytes));
     }
     let mut unpacked = Vec::new();
     MultiGzDecoder::new(bytes.as_slice()).read_to_end(&mut unpacked).map_err(|error| {
         let what = format!("it is an incomplete gzip file ({error}); copy it again");
         io::Error::new(io::ErrorKind::InvalidData, what)
     })?;
-    decoded(unpacked)
+    decoded(with_latin_1(unpacked))
+}
+
+/// Reads bytes that are not UTF-8 as Latin-1, because Java on Windows logs in a legacy encoding. A
+/// replacement character would make different values equal. UTF-16 and binary files are unchanged.
+fn with_latin_1(bytes: Vec<u8>) -> Vec<u8> {
+    if str::from_utf8(&bytes).is_ok() || bytes.contains(&0) {
+        return bytes;
+    }
+    let mut text = String::with_capacity(bytes.len());
+    for chunk in bytes.utf8_chunks() {
+        text.push_str(chunk.valid());
+        text.extend(chunk.invalid().iter().copied().map(char::from));
+    }
+    text.into_bytes()
 }

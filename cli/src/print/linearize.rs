@@ -69,14 +69,15 @@ pub(crate) fn report(page: &mut Page, name: &str, checked: &Checked, limit: &str
         Verdict::Inconclusive { why, .. } => (why.clone(), ""),
         Verdict::Vacuous { missing } => (missing.join("; "), ""),
     };
-    let note = checked.notes.join("; ");
+    let (note, cause) = (checked.notes.join("; "), checked.cause.as_deref().unwrap_or_default());
+    page.row("cause", cause);
     page.row("why", &why);
     page.row("covered", &format!("{}{end}", evidence.covered));
     page.row("answers", &answers(checked));
     page.row("note", &note);
     explain(page, looked);
     let why = if matches!(looked.told, Told::Inconclusive { .. }) { limit } else { &why };
-    for (key, text) in [("history", name), ("why", why), ("note", &note)] {
+    for (key, text) in [("history", name), ("why", why), ("note", &note), ("cause", cause)] {
         if !text.is_empty() {
             value[key] = json!(text);
         }
@@ -157,6 +158,11 @@ fn vacuous(checked: &Checked, ended: usize) -> &'static str {
         _ if !checked.answers.unchecked.is_empty() => {
             "every answer was ignored, so none can be wrong"
         }
+        0 if checked.looked.failed > 0
+            || checked.looked.operations.iter().any(|it| it.ended.is_some()) =>
+        {
+            "every operation failed or has an unknown outcome, so none can be wrong"
+        }
         0 => "no operation has ended, so none can be wrong",
         _ => "nothing was read, so nothing can be wrong",
     }
@@ -223,7 +229,9 @@ fn hint(one: &Operation, situations: &[Situation]) -> Option<String> {
         let text = text.trim_matches('"');
         text.strip_suffix(".0").unwrap_or(text).to_string()
     };
-    let alike = situations.iter().find(|other| bare(&other.answer) == bare(answer))?;
+    // Different sets may be abbreviated to the same text.
+    let alike =
+        situations.iter().find(|it| it.answer != answer && bare(&it.answer) == bare(answer))?;
     let other = &alike.answer;
     Some(format!("{other} and {answer} are one value to your clients: write both the same way"))
 }

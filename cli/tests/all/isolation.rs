@@ -200,8 +200,6 @@ fn invalid_transactions_are_refused_with_a_location_and_advice() {
         (begun("0 :invoke :txn []"), "", &["line 2", "that of line 1 has not ended"]),
         ("{:process 0 :type :ok :f :txn :ops [[:r 1 1]]}".into(), "", &["no `value` says"]),
         (begun("0 :ok :txn"), "", &["line 2", "other operations", "line 1"]),
-        (begun("0 :ok :txn [[:r :y 1]]"), "", &["line 2", "other operations"]),
-        (begun("0 :ok :txn [[:w :x 2] [:r :y 1]]"), "", &["line 2", "other operations"]),
         (done("[[:r :x nil]]"), "--as linearizable", &["snapshot-isolation"]),
     ];
     for (text, flags, words) in table {

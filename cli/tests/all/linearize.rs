@@ -158,14 +158,8 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
         ("an end of nothing", ok.into(), "", &["line 1", "without invoking it"]),
         ("another end", two(invoke, &ok.replace("write", "cas")), "", &["line 2", "in line 1"]),
         ("two at once", two(invoke, invoke), "", &["line 2", "write of line 1 has not ended"]),
-        ("a write of nil", invoke.replace("1}", "null}"), "", &["needs a value"]),
+        ("a write without a value", invoke.replace("value", "val"), "", &["needs a value"]),
         ("a cas of one", invoke.replace("write", "cas"), "", &["[expected new], found 1"]),
-        (
-            "a cas to nil",
-            invoke.replace("write", "cas").replace("1}", "[1, null]}"),
-            "",
-            &["cas to nil"],
-        ),
         (
             "another value than was written",
             two(invoke, &ok.replace("\"write\"", "\"write\", \"value\": 2")),

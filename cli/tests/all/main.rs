@@ -28,6 +28,7 @@ mod packages;
 mod pages;
 mod play;
 mod process;
+mod recorded;
 mod saved;
 mod scenarios;
 mod shards;

@@ -57,6 +57,8 @@ pub struct Calls {
     pub keyed: bool,
     /// The number of skipped events, such as those of the nemesis.
     pub(crate) skipped: usize,
+    /// The value that a read returns for a missing key, if that is not nil.
+    pub(crate) absent: Option<Datum>,
 }
 
 /// How the keys of a history are written.
@@ -102,6 +104,10 @@ impl Calls {
             ));
         }
         let (key, value) = apart(&record, keys)?;
+        if record.function == Function::Write && value.is_none() {
+            let what = format!("a {} needs a value; write it with the invoke", record.f);
+            return Err(Misread::at(record.place, what));
+        }
         open.insert((record.process.clone(), record.lane), self.calls.len());
         self.events.push(self.calls.len());
         self.calls.push(Call {
@@ -154,7 +160,13 @@ impl Calls {
             Type::Fail => End::Fail,
             Type::Info => End::Unknown,
             Type::Invoke | Type::Ok => {
+                // Redis and others acknowledge an update with "OK".
+                let is_acknowledgement = |value: &Datum| {
+                    !call.function.fetches()
+                        && value.word().is_some_and(|word| word.eq_ignore_ascii_case("ok"))
+                };
                 let (key, value) = match (keys, &record.value) {
+                    (Keys::Tuples, Some(value)) if is_acknowledgement(value) => (None, None),
                     // A completion without a result need not repeat the key.
                     (Keys::Tuples, None | Some(Datum::Nil)) => (None, None),
                     _ => apart(
@@ -174,7 +186,7 @@ impl Calls {
                     ));
                 }
                 self.events.push(number);
-                End::Ok(value)
+                End::Ok(value.filter(|value| !is_acknowledgement(value)))
             }
         };
         Ok(())

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::datum::Datum;
 use super::function::{Function, field, is_one_of, spelled_once};
+use super::go::is_zero;
 use super::record::{
     Lane, OkFalse, PROCESS, Process, Record, Records, Type, Unchecked, is_error, process_of,
 };
@@ -22,6 +23,9 @@ const OK: &[&str] = &["ok", "success", "succeeded", "swapped"];
 const SWAPPED: &[&str] = &["swapped"];
 const ERROR: &[&str] = &["error", "err"];
 const EXISTS: &[&str] = &["exists", "found"];
+/// Fields that make a write conditional.
+const CONDITION: &[&str] =
+    &["version", "revision", "expected", "expected-version", "expected-value", "prev-value"];
 
 const SHAPE: &str = "an operation with its start and its end needs an op and both times";
 
@@ -133,7 +137,11 @@ impl Records {
     }
 
     /// Adds the start of a whole operation and, if it has one, its end.
-    pub(super) fn add_interval(&mut self, place: Place, operation: &Datum) -> Result<(), Misread> {
+    pub(super) fn add_interval(
+        &mut self,
+        [place, end_place]: [Place; 2],
+        operation: &Datum,
+    ) -> Result<(), Misread> {
         let missing = |what: &str| Misread::at(place, format!("expected {what}: {SHAPE}"));
         let time = |names| {
             field(operation, names)
@@ -141,11 +149,7 @@ impl Records {
                 .map_err(|what| Misread::at(place, what))
         };
         let (begun, ended) = (time(BEGUN)?.ok_or_else(|| missing("a start"))?, time(ENDED)?);
-        if ended.is_some_and(|ended| ended < begun) {
-            let [from, to] = [BEGUN, ENDED].map(|it| field(operation, it).expect("it has a time"));
-            return Err(missing(&format!("an end after its start {from}, found {to}")));
-        }
-        let client = field(operation, PROCESS);
+        let client = self.client_of(operation);
         if client.and_then(Datum::word) == Some("nemesis") {
             self.add_fault(place, None, Some(begun));
             if ended.is_some() {
@@ -157,8 +161,9 @@ impl Records {
         // A field of the request may be in the input or beside it.
         let asked =
             |names| input.and_then(|it| field(it, names)).or_else(|| field(operation, names));
-        let f = asked(FUNCTION).and_then(Datum::word).ok_or_else(|| missing("an op"))?;
-        let function = Function::of(f);
+        let f = asked(FUNCTION).ok_or_else(|| missing("an op"))?;
+        let f = self.dialect.name_of(f).map_err(|what| Misread::at(place, what))?;
+        let (function, f) = (Function::of(f), Box::<str>::from(f));
         // A record with a single `value` holds there what was read.
         let shared = field(operation, &["value"]);
         let shared = shared.filter(|_| function.fetches() || function == Function::Transaction);
@@ -170,8 +175,47 @@ impl Records {
             None => shared,
         };
         self.check_fields(operation, input, output).map_err(|what| Misread::at(place, what))?;
-        let outcome = self.outcome(function, &Response { operation, output, value });
-        let (kind, unchecked) = outcome.map_err(|what| missing(&what))?;
+        let response = Response { operation, output, value };
+        let (kind, unchecked) = self.outcome(function, &response).map_err(|what| missing(&what))?;
+        response.all(ERROR).for_each(|error| self.count_error(error));
+        // Beside the input such a field may be a result, but an error may be a rejection.
+        let beside = field(operation, CONDITION).filter(|_| unchecked == Some(Unchecked::Error));
+        let condition = input.and_then(|it| field(it, CONDITION)).or(beside);
+        if function == Function::Write && condition.is_some_and(|it| *it != Datum::Nil) {
+            let what = format!(
+                "the {f} has an expected version or value, and a write is unconditional; record it \
+                 as a cas of [expected new] values, with \"ok\": false if it was rejected"
+            );
+            return Err(Misread::at(place, what));
+        }
+        let is_blank = output.is_none_or(is_zero) && value.is_none_or(is_zero);
+        let ended = match (field(operation, ENDED), ended) {
+            // An operation that never returned has the largest time, or one that was never set.
+            (Some(Datum::Int(i64::MAX)), _) if is_blank && kind != Type::Fail => None,
+            (Some(Datum::Int(-1 | 0)), Some(ended)) if ended < begun && kind == Type::Fail => {
+                Some(begun)
+            }
+            (Some(Datum::Int(-1 | 0)), Some(ended))
+                if ended < begun && (is_blank || kind == Type::Info) =>
+            {
+                None
+            }
+            (Some(to), Some(ended)) if ended < begun => {
+                let from = field(operation, BEGUN).expect("it has a time");
+                return Err(missing(&format!("an end after its start {from}, found {to}")));
+            }
+            _ => ended,
+        };
+        // Go writes every field of an output struct, also those that the operation does not use.
+        let is_struct = matches!(output, Some(Datum::Map(_)));
+        let zero = value
+            .filter(|it| is_struct && is_zero(it) && matches!(it, Datum::Int(_) | Datum::Text(_)));
+        let says = |names| response.all(names).next().is_some();
+        let is_unused = !function.fetches() && (!function.is_conditional() || says(OK));
+        if function == Function::Read && kind == Type::Ok && ended.is_some() && !says(EXISTS) {
+            self.zero = self.zero.take().or_else(|| zero.cloned());
+        }
+        let value = value.filter(|_| !(is_unused && zero.is_some()));
         let start = Record {
             place,
             process: process_of(client).map_err(|what| Misread::at(place, what))?,
@@ -179,16 +223,18 @@ impl Records {
             is_session: client.is_some_and(|client| *client != Datum::Nil),
             kind: Type::Invoke,
             function,
-            f: f.into(),
+            f,
             value: asked(&["value"]).filter(|_| !function.fetches()).cloned(),
             key: asked(&["key"]).cloned(),
-            unchecked: (ended.is_none() && value.is_some_and(|value| *value != Datum::Nil))
-                .then_some(Unchecked::NoEnd),
+            unchecked: (ended.is_none()
+                && !is_blank
+                && value.is_some_and(|value| *value != Datum::Nil))
+            .then_some(Unchecked::NoEnd),
             index: None,
             time: Some(begun),
         };
         let value = value.filter(|_| kind == Type::Ok).cloned();
-        let end = Record { kind, value, unchecked, time: ended, ..start.clone() };
+        let end = Record { place: end_place, kind, value, unchecked, time: ended, ..start.clone() };
         self.push(start)?;
         if ended.is_some() { self.push(end) } else { Ok(()) }
     }

@@ -26,6 +26,7 @@ pub mod calls;
 mod datum;
 mod edn;
 mod function;
+mod go;
 mod intervals;
 mod json;
 mod log;

@@ -11,8 +11,9 @@ const TYPES: [&str; 4] = [":invoke", ":ok", ":fail", ":info"];
 
 /// Returns whether `text` is a log with events, rather than EDN.
 pub(super) fn looks_like_it(text: &str) -> bool {
-    let first = text.trim_start().chars().next();
-    first.is_some_and(|sign| !"{[(#;".contains(sign))
+    // A log may begin with a bracket too, but then no map or comment follows it.
+    let first = text.trim_start().trim_start_matches(['[', '(']).trim_start().chars().next();
+    first.is_some_and(|sign| !"{#;".contains(sign))
         && lines(text).any(|line| type_in(&line).is_some())
 }
 

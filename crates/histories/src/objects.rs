@@ -1,5 +1,6 @@
 //! Interprets the operations of a history as operations on an object.
 
+mod cause;
 mod check;
 mod kinds;
 mod look;
@@ -109,8 +110,10 @@ impl Object {
             Object::Bank,
         ];
         let mut possible = all.to_vec();
-        // The end of a transaction need not repeat its operation.
-        for record in records.records.iter().filter(|one| one.function != Function::Transaction) {
+        // The end of a transaction need not repeat its operation, and an `info` may be a remark.
+        let names_one =
+            |one: &&Record| one.function != Function::Transaction && one.kind != Type::Info;
+        for record in records.records.iter().filter(names_one) {
             let fits: Vec<Object> =
                 possible.iter().copied().filter(|object| object.has(record.function)).collect();
             if fits.is_empty() {

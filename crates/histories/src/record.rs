@@ -1,13 +1,15 @@
 //! The events of a history. Each is normalised once, into a typed operation and outcome.
 
+mod clients;
 mod order;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use super::datum::Datum;
 use super::edn::Reader;
 use super::function::{Function, field, is_one_of, spelled_once};
+use super::go::{GoEvents, is_go_event};
 use super::intervals::{OkUsage, is_interval};
 use super::time::moment;
 use super::{Misread, Place, json, log};
@@ -46,8 +48,12 @@ pub enum OkFalse {
 }
 
 /// Conventions that a file does not reveal.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Dialect {
+    /// The names of the operations 0, 1, and so on.
+    pub(crate) op_names: Vec<String>,
+    /// Whether `client` overrules an integer `process`.
+    pub(crate) prefers_client: bool,
     /// By default a conditional operation was refused, and any other has an unknown outcome.
     pub(crate) ok_false: Option<OkFalse>,
     /// Whether a conditional operation or a dequeue that failed without an error was refused.
@@ -144,6 +150,14 @@ pub struct Records {
     pub(crate) ok_usage: OkUsage,
     /// How many operations count as concurrent with the previous one of their own client.
     pub(crate) touching: usize,
+    /// Whether a record has both an integer `process` and a client.
+    has_both_ids: bool,
+    /// The processes that were skipped because they are not clients.
+    bystanders: BTreeSet<Process>,
+    /// The first few distinct errors, and how often each occurs.
+    errors: BTreeMap<Datum, usize>,
+    /// The zero value that a read returned in a Go struct, where it may stand for no value.
+    pub(crate) zero: Option<Datum>,
 }
 
 /// An event of the nemesis, with its position in the file and in the history.
@@ -197,12 +211,14 @@ impl Records {
     }
 
     fn fill(mut self, text: &str, may_go_on: &mut dyn FnMut() -> bool) -> Result<Records, Misread> {
-        let text = text.trim_end();
+        let (text, mut empty) = (text.trim_end(), self.clone());
+        let mut go_events = GoEvents::default();
         let mut add = |place, event: Datum| {
             Misread::unless(may_go_on())?;
-            match is_interval(&event) {
-                true => self.add_interval(place, &event),
-                false => self.add_event(place, &event),
+            match () {
+                () if is_interval(&event) => self.add_interval([place; 2], &event),
+                () if is_go_event(&event) => go_events.add(&mut self, place, event),
+                () => self.add_event(place, &event),
             }
         };
         if json::looks_like_it(text) {
@@ -211,6 +227,14 @@ impl Records {
             self.skipped += log::each(text, &mut add)?;
         } else {
             each_of_edn(text, &mut add)?;
+        }
+        go_events.finish(&mut self)?;
+        self.skip_bystanders();
+        // Such a `process` is one of the operating system, with several clients in it.
+        if self.has_both_ids && !self.dialect.prefers_client && self.has_overlapping_process() {
+            drop(self);
+            empty.dialect.prefers_client = true;
+            return empty.fill(text, may_go_on);
         }
         let events = || self.records.iter().filter(|one| matches!(one.lane, Lane::Shared(_)));
         let named = events().find(|one| one.is_session);
@@ -248,7 +272,7 @@ impl Records {
         }
         spelled_once(event, &[FIELDS, PROCESS, TIME, ERROR]).map_err(wrong)?;
         let missing = |name: &str| wrong(format!("the event has no `{name}`; {shape}"));
-        let (client, value) = (field(event, PROCESS), field(event, &["value"]));
+        let (client, value) = (self.client_of(event), field(event, &["value"]));
         if client.and_then(Datum::word) == Some("nemesis") {
             self.add_fault(place, index_of(event), time_of(event).unwrap_or(None));
             return Ok(());
@@ -260,11 +284,12 @@ impl Records {
             None if value.is_some_and(is_transaction) => "txn",
             None if client.is_none() => return Err(missing("process` and no `f")),
             None => return Err(missing("f")),
-            Some(f) => f.word().ok_or_else(|| {
-                wrong(format!("the f is {f}; expected the name of an operation: {shape}"))
-            })?,
+            Some(f) => self.dialect.name_of(f).map_err(wrong)?,
         };
-        let function = Function::of(f);
+        let (function, f) = (Function::of(f), Box::from(f));
+        if let Some(error) = field(event, ERROR) {
+            self.count_error(error);
+        }
         let is = |name| kind.word().is_some_and(|kind| kind.eq_ignore_ascii_case(name));
         let (kind, unchecked) = match () {
             () if is("invoke") => (Type::Invoke, None),
@@ -287,7 +312,7 @@ impl Records {
             is_session: client.is_some_and(|client| *client != Datum::Nil),
             kind,
             function,
-            f: f.into(),
+            f,
             value: value.cloned(),
             key: field(event, &["key"]).cloned(),
             unchecked,
@@ -308,7 +333,24 @@ impl Records {
                 self.touching
             )
         });
-        ignored.into_iter().chain(touching).collect()
+        let names: Vec<String> = self.bystanders.iter().map(Process::to_string).collect();
+        let bystanders =
+            (!names.is_empty()).then(|| format!("skipped as not clients: {}", names.join(", ")));
+        [self.overruled_times(), ignored, bystanders, touching].into_iter().flatten().collect()
+    }
+
+    pub(crate) fn count_error(&mut self, error: &Datum) {
+        const KEPT: usize = 4;
+        if is_error(error) && (self.errors.len() < KEPT || self.errors.contains_key(error)) {
+            *self.errors.entry(error.clone()).or_default() += 1;
+        }
+    }
+
+    /// Returns a note that lists the first few errors, which may explain why a check is vacuous.
+    pub fn errors(&self) -> Option<String> {
+        let each = self.errors.iter().map(|(error, times)| format!("{error} ({times})"));
+        let each: Vec<String> = each.collect();
+        (!each.is_empty()).then(|| format!("recorded errors include {}", each.join(", ")))
     }
 
     /// A failure without a stated cause is an answer if the dialect says that it is a refusal.
@@ -332,7 +374,16 @@ impl Records {
     pub(crate) fn push(&mut self, mut record: Record) -> Result<(), Misread> {
         let is_bare_end =
             record.kind != Type::Invoke && matches!(record.value, None | Some(Datum::Nil));
-        if record.function == Function::Transaction && !self.whole && !is_bare_end {
+        let value = record.value.as_ref().filter(|_| !self.whole);
+        let independent = value.and_then(Datum::pair).map(|(_, value)| value);
+        if independent.is_some_and(lists_accesses) && !value.is_some_and(lists_accesses) {
+            let what = "a transaction with an independent key; use `check-isolation`";
+            return Err(Misread::at(record.place, what));
+        }
+        // Some workloads name a transaction after what it does, such as `read`.
+        let is_transaction =
+            record.function == Function::Transaction || value.is_some_and(lists_accesses);
+        if is_transaction && !self.whole && !is_bare_end {
             let value = record.value.take();
             let (f, key, value) =
                 single(value.as_ref()).map_err(|it| Misread::at(record.place, it))?;
@@ -345,6 +396,25 @@ impl Records {
         record.key.take_if(|key| *key == Datum::Nil);
         self.records.push(record);
         Ok(())
+    }
+}
+
+impl Dialect {
+    /// Returns the name of an operation that a record gives by name or by number.
+    pub(crate) fn name_of<'a>(&'a self, f: &'a Datum) -> Result<&'a str, String> {
+        let number = match f {
+            Datum::Text(name) | Datum::Name(name) => return Ok(name),
+            Datum::Int(number) if *number >= 0 => usize::try_from(*number).unwrap_or(usize::MAX),
+            Datum::Bool(value) => usize::from(*value),
+            _ => return Err(format!("the f is {f}; expected the name of an operation")),
+        };
+        self.op_names.get(number).map(String::as_str).ok_or_else(|| match self.op_names.len() {
+            0 => format!(
+                "the f is {f}; write the name of the operation, or give `linearize` the names of \
+                 0, 1 and so on, such as --op-names get,put,append"
+            ),
+            named => format!("the f is {f}, and only 0 to {} have names; name more", named - 1),
+        })
     }
 }
 
@@ -385,6 +455,17 @@ fn time_of(event: &Datum) -> Result<Option<i128>, String> {
 /// Whether a value is a list of lists, as a transaction is.
 fn is_transaction(value: &Datum) -> bool {
     matches!(value, Datum::List(operations) if matches!(operations.first(), Some(Datum::List(_))))
+}
+
+/// Returns whether a value lists reads, writes and appends, such as `[[:r 1 nil] [:w 2 5]]`.
+fn lists_accesses(value: &Datum) -> bool {
+    let is_access = |access: &Datum| {
+        matches!(access, Datum::List(parts) if parts.len() == 3
+        && parts[0].word().map(Function::of).is_some_and(|function| {
+            matches!(function, Function::Read | Function::Write | Function::Append)
+        }))
+    };
+    matches!(value, Datum::List(all) if !all.is_empty() && all.iter().all(is_access))
 }
 
 /// Returns the function, key and value of a single-operation transaction, such as `[[:w 1 5]]`.

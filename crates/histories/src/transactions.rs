@@ -37,12 +37,16 @@ pub use levels::{Finding, Findings};
 #[non_exhaustive]
 pub enum Level {
     /// Transactions seem to run one after the other
+    #[cfg_attr(feature = "clap", value(aliases = ["PL-3", "conflict-serializable"]))]
     Serializable,
     /// Each reads one snapshot; of two that overlap and write the same key, only one commits
+    #[cfg_attr(feature = "clap", value(aliases = ["PL-SI"]))]
     SnapshotIsolation,
     /// Each read sees only what was committed
+    #[cfg_attr(feature = "clap", value(aliases = ["PL-2"]))]
     ReadCommitted,
     /// Serializable, in an order that agrees with real time
+    #[cfg_attr(feature = "clap", value(aliases = ["PL-SS", "strong-serializable"]))]
     StrictSerializable,
     /// Serializable, in an order that agrees with the order within each process
     StrongSessionSerializable,
@@ -51,10 +55,12 @@ pub enum Level {
     /// Each snapshot includes the earlier transactions of its process
     StrongSessionSnapshotIsolation,
     /// The formal definition, which is stronger than that of most databases: nearly serializable
+    #[cfg_attr(feature = "clap", value(aliases = ["PL-2.99"]))]
     RepeatableRead,
     /// Each sees all or none of the writes of another
     ReadAtomic,
     /// No dirty writes: transactions do not overwrite each other in a cycle
+    #[cfg_attr(feature = "clap", value(aliases = ["PL-1"]))]
     ReadUncommitted,
 }
 
@@ -120,6 +126,8 @@ pub struct Transactions {
     clock: Option<&'static str>,
     /// Whether the order of the file is contradicted, and no field gives real time.
     is_unordered: bool,
+    /// The completions whose operations differ from those of their invocations.
+    changed: Vec<Place>,
     /// The number of nemesis events and log lines that were skipped.
     pub skipped: usize,
 }
@@ -181,6 +189,7 @@ impl Transactions {
             timings: Vec::new(),
             clock: ranks.as_ref().and_then(|(_, clock)| *clock),
             is_unordered: ranks.is_none(),
+            changed: Vec::new(),
             skipped,
         };
         // Either the clock of such a process stepped back, or its events are out of order in the
@@ -241,13 +250,16 @@ impl Transactions {
         if accesses.len() < asked.len() && fate != Fate::Committed || accesses.is_empty() && !reads
         {
             accesses = asked;
-        } else if !asked.is_empty() && !are_alike(&asked, &accesses) {
+        } else if accesses.is_empty() {
             let what = format!(
                 "process {} ends with other operations than it began with in line {}; expected the \
                  same ones, with what the reads found",
                 last.process, begun.line
             );
             return Err(Misread::at(last.place, what));
+        } else if !asked.is_empty() && !are_alike(&asked, &accesses) {
+            // As in Elle, the completion says what the transaction did.
+            self.changed.push(last.place);
         }
         for access in &accesses {
             if let Access::Write(Shown(key), Shown(value)) = access
@@ -328,7 +340,15 @@ impl Transactions {
             && accesses.any(|it| matches!(it, Access::Write(..)));
         let blind =
             "registers do not show the order of their writes, so G0 can be found only in lists";
-        clock.into_iter().chain(is_blind.then(|| blind.to_string())).collect()
+        let changed = self.changed.iter().min().map(|first| {
+            format!(
+                "where a completion lists other operations than its invoke, the completion is \
+                 used ({} here, first in line {})",
+                self.changed.len(),
+                first.line
+            )
+        });
+        clock.into_iter().chain(changed).chain(is_blind.then(|| blind.to_string())).collect()
     }
 
     /// Returns all transactions.

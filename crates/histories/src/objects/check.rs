@@ -1,10 +1,12 @@
 //! Checks the text of a history from start to end, and tries the other plausible readings of it.
 
+use super::cause::cause;
 use super::look::{Answers, Looked, Told, look_and_count};
 use super::{Object, has_keys_before_versions};
 use crate::Misread;
-use crate::calls::Calls;
+use crate::calls::{Calls, End};
 use crate::datum::Datum;
+use crate::function::Function;
 use crate::intervals::OkUsage;
 use crate::record::{Dialect, OkFalse, Records};
 
@@ -25,6 +27,8 @@ pub struct Options {
     pub ok_false: Option<OkFalse>,
     /// Whether a cas, an acquire, a release or a dequeue that failed without an error was refused.
     pub fail_is_refusal: bool,
+    /// The names of the operations 0, 1, and so on, if the history numbers them.
+    pub op_names: Vec<String>,
 }
 
 /// The result of [`check`].
@@ -40,6 +44,8 @@ pub struct Checked {
     /// Why the history must not pass although the search found an order: an equally plausible
     /// reading of the file is not linearizable. Names the flag that decides.
     pub ambiguity: Option<String>,
+    /// What probably caused a violation: a lost element, or a value that no write explains.
+    pub cause: Option<String>,
     /// What else a user should know, including other readings with another result.
     pub notes: Vec<String>,
 }
@@ -108,12 +114,16 @@ fn check_as(
     options: &Options,
     may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
 ) -> Result<(Checked, Vec<Reading>), Misread> {
-    let dialect = Dialect { ok_false: options.ok_false, fail_is_refusal: options.fail_is_refusal };
+    let dialect = Dialect {
+        ok_false: options.ok_false,
+        fail_is_refusal: options.fail_is_refusal,
+        op_names: options.op_names.clone(),
+        prefers_client: false,
+    };
     let mut records = Records::read_operations(text, dialect, &mut || may_go_on(None))?;
-    if options.sort {
-        records.sort()?;
-    }
-    let mut notes: Vec<String> = records.in_order()?.into_iter().chain(records.notes()).collect();
+    let skew = if options.sort { records.sort().map(|()| None) } else { records.in_order() }?;
+    let mut notes: Vec<String> = skew.into_iter().chain(records.notes()).collect();
+    let (errors, zero) = (records.errors(), records.zero.take());
     let (unanswered, usage) = (records.unanswered(), records.ok_usage);
     let may_sort = !options.sort && records.depends_on_sorting();
     let object = options.object.map_or_else(|| Object::of(&records), Ok)?;
@@ -126,16 +136,32 @@ fn check_as(
         (_, Some(Object::KeyValue)) => Some(true),
         _ => None,
     };
-    let calls = Calls::of(records, keyed)?;
+    let mut calls = Calls::of(records, keyed)?;
+    if matches!(object, Object::Register | Object::KeyValue) && options.initial.is_none() {
+        notes.extend(zero.and_then(|zero| read_as_absent(&mut calls, zero)));
+    }
     let object = if object == Object::Register && calls.keyed { Object::KeyValue } else { object };
     let (initial, nil_is_unknown) = (options.initial.as_ref(), options.nil_is_unknown);
     let (looked, answers) = look_and_count(object, &calls, initial, nil_is_unknown, may_go_on)?;
     notes.extend(unanswered.filter(|_| looked.told == Told::Holds));
+    notes.extend(errors.filter(|_| matches!(looked.told, Told::Vacuous { .. })));
+    let cause = cause(&calls, &looked);
     let ends =
         calls.calls.iter().filter_map(|call| call.turn).filter(|it| it.is_last && it.after > 0);
     let operations = calls.calls.len() - ends.count();
     let readings = readings(options, &looked, usage, may_sort);
-    Ok((Checked { looked, answers, operations, ambiguity: None, notes }, readings))
+    Ok((Checked { looked, answers, operations, ambiguity: None, cause, notes }, readings))
+}
+
+/// Lets Go's zero value stand for a missing key, unless some read returns nil. Returns a note.
+fn read_as_absent(calls: &mut Calls, zero: Datum) -> Option<String> {
+    let mut reads = calls.calls.iter().filter(|call| call.function == Function::Read);
+    if reads.any(|call| call.end == End::Ok(Some(Datum::Nil))) {
+        return None;
+    }
+    let note = format!("a missing key reads as {zero}, as Go writes it; otherwise: --initial nil");
+    calls.absent = Some(zero);
+    Some(note)
 }
 
 fn readings(options: &Options, looked: &Looked, usage: OkUsage, may_sort: bool) -> Vec<Reading> {

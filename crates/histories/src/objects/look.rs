@@ -162,8 +162,9 @@ pub(super) fn look_and_count(
     let value = initial.filter(|value| **value != Datum::Nil);
     match (object, initial) {
         (Object::Register | Object::KeyValue, _) => {
-            let initial = value.map(|value| atoms.atom(value));
-            let mut stores = Stores { object, initial, nil_is_unknown };
+            let absent = atoms.atom(calls.absent.as_ref().unwrap_or(&Datum::Nil));
+            let initial = value.map_or(absent, |value| atoms.atom(value));
+            let mut stores = Stores { object, initial, absent, nil_is_unknown };
             if !Documents::are_in(&calls.calls) {
                 return look_at(object, &mut stores, atoms, calls, may_go_on);
             }

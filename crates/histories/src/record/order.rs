@@ -42,6 +42,26 @@ impl Records {
         indices.windows(2).any(|two| two[0] == two[1])
     }
 
+    /// Returns whether each event has its own index. The indices then order the history.
+    fn is_indexed(&self) -> bool {
+        self.records.iter().all(|record| record.index.is_some()) && !self.repeats_indices()
+    }
+
+    /// Returns a note if times contradict the indices, which overrule them.
+    pub(super) fn overruled_times(&self) -> Option<String> {
+        let (first, second) = back(&self.records, |record| record.time)?;
+        let by = first.time?.saturating_sub(second.time?);
+        let is_sorted = self.records.is_sorted_by_key(|record| record.index);
+        (is_sorted && self.is_indexed()).then(|| {
+            format!(
+                "times go back by up to {} (line {}); the order is that of `index`, so remove \
+                 that field if the events were numbered after their logs had been concatenated",
+                in_units(by),
+                second.place.line
+            )
+        })
+    }
+
     /// Refuses indices that go back, unless they repeat and times order the events instead.
     fn indices_in_order(&self) -> Result<(), Misread> {
         let Some((first, second)) = back(&self.records, |record| record.index.map(i128::from))
@@ -111,8 +131,8 @@ impl Records {
     }
 
     /// Returns a rank for each event that increases with real time, and the field that gave it. The
-    /// order of the file is used unless `index` or `time` contradicts it. Returns `None` if the
-    /// contradiction cannot be resolved.
+    /// order is that of `index`, or else that of the file unless `time` contradicts it by more than
+    /// clock skew. Returns `None` if a contradiction cannot be resolved.
     pub(crate) fn ranks(&self) -> Option<(Vec<usize>, Option<&'static str>)> {
         let index: fn(&Record) -> Option<i128> = |record| record.index.map(i128::from);
         let time: fn(&Record) -> Option<i128> = |record| record.time;
@@ -130,9 +150,7 @@ impl Records {
         let indices = all(index).filter(|indices| distinct(indices).len() == indices.len());
         let (values, name) = match (indices, all(time)) {
             (Some(indices), _) if !agrees(index) => (indices, "index"),
-            // Events that were numbered after their logs had been concatenated.
-            (Some(_), Some(times)) if self.in_order().is_err() => (times, "time"),
-            (None, Some(times)) if !agrees(time) => (times, "time"),
+            (None, Some(times)) if !agrees(time) && self.in_order().is_err() => (times, "time"),
             (None, None) if !agrees(index) || !agrees(time) => return None,
             _ => return Some(((0..self.records.len()).collect(), None)),
         };
@@ -181,8 +199,8 @@ impl Records {
         lasted.get(lasted.len() / 2).copied().unwrap_or(0)
     }
 
-    /// Checks that `index` and `time` agree with the order of the file. Returns a note if times go
-    /// backward by an amount small enough to be clock skew.
+    /// Checks that `index`, or else `time`, agrees with the order of the file. Returns a note if
+    /// times order the events, and go backward by an amount small enough to be clock skew.
     pub fn in_order(&self) -> Result<Option<String>, Misread> {
         self.indices_in_order()?;
         let times = || self.records.iter().filter_map(|record| record.time);
@@ -190,6 +208,9 @@ impl Records {
         let Some((first, second)) = back(&self.records, |record| record.time) else {
             return Ok(None);
         };
+        if self.is_indexed() {
+            return Ok(None);
+        }
         let by = first.time.unwrap_or(0).saturating_sub(second.time.unwrap_or(0));
         // A backward jump counts as clock skew if it is at most the median latency and 1% of the
         // history's duration.

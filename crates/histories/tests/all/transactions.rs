@@ -66,7 +66,7 @@ fn sessions_and_real_time_are_used_only_where_the_history_shows_them() {
             pair(WRITE, [":process 1 :index 0 :time 5", ":process 1 :index 1 :time 6"])
                 + &pair(STALE, [":process 2 :index 2 :time 1", ":process 2 :index 3 :time 2"]),
             "holds",
-            "holds",
+            stale,
         ),
         (whole(1, WRITE, [0, 5]) + &whole(2, STALE, [5, 9]), "holds", "holds"),
         (whole(2, STALE, [6, 9]) + &whole(1, WRITE, [0, 5]), "holds", stale),

@@ -1,4 +1,4 @@
-//! Registers and stores whose values grow or are deleted.
+//! Registers and stores whose values grow.
 
 use splitbrain_invariants::{
     Append, Document, DocumentOperation, DocumentOutput, KeyValueOperation, KeyValueOutput, Keyed,
@@ -13,8 +13,6 @@ use crate::function::Function;
 /// A value that may be appended to.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(in crate::objects) enum Piece {
-    /// A value in a history without appends.
-    Whole(Atom),
     Text(String),
     List(Vec<Atom>),
 }
@@ -40,14 +38,13 @@ impl Append for Piece {
 /// How the values of a history grow.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Growth {
-    None,
     /// Strings are concatenated. The empty string counts as absent.
     Text,
     /// Elements are appended to lists. The empty list counts as absent.
     List,
 }
 
-/// Stores with appends or deletes. Other operations are parsed by [`Stores`].
+/// Stores with appends. Other operations are parsed by [`Stores`].
 pub(in crate::objects) struct Documents {
     stores: Stores,
     growth: Growth,
@@ -55,9 +52,9 @@ pub(in crate::objects) struct Documents {
 }
 
 impl Documents {
-    /// Returns whether a history has appends or deletes.
+    /// Returns whether a history has appends.
     pub(in crate::objects) fn are_in(calls: &[Call]) -> bool {
-        calls.iter().any(|call| matches!(call.function, Function::Append | Function::Delete))
+        calls.iter().any(|call| call.function == Function::Append)
     }
 
     /// Infers from the reads whether values are strings or lists.
@@ -69,14 +66,10 @@ impl Documents {
         let finds_list = |call: &Call| {
             call.function == Function::Read && matches!(call.end, End::Ok(Some(Datum::List(_))))
         };
-        let growth = match calls.iter().any(|call| call.function == Function::Append) {
-            false => Growth::None,
-            true if calls.iter().any(finds_list) => Growth::List,
-            true => Growth::Text,
-        };
+        let growth = if calls.iter().any(finds_list) { Growth::List } else { Growth::Text };
         let mut documents = Documents { stores, growth, initial: None };
         documents.initial =
-            documents.piece(documents.stores.initial, atoms).map_err(Misread::whole)?;
+            documents.piece(Some(documents.stores.initial), atoms).map_err(Misread::whole)?;
         Ok(documents)
     }
 
@@ -84,7 +77,7 @@ impl Documents {
     fn piece(&self, value: Option<Atom>, atoms: &mut Atoms) -> Result<Option<Piece>, String> {
         let Some(atom) = value else { return Ok(None) };
         match (self.growth, atoms.value(atom).clone()) {
-            (Growth::None, _) => Ok(Some(Piece::Whole(atom))),
+            (_, Datum::Nil) => Ok(None),
             (Growth::Text, Datum::Text(text)) => {
                 Ok((!text.is_empty()).then_some(Piece::Text(text)))
             }
@@ -125,7 +118,7 @@ impl Kind for Documents {
             let value = needed(call, "the one to append")?;
             let atom = match self.growth {
                 Growth::List => atoms.atom(&Datum::List(vec![value.clone()])),
-                Growth::None | Growth::Text => atoms.atom(value),
+                Growth::Text => atoms.atom(value),
             };
             let operation = match self.piece(Some(atom), atoms).map_err(wrong)? {
                 Some(piece) => DocumentOperation::Append(piece),
@@ -193,7 +186,6 @@ impl Kind for Documents {
 fn text(value: Option<&Piece>, atoms: &Atoms) -> String {
     match value {
         None => "nil".to_string(),
-        Some(Piece::Whole(value)) => atoms.value(*value).to_string(),
         Some(Piece::Text(text)) => format!("{text:?}"),
         Some(Piece::List(values)) => {
             let values = values.iter().map(|value| atoms.value(*value).clone());

@@ -2,7 +2,7 @@
 
 use splitbrain_invariants::{KeyValue, KeyValueOperation, KeyValueOutput, Specification};
 
-use super::{Asked, Atom, Atoms, Kind, done, ended_wrong, needed};
+use super::{Asked, Atom, Atoms, Kind, done, ended_wrong};
 use crate::Misread;
 use crate::calls::Call;
 use crate::datum::Datum;
@@ -13,7 +13,9 @@ use crate::objects::{Object, unknown};
 pub(in crate::objects) struct Stores {
     pub(in crate::objects) object: Object,
     /// The initial value of every key.
-    pub(in crate::objects) initial: Option<Atom>,
+    pub(in crate::objects) initial: Atom,
+    /// The value of a deleted key. It is stored like any other, so that nil can be written.
+    pub(in crate::objects) absent: Atom,
     /// Whether a read of nil carries no information.
     pub(in crate::objects) nil_is_unknown: bool,
 }
@@ -23,9 +25,7 @@ impl Kind for Stores {
 
     fn initial(&self, key: Atom) -> Self::Spec {
         let mut store = KeyValue::new();
-        if let Some(value) = self.initial {
-            store.apply(&KeyValueOperation::Put(key, value));
-        }
+        store.apply(&KeyValueOperation::Put(key, self.initial));
         store
     }
 
@@ -38,8 +38,12 @@ impl Kind for Stores {
         if call.function == Function::Read {
             return Ok(Asked { operation: KeyValueOperation::Get(key), text: "read".to_string() });
         }
+        if call.function == Function::Delete {
+            let operation = KeyValueOperation::Put(key, self.absent);
+            return Ok(Asked { operation, text: "delete".to_string() });
+        }
         if call.function == Function::Write {
-            let value = needed(call, "the one to write")?;
+            let value = &call.value;
             let operation = KeyValueOperation::Put(key, atoms.atom(value));
             return Ok(Asked { operation, text: format!("write {value}") });
         }
@@ -52,14 +56,8 @@ impl Kind for Stores {
                 format!("a cas needs two values, [expected new], found {}", call.value),
             ));
         };
-        if *new == Datum::Nil {
-            return Err(Misread::at(
-                call.begun,
-                "a cas to nil is not supported: nil means that nothing was written",
-            ));
-        }
         let text = format!("cas {expected} to {new}");
-        let expected = (*expected != Datum::Nil).then(|| atoms.atom(expected));
+        let expected = Some(atoms.atom(expected));
         let new = atoms.atom(new);
         Ok(Asked { operation: KeyValueOperation::CompareAndSwap { key, expected, new }, text })
     }
@@ -74,13 +72,12 @@ impl Kind for Stores {
             done(call, value)?;
             return Ok(Some(KeyValueOutput::Swapped));
         }
-        if call.function == Function::Write {
+        if matches!(call.function, Function::Write | Function::Delete) {
             done(call, value)?;
             return Ok(Some(KeyValueOutput::Written));
         }
         match value {
             Some(Datum::Nil) if self.nil_is_unknown => Ok(None),
-            Some(Datum::Nil) => Ok(Some(KeyValueOutput::Found(None))),
             Some(value) => Ok(Some(KeyValueOutput::Found(Some(atoms.atom(value))))),
             None => ended_wrong(
                 call,
