@@ -2,6 +2,8 @@
 
 mod cause;
 mod check;
+mod collections;
+mod direct;
 mod kinds;
 mod look;
 

@@ -9,10 +9,15 @@ use super::super::datum::Datum;
 use super::super::record::{Process, Unchecked};
 use super::super::{Misread, Place};
 use super::Object;
+use super::collections::Collections;
+use super::direct::decide;
 use super::kinds::{
     Atom, Atoms, Banks, Counters, Documents, Guard, Guarded, Kind, Locks, Mutexes, Queues, Sets,
     Stores, UnorderedQueues, VersionedRegisters,
 };
+
+/// Up to this many operations are always searched, because the search lists every possible state.
+const SHORT: usize = 32;
 
 /// An operation, formatted for reports.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -267,7 +272,13 @@ fn look_at<K: Kind>(
         }
     }
     let initial = |key: &Atom| Guarded::new(kind.initial(*key));
-    let parts = linearize_together(initial, &history, &mut |states| may_go_on(Some(states)));
+    let direct = Collections::new(object, &calls.calls, &operations)
+        .filter(|_| operations.len() > SHORT)
+        .and_then(|it| decide(&it, initial, &history, &mut || may_go_on(Some(0))));
+    let is_direct = direct.is_some();
+    let parts = direct.unwrap_or_else(|| {
+        linearize_together(initial, &history, &mut |states| may_go_on(Some(states)))
+    });
     let states = parts.iter().map(|part| part.linearization.states).sum();
     let count = |end: &dyn Fn(&End) -> bool| calls.calls.iter().filter(|one| end(&one.end)).count();
     let told = match told(kind, &atoms, calls, &operations, parts) {
@@ -276,7 +287,7 @@ fn look_at<K: Kind>(
         }
         told => told,
     };
-    let looked = Looked {
+    let mut looked = Looked {
         object,
         processes: processes.len(),
         keys: calls.keyed.then(|| {
@@ -289,6 +300,9 @@ fn look_at<K: Kind>(
         states,
         told,
     };
+    if let (true, Told::Violated { undecided, .. }) = (is_direct, &mut looked.told) {
+        *undecided = looked.keys.map_or(0, |keys| keys - 1);
+    }
     Ok((looked, answers))
 }
 

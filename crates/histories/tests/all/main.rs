@@ -1,5 +1,6 @@
 //! The readers and the checks, through the public interface.
 
+mod collections;
 mod linearize;
 mod shapes;
 mod transactions;
