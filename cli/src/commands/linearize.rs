@@ -6,7 +6,7 @@ use std::path::Path;
 use flate2::read::MultiGzDecoder;
 use splitbrain::counterexample::{FileError, decoded};
 use splitbrain::{Evidence, Omission};
-use splitbrain_histories::objects::{Options, check};
+use splitbrain_histories::objects::{Options, check_owned};
 use splitbrain_histories::{Datum, value};
 
 use super::Answer;
@@ -30,7 +30,7 @@ pub(super) fn linearize(session: &mut Session<'_>, asked: &Linearize) -> Result<
     options.fail_is_refusal = asked.fail_is_refusal;
     let mut limits =
         Limits::new(Watch::new("linearize", &asked.resources, session.progress)?, "state");
-    let checked = check(&text, &options, &mut |states| {
+    let checked = check_owned(text, &options, &mut |states| {
         if let Some(most) = asked.states.filter(|most| states >= Some(*most)) {
             limits
                 .reached

@@ -3,6 +3,7 @@
 mod drains;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::datum::Datum;
 use super::function::Function;
@@ -30,7 +31,7 @@ pub(crate) struct Call {
     pub(crate) is_session: bool,
     pub(crate) function: Function,
     /// The spelling of the function, for messages only.
-    pub(crate) f: Box<str>,
+    pub(crate) f: Arc<str>,
     /// The key, if the history has keys.
     pub(crate) key: Option<Datum>,
     /// The argument.
@@ -79,7 +80,13 @@ impl Calls {
         let mut calls =
             Calls { keyed: keys != Keys::None, skipped: records.skipped, ..Calls::default() };
         let mut open = Open::new();
-        for record in records.records {
+        // The records are released as they are paired, so that a long history is not held twice.
+        let mut rest = records.records;
+        rest.reverse();
+        while let Some(record) = rest.pop() {
+            if rest.len().is_multiple_of(1 << 16) {
+                rest.shrink_to_fit();
+            }
             match record.kind {
                 Type::Invoke => calls.begin(record, keys, &mut open)?,
                 _ => calls.finish(record, keys, &mut open)?,

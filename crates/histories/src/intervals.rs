@@ -2,6 +2,7 @@
 //! keep them.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::datum::Datum;
 use super::function::{Function, field, is_one_of, spelled_once};
@@ -163,7 +164,7 @@ impl Records {
             |names| input.and_then(|it| field(it, names)).or_else(|| field(operation, names));
         let f = asked(FUNCTION).ok_or_else(|| missing("an op"))?;
         let f = self.dialect.name_of(f).map_err(|what| Misread::at(place, what))?;
-        let (function, f) = (Function::of(f), Box::<str>::from(f));
+        let (function, f) = (Function::of(f), Arc::<str>::from(f));
         // A record with a single `value` holds there what was read.
         let shared = field(operation, &["value"]);
         let shared = shared.filter(|_| function.fetches() || function == Function::Transaction);

@@ -13,7 +13,7 @@ use super::datum::Datum;
 use super::function::Function;
 use super::record::{Record, Records, Type};
 
-pub use check::{Checked, Options, check};
+pub use check::{Checked, Options, check, check_owned};
 pub use look::{Answers, Looked, Operation, Situation, Told, look};
 
 /// The objects that a history can be checked against.

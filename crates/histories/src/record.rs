@@ -5,6 +5,7 @@ mod order;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
 use super::datum::Datum;
 use super::edn::Reader;
@@ -124,7 +125,7 @@ pub(crate) struct Record {
     pub(crate) kind: Type,
     pub(crate) function: Function,
     /// The spelling of the function, for messages only.
-    pub(crate) f: Box<str>,
+    pub(crate) f: Arc<str>,
     /// `None` if the field is absent.
     pub(crate) value: Option<Datum>,
     pub(crate) key: Option<Datum>,
@@ -150,6 +151,8 @@ pub struct Records {
     pub(crate) ok_usage: OkUsage,
     /// How many operations count as concurrent with the previous one of their own client.
     pub(crate) touching: usize,
+    /// The spellings of functions, which the records share.
+    spellings: BTreeSet<Arc<str>>,
     /// Whether a record has both an integer `process` and a client.
     has_both_ids: bool,
     /// The processes that were skipped because they are not clients.
@@ -286,7 +289,7 @@ impl Records {
             None => return Err(missing("f")),
             Some(f) => self.dialect.name_of(f).map_err(wrong)?,
         };
-        let (function, f) = (Function::of(f), Box::from(f));
+        let (function, f) = (Function::of(f), Arc::from(f));
         if let Some(error) = field(event, ERROR) {
             self.count_error(error);
         }
@@ -394,6 +397,10 @@ impl Records {
             self.interpret_failure(&mut record);
         }
         record.key.take_if(|key| *key == Datum::Nil);
+        match self.spellings.get(&record.f) {
+            Some(shared) => record.f = shared.clone(),
+            None => self.spellings.extend([record.f.clone()]),
+        }
         self.records.push(record);
         Ok(())
     }

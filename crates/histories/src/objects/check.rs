@@ -1,5 +1,7 @@
 //! Checks the text of a history from start to end, and tries the other plausible readings of it.
 
+use std::borrow::Cow;
+
 use super::cause::cause;
 use super::look::{Answers, Looked, Told, look_and_count};
 use super::{Object, has_keys_before_versions};
@@ -63,17 +65,39 @@ pub fn check(
     options: &Options,
     may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
 ) -> Result<Option<Checked>, Misread> {
-    let Some((mut checked, readings)) = Misread::or_stopped(check_as(text, options, may_go_on))?
+    check_text(Cow::Borrowed(text), options, may_go_on)
+}
+
+/// Like [`check`], but frees the text before the search if no other reading can need it.
+///
+/// # Errors
+/// The text is not a history of the object.
+pub fn check_owned(
+    text: String,
+    options: &Options,
+    may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
+) -> Result<Option<Checked>, Misread> {
+    check_text(Cow::Owned(text), options, may_go_on)
+}
+
+fn check_text(
+    mut text: Cow<'_, str>,
+    options: &Options,
+    may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
+) -> Result<Option<Checked>, Misread> {
+    let Some((mut checked, readings)) =
+        Misread::or_stopped(check_as(&mut text, options, may_go_on))?
     else {
         return Ok(None);
     };
     for Reading { options, condition, flag, blocks_pass } in readings {
-        let verdict = match Misread::or_stopped(check_as(text, &options, may_go_on)) {
-            Ok(Some((other, _))) => word(&other.looked.told),
-            Ok(None) => UNDECIDED,
-            // The file cannot be read in that way.
-            Err(_) => continue,
-        };
+        let verdict =
+            match Misread::or_stopped(check_as(&mut Cow::Borrowed(&text), &options, may_go_on)) {
+                Ok(Some((other, _))) => word(&other.looked.told),
+                Ok(None) => UNDECIDED,
+                // The file cannot be read in that way.
+                Err(_) => continue,
+            };
         if verdict == word(&checked.looked.told) || verdict == VACUOUS {
             continue;
         }
@@ -110,7 +134,7 @@ struct Reading {
 
 /// Checks one reading of a history. Also returns the readings that could have another result.
 fn check_as(
-    text: &str,
+    text: &mut Cow<'_, str>,
     options: &Options,
     may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
 ) -> Result<(Checked, Vec<Reading>), Misread> {
@@ -127,6 +151,10 @@ fn check_as(
     let (unanswered, usage) = (records.unanswered(), records.ok_usage);
     let may_sort = !options.sort && records.depends_on_sorting();
     let object = options.object.map_or_else(|| Object::of(&records), Ok)?;
+    let has_alike = options.object.is_none() && object.alike().is_some();
+    if !(may_sort || has_alike || usage.on_conditional || usage.on_completed || usage.on_fetch) {
+        *text = Cow::Borrowed("");
+    }
     let keyed = match (object, options.object) {
         (Object::VersionedRegister, _) => {
             let has_field = records.records.iter().any(|record| record.key.is_some());

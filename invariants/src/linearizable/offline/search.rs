@@ -88,6 +88,10 @@ pub(super) enum Found {
     GaveUp(usize),
 }
 
+/// The number of responses over which the first attempt can backtrack. Unit tests use few, so that
+/// short histories reach the limit.
+const WINDOW: usize = if cfg!(test) { 2 } else { 4_096 };
+
 /// The search on one history.
 pub(super) struct Search<'a> {
     effects: Effects<'a>,
@@ -104,12 +108,31 @@ impl<'a> Search<'a> {
         Search { effects, plan, seen: Seen::default(), states: 0, furthest: 0 }
     }
 
+    /// Searches while forgetting old responses, which saves most of the memory. If that has to
+    /// backtrack to a forgotten one, the search is repeated in full.
     pub(super) fn run(&mut self, may_go_on: &mut dyn FnMut(u64) -> bool) -> Found {
         if self.plan.responses.is_empty() {
             return Found::Order(Vec::new());
         }
+        self.attempt(Some(WINDOW), may_go_on).unwrap_or_else(|| {
+            let visited = std::mem::take(&mut self.states);
+            self.seen = Seen::default();
+            let found = self.attempt(None, &mut |states| may_go_on(states.max(visited)));
+            self.states = self.states.max(visited);
+            found.expect("nothing was forgotten")
+        })
+    }
+
+    /// Keeps at least `window` frames. Returns `None` if an earlier one is needed.
+    fn attempt(
+        &mut self,
+        window: Option<usize>,
+        may_go_on: &mut dyn FnMut(u64) -> bool,
+    ) -> Option<Found> {
+        // The order of the forgotten frames, and whether there are any.
+        let (mut order, mut has_forgotten) = (Vec::new(), false);
         let start = Configuration { state: 0, done: Slots::default(), used: Used::default() };
-        let mut frames: Vec<Frame> = Vec::with_capacity(self.plan.responses.len());
+        let mut frames: Vec<Frame> = Vec::new();
         frames.extend(self.enter(0, start));
         let mut best = Best::default();
         while let Some(frame) = frames.last_mut() {
@@ -120,15 +143,19 @@ impl<'a> Search<'a> {
                 Step::Explained(configuration) => {
                     let next = response + 1;
                     if next == self.plan.responses.len() {
-                        let mut order = Vec::new();
                         frames.iter().for_each(|frame| self.add_placed(frame, &mut order));
-                        return Found::Order(order);
+                        return Some(Found::Order(order));
                     }
                     frames.extend(self.enter(next, configuration));
+                    if let Some(window) = window.filter(|window| frames.len() > 2 * window) {
+                        frames.drain(..window).for_each(|old| self.add_placed(&old, &mut order));
+                        self.seen.forget_before(frames[0].response);
+                        has_forgotten = true;
+                    }
                 }
                 Step::Exhausted => {
                     frame.chosen = (0, false);
-                    if best.response.is_none_or(|before| before < response) {
+                    if !has_forgotten && best.response.is_none_or(|before| before < response) {
                         self.come_further(&mut best, &frames);
                     }
                     frames.pop();
@@ -136,11 +163,11 @@ impl<'a> Search<'a> {
             }
             if !may_go_on(self.states) {
                 let furthest = self.plan.responses[self.furthest];
-                return Found::GaveUp(self.plan.finished[furthest].number);
+                return Some(Found::GaveUp(self.plan.finished[furthest].number));
             }
         }
-        let response = best.response.expect("the first response was looked at");
-        self.nothing(response, best.order)
+        let response = best.response.filter(|_| !has_forgotten)?;
+        Some(self.nothing(response, best.order))
     }
 
     /// Creates the frame for a response, unless a subsuming configuration was already visited.

@@ -117,6 +117,11 @@ impl Seen {
         true
     }
 
+    /// Removes the configurations of all responses before `response`.
+    pub(super) fn forget_before(&mut self, response: usize) {
+        self.0 = self.0.split_off(&(response, 0, Slots::default()));
+    }
+
     /// The states of the configurations before that response, in the order of their numbers.
     pub(super) fn states(&self, response: usize) -> Vec<u32> {
         let of = |response| (response, 0, Slots::default());
