@@ -3,6 +3,7 @@
 mod drains;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::datum::Datum;
 use super::function::Function;
@@ -30,7 +31,7 @@ pub(crate) struct Call {
     pub(crate) is_session: bool,
     pub(crate) function: Function,
     /// The spelling of the function, for messages only.
-    pub(crate) f: Box<str>,
+    pub(crate) f: Arc<str>,
     /// The key, if the history has keys.
     pub(crate) key: Option<Datum>,
     /// The argument.
@@ -57,6 +58,8 @@ pub struct Calls {
     pub keyed: bool,
     /// The number of skipped events, such as those of the nemesis.
     pub(crate) skipped: usize,
+    /// The value that a read returns for a missing key, if that is not nil.
+    pub(crate) absent: Option<Datum>,
 }
 
 /// How the keys of a history are written.
@@ -77,7 +80,13 @@ impl Calls {
         let mut calls =
             Calls { keyed: keys != Keys::None, skipped: records.skipped, ..Calls::default() };
         let mut open = Open::new();
-        for record in records.records {
+        // The records are released as they are paired, so that a long history is not held twice.
+        let mut rest = records.records;
+        rest.reverse();
+        while let Some(record) = rest.pop() {
+            if rest.len().is_multiple_of(1 << 16) {
+                rest.shrink_to_fit();
+            }
             match record.kind {
                 Type::Invoke => calls.begin(record, keys, &mut open)?,
                 _ => calls.finish(record, keys, &mut open)?,
@@ -102,6 +111,10 @@ impl Calls {
             ));
         }
         let (key, value) = apart(&record, keys)?;
+        if record.function == Function::Write && value.is_none() {
+            let what = format!("a {} needs a value; write it with the invoke", record.f);
+            return Err(Misread::at(record.place, what));
+        }
         open.insert((record.process.clone(), record.lane), self.calls.len());
         self.events.push(self.calls.len());
         self.calls.push(Call {
@@ -154,7 +167,13 @@ impl Calls {
             Type::Fail => End::Fail,
             Type::Info => End::Unknown,
             Type::Invoke | Type::Ok => {
+                // Redis and others acknowledge an update with "OK".
+                let is_acknowledgement = |value: &Datum| {
+                    !call.function.fetches()
+                        && value.word().is_some_and(|word| word.eq_ignore_ascii_case("ok"))
+                };
                 let (key, value) = match (keys, &record.value) {
+                    (Keys::Tuples, Some(value)) if is_acknowledgement(value) => (None, None),
                     // A completion without a result need not repeat the key.
                     (Keys::Tuples, None | Some(Datum::Nil)) => (None, None),
                     _ => apart(
@@ -174,7 +193,7 @@ impl Calls {
                     ));
                 }
                 self.events.push(number);
-                End::Ok(value)
+                End::Ok(value.filter(|value| !is_acknowledgement(value)))
             }
         };
         Ok(())
