@@ -160,7 +160,8 @@ fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
         "`once` is violated: the till takes coin",
         "repeats its inputs",
         "(Storm::repeats)",
-        ": pauses, slow nodes and links",
+        // The first run fails before any fault occurs.
+        ": no faults",
     ] {
         assert!(reported.contains(part), "`{part}` is missing in:\n{reported}");
     }

@@ -235,7 +235,9 @@ fn a_run_delivers_a_deferred_message_as_soon_as_it_can_and_a_crash_discards_it()
         "in the order of arrival, one by one"
     );
     assert_eq!(delivered(&once(&[3, 2]), &calm()), [], "they wait to the end");
-    assert_eq!(delivered(&once(&[3, 2]), &crashes), [(3, false), (2, false)]);
+    assert_eq!(delivered(&once(&[3, 2]), &crashes), [], "they also wait for a restart");
+    let lossy = once(&[3, 2]).faults(Faults { drops: 1, ..Faults::NONE });
+    assert_eq!(delivered(&lossy, &crashes), [(3, false), (2, false)]);
 }
 
 #[test]

@@ -320,6 +320,7 @@ fn a_fault_that_cannot_be_injected_is_an_omission_or_an_error() {
         (named(FaultKinds { clocks: true, ..FaultKinds::NONE }), Plans::Drawn),
         (named(FaultKinds { wipes: true, ..FaultKinds::ALL }).may_crash([]), Plans::Drawn),
         (lock().storm(Storm::default().keeps(Keeps::AtLeast(3))), Plans::Drawn),
+        (named(FaultKinds::ALL), Plans::Preset(Preset::Clocks)),
         (lock(), split(Vec::new())),
         (lock(), split(vec![NodeId(0), NodeId(1), NodeId(2)])),
     ] {
@@ -329,7 +330,6 @@ fn a_fault_that_cannot_be_injected_is_an_omission_or_an_error() {
     }
     assert_eq!(campaign(&lock(), split(Vec::new())).tally.partitions, 0);
     for (scenario, plans) in [
-        (named(FaultKinds::ALL), Plans::Preset(Preset::Clocks)),
         (lock(), Plans::Preset(Preset::Partitions)),
         (lock().may_crash([]), Plans::Preset(Preset::Crashes)),
         (named(FaultKinds::ALL).lost_only_when_down(), Plans::Drawn),

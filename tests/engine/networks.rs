@@ -154,7 +154,7 @@ fn links_duplicate_and_reorder_messages_unless_they_are_fifo() {
                 let doubled = executed.outcome.tally.duplicated;
                 let in_order = fifo || links == Links::Fifo;
                 assert_eq!(heard.is_sorted(), in_order, "{plan}, {links:?}: {heard:?}");
-                assert_eq!(doubled == 0, in_order, "{plan}, {links:?}: {doubled} doubled");
+                assert_eq!(doubled == 0, fifo, "{plan}, {links:?}: {doubled} doubled");
                 assert_eq!(executed.missing(A, NodeId(2)), [], "what arrives twice arrives");
             }
         }

@@ -162,10 +162,15 @@ fn a_paused_node_stands_still_and_then_handles_old_messages() {
     assert!(late.iter().filter(|step| step.node == B).count() >= 21, "all of it at the end");
 }
 
+/// Returns two beacons that lose the messages which arrive while they are down.
+fn lossy_beacons() -> Scenario<Beacon> {
+    beacons(2).faults(splitbrain::Faults { drops: 1, ..splitbrain::Faults::NONE })
+}
+
 #[test]
 fn a_crash_loses_volatile_state_and_a_wipe_loses_everything() {
     for (fault, lives) in [(Fault::Crash(B), 1), (Fault::Wipe(B), 0)] {
-        let executed = executed(&beacons(2), &with_faults(&[(95, 210, fault.clone())]), 1);
+        let executed = executed(&lossy_beacons(), &with_faults(&[(95, 210, fault.clone())]), 1);
         let (tally, memory) = (executed.outcome.tally, executed.memory(B));
         let back = (tally.crashes, tally.restarts, tally.wipes);
         assert_eq!(back, (1, u64::from(lives), 1 - u64::from(lives)), "{fault}");
@@ -178,7 +183,7 @@ fn a_crash_loses_volatile_state_and_a_wipe_loses_everything() {
 #[test]
 fn a_node_that_crashes_twice_at_once_comes_back_at_the_later_end() {
     let twice = [(95, 210, Fault::Crash(B)), (195, 210, Fault::Crash(B))];
-    let executed = executed(&beacons(2), &with_faults(&twice), 1);
+    let executed = executed(&lossy_beacons(), &with_faults(&twice), 1);
     assert_eq!((executed.outcome.tally.crashes, executed.outcome.tally.restarts), (1, 1));
     assert_eq!(executed.heard(B, A).first(), Some(&41));
 }

@@ -98,10 +98,7 @@ fn table(runner: &mut TestRunner, clocks: bool) -> Table {
     }
     let rules = [&mut table.messages, &mut table.timers, &mut table.inputs].into_iter().flatten();
     rules.flat_map(|rule| &mut rule.effects).for_each(|effect| effect.panics = false);
-    Table {
-        delays: (1.ms(), std::env::var("D").map_or(400, |it| it.parse().unwrap()).ms()),
-        ..table
-    }
+    Table { delays: (1.ms(), 400.ms()), ..table }
 }
 
 /// Returns the valid scenarios of all combinations.
@@ -113,9 +110,7 @@ fn scenarios() -> Vec<Scenario<Table>> {
             for case in 0..3 * 3 * INVARIANTS {
                 let (constraint, timing, invariant) = (case % 3, case / 3 % 3, case / 9);
                 let name = format!("{links:?}, {faults:?}, {constraint}, {timing}, {invariant}");
-                let mut storm = Storm::default()
-                    .lasts(std::env::var("S").map_or(3000, |it| it.parse().unwrap()).ms(), 0.s())
-                    .repeats(false);
+                let mut storm = Storm::default().lasts(3.s(), 0.s()).repeats(false);
                 storm.steps = 60;
                 let mut scenario = Scenario::new(&name, table(&mut runner, faults.is_none()), 2)
                     .links(links)

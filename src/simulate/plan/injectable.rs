@@ -1,7 +1,7 @@
 //! Finds the requested faults that no run can inject.
 
 use crate::scenario::storm::FaultKinds;
-use crate::simulate::plan::preset::Plans;
+use crate::simulate::plan::preset::{Plans, Preset};
 use crate::simulate::plan::strategy::Storms;
 use crate::simulate::plan::{Fault, Plan};
 use crate::system::untyped::AnyScenario;
@@ -9,7 +9,7 @@ use crate::verdict::Omission;
 
 impl Storms {
     /// Returns the enabled kinds of fault that have something to act on in this cluster.
-    pub(in crate::simulate) fn injectable(&self) -> FaultKinds {
+    fn injectable(&self) -> FaultKinds {
         let kinds = self.kinds;
         let may_stop = self.keeps.of(self.nodes) < self.nodes;
         let may_crash = may_stop && !self.may_crash.is_empty();
@@ -29,6 +29,11 @@ impl Storms {
             networks: false,
             ..kinds
         }
+    }
+
+    /// Returns whether the preset has faults, and none of the enabled kinds can be injected.
+    pub(in crate::simulate) fn lacks_faults_of(&self, preset: Preset) -> bool {
+        preset != Preset::Calm && self.injectable() == FaultKinds::NONE
     }
 
     /// Describes the requested kinds of fault that cannot be injected.
@@ -65,7 +70,11 @@ impl Storms {
 impl Plan {
     /// Describes the first fault that has no effect on `nodes` nodes.
     fn left_out(&self, nodes: usize) -> Option<String> {
-        let fault = self.faults.iter().map(|timed| &timed.fault).find_map(|fault| match fault {
+        let faults = || self.faults.iter().map(|timed| &timed.fault);
+        let cuts = faults().any(|fault| fault.is_partition() && !fault.is_empty_partition(nodes));
+        let fault = faults().find_map(|fault| match fault {
+            // A sampled plan, which users print and edit, may have a bridge that is its own side.
+            Fault::Bridge { .. } if cuts => None,
             Fault::SlowNode { times: 1, .. } | Fault::SlowLink { times: 1, .. } => {
                 Some(format!("\"{fault}\" slows nothing"))
             }
@@ -80,8 +89,12 @@ impl Plan {
 pub(in crate::simulate) fn not_injected(scenario: &AnyScenario, plans: &Plans) -> Option<Omission> {
     let fault = match plans {
         Plans::Drawn => Storms::of(scenario).left_out(scenario),
-        // A preset asks for whichever of its faults apply, and is refused if none does.
-        Plans::Preset(_) => None,
+        // A preset asks for whichever of its faults apply.
+        Plans::Preset(preset) => {
+            let storms = Storms::of(scenario).under(plans, scenario);
+            let is_empty = storms.is_ok_and(|storms| storms.lacks_faults_of(*preset));
+            is_empty.then(|| format!("the scenario allows no fault of the preset `{preset}`"))
+        }
         Plans::Given(plan) => plan.left_out(scenario.nodes),
     };
     fault.map(Omission::FaultNotInjected)

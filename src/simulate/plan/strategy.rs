@@ -97,7 +97,7 @@ impl Storms {
             Plans::Drawn => {}
             Plans::Preset(preset) => {
                 self.kinds = preset.kinds(self.kinds);
-                if *preset != Preset::Calm && self.injectable() == FaultKinds::NONE {
+                if self.lacks_faults_of(*preset) && !scenario.names_kinds() {
                     return Err(format!(
                         "it allows no fault of the preset `{preset}`: allow some \
                          (Scenario::faults, Scenario::clocks, Storm::fault_kinds), or choose \
@@ -176,10 +176,8 @@ impl Storms {
         self.keeping(plan)
     }
 
-    /// Removes the faults that would have no effect, crash too many nodes permanently, or leave too
-    /// few nodes alive.
+    /// Removes the faults that would crash too many nodes permanently, or leave too few alive.
     pub(in crate::simulate) fn keeping(&self, mut plan: Plan) -> Plan {
-        plan.faults.retain(|timed| !timed.fault.is_empty_partition(usize::from(self.nodes)));
         if let Some(most) = self.permanent_crashes {
             let mut down = Vec::new();
             plan.faults.retain_mut(|timed| match timed.fault {

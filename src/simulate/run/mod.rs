@@ -530,8 +530,7 @@ impl<'a> Run<'a> {
     /// Checks the invariants and records the goals reached after a change.
     pub(in crate::simulate) fn check_invariants(&mut self, since: Since) {
         let quiet = self.awaiting == 0 && !self.can_deliver_deferred();
-        let settling =
-            self.settling && (quiet && self.deferred.is_empty() || self.scenario.loses_freely());
+        let settling = self.settling && self.can_check_convergence();
         self.settling &= !settling;
         self.outcome.asked_to_settle += u64::from(settling);
         self.note_quiet(quiet);

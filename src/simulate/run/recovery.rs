@@ -59,12 +59,18 @@ impl Run<'_> {
                 }
             }
         }
-        let settles =
-            self.scenario.loses_freely() || self.awaiting == 0 && self.deferred.is_empty();
+        let settles = self.can_check_convergence();
         self.outcome.recovery_undecided |=
             !settles && self.scenario.has_invariant(InvariantKind::Converges);
         self.outcome.asked_to_settle += 1;
         self.check_recovery(settles);
+    }
+
+    /// Whether `converges` applies in this state: the messages in flight may be lost, or there are
+    /// none. On set links, every message that was sent stays in flight.
+    pub(in crate::simulate) fn can_check_convergence(&self) -> bool {
+        let is_kept = self.scenario.links == Links::Set && self.gauge.seen.sent > 0;
+        self.scenario.loses_freely() || self.awaiting == 0 && self.deferred.is_empty() && !is_kept
     }
 
     /// Called before a restart. If the budget has crashes but no restarts, the system must also
