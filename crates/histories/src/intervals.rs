@@ -75,6 +75,12 @@ impl<'a> Response<'a> {
         Ok(found)
     }
 
+    /// Returns whether a status or a flag says that the operation completed.
+    fn reports_success(&self) -> bool {
+        self.status() == Ok(Some(Type::Ok))
+            || self.all(OK).chain(self.all(EXISTS)).any(|flag| *flag == Datum::Bool(true))
+    }
+
     fn status(&self) -> Result<Option<Type>, String> {
         let mut first = None;
         for status in self.all(STATUS) {
@@ -150,7 +156,7 @@ impl Records {
                 .map_err(|what| Misread::at(place, what))
         };
         let (begun, ended) = (time(BEGUN)?.ok_or_else(|| missing("a start"))?, time(ENDED)?);
-        let client = self.client_of(operation);
+        let client = self.client_of(place, operation);
         if client.and_then(Datum::word) == Some("nemesis") {
             self.add_fault(place, None, Some(begun));
             if ended.is_some() {
@@ -189,7 +195,8 @@ impl Records {
             );
             return Err(Misread::at(place, what));
         }
-        let is_blank = output.is_none_or(is_zero) && value.is_none_or(is_zero);
+        let is_blank =
+            output.is_none_or(is_zero) && value.is_none_or(is_zero) && !response.reports_success();
         let ended = match (field(operation, ENDED), ended) {
             // An operation that never returned has the largest time, or one that was never set.
             (Some(Datum::Int(i64::MAX)), _) if is_blank && kind != Type::Fail => None,

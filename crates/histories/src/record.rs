@@ -155,6 +155,10 @@ pub struct Records {
     spellings: BTreeSet<Arc<str>>,
     /// Whether a record has both an integer `process` and a client.
     has_both_ids: bool,
+    /// The first client that each integer `process` has beside it.
+    first_clients: BTreeMap<i64, Datum>,
+    /// The events whose client is not the first one of their integer `process`.
+    pub(crate) other_clients: BTreeMap<Place, Datum>,
     /// The processes that were skipped because they are not clients.
     bystanders: BTreeSet<Process>,
     /// The first few distinct errors, and how often each occurs.
@@ -275,7 +279,7 @@ impl Records {
         }
         spelled_once(event, &[FIELDS, PROCESS, TIME, ERROR]).map_err(wrong)?;
         let missing = |name: &str| wrong(format!("the event has no `{name}`; {shape}"));
-        let (client, value) = (self.client_of(event), field(event, &["value"]));
+        let (client, value) = (self.client_of(place, event), field(event, &["value"]));
         if client.and_then(Datum::word) == Some("nemesis") {
             self.add_fault(place, index_of(event), time_of(event).unwrap_or(None));
             return Ok(());

@@ -126,6 +126,9 @@ pub struct Transactions {
     clock: Option<&'static str>,
     /// Whether the order of the file is contradicted, and no field gives real time.
     is_unordered: bool,
+    /// If a process has several clients, `timings` has a session for each of them. These are then
+    /// the timings with a session for each process.
+    by_process: Option<Vec<Timing>>,
     /// The completions whose operations differ from those of their invocations.
     changed: Vec<Place>,
     /// The number of nemesis events and log lines that were skipped.
@@ -189,6 +192,7 @@ impl Transactions {
             timings: Vec::new(),
             clock: ranks.as_ref().and_then(|(_, clock)| *clock),
             is_unordered: ranks.is_none(),
+            by_process: (!records.other_clients.is_empty()).then(Vec::new),
             changed: Vec::new(),
             skipped,
         };
@@ -204,7 +208,7 @@ impl Transactions {
                 }
             }
         }
-        let mut sessions = BTreeMap::new();
+        let (mut sessions, mut clients) = (BTreeMap::new(), BTreeMap::new());
         for mut events in order.into_iter().filter_map(|(_, at)| all[at].take()) {
             Misread::unless(may_go_on())?;
             let part = events.take_independent_key()?;
@@ -216,11 +220,19 @@ impl Transactions {
             let has_invoke = events.invoke.is_some() || last.kind == Type::Invoke;
             let position = rank(span.0).filter(|_| history.clock == Some("index"));
             let is_session = last.is_session && !disordered.contains(&last.process);
-            history.timings.push(Timing {
+            let timing = |session| Timing {
                 session: is_session.then_some((session, position.unwrap_or(span.0))),
                 begun: rank(span.0).filter(|_| has_invoke),
                 ended: rank(span.1),
-            });
+            };
+            if let Some(by_process) = &mut history.by_process {
+                by_process.push(timing(session));
+                let first = events.invoke.as_ref().unwrap_or(last);
+                let (client, next) = (records.other_clients.get(&first.place), clients.len());
+                history.timings.push(timing(*clients.entry((session, client)).or_insert(next)));
+            } else {
+                history.timings.push(timing(session));
+            }
             history.add(events, part.as_ref(), initial)?;
         }
         Ok(history)
@@ -291,10 +303,39 @@ impl Transactions {
         let checker = IsolationChecker::new(&self.transactions, &self.timings, &mut may_go_on);
         let found = checker.expect("only the search stops").check(level, &mut may_go_on);
         let found = found.map_err(|unfit| self.misread(&unfit))?.expect("only the search stops");
-        match (found, self.lacks(level)) {
-            (Serialization::Holds { .. }, Some(reason)) => Err(Misread::whole(reason)),
-            (found, _) => Ok(found),
+        let (found, lack) =
+            self.confirm(level, found, &mut may_go_on)?.expect("only the search stops");
+        lack.map_or(Ok(found), |reason| Err(Misread::whole(reason)))
+    }
+
+    /// Returns the result at `level` and, if it is a pass that the history does not support, the
+    /// reason. A pass must not depend on whether a process or each of its clients is a session.
+    /// Returns `None` if the check was stopped.
+    fn confirm(
+        &self,
+        level: Isolation,
+        found: Serialization,
+        may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
+    ) -> Result<Option<(Serialization, Option<String>)>, Misread> {
+        if !matches!(found, Serialization::Holds { .. }) {
+            return Ok(Some((found, None)));
         }
+        let lack = self.lacks(level);
+        let uses_sessions = level.orders_sessions() || level.orders_real_time();
+        let Some(timings) = self.by_process.as_ref().filter(|_| uses_sessions && lack.is_none())
+        else {
+            return Ok(Some((found, lack)));
+        };
+        let Some(checker) = IsolationChecker::new(&self.transactions, timings, may_go_on) else {
+            return Ok(None);
+        };
+        let why = "sessions are unknown: a process has several clients, and the level holds only \
+                   if each of them is a session; keep only one of `process` and `client`";
+        let other = checker.check(level, may_go_on).map_err(|unfit| self.misread(&unfit))?;
+        Ok(other.map(|other| match other {
+            Serialization::Violated(_) => (found, Some(why.to_string())),
+            other => (other, None),
+        }))
     }
 
     fn misread(&self, unfit: &Unfit) -> Misread {

@@ -6,7 +6,7 @@ use super::cause::cause;
 use super::look::{Answers, Looked, Told, look_and_count};
 use super::{Object, has_keys_before_versions};
 use crate::Misread;
-use crate::calls::{Calls, End};
+use crate::calls::{Call, Calls, End};
 use crate::datum::Datum;
 use crate::function::Function;
 use crate::intervals::OkUsage;
@@ -152,7 +152,15 @@ fn check_as(
     let may_sort = !options.sort && records.depends_on_sorting();
     let object = options.object.map_or_else(|| Object::of(&records), Ok)?;
     let has_alike = options.object.is_none() && object.alike().is_some();
-    if !(may_sort || has_alike || usage.on_conditional || usage.on_completed || usage.on_fetch) {
+    let zero = zero.filter(|_| {
+        matches!(object, Object::Register | Object::KeyValue) && options.initial.is_none()
+    });
+    let needs_text =
+        may_sort || has_alike || usage.on_conditional || usage.on_completed || usage.on_fetch;
+    if object == Object::Lock {
+        records.check_holders()?;
+    }
+    if !needs_text && zero.is_none() {
         *text = Cow::Borrowed("");
     }
     let keyed = match (object, options.object) {
@@ -165,8 +173,17 @@ fn check_as(
         _ => None,
     };
     let mut calls = Calls::of(records, keyed)?;
-    if matches!(object, Object::Register | Object::KeyValue) && options.initial.is_none() {
-        notes.extend(zero.and_then(|zero| read_as_absent(&mut calls, zero)));
+    // A store that returns or stores nil has no need for another way to say "missing".
+    let mut zero = zero.filter(|_| !calls.calls.iter().any(uses_nil));
+    // If the zero value is also written, a read of it may be stale, so it is only another reading.
+    if let Some(zero) = zero.take_if(|zero| !calls.calls.iter().any(|call| writes(call, zero))) {
+        notes.push(format!(
+            "a missing key reads as {zero}, as Go writes it; otherwise: --initial nil"
+        ));
+        calls.absent = Some(zero);
+    }
+    if !needs_text && zero.is_none() {
+        *text = Cow::Borrowed("");
     }
     let object = if object == Object::Register && calls.keyed { Object::KeyValue } else { object };
     let (initial, nil_is_unknown) = (options.initial.as_ref(), options.nil_is_unknown);
@@ -177,22 +194,44 @@ fn check_as(
     let ends =
         calls.calls.iter().filter_map(|call| call.turn).filter(|it| it.is_last && it.after > 0);
     let operations = calls.calls.len() - ends.count();
-    let readings = readings(options, &looked, usage, may_sort);
+    if let (Some(zero), Told::Violated { .. }) = (&zero, &looked.told)
+        && calls.calls.iter().any(|call| call.function == Function::Delete)
+    {
+        notes.push(format!(
+            "{zero} is also written, so it does not stand for a deleted key; record a read of a \
+             missing key with \"found\": false"
+        ));
+    }
+    let readings = readings(options, &looked, usage, may_sort, zero);
     Ok((Checked { looked, answers, operations, ambiguity: None, cause, notes }, readings))
 }
 
-/// Lets Go's zero value stand for a missing key, unless some read returns nil. Returns a note.
-fn read_as_absent(calls: &mut Calls, zero: Datum) -> Option<String> {
-    let mut reads = calls.calls.iter().filter(|call| call.function == Function::Read);
-    if reads.any(|call| call.end == End::Ok(Some(Datum::Nil))) {
-        return None;
+/// Returns whether a read returns nil, or a write or a cas has nil as an argument.
+fn uses_nil(call: &Call) -> bool {
+    match call.function {
+        Function::Read => call.end == End::Ok(Some(Datum::Nil)),
+        Function::Cas if call.value.pair().is_some_and(|(old, _)| *old == Datum::Nil) => true,
+        _ => writes(call, &Datum::Nil),
     }
-    let note = format!("a missing key reads as {zero}, as Go writes it; otherwise: --initial nil");
-    calls.absent = Some(zero);
-    Some(note)
 }
 
-fn readings(options: &Options, looked: &Looked, usage: OkUsage, may_sort: bool) -> Vec<Reading> {
+/// Returns whether a write or a cas tries to store `value`, whatever its outcome.
+fn writes(call: &Call, value: &Datum) -> bool {
+    match call.function {
+        Function::Write => call.value == *value,
+        Function::Cas => call.value.pair().is_some_and(|(_, new)| new == value),
+        _ => false,
+    }
+}
+
+/// Returns the other readings. `zero` is a written value that may also stand for a missing key.
+fn readings(
+    options: &Options,
+    looked: &Looked,
+    usage: OkUsage,
+    may_sort: bool,
+    zero: Option<Datum>,
+) -> Vec<Reading> {
     let is_violated = match looked.told {
         Told::Inconclusive { .. } => return Vec::new(),
         Told::Violated { .. } => true,
@@ -216,6 +255,11 @@ fn readings(options: &Options, looked: &Looked, usage: OkUsage, may_sort: bool) 
     if may_sort && is_violated {
         let other = Options { sort: true, ..options.clone() };
         add(other, "with the events ordered by `time`", "--sort", false);
+    }
+    if let Some(zero) = zero {
+        let condition = format!("with {zero} as the value of a missing key, as Go writes it,");
+        let flag = if zero == Datum::Int(0) { "--initial 0" } else { r#"--initial '""'"# };
+        add(Options { initial: Some(zero), ..options.clone() }, &condition, flag, false);
     }
     if options.ok_false.is_none() {
         let with = |meaning| Options { ok_false: Some(meaning), ..options.clone() };

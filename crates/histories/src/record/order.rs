@@ -131,8 +131,8 @@ impl Records {
     }
 
     /// Returns a rank for each event that increases with real time, and the field that gave it. The
-    /// order is that of `index`, or else that of the file unless `time` contradicts it by more than
-    /// clock skew. Returns `None` if a contradiction cannot be resolved.
+    /// order is that of `index`, or else that of the file unless `time` contradicts it. Returns
+    /// `None` if a contradiction cannot be resolved.
     pub(crate) fn ranks(&self) -> Option<(Vec<usize>, Option<&'static str>)> {
         let index: fn(&Record) -> Option<i128> = |record| record.index.map(i128::from);
         let time: fn(&Record) -> Option<i128> = |record| record.time;
@@ -150,7 +150,7 @@ impl Records {
         let indices = all(index).filter(|indices| distinct(indices).len() == indices.len());
         let (values, name) = match (indices, all(time)) {
             (Some(indices), _) if !agrees(index) => (indices, "index"),
-            (None, Some(times)) if !agrees(time) && self.in_order().is_err() => (times, "time"),
+            (None, Some(times)) if !agrees(time) => (times, "time"),
             (None, None) if !agrees(index) || !agrees(time) => return None,
             _ => return Some(((0..self.records.len()).collect(), None)),
         };

@@ -102,15 +102,15 @@ impl Transactions {
             if findings.is_decided(next) {
                 continue;
             }
-            let found =
-                match checker.check(next, may_go_on).map_err(|unfit| self.misread(&unfit))? {
-                    None => break,
-                    Some(Serialization::Violated(anomaly)) => Finding::Violated(anomaly),
-                    Some(Serialization::Open { keys }) => Finding::Open(keys),
-                    Some(Serialization::Holds { .. }) => {
-                        self.lacks(next).map_or(Finding::Holds, Finding::Unchecked)
-                    }
-                };
+            let found = checker.check(next, may_go_on).map_err(|unfit| self.misread(&unfit))?;
+            let Some(found) = found else { break };
+            let found = match self.confirm(next, found, may_go_on)? {
+                None => break,
+                Some((_, Some(reason))) => Finding::Unchecked(reason),
+                Some((Serialization::Violated(anomaly), _)) => Finding::Violated(anomaly),
+                Some((Serialization::Open { keys }, _)) => Finding::Open(keys),
+                Some((Serialization::Holds { .. }, _)) => Finding::Holds,
+            };
             findings.checked.insert(next, found);
         }
         Ok(findings)

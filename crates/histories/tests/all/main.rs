@@ -1,6 +1,7 @@
 //! The readers and the checks, through the public interface.
 
 mod collections;
+mod guesses;
 mod linearize;
 mod shapes;
 mod transactions;

@@ -129,3 +129,59 @@ fn reading_and_checking_can_be_stopped() {
     let findings = history(&text).check(ReadCommitted, &mut |_| false).expect("unique values");
     assert_eq!(findings.undecided().len(), Isolation::ALL.len());
 }
+
+#[test]
+fn only_indices_overrule_times() {
+    let overlapping = r#"
+        {"process":0,"type":"invoke","f":"txn","value":[["append","x",1]],"time":0}
+        {"process":0,"type":"ok","f":"txn","value":[["append","x",1]],"time":10}
+        {"process":1,"type":"invoke","f":"txn","value":[["r","x",null]],"time":8}
+        {"process":1,"type":"ok","f":"txn","value":[["r","x",[]]],"time":20}
+        {"process":0,"type":"invoke","f":"txn","value":[["r","x",null]],"time":1000}
+        {"process":0,"type":"ok","f":"txn","value":[["r","x",[1]]],"time":1010}"#;
+    let stale = r#"
+        {"process":0,"type":"invoke","f":"txn","value":[["append","x",1]],"time":0}
+        {"process":1,"type":"invoke","f":"txn","value":[["r","x",null]],"time":12}
+        {"process":0,"type":"ok","f":"txn","value":[["append","x",1]],"time":10}
+        {"process":1,"type":"ok","f":"txn","value":[["r","x",[]]],"time":22}
+        {"process":0,"type":"invoke","f":"txn","value":[["r","x",null]],"time":1000}
+        {"process":0,"type":"ok","f":"txn","value":[["r","x",[1]]],"time":1010}"#;
+    assert_eq!(result(overlapping, StrictSerializable), "holds");
+    assert_eq!(result(stale, StrictSerializable), "G-single-realtime");
+}
+
+#[test]
+fn an_operation_that_takes_no_time_does_not_overlap_its_neighbours() {
+    let text = r#"
+        {"client":"n1","op":"txn","value":[["append","x",1]],"start":5,"end":5,"process":0}
+        {"client":"n2","op":"txn","value":[["r","x",[1]]],"start":10,"end":11,"process":0}
+        {"client":"n1","op":"txn","value":[["r","x",[]]],"start":12,"end":13,"process":1}"#;
+    assert_eq!(result(text, StrongSessionSerializable), "holds");
+    let touching = text.replace(r#""start":10"#, r#""start":5"#);
+    assert_eq!(result(&touching, StrongSessionSerializable), "holds");
+    // Inside another operation it does overlap, so the clients are the sessions.
+    let inside = text.replace(r#""start":10"#, r#""start":4"#);
+    assert_eq!(result(&inside, StrongSessionSerializable), "G-single-process");
+}
+
+#[test]
+fn a_process_with_several_clients_is_checked_in_both_readings() {
+    let (text, level) = (
+        r#"
+        {"process":4242,"type":"invoke","f":"txn","value":[["append","x",1]],"client":"a"}
+        {"process":4242,"type":"ok","f":"txn","value":[["append","x",1]],"client":"a"}
+        {"process":4242,"type":"invoke","f":"txn","value":[["r","x",null]],"client":"b"}
+        {"process":4242,"type":"ok","f":"txn","value":[["r","x",[]]],"client":"b"}
+        {"process":4242,"type":"invoke","f":"txn","value":[["r","x",null]],"client":"a"}
+        {"process":4242,"type":"ok","f":"txn","value":[["r","x",[1]]],"client":"a"}"#,
+        StrongSessionSerializable,
+    );
+    assert!(result(text, level).ends_with("keep only one of `process` and `client`"));
+    assert!(history(text).judge(level, &mut |_| true).is_err());
+    assert_eq!(result(text, Serializable), "holds");
+    assert_eq!(result(&text.replace(r#""process":4242,"#, ""), level), "holds");
+    assert_eq!(result(&text.replace("[]", "[1]"), level), "holds");
+    assert_eq!(result(&text.replace(r#""b""#, r#""a""#), level), "G-single-process");
+    let stale = text.replace("[1]", "[0]").replace("[]", "[1]").replace("[0]", "[]");
+    assert_eq!(result(&stale, level), "G-single-process");
+}

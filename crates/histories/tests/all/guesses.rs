@@ -1,0 +1,91 @@
+//! Guesses about the format of a history must not hide a violation or invent one.
+
+use splitbrain_histories::objects::{Options, check};
+
+use super::{checked, verdict};
+
+fn assert_result(text: &str, expected: &str, note: &str) {
+    let found = checked(text, &Options::default());
+    assert_eq!(verdict(&found), expected, "{text}");
+    assert!(found.notes.join("; ").contains(note), "{:?}\n{text}", found.notes);
+}
+
+fn assert_refused(text: &str, words: &str) {
+    let error = check(text, &Options::default(), &mut |_| true).expect_err(text).to_string();
+    assert!(error.contains(words), "{error}\n{text}");
+}
+
+#[test]
+fn nil_in_an_update_shows_that_zero_is_a_value() {
+    let one_key = r#"
+        {"ClientId":0,"Input":{"Op":"cas","Value":[null,0]},"Call":1,"Output":{"Ok":true},"Return":2}
+        {"ClientId":0,"Input":{"Op":"get"},"Call":3,"Output":{"Value":0},"Return":4}"#;
+    let two_keys = r#"
+        {"ClientId":0,"Input":{"Op":"cas","Key":"lock","Value":[null,"me"]},"Call":1,"Output":{"Ok":true},"Return":2}
+        {"ClientId":0,"Input":{"Op":"put","Key":"n","Value":0},"Call":3,"Output":null,"Return":4}
+        {"ClientId":0,"Input":{"Op":"get","Key":"n"},"Call":5,"Output":{"Value":0},"Return":6}"#;
+    assert_result(one_key, "holds", "");
+    assert_result(two_keys, "holds", "");
+    let read = r#"{"op":"get","call":3,"output":{"value":0},"return":4}"#;
+    let write = r#"{"op":"put","value":null,"call":5,"return":6}"#;
+    let text = format!("{read}\n{write}");
+    assert_result(&text, "violated", "");
+    assert_result(&text.replace("null", "1"), "holds", "--initial nil");
+}
+
+#[test]
+fn a_zero_that_is_written_is_only_another_reading() {
+    let swapped = r#"
+        {"ClientId":0,"Input":{"Op":"cas","Value":[0,1]},"Call":1,"Output":{"Ok":true},"Return":2}
+        {"ClientId":0,"Input":{"Op":"put","Value":0},"Call":3,"Output":null,"Return":4}
+        {"ClientId":0,"Input":{"Op":"get"},"Call":5,"Output":{"Value":0},"Return":6}"#;
+    assert_result(swapped, "violated", "it holds; if that is what it is: --initial 0");
+    assert_result(&swapped.replace("true", "false"), "holds", "--initial 0");
+    let text = swapped.replace("[0,", r#"["","#).replace(r#""Value":0"#, r#""Value":"""#);
+    assert_result(&text, "violated", r#"--initial '""'"#);
+    let deleted = r#"
+        {"ClientId":0,"Input":{"Op":"put","Value":0},"Call":1,"Output":null,"Return":2}
+        {"ClientId":0,"Input":{"Op":"delete"},"Call":3,"Output":null,"Return":4}
+        {"ClientId":0,"Input":{"Op":"get"},"Call":5,"Output":{"Value":0},"Return":6}"#;
+    assert_result(deleted, "violated", r#""found": false"#);
+    assert_result(&deleted.replace(r#"{"Value":0}"#, r#"{"Value":0,"Found":false}"#), "holds", "");
+}
+
+#[test]
+fn an_operation_that_succeeded_has_returned() {
+    let text = r#"
+        {"client":0,"op":"put","value":"a","call":10,"return":0,"outcome":"ok"}
+        {"client":1,"op":"get","value":null,"call":30,"return":40,"outcome":"ok"}"#;
+    assert_refused(text, "an end after its start 10, found 0");
+    assert_refused(&text.replace(r#""outcome":"ok""#, r#""ok":true"#), "an end after its start");
+    assert_result(&text.replacen(r#""ok""#, r#""unknown""#, 1), "holds", "");
+}
+
+#[test]
+fn a_named_process_that_invokes_an_operation_is_a_client() {
+    let update = r#"
+        {"process":0,"type":"invoke","f":"write","value":1}
+        {"process":0,"type":"ok","f":"write","value":1}
+        {"process":"admin","type":"invoke","f":"clear","value":null}
+        {"process":"admin","type":"ok","f":"clear","value":null}
+        {"process":0,"type":"invoke","f":"read","value":null}
+        {"process":0,"type":"ok","f":"read","value":null}"#;
+    let read = r#"
+        {"process":0,"type":"invoke","f":"add","value":1}
+        {"process":0,"type":"ok","f":"add","value":1}
+        {"process":0,"type":"invoke","f":"read","value":null}
+        {"process":0,"type":"ok","f":"read","value":[1]}
+        {"process":"main","type":"invoke","f":"final-read","value":null}
+        {"process":"main","type":"ok","f":"final-read","value":[]}"#;
+    assert_refused(update, "no object has an operation `clear`");
+    assert_refused(read, "no object has an operation `final-read`");
+}
+
+#[test]
+fn a_process_with_several_clients_is_not_taken_for_the_holder_of_a_lock() {
+    let text = r#"
+        {"process":7,"client":"a","op":"acquire","start":1,"end":2}
+        {"process":7,"client":"b","op":"acquire","start":3,"end":4}"#;
+    assert_refused(text, "keep only one of `process` and `client`");
+    assert_result(&text.replace(r#""process":7,"#, ""), "violated", "");
+}
