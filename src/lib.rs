@@ -162,6 +162,9 @@ pub mod guide;
 mod changes;
 #[doc(hidden)]
 pub mod exact;
+// Shared with `splitbrain-drive`.
+#[doc(hidden)]
+pub mod explicit;
 mod folder;
 #[cfg(test)]
 #[path = "../tests/golden.rs"]

@@ -66,7 +66,8 @@ pub mod inside {
 /// Runs a command line for these scenarios, on the arguments of this process.
 ///
 /// `name` is the name of both the program and its only model: `counter check counter`. That
-/// command explores and simulates every scenario, and other commands select one with `--scenario`.
+/// command explores every scenario, and simulates those without a temporal property. Other commands
+/// select one with `--scenario`.
 /// If a scenario is too large to explore, choose its engine with [`Scenarios`] and call [`run_as`].
 ///
 /// # Panics

@@ -206,7 +206,7 @@ impl<'a> Session<'a> {
         if saving.no_save {
             return Ok(None);
         }
-        self.save_beside(&saving.save, name, "json", &counterexample.file).map(Some)
+        self.save_beside(&saving.save, name, "json", file_of(counterexample)?).map(Some)
     }
 
     /// Saves `text` as `name`, or under the next free number if that file holds something else, and
@@ -227,6 +227,14 @@ impl<'a> Session<'a> {
         let printed = path.display().to_string();
         self.saved.push(path);
         Ok(printed)
+    }
+}
+
+/// Returns the text of a counterexample's file, or the reason why it cannot be saved.
+pub(crate) fn file_of(counterexample: &CounterexampleReport) -> Result<&str, Problem> {
+    match counterexample.file.as_str() {
+        "" => Err(Problem(counterexample.hint.clone().unwrap_or_default())),
+        text => Ok(text),
     }
 }
 

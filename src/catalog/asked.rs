@@ -204,7 +204,7 @@ impl dyn AnyModel + '_ {
     ) -> Result<String, Error> {
         let (scenario, run) = reached(self, request, goal, limits, observer)?;
         let (by, minimality) = (FoundBy::Explore, Minimality::AsFound);
-        Ok(Counterexample::new(&scenario, run, Violation::none(), by, minimality).text())
+        Ok(Counterexample::new(&scenario, run, Violation::none(), by, minimality).text()?)
     }
 }
 
@@ -350,7 +350,7 @@ pub(super) fn shrink(
 
 #[inline]
 pub(super) fn saved_again(model: &dyn AnyModel, text: &str, place: &str) -> Result<String, Error> {
-    Ok(parse(text, place, &*model.files())?.text())
+    Ok(parse(text, place, &*model.files())?.text()?)
 }
 
 #[inline]

@@ -3,6 +3,7 @@
 use crate::catalog::{Ask, BugInfo, Engine, Model, Parameter, ScenarioInfo};
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
+use crate::scenario::invariant::InvariantKind;
 
 /// A model that consists of ready-made scenarios, without parameters or named bugs. Each scenario
 /// is selected by its own name.
@@ -36,13 +37,17 @@ impl<P: Protocol> Scenarios<P> {
         Scenarios { about, ..self }
     }
 
-    /// Adds a scenario that `check` both explores and simulates.
+    /// Adds a scenario that `check` both explores and simulates. One with a temporal property is
+    /// only explored, because no simulation of it can pass.
     ///
     /// # Panics
     /// If the model already has a scenario of that name. The same goes for the methods below.
     #[track_caller]
     pub fn check(self, scenario: Scenario<P>) -> Self {
-        self.with(scenario, &[Engine::Explore, Engine::Simulate])
+        match scenario.has_invariant(InvariantKind::Temporal) {
+            true => self.explore(scenario),
+            false => self.with(scenario, &[Engine::Explore, Engine::Simulate]),
+        }
     }
 
     /// Adds a scenario that `check` explores.

@@ -141,15 +141,23 @@ fn place_of(text: &str, path: &[&str]) -> Option<usize> {
 
 impl Counterexample {
     /// Returns the file's text, with one line per field and per step.
-    pub(crate) fn text(&self) -> String {
+    ///
+    /// # Errors
+    /// A value of the protocol cannot be written so that it reads back.
+    pub(crate) fn text(&self) -> Result<String, FileError> {
         let files = self.protocol.files();
+        let unsaved = |error: serde_json::Error| FileError::Unknown {
+            place: format!("the trace of `{}`", self.scenario),
+            why: error.to_string(),
+        };
         let written = |mut step: AnyStep| {
             if let Some((_, sort, value)) = carried(&mut step.act) {
-                *value = Value::of(SavedValue(files.write(sort, value).expect(JSON)));
+                *value = Value::of(SavedValue(files.save(sort, value).map_err(unsaved)?));
             }
-            format!("\n    {}", json(&step))
+            Ok(format!("\n    {}", json(&step)))
         };
-        let steps: Vec<String> = self.steps.iter().cloned().map(written).collect();
+        let steps = self.steps.iter().cloned().map(written);
+        let steps = steps.collect::<Result<Vec<String>, FileError>>()?;
         let mut fields = vec![
             ("format", json(&self.format)),
             ("version", json(&self.version)),
@@ -159,7 +167,7 @@ impl Counterexample {
             ("parameters", json(&self.parameters)),
             ("nodes", json(&self.nodes)),
             ("links", json(&self.links)),
-            ("protocol", files.write_protocol(&self.protocol).expect(JSON)),
+            ("protocol", files.write_protocol(&self.protocol).map_err(unsaved)?),
             ("invariant", json(&self.invariant)),
             ("reason", json(&self.reason)),
             ("found_by", found_by(&self.found_by)),
@@ -171,7 +179,7 @@ impl Counterexample {
         fields.push(("steps", format!("[{}\n  ]", steps.join(","))));
         let lines: Vec<String> =
             fields.iter().map(|(name, value)| format!("  \"{name}\": {value}")).collect();
-        format!("{{\n{}\n}}\n", lines.join(",\n"))
+        Ok(format!("{{\n{}\n}}\n", lines.join(",\n")))
     }
 }
 
@@ -186,9 +194,6 @@ fn found_by(by: &FoundBy) -> String {
     }
 }
 
-/// The panic message for a value that cannot be serialized.
-const JSON: &str = "the protocol's values can be serialized as JSON";
-
 fn json<T: Serialize>(value: &T) -> String {
-    serde_json::to_string(value).expect(JSON)
+    serde_json::to_string(value).expect("the fields of the format are JSON")
 }

@@ -19,6 +19,7 @@ use crate::protocol::step::{Act, Step};
 use crate::protocol::{ClientId, Embeds, NodeId, Protocol, Saved};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{DETERMINISTIC, Invariant, InvariantKind, Scope, Violation};
+use crate::scenario::states::DEADLOCK;
 use crate::shape::clear;
 use crate::shrink::Minimality;
 use crate::simulate::Rerun;
@@ -510,7 +511,8 @@ impl<P: Protocol> Counterexample<P> {
         steps == self.length()
             && (violation.reason == self.reason
                 || is_impure(&self.invariant) && is_impure(&violation.invariant)
-                || is_legacy_reason(&self.reason, &violation.reason))
+                || is_legacy_reason(&self.reason, &violation.reason)
+                || is_legacy_deadlock(&self.reason, &violation.reason))
     }
 
     /// Renders the trace. For a run, only the end is shown in full.
@@ -558,18 +560,18 @@ impl<P: Saved> Counterexample<P> {
     ///
     /// # Panics
     ///
-    /// Panics if a value cannot be serialized as JSON, such as a map whose keys are not strings.
+    /// Panics if a value would not be read back, such as a message with a field that serde skips.
     pub fn to_json(&self) -> String {
-        self.untyped().text()
+        self.untyped().text().unwrap_or_else(|error| panic!("{error}"))
     }
 
     /// Saves the counterexample with [`write_whole`], creating missing folders.
     ///
     /// # Errors
     ///
-    /// The file cannot be written.
+    /// The file cannot be written, or one of its values would not be read back.
     pub fn save(&self, path: &Path) -> Result<(), FileError> {
-        write_whole(path, &self.to_json())
+        write_whole(path, &self.untyped().text()?)
     }
 }
 
@@ -615,6 +617,12 @@ fn is_legacy_reason(recorded: &str, reason: &str) -> bool {
     let Some(wrong) = world(reason, "after faults stop") else { return false };
     // Earlier releases chose another run after the same steps, and worded it differently.
     recorded.starts_with("once calm, ") || wrong == settled.unwrap_or(recorded)
+}
+
+/// Returns whether a deadlock was recorded in the same state, in the wording of earlier releases.
+fn is_legacy_deadlock(recorded: &str, reason: &str) -> bool {
+    let state = reason.strip_prefix(DEADLOCK);
+    state.is_some() && state == recorded.strip_prefix("it is not so in ")
 }
 
 /// Returns the counterexample with its protocol and steps replaced by those of another type.

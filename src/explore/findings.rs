@@ -7,6 +7,7 @@ use crate::explore::coverage::Coverage;
 use crate::explore::liveness::LivenessFindings;
 use crate::explore::order::steadiest;
 use crate::explore::recovery::{Recovered, recovered};
+use crate::explore::transition_search::why_not_used;
 use crate::explore::{Exploration, Found, Limits, Searched};
 use crate::observer::{Observer, Progress};
 use crate::scenario::budget::Bound;
@@ -44,6 +45,8 @@ pub(super) trait Search<'a>: Sized {
     fn trace_to(&self, state: usize) -> Vec<AnyStep>;
     /// Returns the number of states.
     fn states(&self) -> usize;
+    /// Returns the approximate memory in bytes.
+    fn bytes(&self) -> usize;
     /// Visits the first state for each distinct tuple of nodes or, if `with_messages` is set, of
     /// nodes and messages in flight.
     ///
@@ -411,7 +414,9 @@ fn report<'a, S: Search<'a>>(
     // A search that ended early might have tested these later.
     let untested = match ended {
         Ended::Exhausted if findings.found.is_empty() => {
-            untested(scenario, &findings.unmoved, findings.came_to_rest)
+            let mut notes = untested(scenario, &findings.unmoved, findings.came_to_rest);
+            notes.append(&mut findings.liveness.untested);
+            notes
         }
         _ => Vec::new(),
     };
@@ -519,7 +524,7 @@ fn evidence(
             };
             evidence.covered = format!("{within}{after}: {size}{odds}");
             let asked = scenario.temporal_names(limits.only.as_deref());
-            findings.liveness.add_to(&mut evidence, &asked);
+            findings.liveness.add_to(&mut evidence, &asked, &why_not_used(scenario, limits));
         }
     }
     if matches!(ended, Ended::Exhausted) {

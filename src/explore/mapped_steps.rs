@@ -3,6 +3,7 @@
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
+use crate::lists::SharedSort;
 use crate::scenario::invariant::Violation;
 use crate::system::refinement::MappedStates;
 use crate::system::situation::Situation;
@@ -11,7 +12,8 @@ use crate::system::untyped::AnyScenario;
 /// The number of entries at which the caches are cleared.
 const MOST_CACHED: usize = 1 << 16;
 
-/// Checks each pair of abstract states once, as far as its caches reach.
+/// Checks each pair of abstract states once, as far as its caches reach, and the predicates on
+/// every step.
 #[derive(Default)]
 pub(super) struct MappedSteps {
     mapped: IndexSet<MappedStates, FxBuildHasher>,
@@ -19,6 +21,8 @@ pub(super) struct MappedSteps {
     checked: IndexSet<(usize, usize), FxBuildHasher>,
     /// The index of the state that the steps start from.
     from: usize,
+    /// That state, for the predicates on steps.
+    before: MappedStates,
 }
 
 impl MappedSteps {
@@ -28,7 +32,7 @@ impl MappedSteps {
             self.mapped.clear();
             self.checked.clear();
         }
-        self.from = self.index_of(scenario, here);
+        (self.from, self.before) = self.map(scenario, here);
     }
 
     /// Returns the violations of the step to `there`, unless an equivalent step was checked.
@@ -39,20 +43,27 @@ impl MappedSteps {
         there: &Situation,
         unmoved: &mut Vec<usize>,
     ) -> Vec<Violation> {
-        let (from, to) = (self.from, self.index_of(scenario, there));
-        let mut violations = Vec::new();
+        let (from, (to, after)) = (self.from, self.map(scenario, there));
+        let mut results = self.before.check_step(&after);
         if from != to && self.checked.insert((from, to)) {
-            let results = self.mapped[from].check_step(&self.mapped[to]);
-            unmoved.retain(|at| !results.moved.contains(at));
-            for (at, broken) in results.broken {
-                let invariant = scenario.histories().nth(at).expect("a monitor").to_string();
-                violations.push(Violation { invariant, reason: broken.to_string() });
-            }
+            let of_mappings = self.mapped[from].check_step(&self.mapped[to]);
+            results.moved.extend(of_mappings.moved);
+            results.broken.extend(of_mappings.broken);
+            results.broken.shared_sort_by_key(|(at, _)| *at);
+        }
+        unmoved.retain(|at| !results.moved.contains(at));
+        let mut violations = Vec::new();
+        for (at, broken) in results.broken {
+            let invariant = scenario.histories().nth(at).expect("a monitor").to_string();
+            violations.push(Violation { invariant, reason: broken.to_string() });
         }
         violations
     }
 
-    fn index_of(&mut self, scenario: &AnyScenario, here: &Situation) -> usize {
-        self.mapped.insert_full(MappedStates::of(&scenario.protocol, &here.world, &here.watches)).0
+    /// Returns the index of a state's abstract states, and the state for the predicates on steps.
+    fn map(&mut self, scenario: &AnyScenario, here: &Situation) -> (usize, MappedStates) {
+        let mut mapped = MappedStates::of(&scenario.protocol, &here.world, &here.watches);
+        let uncached = mapped.take_uncacheable();
+        (self.mapped.insert_full(mapped).0, uncached)
     }
 }

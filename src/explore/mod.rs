@@ -37,6 +37,7 @@ use serde::Serialize;
 
 use crate::explore::coverage::Coverage;
 use crate::explore::findings::by_waypoints;
+use crate::explore::liveness::separate_search::add_liveness;
 use crate::explore::transition_search::TransitionStates;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
@@ -91,16 +92,15 @@ fn by_best_search(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    if !limits.plain
-        && !limits.needs_keys()
-        && limits.alike.is_empty()
-        && transition_search::suits(system, limits)
+    if transition_search::is_used(system, limits)
         && let Ok(explored) = by_waypoints::<TransitionStates<'_>>(system, limits, observer)
     {
         return Ok(explored);
     }
     let search = if limits.needs_keys() { packed::large::explore } else { packed_search };
-    search(system, limits, observer)
+    let mut explored = search(system, limits, observer)?;
+    add_liveness(system, limits, &mut explored, observer);
+    Ok(explored)
 }
 
 /// Runs the packed search, and records an omission if the declared symmetry was not proved.
@@ -205,8 +205,8 @@ pub struct Limits {
     /// The number of threads; 0 means one. It affects only the running time. A small search stays
     /// on the calling thread, and a large one adds threads from a pool that all searches share.
     pub threads: usize,
-    /// The memory limit for states and tables, in bytes. `None` means no limit. The reference
-    /// search ignores it.
+    /// The memory limit for states and tables, in bytes. `None` means no limit. It does not count
+    /// what the protocol's own values allocate.
     #[doc(alias = "memory")]
     pub bytes: Option<usize>,
     /// The directory to which states spill when they exceed [`bytes`](Limits::bytes). The search
@@ -262,6 +262,12 @@ impl Limits {
             threads => threads,
         };
         Limits { threads, ..self.clone() }
+    }
+
+    /// Returns the reason to stop a search that takes `bytes`, if that exceeds the memory limit.
+    fn out_of_memory(&self, bytes: usize) -> Option<String> {
+        let most = self.bytes.filter(|most| bytes > *most)?;
+        Some(format!("out of memory: the search may take {} MiB", most >> 20))
     }
 
     /// Returns whether these options need the packed search.
@@ -512,6 +518,11 @@ impl<P: Protocol> Exploration<P> {
             searched: Searched::default(),
             coverage: None,
         }
+    }
+
+    /// Returns whether the depth limit or the state constraint excluded a step or an initial state.
+    pub(crate) fn cuts_behaviours(&self) -> bool {
+        self.cut.contains(&Bound::Depth) || self.cut.contains(&Bound::Boundary)
     }
 
     /// Returns the greatest depth at which a state was found.

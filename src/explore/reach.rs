@@ -58,7 +58,7 @@ fn not_yet(protocol: &AnyProtocol, goal: &Goal<AnyProtocol>) -> AnyInvariant {
             Scope::History(Box::new(NotYet { protocol, reached, sentence }))
         }
     };
-    AnyInvariant { name, sentence, scope, still: None }
+    AnyInvariant::of(name, sentence, scope)
 }
 
 /// A monitor that fails when a goal is observed. It is stateless, so it adds no states.

@@ -6,7 +6,7 @@ use crate::explore::findings::{Ended, Search};
 use crate::observer::{Observer, Progress};
 use crate::scenario::invariant::{Scope, Violation};
 use crate::system::calm::numbered::InFlightFate;
-use crate::system::calm::{Batching, Recovery, RecoveryAnswer, Show};
+use crate::system::calm::{Batching, Recovery, RecoveryAnswer, RecoverySize, Show};
 use crate::system::situation::Situation;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::Omission;
@@ -62,8 +62,9 @@ pub(super) fn recovered<'a>(
         let origins =
             |fate, show: &mut Show<'_>| search.worlds(fate == InFlightFate::Delivered, show);
         let answer = loop {
-            let answer = recovery
-                .answer(&origins, &mut limit(invariant.name, search.states(), limits, observer));
+            let main = RecoverySize { states: search.states(), bytes: search.bytes() };
+            let answer =
+                recovery.answer(&origins, &mut limit(invariant.name, main, limits, observer));
             // A counterexample is real whatever the reductions assumed. A pass needs them proved.
             if !matches!(answer, RecoveryAnswer::Within(_)) {
                 break answer;
@@ -125,20 +126,23 @@ pub(super) fn recovered<'a>(
     Ok(recovered)
 }
 
-/// Returns the callback that ends a recovery search at the state limit or at the observer's
-/// request.
+/// Returns the callback that ends a recovery search at a limit or at the observer's request. `main`
+/// is the size of the main search, which counts too.
 fn limit<'l>(
     invariant: &'l str,
-    states: usize,
+    main: RecoverySize,
     limits: &'l Limits,
     observer: &'l mut dyn Observer,
-) -> impl FnMut(usize) -> Option<String> + 'l {
-    move |worlds| {
-        let states = states + worlds;
+) -> impl FnMut(RecoverySize) -> Option<String> + 'l {
+    move |size| {
+        if let Some(why) = limits.out_of_memory(main.bytes + size.bytes) {
+            return Some(why);
+        }
+        let states = main.states + size.states;
         if let Some(most) = limits.states.filter(|most| states >= *most) {
             return Some(format!("state limit reached: {} allowed", many(most, "state")));
         }
-        observer.recovering(invariant, worlds);
+        observer.recovering(invariant, size.states);
         let levels = &[0];
         let (transitions, depth, frontier, deepest) = (0, 0, 0, None);
         observer.look(&Progress::Exploring {

@@ -23,7 +23,7 @@ use crate::system::monitors::Shown;
 use crate::system::situation::Situation;
 use crate::system::starts::Start;
 use crate::system::untested::Unmoved;
-use crate::system::untyped::{AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
+use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
 
 /// Checks a scenario on every schedule within its bounds, without any reduction.
 ///
@@ -116,6 +116,9 @@ impl<'a> Search<'a> for Plain<'a> {
             {
                 return Ok(Ended::Waypoint(at));
             }
+            if let Some(why) = self.limits.out_of_memory(self.bytes()) {
+                return Ok(Ended::Stopped(why, at));
+            }
             let found = (at, self.states.len());
             if let Some(why) = self.findings.limit(self.scenario, self.limits, found, observer) {
                 return Ok(Ended::Stopped(why, at));
@@ -149,6 +152,14 @@ impl<'a> Search<'a> for Plain<'a> {
 
     fn states(&self) -> usize {
         self.states.len()
+    }
+
+    /// A state shares everything with its parent, except one node and about two mailboxes.
+    fn bytes(&self) -> usize {
+        let (node, message) = self.scenario.protocol.sizes();
+        let pointers = 2 * self.scenario.nodes * size_of::<usize>();
+        let own = size_of::<AnyNode>() + node + 2 * (message + 64);
+        self.states.len() * (size_of::<Situation>() + size_of::<Parent>() + 24 + pointers + own)
     }
 
     fn worlds(&self, with_messages: bool, show: &mut Show<'_>) -> Result<(), String> {
@@ -213,6 +224,7 @@ impl Plain<'_> {
         let within = next.panicked.is_some() || scenario.includes(&next.world);
         self.findings.note(depth, shown);
         self.unmoved.remove(&shown.moved);
+        self.unmoved.look(&next.watches);
         if within {
             self.findings.transitions += 1;
             if self.states.contains(&next) {
@@ -221,7 +233,6 @@ impl Plain<'_> {
         } else {
             self.findings.cut.insert(Bound::Boundary);
         }
-        self.unmoved.look(&next.watches);
         self.findings.came_to_rest |= next.panicked.is_none()
             && next.world.is_at_rest(scenario)
             && next.world.nodes[step.node.index()].up

@@ -41,20 +41,53 @@ use crate::system::untyped::{AnyAct, AnyProtocol, AnyScenario, AnyState, AnyStep
 /// Returns whether this search can check the scenario: everything that matters is in the system's
 /// state.
 pub(super) fn suits(scenario: &AnyScenario, limits: &Limits) -> bool {
+    obstacle(scenario, limits).is_none()
+}
+
+/// Returns whether this search suits the scenario, and the limits ask for no other.
+pub(super) fn is_used(scenario: &AnyScenario, limits: &Limits) -> bool {
+    suits(scenario, limits) && other_search(limits).is_none()
+}
+
+/// Returns why another search has run, which cannot check liveness.
+pub(super) fn why_not_used(scenario: &AnyScenario, limits: &Limits) -> String {
+    let cause = other_search(limits).map(str::to_string).or_else(|| obstacle(scenario, limits));
+    let cause = cause.as_deref().unwrap_or("the general search");
+    format!("it cannot be checked with {cause}")
+}
+
+/// Returns the option that asks for another search, if any.
+fn other_search(limits: &Limits) -> Option<&'static str> {
+    first_cause([
+        (limits.plain, "the reference search"),
+        (limits.needs_keys(), "checkpoints or several machines"),
+        (!limits.alike.is_empty(), "declared symmetry"),
+    ])
+}
+
+fn first_cause<const N: usize>(causes: [(bool, &'static str); N]) -> Option<&'static str> {
+    causes.into_iter().find_map(|(applies, cause)| applies.then_some(cause))
+}
+
+/// Returns what this search does not support in the scenario, if anything.
+fn obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<String> {
     let by_state = |scope: &Scope<AnyProtocol>| match scope {
         Scope::Node(_) | Scope::Nodes(_) | Scope::World(_) | Scope::Quiet(_) => true,
         Scope::Recovers(..) | Scope::Temporal(_) => true,
         Scope::History(monitor) => monitor.refinement() == Some(RefinementKind::State),
         Scope::Settles(..) => false,
     };
-    system(scenario).is_some()
-        && scenario.nodes == 1
-        && scenario.faults.crashes == 0
-        && scenario.clocks.of.is_empty()
-        && scenario.timers.iter().all(|rule| rule.firing == Firing::Any)
-        && scenario.waypoints.is_empty()
-        && scenario.invariants.iter().all(|invariant| by_state(&invariant.scope))
-        && !limits.coverage
+    let setting = first_cause([
+        (system(scenario).is_none(), "a protocol that wraps the transition system"),
+        (scenario.nodes != 1, "several nodes"),
+        (scenario.faults.crashes > 0, "crashes"),
+        (!scenario.clocks.of.is_empty(), "clocks"),
+        (scenario.timers.iter().any(|rule| rule.firing != Firing::Any), "timer bounds"),
+        (!scenario.waypoints.is_empty(), "waypoints"),
+        (limits.coverage, "coverage"),
+    ]);
+    let invariant = scenario.invariants.iter().find(|invariant| !by_state(&invariant.scope));
+    setting.map(str::to_string).or(invariant.map(|it| format!("the invariant `{}`", it.name)))
 }
 
 fn system(scenario: &AnyScenario) -> Option<&dyn Steps<AnyProtocol>> {
@@ -179,6 +212,10 @@ impl<'a> Search<'a> for TransitionStates<'a> {
         self.parents.len()
     }
 
+    fn bytes(&self) -> usize {
+        self.bytes_with(0)
+    }
+
     fn worlds(&self, _: bool, show: &mut Show<'_>) -> Result<(), String> {
         let mut world = self.worker.here.world.clone();
         for number in 0..self.states() {
@@ -190,7 +227,7 @@ impl<'a> Search<'a> for TransitionStates<'a> {
 
     fn closed(mut self, wants_coverage: bool) -> (Findings<AnyStep>, Searched) {
         self.findings.coverage = wants_coverage.then(|| self.differ_by());
-        let bytes = self.bytes(0);
+        let bytes = self.bytes();
         (self.findings, Searched { bytes, ..Searched::plainly() })
     }
 }
@@ -201,13 +238,13 @@ impl TransitionStates<'_> {
         if self.stored.is_full(0) {
             return Some("too many states for 32-bit state numbers".to_string());
         }
-        if let Some(most) = self.limits.bytes.filter(|most| self.bytes(HEADROOM) > *most) {
-            return Some(format!("out of memory: the search may take {} MiB", most >> 20));
+        if let Some(why) = self.limits.out_of_memory(self.bytes_with(HEADROOM)) {
+            return Some(why);
         }
         self.findings.limit(self.scenario, self.limits, (at, self.states()), observer)
     }
 
-    fn bytes(&self, more_states: usize) -> usize {
+    fn bytes_with(&self, more_states: usize) -> usize {
         let graph = self.liveness.as_ref().map_or(0, LivenessCheck::bytes);
         self.stored.bytes(more_states) + size_of_val(&*self.parents) + graph
     }
@@ -255,7 +292,7 @@ impl TransitionStates<'_> {
         let added = chunk.list.bytes() + new * (size_of::<u32>() + size_of::<Parent>()) + graph;
         !self.stored.is_full(chunk.list.next_place())
             && self.limits.states.is_none_or(|most| self.states() + new < most)
-            && self.limits.bytes.is_none_or(|most| self.bytes(HEADROOM + new) + added <= most)
+            && self.limits.bytes.is_none_or(|most| self.bytes_with(HEADROOM + new) + added <= most)
     }
 
     /// Adds the next chunk of the batch to the search, and returns the state after it.
@@ -408,7 +445,10 @@ impl TransitionStates<'_> {
             let poll = &mut || observer.look(&progress).map_or(Ok(()), Err);
             let answer = check.check(name, (self.starts.len(), extent), poll);
             match answer.unwrap_or_else(LivenessAnswer::Unknown) {
-                LivenessAnswer::Holds => holding.push(name),
+                LivenessAnswer::Holds(untested) => {
+                    holding.push(name);
+                    self.findings.liveness.untested.extend(untested);
+                }
                 LivenessAnswer::Violated(start, steps) => {
                     let trace = self.trace_along(start, &steps)?;
                     self.confirm(name, trace, "a lasso does not replay; are its predicates pure?");

@@ -52,24 +52,26 @@ impl<'a> TransitionWorker<'a> {
         self.expander.read_successor(successor, node);
     }
 
-    /// Makes a successor the state that is being checked. Fails if `next` panics there.
+    /// Makes a successor the state that is being checked. Fails if `next` panics there, unless it
+    /// is outside the state constraint.
     pub(super) fn enter_successor(&mut self, successor: usize) -> Result<(), String> {
-        let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
-        let enter = || {
-            self.expander.read_successor(successor, node);
-            self.expander.set_timers(node);
-        };
-        asked(enter).map_err(|panic| panic.0)
+        self.read_successor(successor);
+        self.list_actions()
     }
 
     /// Like [`enter_successor`](Self::enter_successor), for a state in a list.
     pub(super) fn enter(&mut self, list: &StateList, place: u32) -> Result<(), String> {
         let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
-        let enter = || {
-            self.expander.read(list, place, node);
-            self.expander.set_timers(node);
-        };
-        asked(enter).map_err(|panic| panic.0)
+        self.expander.read(list, place, node);
+        self.list_actions()
+    }
+
+    fn list_actions(&mut self) -> Result<(), String> {
+        let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
+        match asked(|| self.expander.set_timers(node)) {
+            Err(panic) if self.scenario.includes(&self.here.world) => Err(panic.0),
+            Ok(()) | Err(_) => Ok(()),
+        }
     }
 
     /// Checks the refinements and the predicates on steps, on the steps of the expanded state `at`.
@@ -88,9 +90,8 @@ impl<'a> TransitionWorker<'a> {
         steps.start_from(self.scenario, &self.here);
         let mut violations = Vec::new();
         for successor in 0..successors {
-            if self.expander.changes_state(stored, successor)
-                && targets_from.is_none_or(|from| stored.has(&*self.expander, successor, from))
-            {
+            // A step to an equal state may still change a part that `Eq` ignores.
+            if targets_from.is_none_or(|from| stored.has(&*self.expander, successor, from)) {
                 self.read_successor(successor);
                 for violation in steps.check(self.scenario, &self.here, unmoved) {
                     violations.push((violation, successor));

@@ -296,7 +296,7 @@ impl Play {
         }
         let (by, minimality) = (FoundBy::Hand, Minimality::AsFound);
         let file = Counterexample::new(&self.scenario, steps, violation, by, minimality);
-        self.scenario.protocol.has_files().then(|| file.text())
+        self.scenario.protocol.has_files().then(|| file.text().ok())?
     }
 
     /// Returns the violation that follows if faults stop in `here`, the state after `steps`, or if

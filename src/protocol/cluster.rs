@@ -32,6 +32,28 @@ pub struct Flight<'a, P: Protocol> {
     pub message: &'a P::Message,
 }
 
+/// The predicate of a state constraint.
+#[derive(Clone, Debug)]
+pub enum Within<P: Protocol> {
+    /// A predicate on the global state.
+    World(fn(&P, &World<P>) -> bool),
+    /// A predicate that must hold for every node. This is cheaper to explore.
+    Nodes(fn(&P, NodeId, &Node<P>) -> bool),
+}
+
+impl<P: Protocol> Within<P> {
+    /// Returns whether `world` satisfies the predicate.
+    pub(crate) fn includes(&self, protocol: &P, world: &World<P>) -> bool {
+        match self {
+            Within::World(within) => within(protocol, world),
+            Within::Nodes(within) => {
+                let mut nodes = world.nodes.iter().enumerate();
+                nodes.all(|(at, node)| within(protocol, NodeId::at(at), node))
+            }
+        }
+    }
+}
+
 /// Evaluates the functions of a typed scenario for its type-erased counterpart. A scenario stores
 /// function pointers, which cannot be wrapped in closures. Assumptions and waypoints are identified
 /// by index.

@@ -9,11 +9,12 @@ use std::fmt::{self, Debug};
 
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::cluster::Nodes;
+use crate::protocol::cluster::{Nodes, Rules};
 use crate::protocol::node::{Node, Occurrence, hand_on};
 use crate::protocol::shared::Shared;
 use crate::protocol::time::Delay;
-use crate::protocol::{Embeds, NodeId, Outbox, Protocol, Saved, Terms};
+use crate::protocol::transitions::Steps;
+use crate::protocol::{Embeds, NodeId, Outbox, Protocol, Saved, Summary, Terms};
 
 /// The protocol `P` in a cluster with Byzantine nodes; see
 /// [`Scenario::with_liars`](crate::Scenario::with_liars).
@@ -142,6 +143,7 @@ impl<P: Protocol> WithLiars<P> {
     }
 }
 
+#[warn(clippy::missing_trait_methods, reason = "a wrapper must forward every method")]
 impl<P: Protocol> Protocol for WithLiars<P> {
     type State = Conduct<P::State>;
     type Message = P::Message;
@@ -227,6 +229,16 @@ impl<P: Protocol> Protocol for WithLiars<P> {
         self.honest.terms_in_message(message, terms);
     }
 
+    fn summarize(&self, node: &Self::State, summary: &mut Summary) {
+        if let Some(state) = node.honest() {
+            self.honest.summarize(state, summary);
+        }
+    }
+
+    fn describe_choices(&self, node: &Self::State) -> Option<String> {
+        self.honest.describe_choices(node.honest()?)
+    }
+
     fn action(&self, timer: &Self::Timer) -> Option<String> {
         self.honest.action(&Self::timer_in(timer)?)
     }
@@ -266,6 +278,15 @@ impl<P: Protocol> Protocol for WithLiars<P> {
 
     fn liars(&self) -> Option<&dyn Liars<Self>> {
         (!self.liars.is_empty()).then_some(self)
+    }
+
+    /// The search for transition systems would bypass the Byzantine nodes.
+    fn as_transitions(&self) -> Option<&dyn Steps<Self>> {
+        None
+    }
+
+    fn rules(&self) -> Option<&dyn Rules<Self>> {
+        None
     }
 }
 

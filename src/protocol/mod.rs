@@ -31,7 +31,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::choices::Chooser;
 pub use crate::protocol::choices::{Choice, Choices};
-use crate::protocol::cluster::Rules;
+use crate::protocol::cluster::{Rules, Within};
 use crate::protocol::disk::{Disk, LostWrites};
 use crate::protocol::lying::Liars;
 use crate::protocol::node::Node;
@@ -545,6 +545,12 @@ pub struct Outbox<P: Protocol> {
     pub(crate) keeps_lengths: bool,
     /// The writes that the last crash lost.
     pub(crate) lost: LostWrites,
+    /// The scenario's state constraint. Only a transition system reads it.
+    pub(crate) constraint: Option<Within<P>>,
+    /// Whether a transition system may keep its initial states here, because the outbox starts no
+    /// other.
+    pub(crate) keeps_initial_states: bool,
+    pub(crate) initial_states: Option<Vec<P::State>>,
     /// The outbox of an inner protocol, kept for reuse.
     inner: Option<Box<dyn Any + Send + Sync>>,
 }
@@ -563,6 +569,9 @@ impl<P: Protocol> Outbox<P> {
             keeps_unsynced: false,
             keeps_lengths: true,
             lost: LostWrites::default(),
+            constraint: None,
+            keeps_initial_states: false,
+            initial_states: None,
             inner: None,
         }
     }
@@ -841,6 +850,7 @@ impl<'a, P: Protocol, Q: Protocol> InnerOutbox<'a, P, Q> {
         inner.begin(outer.me, outer.choices.clock);
         inner.keeps_unsynced = outer.keeps_unsynced;
         inner.keeps_lengths = outer.keeps_lengths;
+        inner.keeps_initial_states = outer.keeps_initial_states;
         exchange(outer, &mut inner);
         InnerOutbox { outer, inner: Some(inner) }
     }

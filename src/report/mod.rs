@@ -416,7 +416,7 @@ pub struct CounterexampleReport {
     /// A hint that the scenario, rather than the protocol, may be at fault.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
-    /// The text of its file.
+    /// The text of its file. If it cannot be saved, this is empty and `hint` says why.
     pub file: String,
     /// The rendered trace.
     pub story: Story,
@@ -440,6 +440,10 @@ impl CounterexampleReport {
                 format!("its steps are not shown ({why}); `explain` shows them from the file");
             (Some(hint), unrendered(scenario, file))
         });
+        let (text, hint) = match file.text() {
+            Ok(text) => (text, hint),
+            Err(error) => (String::new(), Some(error.to_string())),
+        };
         CounterexampleReport {
             invariant: file.invariant.clone(),
             reason: scenario.in_names(&file.reason),
@@ -450,7 +454,7 @@ impl CounterexampleReport {
             plan: file.run.as_ref().map(|run| run.plan.to_string()),
             later: file.run.as_ref().map(|run| run.later),
             hint,
-            file: file.text(),
+            file: text,
             story,
         }
     }

@@ -4,7 +4,7 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
 use crate::counterexample::{Counterexample, FoundBy};
-use crate::explore::{Exploration, Limits, explore};
+use crate::explore::{Exploration, Found, Limits, explore};
 use crate::observer::{LooksOnly, Observer};
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
@@ -12,7 +12,7 @@ use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, NO_PANIC, Violati
 use crate::shrink::Standing;
 use crate::shrink::standing::{around, contains, is_led_to, may_depend_on_samples, walk_near};
 use crate::simulate::{Campaign, Rerun, simulate};
-use crate::system::behaviour::UNFAIR_TO_SPEC;
+use crate::system::behaviour::{LivenessViolation, UNFAIR_TO_SPEC};
 use crate::system::replay::{Replay, replay};
 use crate::system::starts::starts_in;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -44,6 +44,10 @@ const MOST_WALKS: u64 = 1_000;
 /// [sample](crate::Outbox::sample) that no search takes. Otherwise the result is a sample, and inconclusive
 /// unless you [accept](Recheck::accept_sample) it. A stalled run has no steps to search, so it can only be
 /// sampled: its plan is repeated with 100 other random streams, followed by step 4.
+///
+/// For a lasso, step 1 must end. If a depth limit, a state constraint or a prefix cuts behaviours
+/// off, the search is repeated without them, because they may merely hide the loop. If that search
+/// does not end, the result counts as a sample.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[must_use]
 pub struct Recheck {
@@ -235,8 +239,13 @@ impl<'a> Hunt<'a> {
     fn after_trace(&mut self) -> ControlFlow<HuntEnd> {
         let Hunt { file, restored, declared, .. } = *self;
         let trace = &file.steps;
+        let mut is_cut = false;
         if let Some(whole) = self.search(declared, "the whole scenario")? {
+            is_cut = whole.cuts_behaviours();
             self.reached_all_but(whole.evidence.unreached);
+        }
+        if self.is_about_liveness() {
+            return self.after_lasso(is_cut);
         }
         let same_cluster = (declared.nodes, declared.links) == (restored.nodes, restored.links);
         let is_same = same_cluster && with_scheduler_of(file, declared).is_none();
@@ -253,10 +262,6 @@ impl<'a> Hunt<'a> {
             self.search(&bounded, "the trace's own budget")?;
             if !contains(&bounded, trace) {
                 self.unproved.get_or_insert("no search could contain the trace".to_string());
-            }
-            if let Some(why) = self.unproved.as_ref().filter(|_| self.is_about_liveness()) {
-                let why = format!("{why}, and a sample cannot check liveness");
-                return Break(HuntEnd::Blocked(Omission::liveness(&file.invariant, &why)));
             }
             if self.unproved.is_some() {
                 let walks = self.runs().min(MOST_WALKS);
@@ -283,6 +288,48 @@ impl<'a> Hunt<'a> {
             // The scenario may not be made for simulation, which ignores its budgets.
             FoundBy::Explore | FoundBy::Hand => Continue(()),
         }
+    }
+
+    /// Looks for a lasso beyond the scenario's bounds, after a search within them has found none.
+    /// `is_cut` is whether the depth limit or the state constraint excluded a step.
+    fn after_lasso(&mut self, is_cut: bool) -> ControlFlow<HuntEnd> {
+        let Hunt { file, declared, .. } = *self;
+        if let Some(why) = &self.unproved {
+            let why = format!("{why}, and a sample cannot check liveness");
+            return Break(HuntEnd::Blocked(Omission::liveness(&file.invariant, &why)));
+        }
+        let mut unbounded = Scenario { depth: None, boundary: None, ..declared.clone() };
+        let other_prefix = unbounded.prefix.take_if(|(_, steps)| !file.steps.starts_with(steps));
+        if !is_cut && other_prefix.is_none() {
+            return Continue(());
+        }
+        // Only a lasso counts: neither `next` nor a specification need be defined out there.
+        let why = match self.explore(&unbounded) {
+            Ok(explored) => {
+                let is_lasso = |it: &&Found| {
+                    it.invariant == file.invariant
+                        && LivenessViolation::of(&unbounded, &it.trace, Some(&it.invariant))
+                            .is_some_and(|lasso| lasso.prefix.is_some())
+                };
+                if let Some(found) = explored.found.iter().find(is_lasso) {
+                    let reason = format!("beyond the scenario's bounds, {}", found.reason);
+                    let violation = Violation { invariant: file.invariant.clone(), reason };
+                    return Break(found_in(&found.trace, violation));
+                }
+                if explored.found.is_empty() && explored.evidence.omitted.is_empty() {
+                    self.states += explored.states as u64;
+                    self.proved.push("all behaviours beyond its bounds");
+                    return Continue(());
+                }
+                explored.verdict.to_string()
+            }
+            Err(why) => why,
+        };
+        self.check_interrupt()?;
+        self.unproved = Some(format!(
+            "the bounds may hide a loop, and a search without them does not rule that out ({why})"
+        ));
+        Continue(())
     }
 
     /// Returns whether the file violates a temporal property, or the fairness of a specification.
@@ -319,6 +366,15 @@ impl<'a> Hunt<'a> {
         })
     }
 
+    /// Explores a scenario for the file's invariant, up to the limit on states.
+    fn explore(&mut self, scenario: &AnyScenario) -> Result<Exploration, String> {
+        let states = self.effort.states.or(scenario.protocol.affordable_states());
+        let states = Some(states.unwrap_or(DEFAULT_STATES));
+        let only = Some(self.file.invariant.clone());
+        let limits = Limits { states, only, threads: self.observer.threads(), ..Limits::default() };
+        explore(scenario, &limits, self.observer)
+    }
+
     /// Searches a scenario, and returns the search if it was exhaustive.
     fn search(
         &mut self,
@@ -326,10 +382,7 @@ impl<'a> Hunt<'a> {
         what: &'static str,
     ) -> ControlFlow<HuntEnd, Option<Exploration>> {
         let invariant = &self.file.invariant;
-        let states = self.effort.states.or(scenario.protocol.affordable_states());
-        let (states, only) = (Some(states.unwrap_or(DEFAULT_STATES)), Some(invariant.clone()));
-        let limits = Limits { states, only, threads: self.observer.threads(), ..Limits::default() };
-        let explored = match explore(scenario, &limits, self.observer) {
+        let explored = match self.explore(scenario) {
             Ok(explored) => explored,
             Err(why) => {
                 self.unproved.get_or_insert(format!("{what} cannot be searched ({why})"));
@@ -355,7 +408,9 @@ impl<'a> Hunt<'a> {
             return Break(masked_by(&other.invariant, &other.reason));
         }
         self.check_interrupt()?;
-        if let Some(omission) = explored.evidence.omitted.first() {
+        // Near a trace only safety matters, and its timer bounds rule out a check of fairness.
+        let is_complete = self.is_near_trace && explored.exhausted;
+        if let Some(omission) = explored.evidence.omitted.first().filter(|_| !is_complete) {
             self.unproved.get_or_insert(format!("the search of {what} is incomplete ({omission})"));
             return Continue(None);
         }

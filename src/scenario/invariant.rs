@@ -14,6 +14,7 @@ use crate::protocol::shared::Shared;
 use crate::protocol::time::Span;
 use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol};
 use crate::scenario::calm::{Calm, RecoveryRules};
+use crate::scenario::function_id::FunctionId;
 use crate::scenario::incremental::Begins;
 use crate::scenario::refinement::{AbstractState, RefinementKind};
 use crate::scenario::temporal::{Claims, InnerLiveness, LivenessProperty};
@@ -102,6 +103,10 @@ pub struct Invariant<P: Protocol> {
     pub(crate) scope: Scope<P>,
     /// An incremental check for when a single node has changed.
     pub(crate) still: Option<Begins<P>>,
+    /// The user's predicate on states. A checkpoint vouches only for the one that was checked.
+    pub(crate) predicate: FunctionId,
+    /// Whether states outside the state constraint are exempt.
+    pub(crate) only_within_constraint: bool,
 }
 
 /// The kind of an [`Invariant`], which corresponds to the constructor that created it.
@@ -164,8 +169,14 @@ pub(crate) type OfWorld<P, T> = dyn Fn(&P, &World<P>) -> T + Send + Sync;
 pub(crate) type OfObserved<P, T> = dyn Fn(&P, &Observed<'_, P>) -> T + Send + Sync;
 
 impl<P: Protocol> Invariant<P> {
-    pub(super) fn of(name: &'static str, sentence: &'static str, scope: Scope<P>) -> Invariant<P> {
-        Invariant { name, sentence, scope, still: None }
+    pub(crate) fn of(name: &'static str, sentence: &'static str, scope: Scope<P>) -> Invariant<P> {
+        let predicate = FunctionId::default();
+        Invariant { name, sentence, scope, still: None, predicate, only_within_constraint: false }
+    }
+
+    /// Records the address of the user's predicate.
+    pub(super) fn calling(self, address: usize) -> Invariant<P> {
+        Invariant { predicate: FunctionId::at(address), ..self }
     }
 
     /// Creates an invariant of each node on its own. It is checked whenever a node changes.
@@ -174,7 +185,7 @@ impl<P: Protocol> Invariant<P> {
         sentence: &'static str,
         check: fn(&P, NodeId, &Node<P>) -> Held,
     ) -> Invariant<P> {
-        Invariant::of(name, sentence, Scope::Node(Arc::new(check)))
+        Invariant::of(name, sentence, Scope::Node(Arc::new(check))).calling(check as usize)
     }
 
     /// Creates an invariant of all nodes together, including those that are down. It does not see
@@ -185,7 +196,7 @@ impl<P: Protocol> Invariant<P> {
         sentence: &'static str,
         check: fn(&P, &Nodes<P>) -> Held,
     ) -> Invariant<P> {
-        Invariant::of(name, sentence, Scope::Nodes(Arc::new(check)))
+        Invariant::of(name, sentence, Scope::Nodes(Arc::new(check))).calling(check as usize)
     }
 
     /// Creates an invariant of the global state: the nodes and the messages in flight. This is the
@@ -196,7 +207,7 @@ impl<P: Protocol> Invariant<P> {
         sentence: &'static str,
         check: fn(&P, &World<P>) -> Held,
     ) -> Invariant<P> {
-        Invariant::of(name, sentence, Scope::World(Arc::new(check)))
+        Invariant::of(name, sentence, Scope::World(Arc::new(check))).calling(check as usize)
     }
 
     /// Creates an invariant that is checked only in quiescent states: those in which no running
@@ -219,6 +230,7 @@ impl<P: Protocol> Invariant<P> {
             }
         };
         Invariant::of(name, sentence, Scope::Quiet(Arc::new(unless_working)))
+            .calling(check as usize)
     }
 
     /// Creates a limited liveness property: from every reachable combination of node states, *one*
@@ -244,7 +256,7 @@ impl<P: Protocol> Invariant<P> {
         within: Span,
         well: fn(&P, &Nodes<P>) -> Held,
     ) -> Invariant<P> {
-        Invariant::of(name, sentence, Scope::Settles(within, Arc::new(well)))
+        Invariant::of(name, sentence, Scope::Settles(within, Arc::new(well))).calling(well as usize)
     }
 
     /// Creates a liveness property: faults may stop at any moment, and from then on *every*
@@ -344,7 +356,8 @@ impl<P: Protocol> Invariant<P> {
             Scope::Temporal(inner) => Scope::Temporal(Arc::new(InnerLiveness::<O, P>::new(inner))),
             Scope::History(monitor) => Scope::History(Box::new(Through { monitor, inner })),
         };
-        Invariant::of(self.name, self.sentence, scope)
+        let Invariant { name, sentence, predicate, only_within_constraint, .. } = self;
+        Invariant { name, sentence, scope, still: None, predicate, only_within_constraint }
     }
 
     /// Whether the check receives the messages in flight.
@@ -423,6 +436,8 @@ pub struct Goal<P: Protocol> {
     /// The description, such as "A leader is elected."
     pub sentence: &'static str,
     pub(crate) sign: Sign<P>,
+    /// The user's predicate. A checkpoint vouches only for the one that was checked.
+    pub(crate) predicate: FunctionId,
 }
 
 /// The predicate of a goal.
@@ -450,13 +465,23 @@ impl<P: Protocol> Debug for Sign<P> {
 }
 
 impl<P: Protocol> Goal<P> {
+    /// Creates a goal. `address` is that of the user's predicate.
+    pub(super) fn of(
+        name: &'static str,
+        sentence: &'static str,
+        sign: Sign<P>,
+        address: usize,
+    ) -> Goal<P> {
+        Goal { name, sentence, sign, predicate: FunctionId::at(address) }
+    }
+
     /// Creates a goal that is reached when `reached` holds for the nodes together.
     pub fn nodes(
         name: &'static str,
         sentence: &'static str,
         reached: fn(&P, &Nodes<P>) -> bool,
     ) -> Goal<P> {
-        Goal { name, sentence, sign: Sign::Nodes(Arc::new(reached)) }
+        Goal::of(name, sentence, Sign::Nodes(Arc::new(reached)), reached as usize)
     }
 
     /// Creates a goal that is reached when `reached` holds for an input, event, crash or restart.
@@ -465,7 +490,7 @@ impl<P: Protocol> Goal<P> {
         sentence: &'static str,
         reached: fn(&P, &Observed<'_, P>) -> bool,
     ) -> Goal<P> {
-        Goal { name, sentence, sign: Sign::Seen(Arc::new(reached)) }
+        Goal::of(name, sentence, Sign::Seen(Arc::new(reached)), reached as usize)
     }
 
     /// Creates a goal that is reached when some node emits a matching event: `|event|
@@ -479,7 +504,7 @@ impl<P: Protocol> Goal<P> {
             Observed::Event { event, .. } => reached(event),
             Observed::Input { .. } | Observed::Crash { .. } | Observed::Restart { .. } => false,
         };
-        Goal { name, sentence, sign: Sign::Seen(Arc::new(seen)) }
+        Goal::of(name, sentence, Sign::Seen(Arc::new(seen)), reached as usize)
     }
 
     /// Creates a goal that is reached when some node matches, whether it is up or down: `|node|
@@ -490,7 +515,7 @@ impl<P: Protocol> Goal<P> {
         reached: fn(&Node<P>) -> bool,
     ) -> Goal<P> {
         let shows = move |_: &P, nodes: &Nodes<P>| nodes.iter().any(|node| reached(node));
-        Goal { name, sentence, sign: Sign::Nodes(Arc::new(shows)) }
+        Goal::of(name, sentence, Sign::Nodes(Arc::new(shows)), reached as usize)
     }
 
     /// Lifts the goal to a protocol that [embeds](Embeds) this one.
@@ -505,7 +530,7 @@ impl<P: Protocol> Goal<P> {
                 }))
             }
         };
-        Goal { name: self.name, sentence: self.sentence, sign }
+        Goal { name: self.name, sentence: self.sentence, sign, predicate: self.predicate }
     }
 }
 
@@ -577,6 +602,10 @@ pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
     /// Observes an action of a transition system. Only [`RefinementKind::Actions`] needs this call.
     fn see_action(&mut self, _: &P::Timer) -> Held {
         Ok(())
+    }
+    /// Whether it has observed a visible action of a specification. Comparisons ignore this.
+    fn has_seen_action(&self) -> bool {
+        false
     }
 }
 
@@ -675,6 +704,9 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for Through<O, P> {
     }
     fn see_action(&mut self, action: &O::Timer) -> Held {
         O::timer_in(action).map_or(Ok(()), |action| self.monitor.see_action(&action))
+    }
+    fn has_seen_action(&self) -> bool {
+        self.monitor.has_seen_action()
     }
     fn as_any(&self) -> &dyn Any {
         self

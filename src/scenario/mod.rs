@@ -15,6 +15,7 @@ pub(crate) mod budget;
 pub(crate) mod calm;
 mod deprecated;
 pub(crate) mod document;
+pub(crate) mod function_id;
 pub(crate) mod incremental;
 pub(crate) mod invariant;
 pub(crate) mod liars;
@@ -569,6 +570,7 @@ impl<P: Protocol> Scenario<P> {
         };
         let mut out = Outbox::new(self.nodes);
         out.keeps_lengths = self.lengths_told || self.invariants.iter().any(is_timed);
+        out.constraint = self.constraint_predicate();
         out
     }
 

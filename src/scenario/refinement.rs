@@ -9,7 +9,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use splitbrain_invariants::{Held, broken};
 
@@ -82,7 +82,7 @@ impl<P: Protocol, S: Transitions> Mapping<P, S> {
         Mapping::of(MappingForm::Monitor(Box::new(move |spec| {
             Box::new(StateMapping {
                 kind,
-                spec: Arc::new(spec),
+                spec: Specification::new(spec),
                 history,
                 record,
                 map: Arc::new(map),
@@ -93,7 +93,8 @@ impl<P: Protocol, S: Transitions> Mapping<P, S> {
     fn of_traces(visible: Visible<P, S>, is_visible: fn(&S::Action) -> bool) -> Self {
         Mapping::of(MappingForm::Monitor(Box::new(move |spec| {
             let possible = with_hidden_steps(&spec, is_visible, spec.first());
-            Box::new(TraceInclusion { spec: Arc::new(spec), visible, is_visible, possible })
+            let spec = Arc::new(spec);
+            Box::new(TraceInclusion { spec, visible, is_visible, possible, has_seen_action: false })
         })))
     }
 
@@ -195,8 +196,8 @@ impl<P: Protocol> Scenario<P> {
     /// step must map to one step of `spec`, or leave the mapped state unchanged. With
     /// [`Mapping::events`], the visible events must form a trace of `spec`.
     ///
-    /// Exploration, simulation, shrinking and replay all check it. If no step ever changes the
-    /// state of the specification, the verdict is vacuous. A verdict that says "safety only" does
+    /// Exploration, simulation, shrinking and replay all check it. If no step changes the mapped
+    /// state, or none is visible, the verdict is vacuous. A verdict that says "safety only" does
     /// not cover the specification's [fairness](Transitions::fairness).
     ///
     /// ```
@@ -259,6 +260,11 @@ pub(crate) trait AbstractState: Any + Send + Sync {
     fn check_initial(&self) -> Held;
     /// Checks that one step leads from this state to `next`.
     fn check_step(&self, next: &dyn AbstractState) -> Held;
+    /// Whether [`check_step`](Self::check_step) may read what `same` ignores, like a predicate on
+    /// the steps of a system with a view. It must then see every step, even one between equal states.
+    fn sees_every_step(&self) -> bool {
+        false
+    }
     fn same(&self, other: &dyn AbstractState) -> bool;
     fn digest(&self, hasher: &mut dyn Hasher);
 }
@@ -277,8 +283,21 @@ impl Hash for dyn AbstractState {
     }
 }
 
+/// The specification of a mapping of states.
+pub(super) struct Specification<S: Transitions> {
+    pub(super) system: S,
+    /// Its initial states, once they are needed.
+    initial: OnceLock<BTreeSet<S::State>>,
+}
+
+impl<S: Transitions> Specification<S> {
+    pub(super) fn new(system: S) -> Arc<Self> {
+        Arc::new(Specification { system, initial: OnceLock::new() })
+    }
+}
+
 struct SpecState<S: Transitions> {
-    spec: Arc<S>,
+    spec: Arc<Specification<S>>,
     state: S::State,
 }
 
@@ -290,10 +309,11 @@ impl<S: Transitions> SpecState<S> {
 
 impl<S: Transitions> AbstractState for SpecState<S> {
     fn check_initial(&self) -> Held {
-        let (state, initial) = (&self.state, self.spec.first());
-        if initial.contains(state) {
+        let (state, Specification { system, initial }) = (&self.state, &*self.spec);
+        if initial.get_or_init(|| system.first().into_iter().collect()).contains(state) {
             return Ok(());
         }
+        let initial = system.first();
         let initial = initial.iter().map(|it| (format!("{it:?}"), format!("{it:?}")));
         broken(format!(
             "the initial state maps to {state:?}, which is not an initial state of the \
@@ -304,12 +324,12 @@ impl<S: Transitions> AbstractState for SpecState<S> {
 
     fn check_step(&self, next: &dyn AbstractState) -> Held {
         let (before, after) = (&self.state, Self::state_in(next));
-        let steps = self.spec.successors(before);
+        let steps = self.spec.system.successors(before);
         if steps.iter().any(|(_, allowed)| allowed == after) {
             return Ok(());
         }
         let steps = steps.iter().filter(|(_, next)| next != before).map(|(action, next)| {
-            (format!("{next:?}"), format!("{} to {next:?}", self.spec.in_words(action)))
+            (format!("{next:?}"), format!("{} to {next:?}", self.spec.system.in_words(action)))
         });
         broken(format!(
             "the last step changes the abstract state from {before:?} to {after:?}, which the \
@@ -333,7 +353,7 @@ type MapsWorld<P, H, T> = dyn Fn(&P, &World<P>, &H) -> T + Send + Sync;
 #[derive(Clone)]
 struct StateMapping<P: Protocol, S: Transitions, H> {
     kind: RefinementKind,
-    spec: Arc<S>,
+    spec: Arc<Specification<S>>,
     history: H,
     record: fn(&mut H, &Observed<'_, P>),
     map: Arc<MapsWorld<P, H, S::State>>,
@@ -397,6 +417,8 @@ struct TraceInclusion<P: Protocol, S: Transitions> {
     is_visible: fn(&S::Action) -> bool,
     /// The states that the specification may be in after the visible actions so far.
     possible: Arc<BTreeSet<S::State>>,
+    /// Whether there was a visible action. One need not change `possible`.
+    has_seen_action: bool,
 }
 
 /// The most states that trace inclusion tracks at once.
@@ -442,6 +464,7 @@ impl<P: Protocol, S: Transitions> TraceInclusion<P, S> {
             return broken(self.refusal(action));
         }
         self.possible = with_hidden_steps(&*self.spec, self.is_visible, next);
+        self.has_seen_action = true;
         Ok(())
     }
 
@@ -479,6 +502,9 @@ impl<P: Protocol, S: Transitions> Monitor<P> for TraceInclusion<P, S> {
     fn see_action(&mut self, action: &P::Timer) -> Held {
         let Visible::Actions(action_of) = self.visible else { return Ok(()) };
         action_of(action).map_or(Ok(()), |action| self.take(&action))
+    }
+    fn has_seen_action(&self) -> bool {
+        self.has_seen_action
     }
     fn copied(&self) -> Box<dyn Monitor<P>> {
         Box::new(self.clone())

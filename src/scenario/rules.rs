@@ -3,6 +3,7 @@
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
+pub use crate::protocol::cluster::Within;
 use crate::protocol::cluster::{Flight, Nodes, World};
 use crate::protocol::node::Node;
 use crate::protocol::time::{Span, Units};
@@ -150,25 +151,10 @@ pub struct Boundary<P: Protocol> {
     pub within: Within<P>,
 }
 
-/// The predicate of a state constraint.
-#[derive(Clone)]
-pub enum Within<P: Protocol> {
-    /// A predicate on the global state.
-    World(fn(&P, &World<P>) -> bool),
-    /// A predicate that must hold for every node. This is cheaper to explore.
-    Nodes(fn(&P, NodeId, &Node<P>) -> bool),
-}
-
 impl<P: Protocol> Boundary<P> {
     /// Returns whether `world` satisfies the constraint.
     pub fn includes(&self, protocol: &P, world: &World<P>) -> bool {
-        match self.within {
-            Within::World(within) => within(protocol, world),
-            Within::Nodes(within) => {
-                let nodes = world.nodes.iter().enumerate();
-                nodes.into_iter().all(|(at, node)| within(protocol, NodeId::at(at), node))
-            }
-        }
+        self.within.includes(protocol, world)
     }
 }
 
@@ -243,6 +229,11 @@ impl<P: Protocol> Scenario<P> {
             (Some(Offered::Nodes(offered)), None) => offered(&world.nodes, me, input),
             (Some(Offered::World(offered)), None) => offered(world, me, input),
         }
+    }
+
+    /// Returns the predicate of the state constraint, if there is one.
+    pub(crate) fn constraint_predicate(&self) -> Option<Within<P>> {
+        self.boundary.as_ref().map(|boundary| boundary.within.clone())
     }
 
     /// Whether `node` satisfies the per-node constraint, if there is one.

@@ -10,6 +10,9 @@ use crate::scenario::Scenario;
 use crate::scenario::invariant::{Goal, Invariant, Scope, Sign};
 use crate::scenario::storm::FaultKinds;
 
+/// The reason of a deadlock, before the state.
+pub(crate) const DEADLOCK: &str = "no action is enabled in ";
+
 impl<T: Transitions> Scenario<T> {
     /// Creates a scenario of a transition system. Its simulated runs have no faults: each step is a
     /// random enabled action.
@@ -26,10 +29,11 @@ impl<T: Transitions> Scenario<T> {
         sentence: &'static str,
         holds: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        self.holds(name, sentence, move |system, state| match holds(system, state) {
+        let check = move |system: &T, state: &T::State| match holds(system, state) {
             true => Ok(()),
             false => broken(format!("it is not so in {state:?}")),
-        })
+        };
+        self.invariant(of_states(name, sentence, check).calling(holds as usize))
     }
 
     /// Like [`always`](Scenario::always), but `check` gives a reason for a violation: `broken("the
@@ -40,17 +44,7 @@ impl<T: Transitions> Scenario<T> {
         sentence: &'static str,
         check: fn(&T, &T::State) -> Held,
     ) -> Scenario<T> {
-        self.holds(name, sentence, check)
-    }
-
-    fn holds(
-        self,
-        name: &'static str,
-        sentence: &'static str,
-        check: impl Fn(&T, &T::State) -> Held + Send + Sync + 'static,
-    ) -> Scenario<T> {
-        let scope = Scope::Node(Arc::new(move |system: &T, _, node| check(system, &node.state)));
-        self.invariant(Invariant::of(name, sentence, scope))
+        self.invariant(of_states(name, sentence, check).calling(check as usize))
     }
 
     /// Adds a goal: `reached` must return `true` in some reachable state.
@@ -60,17 +54,32 @@ impl<T: Transitions> Scenario<T> {
         sentence: &'static str,
         reached: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        let reached = move |system: &T, nodes: &Nodes<T>| reached(system, &nodes[0].state);
-        self.goal(Goal { name, sentence, sign: Sign::Nodes(Arc::new(reached)) })
+        let sign = move |system: &T, nodes: &Nodes<T>| reached(system, &nodes[0].state);
+        self.goal(Goal::of(name, sentence, Sign::Nodes(Arc::new(sign)), reached as usize))
     }
 
-    /// Adds the invariant `no-deadlock`: some action is enabled in every state.
+    /// Adds the invariant `no-deadlock`: some action is enabled in every state. As in TLC, states
+    /// outside the state constraint are exempt.
     ///
     /// If the system may terminate, use [`always`](Scenario::always) with [`Transitions::enabled`]
     /// instead.
     #[doc(alias = "CHECK_DEADLOCK")]
     pub fn never_deadlocks(self) -> Scenario<T> {
         let sentence = "Some action is enabled in every state.";
-        self.always("no-deadlock", sentence, |system, state| !system.enabled(state).is_empty())
+        let check = |system: &T, state: &T::State| match system.enabled(state).is_empty() {
+            true => broken(format!("{DEADLOCK}{state:?}")),
+            false => Ok(()),
+        };
+        let invariant = of_states("no-deadlock", sentence, check);
+        self.invariant(Invariant { only_within_constraint: true, ..invariant })
     }
+}
+
+fn of_states<T: Transitions>(
+    name: &'static str,
+    sentence: &'static str,
+    check: impl Fn(&T, &T::State) -> Held + Send + Sync + 'static,
+) -> Invariant<T> {
+    let scope = Scope::Node(Arc::new(move |system: &T, _, node| check(system, &node.state)));
+    Invariant::of(name, sentence, scope)
 }

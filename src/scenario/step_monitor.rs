@@ -8,17 +8,17 @@ use std::any::Any;
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use splitbrain_invariants::{Held, broken};
 
 use crate::protocol::Protocol;
 use crate::protocol::cluster::World;
-use crate::protocol::transitions::Transitions;
 use crate::protocol::transitions::fair_actions::Fairness;
+use crate::protocol::transitions::{Transitions, merged_successors};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{Invariant, Monitor, Observed, Scope};
-use crate::scenario::refinement::{AbstractState, RefinementKind};
+use crate::scenario::refinement::{AbstractState, RefinementKind, Specification};
 use crate::scenario::temporal::{Claim, ClaimForm, Claims, LivenessProperty, state_of};
 
 impl<T: Transitions> Scenario<T> {
@@ -35,7 +35,8 @@ impl<T: Transitions> Scenario<T> {
         holds: fn(&T, &T::State, &T::State) -> bool,
     ) -> Scenario<T> {
         let map = move |system: &T, state: &T::State| -> Box<dyn AbstractState> {
-            Box::new(StateBeforeStep { system: system.clone(), state: state.clone(), holds })
+            let (system, state) = (system.clone(), state.clone());
+            Box::new(StateBeforeStep { system, state, holds, merged: OnceLock::new() })
         };
         let monitor = StepMonitor { map: Arc::new(map), fairness: None };
         self.invariant(Invariant::of(name, sentence, Scope::History(Box::new(monitor))))
@@ -47,6 +48,8 @@ struct StateBeforeStep<T: Transitions> {
     system: T,
     state: T::State,
     holds: fn(&T, &T::State, &T::State) -> bool,
+    /// The successors that no engine takes, because they equal another of the same action.
+    merged: OnceLock<Vec<T::State>>,
 }
 
 impl<T: Transitions> StateBeforeStep<T> {
@@ -62,10 +65,19 @@ impl<T: Transitions> AbstractState for StateBeforeStep<T> {
 
     fn check_step(&self, next: &dyn AbstractState) -> Held {
         let (before, after) = (&self.state, Self::state_in(next));
-        match (self.holds)(&self.system, before, after) {
-            true => Ok(()),
-            false => broken(format!("it is false of the step from {before:?} to {after:?}")),
+        let merged = self.merged.get_or_init(|| merged_successors(&self.system, before));
+        for after in std::iter::once(after).chain(merged.iter().filter(|it| *it == after)) {
+            // Under a view, only `Debug` shows whether a hidden part has changed.
+            let stutters = before == after && format!("{before:?}") == format!("{after:?}");
+            if !stutters && !(self.holds)(&self.system, before, after) {
+                return broken(format!("it is false of the step from {before:?} to {after:?}"));
+            }
         }
+        Ok(())
+    }
+
+    fn sees_every_step(&self) -> bool {
+        true
     }
 
     fn same(&self, other: &dyn AbstractState) -> bool {
@@ -92,10 +104,11 @@ impl<P: Protocol> StepMonitor<P> {
     pub(super) fn of_refinement<S: Transitions>(
         spec: S,
         map: fn(&P, &P::State) -> S::State,
-        wrap: fn(Arc<S>, S::State) -> Box<dyn AbstractState>,
+        wrap: fn(Arc<Specification<S>>, S::State) -> Box<dyn AbstractState>,
     ) -> StepMonitor<P> {
-        let spec = Arc::new(spec);
-        let fairness: Option<Arc<dyn LivenessProperty<P>>> = match spec.fairness().is_empty() {
+        let spec = Specification::new(spec);
+        let fairness: Option<Arc<dyn LivenessProperty<P>>> = match spec.system.fairness().is_empty()
+        {
             true => None,
             false => Some(Arc::new(SpecFairness { spec: Arc::clone(&spec), map })),
         };
@@ -144,13 +157,13 @@ impl<P: Protocol> Monitor<P> for StepMonitor<P> {
 
 /// The fairness conditions of a specification, as a liveness property of its implementation.
 struct SpecFairness<P: Protocol, S: Transitions> {
-    spec: Arc<S>,
+    spec: Arc<Specification<S>>,
     map: fn(&P, &P::State) -> S::State,
 }
 
 impl<P: Protocol, S: Transitions> LivenessProperty<P> for SpecFairness<P, S> {
     fn claims<'a>(&'a self, system: &'a P) -> Box<dyn Claims + 'a> {
-        let conditions = self.spec.fairness();
+        let conditions = self.spec.system.fairness();
         Box::new(SpecClaims { of: self, system, conditions, mapped: None, fair_steps: Vec::new() })
     }
 }
@@ -170,7 +183,7 @@ struct SpecClaims<'a, P: Protocol, S: Transitions> {
 
 impl<P: Protocol, S: Transitions> SpecClaims<'_, P, S> {
     fn list_fair_steps(&mut self, mapped: &S::State) {
-        let (spec, conditions) = (&self.of.spec, &self.conditions);
+        let (spec, conditions) = (&self.of.spec.system, &self.conditions);
         self.fair_steps.clear();
         // Listing the actions is much cheaper than evaluating their effects.
         let is_fair = |action| conditions.iter().any(|it| (it.includes)(mapped, action));

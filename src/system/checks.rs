@@ -124,6 +124,7 @@ fn says<P: Protocol>(
 ) -> Held {
     let (protocol, nodes) = (&scenario.protocol, &world.nodes);
     match (&invariant.scope, changed) {
+        _ if invariant.only_within_constraint && !scenario.includes(world) => Ok(()),
         (Scope::Node(check), Some(me)) => check(protocol, me, &nodes[me.index()]),
         (Scope::Node(check), None) => {
             scenario.node_ids().try_for_each(|me| check(protocol, me, &nodes[me.index()]))

@@ -60,7 +60,7 @@ pub(crate) fn can_try_all<P: Protocol>(scenario: &Scenario<P>) -> Result<(), Str
 
 /// Returns whether there are at most `most` combinations of initial choices.
 pub(crate) fn starts_in_at_most<P: Protocol>(scenario: &Scenario<P>, most: usize) -> bool {
-    let mut out = scenario.outbox();
+    let mut out = outbox_for_all_starts(scenario);
     let mut ways = 1_usize;
     for me in scenario.node_ids() {
         let mut of_node = 0;
@@ -77,10 +77,17 @@ pub(crate) fn starts_in_at_most<P: Protocol>(scenario: &Scenario<P>, most: usize
     ways <= most
 }
 
+/// Returns an outbox with which a transition system lists its initial states only once.
+fn outbox_for_all_starts<P: Protocol>(scenario: &Scenario<P>) -> Outbox<P> {
+    let mut out = scenario.outbox();
+    out.keeps_initial_states = scenario.protocol.as_transitions().is_some();
+    out
+}
+
 impl<P: Protocol> Start<P> {
     /// Returns the initial state of a trace. Unrecorded choices take the first alternative.
     pub(crate) fn of_trace(scenario: &Scenario<P>, trace: &[Step<P>]) -> Start<P> {
-        Start::choosing(scenario, taken_in(trace)).0
+        Start::choosing(scenario, taken_in(trace), &mut scenario.outbox()).0
     }
 
     /// Returns the initial state exactly as a trace records it. The error has the index of the
@@ -106,8 +113,9 @@ impl<P: Protocol> Start<P> {
         let mut taken = vec![Vec::new(); scenario.nodes];
         let mut found: Vec<Start<P>> = Vec::new();
         let mut known: BTreeMap<Situation<P>, usize> = BTreeMap::new();
+        let mut out = outbox_for_all_starts(scenario);
         loop {
-            let (start, next) = Start::choosing(scenario, |me| taken[me.index()].clone());
+            let (start, next) = Start::choosing(scenario, |me| taken[me.index()].clone(), &mut out);
             match known.get(&start.here) {
                 Some(&at) => {
                     let shown = &mut found[at].shown;
@@ -148,8 +156,8 @@ impl<P: Protocol> Start<P> {
     fn choosing(
         scenario: &Scenario<P>,
         taken: impl Fn(NodeId) -> Vec<u32>,
+        out: &mut Outbox<P>,
     ) -> (Start<P>, Option<(NodeId, Vec<u32>)>) {
-        let mut out = scenario.outbox();
         let mut watches = first_watches(scenario);
         let mut shown = Shown::default();
         let mut audience =
@@ -164,7 +172,7 @@ impl<P: Protocol> Start<P> {
                 next = Some((me, script));
             }
         };
-        let started = World::first(scenario, taken, &mut out, |me, node, out| {
+        let started = World::first(scenario, taken, out, |me, node, out| {
             note(me, out);
             audience.hear(me, node, out);
         });
@@ -174,7 +182,7 @@ impl<P: Protocol> Start<P> {
                 (world, None)
             }
             Err(panicked) => {
-                note(panicked.0, &out);
+                note(panicked.0, out);
                 (World { nodes: Vec::new(), mail: Vec::new() }, Some(panicked))
             }
         };

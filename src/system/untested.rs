@@ -2,7 +2,7 @@
 
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
-use crate::scenario::invariant::Watch;
+use crate::scenario::invariant::{InvariantKind, Watch};
 use crate::system::situation::first_watches;
 
 /// Tracks the monitors that are still in their initial state, by index among the history
@@ -21,11 +21,15 @@ impl<P: Protocol> Unmoved<P> {
         Unmoved { first, left }
     }
 
-    /// Removes the monitors that have left their initial state. A refinement mapping counts as
-    /// moved only when its abstract state changes, which [`remove`](Self::remove) records.
+    /// Removes the monitors that have left their initial state, or observed a visible action. A
+    /// refinement mapping counts as moved only when its abstract state changes, which
+    /// [`remove`](Self::remove) records.
     pub(crate) fn look(&mut self, watches: &[Watch<P>]) {
         let first = &self.first;
-        self.left.retain(|&at| watches[at] == first[at] || first[at].monitor.maps_states());
+        self.left.retain(|&at| {
+            !watches[at].monitor.has_seen_action()
+                && (watches[at] == first[at] || first[at].monitor.maps_states())
+        });
     }
 
     /// Removes these monitors.
@@ -50,6 +54,7 @@ pub(crate) fn untested<P: Protocol>(
     if scenario.goals.is_empty()
         && scenario.storm.progress.is_none()
         && !scenario.histories().any(refines)
+        && !scenario.has_invariant(InvariantKind::Temporal)
     {
         let hint =
             "there is no goal: a protocol that does nothing would pass, too (Scenario::goal)";

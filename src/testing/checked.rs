@@ -1,5 +1,6 @@
 //! Exploring or simulating a scenario in a test, and asserting on the result.
 
+use std::io::Write;
 use std::time::Duration;
 
 use crate::counterexample::Counterexample;
@@ -11,6 +12,7 @@ use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
 use crate::shrink::Effort;
 use crate::simulate::{Campaign, Tally, simulate};
+use crate::system::refinement::{CheckedBy, is_safety_only};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 use crate::testing::failure::failure_in_words;
 use crate::testing::memory::cores;
@@ -73,6 +75,8 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     scenario: Scenario<P>,
     system: String,
     untested: Vec<String>,
+    /// What a pass does not show of the properties that were asked for.
+    caveats: Vec<String>,
 }
 
 impl<P: Saved> Scenario<P> {
@@ -140,9 +144,14 @@ fn explored(scenario: &AnyScenario, time: Duration) -> Result<Checked, String> {
         depth: explored.depth(),
         ..Covered::default()
     };
+    let mut caveats = safety_only(scenario, CheckedBy::Exploration);
+    if explored.cuts_behaviours() {
+        let bounded = |name| format!("`{name}` holds only for the behaviours within the bounds");
+        caveats.extend(scenario.temporal_names(None).into_iter().map(bounded));
+    }
     let (verdict, untested) = (explored_verdict(scenario, &explored), explored.untested);
     let (system, scenario) = (scenario.headline(), scenario.clone());
-    Ok(Checked { verdict, covered, counterexample, scenario, system, untested })
+    Ok(Checked { verdict, covered, counterexample, scenario, system, untested, caveats })
 }
 
 fn simulated(
@@ -168,8 +177,14 @@ fn simulated(
             "; shrinking reached its time limit, so the counterexample may not be minimal",
         );
     }
-    let scenario = scenario.clone();
-    Ok(Checked { verdict, covered, counterexample, scenario, system, untested })
+    let (caveats, scenario) = (safety_only(scenario, CheckedBy::Simulation), scenario.clone());
+    Ok(Checked { verdict, covered, counterexample, scenario, system, untested, caveats })
+}
+
+/// Returns a caveat for each refinement of which the check shows only safety.
+fn safety_only(scenario: &AnyScenario, by: CheckedBy) -> Vec<String> {
+    let refinements = scenario.invariants.iter().filter(|it| is_safety_only(scenario, it, by));
+    refinements.map(|it| format!("`{}` holds for safety only", it.name)).collect()
 }
 
 impl AnyScenario {
@@ -199,14 +214,19 @@ impl Checked {
             (given.with_nodes(scenario.nodes), file.typed())
         };
         let counterexample = self.counterexample.map(typed);
-        let Checked { verdict, covered, system, untested, .. } = self;
-        Checked { verdict, covered, counterexample, scenario: given.clone(), system, untested }
+        let Checked { verdict, covered, system, untested, caveats, .. } = self;
+        let scenario = given.clone();
+        Checked { verdict, covered, counterexample, scenario, system, untested, caveats }
     }
 }
 
 impl<P: Saved> Checked<P> {
     /// Asserts that the check finished, no invariant was violated, and every goal was reached.
-    /// Notes on what may not have been exercised are printed, but do not fail the test.
+    /// The protocol's assumptions and notes on what may not have been exercised are printed, but do
+    /// not fail the test.
+    ///
+    /// If a bound cut behaviours off from a temporal property, or a refinement was checked for
+    /// safety only, one line says so even without `--nocapture`.
     ///
     /// # Panics
     /// If the verdict is violated, inconclusive or vacuous. For a violation, the message shows the
@@ -216,8 +236,16 @@ impl<P: Saved> Checked<P> {
     #[track_caller]
     pub fn assert_holds(&self) {
         if self.verdict.holds() {
+            let Scenario { name, protocol, .. } = &self.scenario;
             if !self.untested.is_empty() {
                 eprintln!("{}; note: {}", self.system, self.untested.join("\nnote: "));
+            } else if protocol.assumes().or_else(|| protocol.leaves_out()).is_some() {
+                eprintln!("{}", self.system);
+            }
+            if !self.caveats.is_empty() {
+                // `cargo test` captures `eprint!`, but not direct writes to stderr.
+                let line = format!("{name}: {}\n", self.caveats.join("; "));
+                let _ = std::io::stderr().write_all(line.as_bytes());
             }
             return;
         }

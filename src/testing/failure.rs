@@ -35,14 +35,15 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
         None => story.steps_in_words().join("\n"),
         Some(_) => story.to_text(),
     };
-    let _ = writeln!(text, "{trace}\n");
     // Tests of other bugs, settings or engines may share the name, and run at the same time.
     let (folder, stem) = (folder_for_found(), format!("{}-{}", file.scenario, file.invariant));
     let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
-    let path = match write_to_first_free((1..).map(|n| folder.join(name(n))), &file.text()) {
+    let paths = (1..).map(|n| folder.join(name(n)));
+    let path = match file.text().and_then(|json| write_to_first_free(paths, &json)) {
         Ok(path) => path,
-        Err(error) => return format!("{text}not saved: {error}\n"),
+        Err(error) => return format!("{text}{trace}\n\nnot saved: {error}\n"),
     };
+    let _ = writeln!(text, "{}\n", abridged(&trace));
     let (picture, page) = (path.with_extension("svg"), path.with_extension("html"));
     let mut files = vec![(&picture, story.to_svg())];
     files.extend(played(scenario, file).map(|played| (&page, played)));
@@ -65,6 +66,21 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
         Err(error) => writeln!(text, "not saved: {error}"),
     };
     text
+}
+
+/// The number of lines that a failure shows of each end of a long trace.
+const SHOWN_LINES: usize = 150;
+
+/// Leaves out the middle of a long trace that was saved.
+fn abridged(trace: &str) -> String {
+    let mut lines: Vec<&str> = trace.lines().collect();
+    let omitted = lines.len().saturating_sub(2 * SHOWN_LINES);
+    if omitted < SHOWN_LINES {
+        return trace.to_string();
+    }
+    let gap = format!("… {omitted} lines are omitted; the saved file has every step …");
+    lines.splice(SHOWN_LINES..SHOWN_LINES + omitted, [gap.as_str()]);
+    lines.join("\n")
 }
 
 /// The longest trace that gets an interactive page, which lists all possible steps at each point.

@@ -18,6 +18,8 @@ mod evidence;
 mod exploration;
 #[cfg(thorough)]
 mod exposed;
+#[cfg(thorough)]
+mod false_passes;
 mod faults;
 #[cfg(unix)]
 mod files;
@@ -28,6 +30,10 @@ mod injected;
 #[cfg(thorough)]
 mod interrupts;
 mod liars;
+#[cfg(thorough)]
+mod like_tlc;
+#[cfg(thorough)]
+mod liveness_bounds;
 #[cfg(thorough)]
 mod measures;
 #[cfg(thorough)]
@@ -45,6 +51,10 @@ mod puppet;
 #[cfg(thorough)]
 mod regressions;
 mod replays;
+#[cfg(thorough)]
+mod ring;
+#[cfg(thorough)]
+mod saved_values;
 #[cfg(thorough)]
 mod settling;
 #[cfg(thorough)]

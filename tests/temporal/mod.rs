@@ -134,9 +134,9 @@ fn a_property_that_nothing_tests_is_vacuous() {
         let from = |first: u8| {
             Temporal::leads_to(move |it| *it == first, |it| *it == 3).labelled(format!("{first}"))
         };
-        vec![from(1), from(5)]
+        vec![from(5), from(6)]
     });
-    assert_says(each.explore().verdict, "vacuous", "the left side of `p` for 5");
+    assert_says(each.explore().verdict, "vacuous", "the left side of `p`");
 }
 
 #[test]

@@ -16,7 +16,7 @@ use crate::arguments::{Bugs, ResourceLimits};
 use crate::print;
 use crate::print::bugs::{Explored, Row, Simulated};
 use crate::progress::{Stopwatch, Watch, interrupted};
-use crate::session::{Problem, Session};
+use crate::session::{Problem, Session, file_of};
 
 /// Finds every bug with both engines.
 pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, Problem> {
@@ -131,7 +131,7 @@ fn save(
     found: Option<&CounterexampleReport>,
 ) -> Result<(), Problem> {
     if let (Some(folder), Some(one)) = (&bugs.save, found) {
-        write_whole(&folder.join(format!("{}-{}.json", model.name(), bug.name)), &one.file)?;
+        write_whole(&folder.join(format!("{}-{}.json", model.name(), bug.name)), file_of(one)?)?;
     }
     Ok(())
 }

@@ -40,11 +40,12 @@ pub(super) fn check_log(
     drop(watch);
 
     let fits = followed.explained == followed.lines;
-    let saved = (!flags.saving.no_save && followed.steps > 0).then(|| {
-        let name =
-            super::file_name(model.name(), scenario, if fits { "followed" } else { "stopped" });
-        session.save_beside(&flags.saving.save, &name, "json", &followed.run)
-    });
+    let saved =
+        (!flags.saving.no_save && followed.steps > 0 && !followed.run.is_empty()).then(|| {
+            let name =
+                super::file_name(model.name(), scenario, if fits { "followed" } else { "stopped" });
+            session.save_beside(&flags.saving.save, &name, "json", &followed.run)
+        });
     let (saved, unsaved) = saved.transpose().map_or_else(|why| (None, Some(why)), |it| (it, None));
     let mut page = Page::new(session.colour);
     let (mood, sign) = match followed.verdict {
@@ -96,7 +97,7 @@ fn print_run(page: &mut Page, model: &dyn AnyModel, followed: &Followed) -> Resu
             page.headline(Mood::Plain, &format!("{whose} last steps"));
         }
         followed.last_steps.iter().for_each(|step| page.row_of(0, "", step));
-    } else if followed.steps > 0 {
+    } else if followed.steps > 0 && !followed.run.is_empty() {
         page.gap();
         page.block(&model.story(&followed.run, "the run")?.to_text());
     }

@@ -14,7 +14,7 @@ use crate::files::{is_standard, text_of};
 use crate::print::command::Command;
 use crate::print::{self, Page};
 use crate::progress::Watch;
-use crate::session::{Problem, Session};
+use crate::session::{Problem, Session, file_of};
 
 /// Shrinks a file, and saves the result next to it or to `--out`.
 pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, Problem> {
@@ -47,10 +47,10 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, P
     }
     let code = evidence.verdict().exit_code();
     if let Some(path) = &path {
-        write_whole(path, &report.counterexample.file)?;
+        write_whole(path, file_of(&report.counterexample)?)?;
     } else if !session.json {
         // With `--out -`, standard output must contain only the file.
-        session.say(&report.counterexample.file)?;
+        session.say(file_of(&report.counterexample)?)?;
         return Ok(code);
     }
     let path = path.map(|path| path.display().to_string());

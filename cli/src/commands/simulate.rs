@@ -34,7 +34,10 @@ pub(super) fn simulate(
     let scenario = match (&simulate.scenario, bug) {
         (Some(scenario), _) => scenario.as_str(),
         (None, Some(bug)) => bug.simulated.0,
-        (None, None) => model.first_for(Engine::Simulate)?.name,
+        (None, None) => {
+            let or_explored = |error| model.first_for(Engine::Explore).map_err(|_| error);
+            model.first_for(Engine::Simulate).or_else(or_explored)?.name
+        }
     };
     let request = asked.request(scenario, simulate.bug.as_deref());
     let only = simulate.only.as_deref();

@@ -10,10 +10,9 @@ use std::io::{self, Error, ErrorKind};
 use std::marker::PhantomData;
 
 use serde_json::Deserializer;
+use splitbrain::explicit::Explicit;
 use splitbrain::serde::Serialize;
 use splitbrain::serde::de::{DeserializeOwned, DeserializeSeed};
-
-use crate::explicit::Explicit;
 
 /// The name of the only field of the explicit form.
 const EXPLICIT: &str = "explicit_options";
@@ -38,10 +37,10 @@ where
     let is_same = |read: &T| {
         read == value || explicit(read).is_ok_and(|read| explicit(value).is_ok_and(|it| it == read))
     };
-    let plain = serde_json::to_string(&(label, value))?;
-    let why = match decode::<L, T>(plain.as_bytes()) {
-        Ok((_, read)) if is_same(&read) => return Ok(plain),
-        Ok((_, read)) => format!("would be read back as {read:?}"),
+    let plain = serde_json::to_string(&(label, value));
+    let why = match plain.and_then(|plain| Ok((decode::<L, T>(plain.as_bytes())?.1, plain))) {
+        Ok((read, plain)) if is_same(&read) => return Ok(plain),
+        Ok((read, _)) => format!("would be read back as {read:?}"),
         Err(error) => format!("could not be read back: {error}"),
     };
     let text = explicit(value)?;

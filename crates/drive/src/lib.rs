@@ -79,7 +79,6 @@
 
 #![warn(missing_docs)]
 
-mod explicit;
 mod file;
 mod json;
 mod links;

@@ -206,7 +206,7 @@ impl Suite {
     /// # Panics
     ///
     /// Panics with the step and the differing fields if a test fails. Also panics if nothing was
-    /// compared, or if generating the tests was stopped early.
+    /// compared, if generating the tests was stopped early, or if no test reaches one of the goals.
     #[track_caller]
     pub fn assert_passes<S: System>(&self, new: impl FnMut(&Test) -> S) {
         let found = self.replay(new);
@@ -216,7 +216,8 @@ impl Suite {
         }
         let omitted = self.stopped.iter().cloned().map(Omission::Stopped).collect();
         let covered = format!("only {} generated", many(self.tests.len(), "test"));
-        let verdict = Evidence { omitted, covered, ..Evidence::default() }.verdict();
+        let unreached = self.missed_goals.clone();
+        let verdict = Evidence { omitted, unreached, covered, ..Evidence::default() }.verdict();
         assert!(verdict.holds(), "{verdict}");
     }
 }

@@ -217,16 +217,16 @@ pub(crate) fn covering(
         .iter()
         .zip(1..)
         .map(|(run, number)| Test::of(number, &given[run.scenario], &run.steps));
+    let tests = tests.collect::<Result<_, _>>()?;
+    let is_reached = |goal: &&'static str| covered.contains(&&Case::Goal(goal));
+    let missed_goals = goals.iter().filter(|it| !is_reached(it)).map(|it| it.to_string()).collect();
     Ok(Covering {
-        suite: Suite { tests: tests.collect::<Result<_, _>>()?, stopped: stopped.clone() },
+        suite: Suite { tests, stopped: stopped.clone(), missed_goals },
         cases: covered.iter().filter(|case| !matches!(case, Case::Goal(_))).count(),
         arms: arms(&covered),
         late: late(&covered),
         skipped,
-        goals: goals
-            .iter()
-            .map(|goal| (goal.to_string(), covered.contains(&&Case::Goal(goal))))
-            .collect(),
+        goals: goals.iter().map(|goal| (goal.to_string(), is_reached(goal))).collect(),
         scenarios: searched,
         stopped,
     })

@@ -23,6 +23,9 @@ const VERSION: u32 = 1;
 /// The folders of a suite: its tests, and the same runs as replayable traces.
 const TESTS: &str = "tests";
 const RUNS: &str = "runs";
+/// The file that lists the goals which no test reaches, one per line. It exists only if there are
+/// any.
+const MISSED_GOALS: &str = "missed-goals.txt";
 
 /// A suite of tests generated from a model.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -32,6 +35,8 @@ pub struct Suite {
     pub tests: Vec<Test>,
     /// Why generating the tests ended early, if it did. Such a suite cannot pass or be saved.
     pub(super) stopped: Option<String>,
+    /// The goals that no test reaches. Such a suite cannot pass.
+    pub(super) missed_goals: Vec<String>,
 }
 
 /// One run of the model, as a sequence of stimuli and expected responses.
@@ -53,7 +58,7 @@ pub struct Test {
     pub protocol: Json,
     /// The steps. Each node starts before anything else happens.
     pub steps: Vec<TestStep>,
-    /// The run as a trace file. Empty if the test was loaded.
+    /// The run as a trace file. Empty if the test was loaded, or the trace cannot be saved.
     #[serde(skip)]
     run: String,
 }
@@ -85,6 +90,7 @@ impl Test {
     ) -> Result<Test, String> {
         let protocol = scenario.protocol.files().write_protocol(&scenario.protocol);
         let (by, short) = (FoundBy::Explore, Minimality::AsFound);
+        let file = Counterexample::new(scenario, run.to_vec(), Violation::none(), by, short);
         Ok(Test {
             format: FORMAT.to_string(),
             version: VERSION,
@@ -96,7 +102,7 @@ impl Test {
                 .and_then(|it| serde_json::from_str(&it))
                 .map_err(|it| it.to_string())?,
             steps: exchanges(scenario, run)?,
-            run: Counterexample::new(scenario, run.to_vec(), Violation::none(), by, short).text(),
+            run: file.text().unwrap_or_default(),
         })
     }
 
@@ -152,7 +158,7 @@ impl Suite {
     /// The folder has no tests, or a file is not a valid test.
     #[inline]
     pub fn load(folder: impl AsRef<Path>) -> Result<Suite, FileError> {
-        let folder = folder.as_ref().join(TESTS);
+        let (folder, missed) = (folder.as_ref().join(TESTS), folder.as_ref().join(MISSED_GOALS));
         let files = numbered(&folder)
             .map_err(|source| FileError::Unreadable { path: folder.clone(), source })?;
         if files.is_empty() {
@@ -160,11 +166,14 @@ impl Suite {
             return Err(FileError::Unknown { place: folder.display().to_string(), why });
         }
         let tests = files.iter().map(|path| Test::load(path)).collect::<Result<_, _>>()?;
-        Ok(Suite { tests, stopped: None })
+        let missed = if missed.exists() { read(&missed)? } else { String::new() };
+        let missed_goals = missed.lines().map(str::to_string).collect();
+        Ok(Suite { tests, stopped: None, missed_goals })
     }
 
-    /// Writes each test as `tests/001.json` and so on, and its trace as `runs/001.json`. An earlier
-    /// suite in the folder is removed.
+    /// Writes each test as `tests/001.json` and so on, and its trace as `runs/001.json`. Goals
+    /// that no test reaches are listed in `missed-goals.txt`. An earlier suite in the folder is
+    /// removed.
     ///
     /// # Errors
     ///
@@ -192,6 +201,12 @@ impl Suite {
             self.tests.iter().any(|test| path.file_stem().is_some_and(|it| *it == *test.name))
         };
         for path in own.into_iter().filter(|path| path.exists() && !stays(path)) {
+            std::fs::remove_file(&path).map_err(|source| FileError::Unwritable { path, source })?;
+        }
+        let path = folder.as_ref().join(MISSED_GOALS);
+        if !self.missed_goals.is_empty() {
+            write_whole(&path, &(self.missed_goals.join("\n") + "\n"))?;
+        } else if path.exists() {
             std::fs::remove_file(&path).map_err(|source| FileError::Unwritable { path, source })?;
         }
         for test in &self.tests {

@@ -214,7 +214,7 @@ fn search(
         advice,
         notes,
         last_steps: last_steps.map(|it| log.in_names(&step_in_words(&it.step))).collect(),
-        run: file.text(),
+        run: file.text().unwrap_or_default(),
     };
     let shadowed =
         inserted(follower.lines.ambiguous.intersection(&follower.views.shadowed).cloned());

@@ -6,8 +6,10 @@
 //! - `state_graph` stores the graph.
 //! - `components` finds the fair components.
 //! - `shortest_lasso` builds the counterexample.
+//! - `separate_search` checks the properties if other invariants need the general search.
 
 mod components;
+pub(super) mod separate_search;
 mod shortest_lasso;
 pub(super) mod state_graph;
 
@@ -26,8 +28,8 @@ use crate::verdict::{Evidence, Omission};
 /// Asks whether the check may go on. The error is the reason to stop.
 pub(super) type Poll<'a> = dyn FnMut() -> Result<(), String> + 'a;
 
-/// The most fairness conditions that a verdict names.
-const NAMED: usize = 6;
+/// The most fairness conditions that a verdict names. Of more, it names half as many.
+const MOST_NAMED: usize = 12;
 
 /// The graph of a search, and the properties to check on it.
 pub(super) struct LivenessCheck<'a> {
@@ -49,7 +51,8 @@ pub(super) enum GraphExtent {
 
 /// The result for one property.
 pub(super) enum LivenessAnswer {
-    Holds,
+    /// It holds. The note names the formulas that hold only because their left side never does.
+    Holds(Option<String>),
     /// The first state of a lasso, and each step as its index among the steps of its state.
     Violated(usize, Vec<usize>),
     /// What was never reached.
@@ -159,10 +162,16 @@ impl<'a> LivenessCheck<'a> {
             ))
         } else if claims().next().is_none() {
             LivenessAnswer::Vacuous(format!("any formula of `{name}`, because it has none"))
-        } else if let Some(claim) = claims().find(|claim| self.is_never_requested(claim)) {
-            LivenessAnswer::Vacuous(format!("the left side of `{name}`{}", parameters(claim)))
         } else {
-            LivenessAnswer::Holds
+            let idle: Vec<_> = claims().filter(|claim| self.is_never_requested(claim)).collect();
+            match idle.len() == claims().count() {
+                true => LivenessAnswer::Vacuous(format!("the left side of `{name}`")),
+                false => LivenessAnswer::Holds(idle.first().map(|first| {
+                    let (first, all) = (parameters(first), claims().count());
+                    let count = format!("{} of {all} formulas", idle.len());
+                    format!("the left side of `{name}` never holds{first} ({count})")
+                })),
+            }
         })
     }
 
@@ -175,8 +184,9 @@ impl<'a> LivenessCheck<'a> {
     /// Describes the assumptions under which the named properties hold.
     pub(super) fn covered(&self, names: &[&str], extent: GraphExtent) -> String {
         let fair = &self.labeller.fair;
-        let mut named: Vec<String> = fair.iter().take(NAMED).map(ToString::to_string).collect();
-        named.extend((fair.len() > NAMED).then(|| format!("and {} more", fair.len() - NAMED)));
+        let shown = if fair.len() > MOST_NAMED { MOST_NAMED / 2 } else { fair.len() };
+        let mut named: Vec<String> = fair.iter().take(shown).map(ToString::to_string).collect();
+        named.extend((fair.len() > shown).then(|| format!("and {} more", fair.len() - shown)));
         let fairness = match fair.len() {
             0 => "without fairness".to_string(),
             _ => format!("under {}", named.join(", ")),
@@ -204,21 +214,24 @@ pub(super) struct LivenessFindings {
     /// The properties without an answer, each with the reason.
     pub(super) unknown: Vec<(&'static str, String)>,
     pub(super) unreached: Vec<String>,
+    /// Notes on formulas that hold vacuously.
+    pub(super) untested: Vec<String>,
     /// The end of the verdict's description of what was covered.
     pub(super) covered: String,
 }
 
 impl LivenessFindings {
     /// Completes the evidence of an exhaustive search. Each property in `asked` that it has not
-    /// answered is an omission.
-    pub(super) fn add_to(&self, evidence: &mut Evidence, asked: &[&'static str]) {
-        const OTHER_SEARCH: &str = "only the search for transition systems checks it, and that \
-            does not run with the reference search, coverage, declared \
-            symmetry, waypoints, faults, clocks, timer bounds, convergence, or other \
-            history invariants than `Mapping::state` and `always_step`";
+    /// answered is an omission, for the reason `why_skipped`.
+    pub(super) fn add_to(
+        &self,
+        evidence: &mut Evidence,
+        asked: &[&'static str],
+        why_skipped: &str,
+    ) {
         let skipped = asked.iter().filter(|name| !self.answered.contains(name));
         let unknown = self.unknown.iter().map(|(name, why)| (name, why.as_str()));
-        for (name, why) in unknown.chain(skipped.map(|name| (name, OTHER_SEARCH))) {
+        for (name, why) in unknown.chain(skipped.map(|name| (name, why_skipped))) {
             evidence.omitted.push(Omission::liveness(name, why));
         }
         evidence.unreached.extend_from_slice(&self.unreached);

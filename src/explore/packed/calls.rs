@@ -208,7 +208,8 @@ impl Values<'_> {
             let threads = threads.for_items(pairs.len(), PARALLEL_FROM);
             let results =
                 parallel::map("monitors", threads, pairs.len(), &|nth| self.observe(pairs[nth]));
-            for (&(watches, observed), after) in pairs.iter().zip(results) {
+            for (&(watches, observed), (after, with_actions)) in pairs.iter().zip(results) {
+                self.with_actions.extend(with_actions);
                 let after = self.watch(tables, after);
                 tables.observations.put(watches, observed, after);
             }
@@ -216,8 +217,9 @@ impl Values<'_> {
         orbits.iter().try_for_each(|pairs| self.learn_from_observations(tables, pairs))
     }
 
-    /// Returns the monitors after an observation.
-    fn observe(&self, (watches, observed): (u32, u32)) -> Lookup<Arc<Vec<AnyWatch>>> {
+    /// Returns the monitors after an observation, and the indices of those that have now observed a
+    /// visible action.
+    fn observe(&self, (watches, observed): (u32, u32)) -> (Lookup<Arc<Vec<AnyWatch>>>, Vec<usize>) {
         let Observation { node, act, events, local } = self.observations[observed].clone();
         let mut after = self.watches[watches].as_ref().clone();
         let mut out = self.scenario.outbox();
@@ -229,6 +231,9 @@ impl Values<'_> {
         let state = self.places[node.index()].local(local);
         Audience::new(&self.scenario.protocol, &[], &mut after, &mut Shown::default())
             .attend(&step, state, &out);
-        self.watches.look_up(Arc::new(after))
+        let is_new =
+            |at: &usize| after[*at].monitor.has_seen_action() && !self.with_actions.contains(at);
+        let with_actions = (0..after.len()).filter(is_new).collect();
+        (self.watches.look_up(Arc::new(after)), with_actions)
     }
 }

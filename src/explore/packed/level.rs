@@ -498,10 +498,8 @@ impl Core<'_> {
     }
 
     pub(super) fn out_of_memory(&self) -> String {
-        match self.limits.bytes {
-            Some(most) => format!("out of memory: the search may take {} MiB", most >> 20),
-            None => "too many states for 32-bit state numbers".to_string(),
-        }
+        let why = self.limits.out_of_memory(usize::MAX);
+        why.unwrap_or_else(|| "too many states for 32-bit state numbers".to_string())
     }
 
     /// Reports progress, with `waiting` as the frontier. Returns the observer's reason to end the

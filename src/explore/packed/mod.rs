@@ -65,6 +65,7 @@ use crate::explore::{DeadMail, Exploration, Limits, reference};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::scenario::invariant::DETERMINISTIC;
+use crate::scenario::refinement::RefinementKind;
 use crate::system::replay::replay;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::{Omission, Verdict};
@@ -119,6 +120,13 @@ fn once(
         Err(why) => {
             let mut explored = reference::explore(scenario, limits, observer)?;
             explored.searched.fallback = Some(why);
+            if limits.coverage && scenario.has_refinement(RefinementKind::State) {
+                // Only the packed search collects coverage, which those checks do not affect.
+                let mut rest = scenario.clone();
+                rest.invariants.retain(|it| it.refinement() != Some(RefinementKind::State));
+                let limits = Limits { states: Some(explored.states + 1), ..limits.clone() };
+                explored.coverage = once(&rest, &limits, observer)?.coverage;
+            }
             return Ok(explored);
         }
     };

@@ -55,6 +55,10 @@ impl<'a> Search<'a> for Packed<'a> {
         if scenario.maps_states() && limits.needs_keys() {
             return Err("a refinement mapping is checked in a single process".to_string());
         }
+        // It replaces a state with an equal one, which may differ in a part that `Eq` ignores.
+        if scenario.has_refinement(RefinementKind::State) {
+            return Err("a check reads the states of a transition system's steps".to_string());
+        }
         let discards = !limits.full && must_stay(scenario).is_none();
         let (mut values, mut tables) = Values::new(scenario, discards);
         let mut findings = Findings::new(scenario);
@@ -147,6 +151,10 @@ impl<'a> Search<'a> for Packed<'a> {
         self.core.all_states()
     }
 
+    fn bytes(&self) -> usize {
+        self.core.stored().bytes + self.core.bytes() + self.values.bytes()
+    }
+
     fn worlds(&self, with_messages: bool, show: &mut Show<'_>) -> Result<(), String> {
         self.core.each_world(with_messages, &mut |start, ids| {
             show(start, &self.values.situation(ids, true).world)
@@ -157,6 +165,7 @@ impl<'a> Search<'a> for Packed<'a> {
         let values = &self.values;
         let mut unmoved = Unmoved::first(self.scenario);
         values.watches.iter().for_each(|watches| unmoved.look(watches));
+        unmoved.remove(&values.with_actions);
         unmoved.remove(self.core.step_check.as_ref().map_or(&[], |check| &check.moved));
         self.core.findings.unmoved = unmoved.left;
         self.core.findings.came_to_rest = self.core.checked_parts.came_to_rest;

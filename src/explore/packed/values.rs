@@ -34,6 +34,8 @@ pub(super) struct Values<'a> {
     /// Budget usage, each with the panic that ended the run, if any.
     pub(super) ledgers: Interned<BudgetOrPanic>,
     pub(super) watches: Interned<Arc<Vec<AnyWatch>>>,
+    /// The indices of the monitors that have observed a visible action.
+    pub(super) with_actions: Vec<usize>,
     pub(super) costs: Interned<Cost>,
     /// By cost: the step that is charged, if any.
     charged_for: Vec<Option<AnyStep>>,
@@ -144,6 +146,7 @@ impl<'a> Values<'a> {
             calls: scenario.node_ids().map(|_| Calls::new()).collect(),
             ledgers: Interned::default(),
             watches: Interned::default(),
+            with_actions: Vec::new(),
             costs: Interned::default(),
             charged_for: Vec::new(),
             observations: Interned::default(),

@@ -11,7 +11,9 @@ pub(crate) mod state_expander;
 pub(crate) mod storage;
 pub(crate) mod stored_states;
 
-use crate::protocol::node::Node;
+use crate::protocol::cluster::World;
+use crate::protocol::node::{Node, asked};
+use crate::protocol::shared::Shared;
 use crate::protocol::time::Span;
 use crate::protocol::transitions::fair_actions::Fairness;
 use crate::protocol::transitions::state_expander::{StateExpander, TypedExpander};
@@ -44,9 +46,6 @@ pub trait Transitions: Data {
     const STORAGE: StateStorage<Self::State> = StateStorage::WHOLE;
 
     /// Returns the initial states, like `Init` in TLA+.
-    ///
-    /// It is called once for each initial state. If there are many thousands, start from one state
-    /// and let an action choose.
     #[doc(alias("Init", "init_states"))]
     fn first(&self) -> Vec<Self::State>;
 
@@ -191,8 +190,13 @@ impl<T: Transitions> Protocol for T {
     type Event = Nothing;
 
     fn start(&self, out: &mut Outbox<Self>) -> T::State {
-        let state = one_of(self.first(), out);
-        self.enabled(&state).into_iter().for_each(|action| out.set_timer(action, SOON));
+        let initial = out.initial_states.take().unwrap_or_else(|| self.first());
+        assert!(!initial.is_empty(), "`Transitions::first` returns no initial state");
+        let state = initial[one_of(initial.len(), out)].clone();
+        out.initial_states = out.keeps_initial_states.then_some(initial);
+        enabled_on_entry(self, &state, out)
+            .into_iter()
+            .for_each(|action| out.set_timer(action, SOON));
         state
     }
 
@@ -204,8 +208,8 @@ impl<T: Transitions> Protocol for T {
         let mut states = Vec::new();
         let taken = ActionsTaken::One(&action, &mut states);
         let before = Enabled::collect(self, state, taken, Vec::new());
-        *state = one_of(states, out);
-        let after = self.enabled(state);
+        *state = states.swap_remove(one_of(states.len(), out));
+        let after = enabled_on_entry(self, state, out);
         for (action, _) in before {
             if after.binary_search(&action).is_err() {
                 out.cancel_timer(action);
@@ -223,11 +227,46 @@ impl<T: Transitions> Protocol for T {
     }
 }
 
-/// Chooses one of the states. A single state records no choice.
-fn one_of<T: Transitions>(mut states: Vec<T::State>, out: &mut Outbox<T>) -> T::State {
-    let taken = match states.len() {
+/// Chooses the index of one of `states` states. A single state records no choice.
+fn one_of<T: Transitions>(states: usize, out: &mut Outbox<T>) -> usize {
+    match states {
         1 => 0,
         several => out.choose(several as u32) as usize,
-    };
-    states.swap_remove(taken)
+    }
+}
+
+/// Returns the actions that are enabled in a state that was just reached. As in TLC, `next` need
+/// not be defined outside the state constraint: if it panics there, no action is enabled.
+fn enabled_on_entry<T: Transitions>(
+    system: &T,
+    state: &T::State,
+    out: &Outbox<T>,
+) -> Vec<T::Action> {
+    if let Some(constraint) = &out.constraint {
+        if let Ok(actions) = asked(|| system.enabled(state)) {
+            return actions;
+        }
+        let node = Node { state: state.clone(), timers: Vec::new(), up: true, clock: out.clock() };
+        let world = World { nodes: vec![Shared::new(node)], mail: vec![Default::default()] };
+        if !constraint.includes(system, &world) {
+            return Vec::new();
+        }
+    }
+    system.enabled(state)
+}
+
+/// Returns the next states that [`Transitions::successors`] leaves out, because the same action
+/// leads to an equal one. They may still differ in a part that `Eq` ignores.
+pub(crate) fn merged_successors<T: Transitions>(system: &T, state: &T::State) -> Vec<T::State> {
+    let mut states = WholeDrafts::new();
+    let steps = Enabled::collect(system, state, ActionsTaken::Each(&mut states), Vec::new());
+    let mut merged = Vec::new();
+    for same_action in steps.chunk_by(|(one, _), (other, _)| one == other) {
+        let mut distinct = Vec::new();
+        for (_, draft) in same_action {
+            let next = states.take_draft(*draft);
+            if distinct.contains(&next) { merged.push(next) } else { distinct.push(next) }
+        }
+    }
+    merged
 }

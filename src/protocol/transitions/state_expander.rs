@@ -41,7 +41,8 @@ pub trait StateExpander {
     fn read_successor(&self, successor: usize, node: &mut dyn Any);
     /// Puts a state of a list into a node, and leaves its timers as they are.
     fn read(&self, list: &StateList, place: u32, node: &mut dyn Any);
-    /// Sets the timers of a node to the actions that are enabled in its state.
+    /// Sets the timers of a node to the actions that are enabled in its state. If `next` panics,
+    /// the node has none.
     fn set_timers(&mut self, node: &mut dyn Any);
     /// Moves a successor to the end of a list, and returns its hash.
     fn move_to(&mut self, successor: usize, list: &mut StateList) -> u32;
@@ -171,11 +172,11 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
 
     fn set_timers(&mut self, node: &mut dyn Any) {
         let Node { state, timers, .. } = node.downcast_mut::<Node<T>>().expect(OWN_NODE);
+        timers.clear();
         self.spare =
             Enabled::collect(self.system, state, ActionsTaken::None, take(&mut self.spare));
         self.spare.dedup_by(|(one, _), (other, _)| one == other);
         let delay = SOON.into();
-        timers.clear();
         timers.extend(self.spare.drain(..).map(|(action, _)| (action, delay)));
     }
 

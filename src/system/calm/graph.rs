@@ -19,6 +19,7 @@ use crate::scenario::calm::RecoveryRules;
 use crate::scenario::invariant::{OfNodes, held};
 use crate::system::calm::lookahead::{Batching, CachedStep, CachedTarget, Lookahead};
 use crate::system::calm::numbered::{InFlightFate, Key, NumberedParts, WorldStep};
+use crate::system::calm::{RecoveryLimit, RecoverySize};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyWorld};
 
 /// The target of a step, and whether a timer fires in it.
@@ -54,6 +55,15 @@ pub(super) struct RecoveryOrigin {
     pub(super) depth: u32,
 }
 
+/// What the invariant says of a state.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum RecoveryStatus {
+    Recovered,
+    NotYet,
+    /// The invariant panics, which ends the run as a violation.
+    Panics,
+}
+
 /// The limit that cut off a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum CutOff {
@@ -74,9 +84,11 @@ pub(super) struct Graph<'a> {
     pub(super) batching: Option<Batching>,
     pub(super) parts: NumberedParts<'a>,
     well: &'a OfNodes<AnyProtocol, Held>,
-    /// Whether the invariant holds, cached by the ids of the nodes.
-    pub(super) judged: IndexMap<Box<[u32]>, bool, FxBuildHasher>,
+    /// What the invariant says, cached by the ids of the nodes.
+    pub(super) judged: IndexMap<Box<[u32]>, RecoveryStatus, FxBuildHasher>,
     pub(super) worlds: IndexSet<Box<[u32]>, FxBuildHasher>,
+    /// The total size of the keys in `worlds`.
+    key_bytes: usize,
     /// The origins of the case that is being searched, by increasing depth.
     pub(super) origins: Vec<RecoveryOrigin>,
     /// The states to expand, by timeouts and messages in flight, each with the steps that led to
@@ -116,6 +128,7 @@ impl<'a> Graph<'a> {
             well,
             judged: IndexMap::default(),
             worlds: IndexSet::default(),
+            key_bytes: 0,
             origins: Vec::new(),
             frontier: BTreeMap::new(),
             ranges: Vec::new(),
@@ -147,7 +160,22 @@ impl<'a> Graph<'a> {
         self.is_merged.clear();
         self.absolute.clear();
         self.panics.clear();
-        (self.expanded, self.cut_off) = (0, None);
+        (self.expanded, self.key_bytes, self.cut_off) = (0, 0, None);
+    }
+
+    /// Returns the number of states, and the approximate memory of the graph and its analysis.
+    pub(super) fn size(&self) -> RecoverySize {
+        // An entry of an index with its allocation, and what the search and the analysis add.
+        const ENTRY: usize = 56;
+        const PER_STATE: usize = ENTRY + 64;
+        let (states, nodes) = (self.worlds.len(), self.parts.scenario.nodes);
+        let bytes = self.key_bytes
+            + states * PER_STATE
+            + self.judged.len() * (ENTRY + nodes * size_of::<u32>())
+            + size_of_val(&*self.edges)
+            + size_of_val(&*self.origins)
+            + self.parts.bytes();
+        RecoverySize { states, bytes }
     }
 
     /// Evaluates the invariant in a state.
@@ -156,14 +184,30 @@ impl<'a> Graph<'a> {
         held(asked(|| (self.well)(&self.parts.scenario.protocol, &nodes)))
     }
 
-    fn is_recovered(&mut self, key: &[u32]) -> bool {
+    /// Like [`wrong`](Self::wrong), but distinguishes a panic.
+    pub(super) fn status(&self, key: &[u32]) -> RecoveryStatus {
+        let nodes = self.parts.nodes(key);
+        match asked(|| (self.well)(&self.parts.scenario.protocol, &nodes)) {
+            Ok(Ok(())) => RecoveryStatus::Recovered,
+            Ok(Err(_)) => RecoveryStatus::NotYet,
+            Err(_) => RecoveryStatus::Panics,
+        }
+    }
+
+    /// Whether the invariant panics in a state of the graph.
+    fn invariant_panics(&self, world: u32) -> bool {
+        let nodes = &self.worlds[world as usize][..self.parts.scenario.nodes];
+        self.judged.get(nodes) == Some(&RecoveryStatus::Panics)
+    }
+
+    fn cached_status(&mut self, key: &[u32]) -> RecoveryStatus {
         let nodes = &key[..self.parts.scenario.nodes];
         if let Some(known) = self.judged.get(nodes) {
             return *known;
         }
-        let well = self.wrong(key).is_ok();
-        self.judged.insert(nodes.into(), well);
-        well
+        let status = self.status(key);
+        self.judged.insert(nodes.into(), status);
+        status
     }
 
     /// Returns the number of a state that is in the graph.
@@ -180,11 +224,11 @@ impl<'a> Graph<'a> {
             return Some(number as u32);
         }
         let normal = self.parts.normal(&key);
-        let is_recovered = self.is_recovered(&key);
-        if normal.as_ref().is_some_and(|normal| self.is_recovered(normal) != is_recovered) {
+        let status = self.cached_status(&key);
+        if normal.as_ref().is_some_and(|normal| self.cached_status(normal) != status) {
             self.parts.terms.invariant_differs();
         }
-        if is_recovered {
+        if status == RecoveryStatus::Recovered {
             return None;
         }
         let (in_flight, is_merged) = (self.parts.mail(&key).len(), normal.is_some());
@@ -196,6 +240,7 @@ impl<'a> Graph<'a> {
     fn insert(&mut self, key: Box<[u32]>, is_merged: bool, rank: (u16, usize), steps: u32) -> u32 {
         let (number, is_new) = self.worlds.insert_full(key);
         if is_new {
+            self.key_bytes += size_of_val(&*self.worlds[number]);
             self.ranges.push(UNEXPANDED);
             self.is_merged.push(false);
             self.frontier.entry(rank).or_default().push_back((number as u32, steps));
@@ -212,7 +257,7 @@ impl<'a> Graph<'a> {
         fate: InFlightFate,
     ) {
         let nodes = self.parts.number_nodes(world);
-        if self.is_recovered(&nodes) {
+        if self.cached_status(&nodes) == RecoveryStatus::Recovered {
             return;
         }
         let (mut key, known) = (self.parts.begin(world, fate), self.worlds.len());
@@ -227,14 +272,14 @@ impl<'a> Graph<'a> {
         self.frontier.is_empty()
     }
 
-    /// Expands up to `count` states. `limit` is called periodically with the number of states.
+    /// Expands up to `count` states. `limit` is called periodically.
     ///
     /// # Errors
     /// Returns the reason for which `limit` ended the search.
     pub(super) fn expand(
         &mut self,
         count: usize,
-        limit: &mut dyn FnMut(usize) -> Option<String>,
+        limit: &mut RecoveryLimit<'_>,
     ) -> Result<(), String> {
         let (end, mut batch, mut lookahead) =
             (self.expanded + count, Vec::new(), Lookahead::default());
@@ -247,13 +292,17 @@ impl<'a> Graph<'a> {
                     break;
                 }
                 if self.expanded.is_multiple_of(1_024) {
-                    limit(self.worlds.len()).map_or(Ok(()), Err)?;
+                    limit(self.size()).map_or(Ok(()), Err)?;
                 }
                 if self.edges.len().max(self.worlds.len()) > CAPACITY {
                     return Err("the recovery search has more states than it can index".to_string());
                 }
                 interrupt::poll();
                 self.expanded += 1;
+                if self.invariant_panics(from.world) {
+                    self.ranges[from.world as usize] = 0..0;
+                    continue;
+                }
                 if let Some(limit) = self.cuts_off(from) {
                     self.cut_off.get_or_insert(limit);
                     continue;
@@ -321,8 +370,8 @@ impl<'a> Graph<'a> {
             if step.is_absolute {
                 self.absolute.push(from.world);
             }
-            for (nodes, is_recovered) in step.judged.drain(..) {
-                self.judged.entry(nodes).or_insert(is_recovered);
+            for (nodes, status) in step.judged.drain(..) {
+                self.judged.entry(nodes).or_insert(status);
             }
             let to = match &mut step.target {
                 CachedTarget::Recovered => None,
@@ -390,7 +439,7 @@ impl<'a> Graph<'a> {
         self.edges.get(start as usize..end as usize).unwrap_or_default()
     }
 
-    /// Whether a run can end in a state: no step is enabled, or a handler panics.
+    /// Whether a run can end in a state: no step is enabled, or a handler or the invariant panics.
     pub(super) fn is_end(&self, world: u32) -> bool {
         self.is_expanded(world) && self.edges(world).is_empty() || self.panics.contains_key(&world)
     }

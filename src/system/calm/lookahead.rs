@@ -8,7 +8,7 @@ use std::ops::Range;
 use crate::parallel::for_each;
 use crate::protocol::node::asked;
 use crate::system::calm::FIRST_LOOK;
-use crate::system::calm::graph::{Graph, QueuedWorld};
+use crate::system::calm::graph::{Graph, QueuedWorld, RecoveryStatus};
 use crate::system::calm::numbered::RecoveryAction;
 use crate::system::calm::terms::{TermAssumptions, TermTables};
 
@@ -46,7 +46,7 @@ pub(super) struct CachedStep {
     /// Whether the target represents a state with higher terms.
     pub(super) is_merged: bool,
     /// The tuples of nodes in which the invariant had to be evaluated, with the result.
-    pub(super) judged: Vec<(Box<[u32]>, bool)>,
+    pub(super) judged: Vec<(Box<[u32]>, RecoveryStatus)>,
 }
 
 pub(super) enum CachedTarget {
@@ -134,26 +134,26 @@ fn add_steps(graph: &Graph<'_>, world: u32, steps: &mut Vec<CachedStep>) -> Opti
 fn target_of(
     graph: &Graph<'_>,
     key: &[u32],
-    judged: &mut Vec<(Box<[u32]>, bool)>,
+    judged: &mut Vec<(Box<[u32]>, RecoveryStatus)>,
 ) -> Option<(CachedTarget, bool)> {
     let stored = |key: &[u32]| Some(CachedTarget::Stored(graph.worlds.get_index_of(key)? as u32));
     if let Some(target) = stored(key) {
         return Some((target, false));
     }
-    let mut is_recovered = |key: &[u32]| {
+    let mut status_of = |key: &[u32]| {
         let nodes = &key[..graph.parts.scenario.nodes];
         graph.judged.get(nodes).copied().unwrap_or_else(|| {
-            let is_recovered = graph.wrong(key).is_ok();
-            judged.push((nodes.into(), is_recovered));
-            is_recovered
+            let status = graph.status(key);
+            judged.push((nodes.into(), status));
+            status
         })
     };
     let normal = graph.parts.cached_normal(key)?;
-    let has_recovered = is_recovered(key);
-    if normal.as_ref().is_some_and(|normal| is_recovered(normal) != has_recovered) {
+    let status = status_of(key);
+    if normal.as_ref().is_some_and(|normal| status_of(normal) != status) {
         return None;
     }
-    let target = match has_recovered {
+    let target = match status == RecoveryStatus::Recovered {
         true => CachedTarget::Recovered,
         false => normal.as_deref().and_then(stored).unwrap_or_else(|| CachedTarget::New {
             key: normal.as_deref().unwrap_or(key).into(),

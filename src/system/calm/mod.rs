@@ -39,7 +39,7 @@ use crate::protocol::mail::Links;
 use crate::protocol::step::{Act, Step};
 use crate::scenario::calm::RecoveryRules;
 use crate::scenario::invariant::{OfNodes, Scope, Violation};
-use crate::system::calm::graph::{CutOff, Graph};
+use crate::system::calm::graph::{CutOff, Graph, RecoveryStatus};
 use crate::system::calm::lasso::Analysis;
 use crate::system::calm::loops::Prospect;
 use crate::system::calm::numbered::{InFlightFate, NumberedParts};
@@ -68,8 +68,15 @@ pub(crate) enum RecoveryAnswer {
     Unknown(String),
 }
 
-/// Called periodically with the number of states. Returns a reason to end the search.
-pub(crate) type RecoveryLimit<'l> = dyn FnMut(usize) -> Option<String> + 'l;
+/// The size of a recovery search.
+#[derive(Clone, Copy)]
+pub(crate) struct RecoverySize {
+    pub(crate) states: usize,
+    pub(crate) bytes: usize,
+}
+
+/// Called periodically. Returns a reason to end the search.
+pub(crate) type RecoveryLimit<'l> = dyn FnMut(RecoverySize) -> Option<String> + 'l;
 
 /// Receives a state in which faults stop, with its number and its depth.
 pub(crate) type Show<'s> = dyn FnMut((usize, u32), &AnyWorld) -> Result<(), String> + 's;
@@ -181,11 +188,7 @@ impl<'a> Recovery<'a> {
         origins(fate, &mut |start, world| {
             shown += 1;
             graph.begin(start, world, fate);
-            shown
-                .is_multiple_of(4_096)
-                .then(|| limit(graph.worlds.len()))
-                .flatten()
-                .map_or(Ok(()), Err)
+            shown.is_multiple_of(4_096).then(|| limit(graph.size())).flatten().map_or(Ok(()), Err)
         })?;
         loop {
             graph.expand(graph.expanded.max(FIRST_LOOK), limit)?;
@@ -214,7 +217,7 @@ impl<'a> Recovery<'a> {
         world: &AnyWorld,
         most: usize,
     ) -> Result<(InFlightFate, Analysis), String> {
-        let limit = &mut |states: usize| (states > most).then(String::new);
+        let limit = &mut |size: RecoverySize| (size.states > most).then(String::new);
         self.search(cases, &|_, show| show((0, 0), world), limit)
     }
 
@@ -317,13 +320,13 @@ impl<'a> Recovery<'a> {
     }
 
     /// Returns each tuple of nodes in which the invariant was evaluated, with the result.
-    pub(crate) fn judged(&self) -> impl Iterator<Item = (&[u32], bool)> {
-        self.graph.judged.iter().map(|(nodes, is_recovered)| (&**nodes, *is_recovered))
+    pub(crate) fn judged(&self) -> impl Iterator<Item = (&[u32], RecoveryStatus)> {
+        self.graph.judged.iter().map(|(nodes, status)| (&**nodes, *status))
     }
 
-    /// Whether the invariant holds for the nodes with these ids.
-    pub(crate) fn is_recovered(&self, nodes: &[u32]) -> bool {
-        self.graph.wrong(nodes).is_ok()
+    /// Evaluates the invariant for the nodes with these ids.
+    pub(crate) fn status(&self, nodes: &[u32]) -> RecoveryStatus {
+        self.graph.status(nodes)
     }
 }
 

@@ -159,6 +159,14 @@ impl<'a> NumberedParts<'a> {
         }
     }
 
+    /// Returns the approximate size of the tables in bytes, excluding the heap memory of values.
+    pub(super) fn bytes(&self) -> usize {
+        let (node, message) = self.scenario.protocol.sizes();
+        self.nodes.len() * (size_of::<AnyNode>() + node + 64)
+            + self.letters.len() * (size_of::<InFlight>() + message + 32)
+            + self.calls.len() * (size_of::<RecoveryOutcome>() + 96)
+    }
+
     /// Returns the id of a local state. Byzantine nodes are silent after faults stop, so the timers
     /// that represent their messages are removed.
     pub(crate) fn number_of_node(&mut self, me: NodeId, node: &Shared<AnyNode>) -> u32 {

@@ -5,7 +5,7 @@ use rustc_hash::FxBuildHasher;
 use splitbrain_invariants::interrupt;
 
 use crate::random::{Purpose, below, stream};
-use crate::system::calm::graph::Graph;
+use crate::system::calm::graph::{Graph, RecoveryStatus};
 use crate::system::calm::lasso::LostRun;
 use crate::system::calm::numbered::Key;
 
@@ -55,17 +55,26 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
     let mut absolute = None;
     loop {
         interrupt::poll();
-        let Err(wrong) = graph.wrong(&here) else { return Sample::Recovers };
-        if steps.len() >= most_steps || timeouts > most_timeouts {
-            return Sample::CutOff;
+        let status = graph.status(&here);
+        if status == RecoveryStatus::Recovered {
+            return Sample::Recovers;
         }
+        let wrong = |graph: &Graph<'_>| {
+            graph.wrong(&here).err().map(|wrong| wrong.to_string()).unwrap_or_default()
+        };
         let fails = |steps, again, wrong: String| {
             let (dropped, hopeless, has_way_out) = (0, None, false);
             Sample::Fails(LostRun { steps, dropped, again, hopeless, has_way_out, wrong })
         };
+        if status == RecoveryStatus::Panics {
+            return fails(steps, None, wrong(graph));
+        }
+        if steps.len() >= most_steps || timeouts > most_timeouts {
+            return Sample::CutOff;
+        }
         let actions = graph.parts.actions(&here);
         if actions.is_empty() {
-            return fails(steps, None, wrong.to_string());
+            return fails(steps, None, wrong(graph));
         }
         let mut outcomes = Vec::new();
         let action = actions[below(&mut random, actions.len() as u64) as usize];
@@ -86,7 +95,7 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
                 && (state == here || absolute < Some(before))
                 && graph.parts.mail(&here).iter().all(|it| passed_over.get(it) < Some(&before))
             {
-                return fails(steps, Some(before), wrong.to_string());
+                return fails(steps, Some(before), wrong(graph));
             }
             timeouts += 1;
         }

@@ -12,7 +12,7 @@ use crate::protocol::Protocol;
 use crate::protocol::cluster::World;
 use crate::protocol::node::{Panicked, asked};
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{InvariantKind, Watch, held};
+use crate::scenario::invariant::{Invariant, InvariantKind, Watch, held};
 use crate::scenario::refinement::{AbstractState, RefinementKind};
 use crate::verdict::Evidence;
 
@@ -41,6 +41,19 @@ impl MappedStates {
         MappedStates(states)
     }
 
+    /// Moves out the states whose check [must see every step](AbstractState::sees_every_step), so
+    /// that the rest can be cached.
+    pub(crate) fn take_uncacheable(&mut self) -> MappedStates {
+        let mut taken = Vec::new();
+        for (at, state) in self.0.iter_mut().enumerate() {
+            if matches!(state, Ok(Some(state)) if state.sees_every_step()) {
+                taken.resize_with(at, || Ok(None));
+                taken.push(std::mem::replace(state, Ok(None)));
+            }
+        }
+        MappedStates(taken)
+    }
+
     /// Checks that these are initial states of their specifications.
     pub(crate) fn check_initial(&self) -> MappingResults {
         let mut results = MappingResults::default();
@@ -61,6 +74,9 @@ impl MappedStates {
             match states {
                 (Ok(Some(before)), Ok(Some(after))) if before != after => {
                     results.moved.push(at);
+                    results.add(at, asked(|| before.check_step(&**after)));
+                }
+                (Ok(Some(before)), Ok(Some(after))) if before.sees_every_step() => {
                     results.add(at, asked(|| before.check_step(&**after)));
                 }
                 (_, Ok(_)) => {}
@@ -109,6 +125,22 @@ pub(crate) enum CheckedBy {
     Simulation,
 }
 
+/// Returns whether `invariant` is a refinement of which a check shows only safety.
+pub(crate) fn is_safety_only<P: Protocol>(
+    scenario: &Scenario<P>,
+    invariant: &Invariant<P>,
+    by: CheckedBy,
+) -> bool {
+    match invariant.refinement() {
+        None => false,
+        // Exploration checks the fairness under such a mapping, or reports that as an omission.
+        Some(RefinementKind::State) => {
+            by == CheckedBy::Simulation && invariant.has_claims(&scenario.protocol)
+        }
+        Some(_) => true,
+    }
+}
+
 /// States in `evidence` what was checked of each refinement. One whose monitor is in `unmoved`
 /// never changed its abstract state, which makes the verdict vacuous.
 pub(crate) fn qualify_refinements<P: Protocol>(
@@ -122,11 +154,7 @@ pub(crate) fn qualify_refinements<P: Protocol>(
         if unmoved.contains(&at) {
             evidence.unreached.push(format!("a step that changes the abstract state of `{name}`"));
         }
-        // Exploration checks the fairness under a mapping of a transition system's state, or
-        // reports that as an omission.
-        let is_complete = invariant.refinement() == Some(RefinementKind::State)
-            && (by == CheckedBy::Exploration || invariant.claims(&scenario.protocol).is_none());
-        if !is_complete {
+        if is_safety_only(scenario, invariant, by) {
             evidence.covered += &format!("; `{name}`: safety only");
         }
         let maps_states = invariant.refinement().is_some_and(RefinementKind::maps_states);

@@ -13,6 +13,7 @@ use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
 use crate::protocol::{ClientId, Embeds, NodeId, Outbox, Protocol, Summary, Terms};
 use crate::scenario::To;
+use crate::scenario::function_id::FunctionId;
 use crate::system::untyped::{
     AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, Files, Value, typed,
 };
@@ -31,6 +32,8 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn digest(&self) -> u64;
     /// Returns the sizes of a node and of a message in bytes, excluding heap memory.
     fn sizes(&self) -> (usize, usize);
+    /// Returns the predicate of the scenario's state constraint, if it has one.
+    fn constraint_id(&self) -> Option<FunctionId>;
     /// Starts a node.
     fn start(&self, out: &mut AnyOutbox) -> AnyState;
     /// Calls the handler for an occurrence at a node.
@@ -72,6 +75,11 @@ impl AnyProtocol {
         self.0.sizes()
     }
 
+    /// Returns the predicate of the scenario's state constraint, if it has one.
+    pub(crate) fn constraint_id(&self) -> Option<FunctionId> {
+        self.0.constraint_id()
+    }
+
     /// Returns the factory of simulated clusters for a scenario of this protocol.
     pub(crate) fn clusters(&self, scenario: &AnyScenario) -> Box<dyn Clusters> {
         self.0.clusters(scenario)
@@ -102,6 +110,7 @@ impl AnyProtocol {
     }
 }
 
+#[warn(clippy::missing_trait_methods, reason = "a wrapper must forward every method")]
 impl Protocol for AnyProtocol {
     type State = AnyState;
     type Message = Value;

@@ -1,12 +1,20 @@
 //! Serialization of type-erased values.
 //!
 //! The code for files is compiled once. Each type of a protocol only reads and writes its own JSON.
+//!
+//! A saved value is plain JSON if that reads back as the same value, and otherwise
+//! `{"$explicit": value}` in the encoding of [`Explicit`].
 
+use std::collections::BTreeMap;
+use std::marker::PhantomData;
 use std::sync::Arc;
 
 use serde::Serialize;
-use serde_json::{Result, from_str};
+use serde::de::{DeserializeOwned, DeserializeSeed, Error as _};
+use serde_json::value::RawValue;
+use serde_json::{Deserializer, Error, Result, from_str, to_string};
 
+use crate::explicit::Explicit;
 use crate::protocol::{Data, Embeds, Protocol, Saved};
 use crate::scenario::Scenario;
 use crate::system::untyped::value::Value;
@@ -26,7 +34,10 @@ pub enum ValueRole {
 /// Reads and writes the values of a protocol.
 pub trait Files: Send + Sync {
     fn read(&self, sort: ValueRole, json: &str) -> Result<Value>;
+    /// Returns plain JSON, as a real system would log it.
     fn write(&self, sort: ValueRole, value: &Value) -> Result<String>;
+    /// Returns JSON that [`read`](Self::read) turns into the same value.
+    fn save(&self, sort: ValueRole, value: &Value) -> Result<String>;
     /// Reads a protocol's configuration, without the functions of a scenario.
     fn read_protocol(&self, json: &str) -> Result<AnyProtocol>;
     fn write_protocol(&self, protocol: &AnyProtocol) -> Result<String>;
@@ -47,15 +58,53 @@ impl<P: Saved> Of<P> {
 }
 
 fn write<T: Serialize + Data>(value: &Value) -> Result<String> {
-    serde_json::to_string(value.as_typed::<T>())
+    to_string(value.as_typed::<T>())
+}
+
+/// The name of the only field of a value in the explicit encoding.
+const EXPLICIT: &str = "$explicit";
+
+/// Returns the JSON inside a value that has the explicit encoding.
+#[inline]
+fn explicit_part(json: &str) -> Option<&str> {
+    let fields: BTreeMap<&str, &RawValue> =
+        json.contains(EXPLICIT).then(|| from_str(json))?.ok()?;
+    fields.get(EXPLICIT).filter(|_| fields.len() == 1).map(|it| it.get())
+}
+
+fn decode<T: DeserializeOwned>(json: &str) -> Result<T> {
+    match explicit_part(json) {
+        Some(json) => Explicit(PhantomData).deserialize(&mut Deserializer::from_str(json)),
+        None => from_str(json),
+    }
+}
+
+/// Returns JSON that [`decode`] reads back as `value`. Unless `is_exact` is set, it may lose the
+/// fields that serde skips.
+fn encode<T: Serialize + DeserializeOwned + Data>(value: &T, is_exact: bool) -> Result<String> {
+    let explicit = |value: &T| Ok(format!("{{\"{EXPLICIT}\":{}}}", to_string(&Explicit(value))?));
+    let checked = |json: Result<String>| {
+        let json = json?;
+        let read: T = decode(&json)?;
+        match read == *value || !is_exact && explicit(&read)? == explicit(value)? {
+            true => Ok(json),
+            false => Err(Error::custom(format!("it would be read back as {read:?}"))),
+        }
+    };
+    checked(to_string(value)).or_else(|why| {
+        checked(explicit(value)).map_err(|_| {
+            let advice = "change its type or its serde attributes";
+            Error::custom(format!("{value:?} cannot be saved as JSON: {why}; {advice}"))
+        })
+    })
 }
 
 impl<P: Saved> Files for Of<P> {
     fn read(&self, sort: ValueRole, json: &str) -> Result<Value> {
         match sort {
-            ValueRole::Message => from_str(json).map(self.0.message),
-            ValueRole::Timer => from_str(json).map(self.0.timer),
-            ValueRole::Input => from_str(json).map(self.0.input),
+            ValueRole::Message => decode(json).map(self.0.message),
+            ValueRole::Timer => decode(json).map(self.0.timer),
+            ValueRole::Input => decode(json).map(self.0.input),
         }
     }
 
@@ -67,12 +116,21 @@ impl<P: Saved> Files for Of<P> {
         }
     }
 
+    fn save(&self, sort: ValueRole, value: &Value) -> Result<String> {
+        // A replay finds a message or a timer by comparing it with those that are pending.
+        match sort {
+            ValueRole::Message => encode::<P::Message>(value.as_typed(), true),
+            ValueRole::Timer => encode::<P::Timer>(value.as_typed(), true),
+            ValueRole::Input => encode::<P::Input>(value.as_typed(), false),
+        }
+    }
+
     fn read_protocol(&self, json: &str) -> Result<AnyProtocol> {
-        from_str(json).map(|protocol| self.wrap(protocol))
+        decode(json).map(|protocol| self.wrap(protocol))
     }
 
     fn write_protocol(&self, protocol: &AnyProtocol) -> Result<String> {
-        serde_json::to_string(Embeds::<P>::inner(protocol))
+        encode(Embeds::<P>::inner(protocol), false)
     }
 }
 

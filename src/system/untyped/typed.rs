@@ -14,8 +14,9 @@ use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
 use crate::protocol::transitions::state_expander::StateExpander;
 use crate::protocol::{ClientId, Embeds, NodeId, Outbox, Protocol, Summary, Terms};
+use crate::scenario::function_id::FunctionId;
 use crate::scenario::storm::Asked;
-use crate::scenario::{Scenario, To};
+use crate::scenario::{Scenario, To, Within};
 use crate::system::untyped::numbered_cluster::Clusters;
 use crate::system::untyped::saved_values::Files;
 use crate::system::untyped::typed_cluster::{TypedClusters, typed};
@@ -88,9 +89,16 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         (size_of::<Node<P>>(), size_of::<P::Message>())
     }
 
+    fn constraint_id(&self) -> Option<FunctionId> {
+        Some(FunctionId::at(match self.scenario.boundary.as_ref()?.within {
+            Within::World(within) => within as usize,
+            Within::Nodes(within) => within as usize,
+        }))
+    }
+
     fn start(&self, out: &mut AnyOutbox) -> AnyState {
         let (me, clock) = (out.me(), out.clock());
-        AnyState::of(through(out, |out| Node::begin(&self.scenario.protocol, me, clock, out)))
+        AnyState::of(self.through(out, |out| Node::begin(&self.scenario.protocol, me, clock, out)))
     }
 
     fn happen(&self, node: &mut AnyState, what: AnyOccurrence, out: &mut AnyOutbox) {
@@ -112,7 +120,7 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
             }
         };
         (node.up, node.clock) = (true, clock);
-        through(out, |out| node.react(&self.scenario.protocol, me, what, out));
+        self.through(out, |out| node.react(&self.scenario.protocol, me, what, out));
     }
 
     fn update(&self, outer: &mut AnyNode) {
@@ -234,6 +242,15 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
 }
 
 impl<P: Protocol> Typed<P> {
+    /// Runs a handler with a typed outbox, and copies its output to the type-erased one.
+    fn through<T>(&self, out: &mut AnyOutbox, handler: impl FnOnce(&mut Outbox<P>) -> T) -> T {
+        let constrained = |out: &mut Outbox<P>| {
+            out.constraint = self.scenario.constraint_predicate();
+            handler(out)
+        };
+        out.embed_telling(out.cluster(), constrained, |out, event| out.emit(Value::of(event)))
+    }
+
     /// Returns a copy that wraps another configuration of the protocol.
     fn with(&self, protocol: P) -> AnyProtocol {
         let scenario = (self.with_protocol)(&self.scenario, protocol);
@@ -272,11 +289,6 @@ impl<P: Protocol> Liars<AnyProtocol> for Typed<P> {
         let (from, message) = self.scenario.protocol.liars()?.lie_in(timer.as_typed())?;
         Some((from, Value::of(message)))
     }
-}
-
-/// Runs a handler with a typed outbox, and copies its output to the type-erased one.
-fn through<P: Protocol, T>(out: &mut AnyOutbox, handler: impl FnOnce(&mut Outbox<P>) -> T) -> T {
-    out.embed_telling(out.cluster(), handler, |out, event| out.emit(Value::of(event)))
 }
 
 impl<P: Protocol> Rules<AnyProtocol> for Typed<P> {

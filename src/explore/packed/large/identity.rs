@@ -1,8 +1,8 @@
 //! Identifies the search that a checkpoint or a worker belongs to.
 //!
-//! The identity includes the executable. Changed handlers can be detected by calling them again,
-//! but a changed invariant would have to be checked in every state, and only the executable reveals
-//! the change.
+//! Changed handlers and monitors are detected by calling them again, but a changed predicate would
+//! have to be evaluated in every state. So the identity includes the executable, and which of its
+//! functions the invariants, the goals and the state constraint are.
 
 use std::fs::{File, TryLockError};
 use std::io::{self, Read, Write};
@@ -14,6 +14,7 @@ use crate::explore::packed::large::archive::{archives_in, failed, open_or_create
 use crate::explore::packed::large::encoding::checksum;
 use crate::explore::peers::{Peers, gather};
 use crate::folder::{create_folder, sync_folder};
+use crate::scenario::function_id::FunctionId;
 use crate::system::untyped::AnyScenario;
 
 /// The file that identifies the search whose checkpoints a folder holds.
@@ -51,7 +52,13 @@ impl Identity {
             format!("--no-symmetry, --states or --coverage: {}", by_name || limits.coverage),
             format!("--symmetric: {:?}", limits.alike),
             format!("build of the program: {:016x}", program()?),
+        ]);
+        let invariants = scenario.invariants.iter().map(|it| (it.name, it.predicate));
+        let predicates = invariants.chain(scenario.goals.iter().map(|it| (it.name, it.predicate)));
+        lines.extend(predicates.map(|(name, id)| format!("predicate of {name}: {id:?}")));
+        lines.extend([
             format!("settings of the scenario: {:016x}", settings(scenario)),
+            format!("predicate of the constraint: {:?}", scenario.protocol.constraint_id()),
         ]);
         Ok(Identity(lines.join("\n") + "\n"))
     }
@@ -132,15 +139,16 @@ fn program() -> Result<u64, String> {
     sum.as_ref().copied().map_err(|error| format!("this program cannot read its own file: {error}"))
 }
 
-/// Returns the checksum of a scenario's `Debug` output, without function addresses, which differ
-/// between processes.
+/// Returns the checksum of a scenario's `Debug` output, with ids in place of function addresses,
+/// which differ between processes.
 fn settings(scenario: &AnyScenario) -> u64 {
     let printed = format!("{scenario:?}");
     let parts = printed.split("0x");
     let parts = parts.map(|part| {
         let rest = part.trim_start_matches(|it: char| it.is_ascii_hexdigit());
-        let is_address = part.len() - rest.len() > size_of::<usize>();
-        if is_address { rest } else { part }
+        let number = usize::from_str_radix(&part[..part.len() - rest.len()], 16).ok();
+        let function = number.map(FunctionId::at).filter(|id| id.is_in_executable());
+        function.map_or_else(|| part.to_string(), |id| format!("{id:?}{rest}"))
     });
     checksum(parts.collect::<String>().as_bytes())
 }

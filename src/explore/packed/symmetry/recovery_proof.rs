@@ -48,7 +48,7 @@ impl Values<'_> {
         alike.ask_all()?;
         let nodes = alike.nodes;
         let mut known = Interned::default();
-        for (there, is_recovered) in recovery.judged() {
+        for (there, status) in recovery.judged() {
             let renamed = |by: u16| {
                 let mut renamed = vec![0; there.len()];
                 for (at, &node) in there.iter().enumerate() {
@@ -59,7 +59,7 @@ impl Values<'_> {
             let all: Vec<Vec<u32>> = (0..group.len() as u16).map(renamed).collect();
             let (_, is_new) =
                 known.add(all.iter().min().expect("the group has the identity").clone());
-            if is_new && all.iter().any(|there| recovery.is_recovered(there) != is_recovered) {
+            if is_new && all.iter().any(|there| recovery.status(there) != status) {
                 return Err("the recovery invariant depends on the names of nodes".to_string());
             }
         }

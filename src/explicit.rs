@@ -1,14 +1,19 @@
-//! A serde adapter that writes `Some(x)` as `[x]`. Plain JSON writes it as `x`, so `Some(None)` and
-//! `Some(())` become `null` and are read back as `None`.
+//! A serde adapter for the values that plain JSON loses.
+//!
+//! - It writes `Some(x)` as `[x]`. Plain JSON writes it as `x`, so `Some(None)` and `Some(())`
+//!   become `null` and are read back as `None`.
+//! - It writes a compound key of a map, such as a tuple, as a string that contains its JSON. Plain
+//!   JSON refuses such a key.
 
 use std::fmt;
 
-use splitbrain::serde::de::{self, DeserializeSeed, Deserializer, Visitor};
-use splitbrain::serde::ser::{self, Serialize, Serializer};
+use serde::de::{self, Deserialize, DeserializeSeed, Deserializer, IntoDeserializer, Visitor};
+use serde::ser::{self, Serialize, Serializer};
 
 /// Wraps a value, a serializer, a deserializer or one of their helpers, and wraps whatever passes
-/// through it in turn. The keys of maps stay as they are: in JSON they are strings.
-pub(crate) struct Explicit<T>(pub(crate) T);
+/// through it in turn.
+#[derive(Debug)]
+pub struct Explicit<T>(pub T);
 
 impl<T: Serialize + ?Sized> Serialize for Explicit<&T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -114,7 +119,11 @@ compounds! {
     SerializeStructVariant::serialize_field(key) {}
     SerializeMap::serialize_value() {
         fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), S::Error> {
-            self.0.serialize_key(key)
+            let json = serde_json::to_string(&Explicit(key)).map_err(ser::Error::custom)?;
+            match json.starts_with(['[', '{']) || json == "null" {
+                true => self.0.serialize_key(&json),
+                false => self.0.serialize_key(key),
+            }
         }
     }
 }
@@ -241,7 +250,7 @@ impl<'de, A: de::MapAccess<'de>> de::MapAccess<'de> for Explicit<A> {
         &mut self,
         seed: T,
     ) -> Result<Option<T::Value>, A::Error> {
-        self.0.next_key_seed(seed)
+        self.0.next_key_seed(ExplicitKey(seed))
     }
 
     fn next_value_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<T::Value, A::Error> {
@@ -273,4 +282,72 @@ impl<'de, A: de::VariantAccess<'de>> de::VariantAccess<'de> for Explicit<A> {
     }
 
     with_visitor! { tuple_variant(len: usize) struct_variant(fields: &'static [Name]) }
+}
+
+/// Wraps the seed or the deserializer of a map's key, and parses the JSON in a compound one.
+struct ExplicitKey<T>(T);
+
+impl<'de, T: DeserializeSeed<'de>> DeserializeSeed<'de> for ExplicitKey<T> {
+    type Value = T::Value;
+
+    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<T::Value, D::Error> {
+        self.0.deserialize(ExplicitKey(from))
+    }
+}
+
+/// Defines the methods for the keys that JSON supports, and for those that it does not.
+macro_rules! keys {
+    (plain: $($plain:ident)*; compound: $($method:ident($($name:ident: $type:ty),*))*) => {
+        $(fn $plain<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
+            self.0.$plain(visitor)
+        })*
+        $(fn $method<V: Visitor<'de>>(
+            self,
+            $($name: $type,)*
+            visitor: V,
+        ) -> Result<V::Value, D::Error> {
+            let json = String::deserialize(self.0)?;
+            let mut from = serde_json::Deserializer::from_reader(json.as_bytes());
+            Explicit(&mut from).$method($($name,)* visitor).map_err(de::Error::custom)
+        })*
+    };
+}
+
+impl<'de, D: Deserializer<'de>> Deserializer<'de> for ExplicitKey<D> {
+    type Error = D::Error;
+
+    fn deserialize_newtype_struct<V: Visitor<'de>>(
+        self,
+        _: Name,
+        visitor: V,
+    ) -> Result<V::Value, D::Error> {
+        visitor.visit_newtype_struct(self)
+    }
+
+    fn deserialize_enum<V: Visitor<'de>>(
+        self,
+        name: Name,
+        variants: &'static [Name],
+        visitor: V,
+    ) -> Result<V::Value, D::Error> {
+        let text = String::deserialize(self.0)?;
+        if !text.starts_with('{') {
+            return visitor.visit_enum(text.into_deserializer());
+        }
+        let mut from = serde_json::Deserializer::from_reader(text.as_bytes());
+        Explicit(&mut from).deserialize_enum(name, variants, visitor).map_err(de::Error::custom)
+    }
+
+    keys! {
+        plain:
+        deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64 deserialize_i128
+        deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 deserialize_u128
+        deserialize_f32 deserialize_f64 deserialize_bool deserialize_char deserialize_str
+        deserialize_string deserialize_identifier deserialize_any deserialize_ignored_any;
+        compound:
+        deserialize_bytes() deserialize_byte_buf() deserialize_option() deserialize_unit()
+        deserialize_seq() deserialize_map() deserialize_tuple(len: usize)
+        deserialize_unit_struct(name: Name) deserialize_tuple_struct(name: Name, len: usize)
+        deserialize_struct(name: Name, fields: &'static [Name])
+    }
 }

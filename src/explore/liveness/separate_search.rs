@@ -1,0 +1,54 @@
+//! Checks liveness in a second search, if other invariants needed the general one.
+
+use crate::explore::findings::by_waypoints;
+use crate::explore::transition_search::{TransitionStates, is_used, why_not_used};
+use crate::explore::{Exploration, Limits};
+use crate::observer::Observer;
+use crate::system::untyped::AnyScenario;
+use crate::verdict::Omission;
+
+/// Adds the results for the liveness properties to those of the general search. They remain
+/// omissions if more than other invariants rules out the search for transition systems.
+pub(crate) fn add_liveness(
+    scenario: &AnyScenario,
+    limits: &Limits,
+    explored: &mut Exploration,
+    observer: &mut dyn Observer,
+) {
+    let why = why_not_used(scenario, limits);
+    let skipped = |name: &str| Omission::liveness(name, &why);
+    let mut names = scenario.temporal_names(limits.only.as_deref());
+    names.retain(|name| explored.evidence.omitted.contains(&skipped(name)));
+    let is_done = !explored.found.is_empty() && !limits.all_invariants && limits.only.is_none();
+    if names.is_empty() || is_done || is_used(scenario, limits) {
+        return;
+    }
+    let mut alone = scenario.clone();
+    alone.invariants.retain(|invariant| names.contains(&invariant.name));
+    if !is_used(&alone, limits) {
+        return;
+    }
+    let Ok(second) = by_waypoints::<TransitionStates<'_>>(&alone, limits, observer) else { return };
+    for found in second.found {
+        if explored.found.iter().all(|known| known.invariant != found.invariant) {
+            explored.found.push(found);
+        }
+    }
+    add_missing(&mut explored.untested, second.untested);
+    explored.exhausted &= second.exhausted;
+    explored.amend(|evidence| {
+        let second = second.evidence;
+        if second.violation.is_some() && (evidence.violation.is_none() || limits.only.is_some()) {
+            evidence.violation = second.violation;
+        }
+        evidence.omitted.retain(|omission| names.iter().all(|name| *omission != skipped(name)));
+        evidence.omitted.extend(second.omitted);
+        add_missing(&mut evidence.unreached, second.unreached);
+        evidence.covered += &format!("; liveness in a search of its own, {}", second.covered);
+    });
+}
+
+fn add_missing(list: &mut Vec<String>, mut more: Vec<String>) {
+    more.retain(|item| !list.contains(item));
+    list.append(&mut more);
+}

@@ -1,0 +1,175 @@
+//! Checks of protocols that must not pass without having done their work.
+
+use splitbrain::conformance::{Handlers, Log, Suite};
+use splitbrain::engine::{Situation, Undisturbed};
+use splitbrain::explore::{Limits, explore};
+use splitbrain::settings::Firing;
+use splitbrain::{
+    Calm, Enabled, Goal, Held, Invariant, Mapping, NodeId, Nodes, Nothing, Observed, Outbox,
+    Protocol, Scenario, Summary, Transitions, Units, broken, data,
+};
+
+use super::ring::{assert_contains, failure, search};
+
+/// After a timeout at n0, each other node counts to `to` by messages to itself.
+#[data(Saved)]
+struct Counters {
+    to: u16,
+}
+
+impl Protocol for Counters {
+    type State = u16;
+    type Message = u8;
+    type Timer = ();
+    type Input = Nothing;
+    type Event = ();
+
+    fn start(&self, out: &mut Outbox<Self>) -> u16 {
+        if out.me() == NodeId(0) {
+            out.set_timer((), 1.s());
+        }
+        0
+    }
+
+    fn on_timeout(&self, _: &mut u16, (): (), out: &mut Outbox<Self>) {
+        out.broadcast(1);
+    }
+
+    fn on_message(&self, count: &mut u16, _: NodeId, _: u8, out: &mut Outbox<Self>) {
+        *count += 1;
+        out.emit(());
+        if *count < self.to {
+            out.send(out.me(), 1);
+        }
+    }
+
+    fn summarize(&self, count: &u16, summary: &mut Summary) {
+        summary.field("left", self.to - count);
+    }
+
+    fn describe_choices(&self, count: &u16) -> Option<String> {
+        Some(format!("after {count}"))
+    }
+}
+
+fn counters(to: u16, nodes: usize) -> Scenario<Counters> {
+    Scenario::new("counters", Counters { to }, nodes)
+}
+
+fn recovers(check: fn(&Counters, &Nodes<Counters>) -> Held) -> Invariant<Counters> {
+    Invariant::recovers("counted", "All finish.", Calm::default(), check)
+}
+
+#[test]
+fn a_panic_in_a_recovery_predicate_violates_its_invariant() {
+    let scenario = counters(2, 2).invariant(recovers(|_, nodes| match nodes[1].state {
+        0 => broken("not yet"),
+        1 => panic!("one"),
+        _ => Ok(()),
+    }));
+    // Only the recovery search gets to the state in which it panics.
+    let before = scenario.clone().timer("go", |_| true, Firing::Times(0));
+    for scenario in [scenario, before] {
+        let threads = Limits { threads: 2, force_parallel: true, ..Limits::default() };
+        assert_contains(search(&scenario, threads).verdict, "its check panicked: one");
+        let checked = scenario.explore();
+        let file = checked.assert_violates("counted");
+        assert_contains(file.story(&scenario).to_text(), "its check panicked: one");
+    }
+    let always = counters(2, 2).invariant(recovers(|_, _| panic!("always")));
+    assert_contains(always.simulate(5, 1).verdict, "its check panicked: always");
+}
+
+#[test]
+fn the_recovery_search_and_the_reference_search_obey_the_memory_limit() {
+    let counted = recovers(|it, nodes| match nodes[1..].iter().all(|node| node.state == it.to) {
+        true => Ok(()),
+        false => broken("not yet"),
+    });
+    let limits = Limits { bytes: Some(4 << 20), by_name: Some(usize::MAX), ..Limits::default() };
+    let scenario = counters(40, 4).invariant(counted);
+    let recovery = scenario.clone().timer("go", |_| true, Firing::Times(0));
+    assert_contains(search(&recovery, limits.clone()).verdict, "`counted`: out of memory");
+    let reference = search(&scenario, Limits { plain: true, ..limits });
+    assert_contains(reference.verdict, "inconclusive: out of memory");
+}
+
+#[test]
+fn a_checkpoint_does_not_vouch_for_another_predicate() {
+    let invariant = |check| counters(3, 2).invariant(Invariant::nodes("low", "Low.", check));
+    let goal = |reached| counters(3, 2).goal(Goal::nodes("far", "Far.", reached));
+    let constraint = |within| {
+        invariant(|_, nodes| if nodes[1].state < 3 { Ok(()) } else { broken("high") })
+            .constraint("bounded", within)
+    };
+    let cases = [
+        (
+            invariant(|_, _| Ok(())),
+            invariant(|_, it| if it[1].state < 2 { Ok(()) } else { broken("high") }),
+            "low",
+        ),
+        (goal(|_, nodes| nodes[1].state == 3), goal(|_, nodes| nodes[1].state == 4), "far"),
+        (constraint(|_, it| it.nodes[1].state < 1), constraint(|_, _| true), "the constraint"),
+    ];
+    for (passes, fails, name) in cases {
+        let folder = tempfile::tempdir().expect("a folder");
+        let limits = Limits { checkpoint: Some(folder.path().into()), ..Limits::default() };
+        assert!(search(&passes, limits.clone()).verdict.holds());
+        let resumed = explore(&fails, &limits, &mut Undisturbed).map(|it| it.verdict);
+        assert_contains(resumed.expect_err("it is refused"), &format!("`predicate of {name}: "));
+        assert!(search(&passes, limits).verdict.holds());
+    }
+}
+
+#[test]
+fn generated_tests_that_miss_a_goal_do_not_pass() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let passes = |suite: &Suite| suite.assert_passes(|_| Handlers::new(Counters { to: 2 }, 2));
+    let missed = counters(2, 2).goal(Goal::nodes("never", "Never.", |_, _| false)).cover().suite;
+    missed.save(&folder).expect("it is saved");
+    for suite in [missed, Suite::load(&folder).expect("it loads")] {
+        assert_contains(failure(|| passes(&suite)), "vacuous: never reached never");
+    }
+    counters(2, 2).cover().suite.save(&folder).expect("it is saved");
+    passes(&Suite::load(&folder).expect("it loads"));
+}
+
+/// Allows its action at any time, and never changes.
+#[data]
+struct Anything;
+
+impl Transitions for Anything {
+    type State = ();
+    type Action = ();
+
+    fn first(&self) -> Vec<()> {
+        vec![()]
+    }
+
+    fn next(&self, (): &(), enabled: &mut Enabled<'_, Self>) {
+        enabled.add((), |()| {});
+    }
+}
+
+#[test]
+fn a_visible_event_that_leaves_the_specification_unchanged_is_not_vacuous() {
+    let events =
+        Mapping::events(|it| matches!(it, Observed::Event { .. }).then_some(()), |()| true);
+    let scenario = counters(2, 2).refines(Anything, events);
+    scenario.explore().assert_holds();
+    scenario.simulate(5, 1).assert_holds();
+    assert!(search(&scenario, Limits { plain: true, ..Limits::default() }).verdict.holds());
+}
+
+#[test]
+fn honest_nodes_keep_their_summaries_and_descriptions_among_byzantine_ones() {
+    let scenario = counters(3, 2).with_liars([(NodeId(0), vec![1])]);
+    let log = |left: u8| {
+        Log::new("log", format!(r#"{{"node":1,"receive":1,"from":0,"state":{{"left":{left}}}}}"#))
+            .always("receive")
+    };
+    scenario.follow(&log(2)).assert_fits();
+    scenario.follow(&log(1)).assert_does_not_fit();
+    let honest = &Situation::first(&scenario).world.nodes[1].state;
+    assert_eq!(scenario.protocol.describe_choices(honest).as_deref(), Some("after 0"));
+}

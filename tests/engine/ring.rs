@@ -1,0 +1,76 @@
+//! A ring that may turn for ever, and helpers for tests of assertions.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use splitbrain::engine::{Saved, Undisturbed};
+use splitbrain::explore::{Exploration, Limits, explore};
+use splitbrain::{Enabled, Fairness, Protocol, Scenario, Transitions, data};
+use tempfile::TempDir;
+
+/// Counts modulo `size` under weak fairness. It may also leave the ring, which is fair on request.
+#[data(Saved)]
+pub struct Ring {
+    pub size: u32,
+    pub must_leave: bool,
+}
+
+#[data(Saved)]
+pub enum RingAction {
+    Turn,
+    Leave,
+}
+
+impl Transitions for Ring {
+    type State = Option<u32>;
+    type Action = RingAction;
+
+    fn first(&self) -> Vec<Option<u32>> {
+        vec![Some(0)]
+    }
+
+    fn next(&self, state: &Option<u32>, enabled: &mut Enabled<'_, Self>) {
+        if let Some(at) = *state {
+            enabled.add(RingAction::Turn, |it| *it = Some((at + 1) % self.size));
+            enabled.add(RingAction::Leave, |it| *it = None);
+        }
+    }
+
+    fn fairness(&self) -> Vec<Fairness<'_, Self>> {
+        let mut all = vec![Fairness::weak("Turn", |_, it| *it == RingAction::Turn)];
+        if self.must_leave {
+            all.push(Fairness::weak("Leave", |_, it| *it == RingAction::Leave));
+        }
+        all
+    }
+}
+
+/// Returns the scenario in which the ring must be left.
+pub fn ring(size: u32, must_leave: bool) -> Scenario<Ring> {
+    let scenario = Scenario::of("ring", Ring { size, must_leave });
+    scenario.eventually("leaves", "It leaves.", |_, it| it.is_none())
+}
+
+pub fn search<P: Protocol>(scenario: &Scenario<P>, limits: Limits) -> Exploration<P> {
+    explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
+}
+
+/// Returns a folder with the counterexample that exploration finds.
+pub fn saved<P: Saved>(scenario: &Scenario<P>, invariant: &str) -> TempDir {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("found.json");
+    scenario.explore().assert_violates(invariant).save(&path).expect("it is saved");
+    folder
+}
+
+/// Returns the message of the panic in `assertion`.
+#[track_caller]
+pub fn failure(assertion: impl FnOnce()) -> String {
+    let panic = catch_unwind(AssertUnwindSafe(assertion)).expect_err("the assertion fails");
+    *panic.downcast().expect("a message")
+}
+
+#[track_caller]
+pub fn assert_contains(text: impl ToString, part: &str) {
+    let text = text.to_string();
+    assert!(text.contains(part), "`{part}` is not in: {text}");
+}

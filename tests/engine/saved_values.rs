@@ -1,0 +1,83 @@
+//! Counterexamples with values that plain JSON loses.
+
+use std::collections::BTreeMap;
+
+use splitbrain::engine::Undisturbed;
+use splitbrain::explore::Limits;
+use splitbrain::report::ExploreReport;
+use splitbrain::testing::assert_reproduces;
+use splitbrain::{Enabled, NodeId, Scenario, Transitions, data};
+
+use super::ring::{assert_contains, failure, saved, search};
+
+/// Takes the action that it is given, once.
+#[data(Saved)]
+struct Takes<A>(A);
+
+impl<A: splitbrain::engine::Data> Transitions for Takes<A> {
+    type State = bool;
+    type Action = A;
+
+    fn first(&self) -> Vec<bool> {
+        vec![false]
+    }
+
+    fn next(&self, _: &bool, enabled: &mut Enabled<'_, Self>) {
+        enabled.add(self.0.clone(), |it| *it = true);
+    }
+}
+
+fn taking<A: splitbrain::engine::Data>(action: A) -> Scenario<Takes<A>> {
+    Scenario::of("takes", Takes(action)).always("idle", "Nothing happens.", |_, it| !it)
+}
+
+#[data(Saved)]
+enum Key {
+    Unit,
+    Pair(u8, Option<Option<u8>>),
+}
+
+#[test]
+fn maps_with_compound_keys_are_saved_and_replay() {
+    let scenario = taking((
+        BTreeMap::from([((0_u8, "a".to_string()), 5_u8)]),
+        BTreeMap::from([(Key::Unit, 1_u8), (Key::Pair(1, Some(None)), 2)]),
+        BTreeMap::from([(None, 1_u8), (Some(NodeId(2)), 2)]),
+        BTreeMap::from([("[1]".to_string(), BTreeMap::from([(NodeId(1), ())]))]),
+    ));
+    assert_reproduces(saved(&scenario, "idle"), &[scenario]);
+}
+
+#[test]
+fn a_nested_option_is_saved_and_replays() {
+    let scenario = taking(Some(None::<u8>));
+    let checked = scenario.explore();
+    let folder = saved(&scenario, "idle");
+    let loaded =
+        splitbrain::counterexample::Counterexample::load(&folder.path().join("found.json"));
+    assert_eq!(&loaded.expect("it loads"), checked.assert_violates("idle"));
+    assert_reproduces(folder, &[scenario]);
+}
+
+#[data(Saved)]
+struct Lossy {
+    #[serde(skip)]
+    number: u8,
+}
+
+#[test]
+fn a_trace_that_would_not_be_read_back_is_shown_but_not_saved() {
+    let (scenario, folder) = (taking(Lossy { number: 7 }), tempfile::tempdir().expect("a folder"));
+    let (checked, path) = (scenario.explore(), folder.path().join("found.json"));
+    let error = checked.assert_violates("idle").save(&path).expect_err("it would not replay");
+    assert_contains(error, "it would be read back as Lossy { number: 0 }");
+    assert!(!path.exists());
+    let message = failure(|| checked.assert_holds());
+    let (trace, _) = message.split_once("not saved: ").expect("it says so");
+    assert_contains(trace, "`idle` is violated");
+    assert_contains(trace, "number: 7");
+    let explored = search(&scenario, Limits::default());
+    let report = ExploreReport::of(&scenario, &explored, &mut Undisturbed);
+    assert_eq!(report.counterexamples[0].file, "");
+    assert_contains(report.counterexamples[0].hint.as_ref().expect("a hint"), "cannot be saved");
+}
