@@ -33,6 +33,16 @@ pub(crate) fn bytes(text: &str) -> Result<u64, String> {
     Ok(bytes)
 }
 
+/// Parses a seed: `7`, `1_000` or `0xDEADBEEF`.
+pub(crate) fn seed(text: &str) -> Result<u64, String> {
+    let digits = text.replace('_', "").to_lowercase();
+    let seed = match digits.strip_prefix("0x") {
+        Some(digits) => u64::from_str_radix(digits, 16),
+        None => digits.parse(),
+    };
+    seed.map_err(|_| "write a whole number of up to 64 bits, such as 7 or 0xDEADBEEF".to_string())
+}
+
 /// Parses the width of a fingerprint: `64` or `128`.
 pub(crate) fn fingerprint(text: &str) -> Result<Fingerprint, String> {
     let bits = text.parse().map_err(|_| "write 64 or 128".to_string())?;

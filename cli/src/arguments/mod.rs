@@ -115,7 +115,7 @@ pub(crate) struct Bugs {
     #[arg(long, default_value_t = 20_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: u64,
     /// The random seed
-    #[arg(long, default_value_t = 1)]
+    #[arg(long, default_value_t = 1, value_parser = values::seed)]
     pub(crate) seed: u64,
     /// Save the shortest counterexample of each bug as DIR/MODEL-BUG.json
     #[arg(long, value_name = "DIR")]
@@ -199,7 +199,7 @@ pub(crate) struct Check {
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: Option<u64>,
     /// The random seed
-    #[arg(long, default_value_t = 1)]
+    #[arg(long, default_value_t = 1, value_parser = values::seed)]
     pub(crate) seed: u64,
     /// The number of threads, which does not affect the result [default: all cores]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
@@ -305,7 +305,7 @@ pub(crate) struct Simulate {
     #[arg(long, value_name = "K", default_value_t = 0)]
     pub(crate) first_run: u64,
     /// The random seed
-    #[arg(long, default_value_t = 1)]
+    #[arg(long, default_value_t = 1, value_parser = values::seed)]
     pub(crate) seed: u64,
     /// The number of threads, which does not affect the result [default: all cores]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]

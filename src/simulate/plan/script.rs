@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::de::value::MapAccessDeserializer;
-use serde::de::{Error, MapAccess, Visitor};
+use serde::de::{Error, MapAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use toml::ser::ValueSerializer;
 
@@ -25,9 +25,9 @@ struct Script {
     #[serde(with = "spans")]
     stormy: Span,
     latency: Option<Latency>,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "millionths")]
     loss: u32,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "millionths")]
     duplication: u32,
     #[serde(default, deserialize_with = "network")]
     network: Option<Network>,
@@ -58,6 +58,41 @@ struct Repeat {
     times: u32,
     #[serde(with = "spans")]
     every: Span,
+}
+
+/// Deserializes a probability in parts per million. The error for a fraction gives that unit.
+///
+/// Fractions are not accepted, because `1` and `1.0` would then differ by a factor of a million.
+pub(super) fn millionths<'de, D: Deserializer<'de>>(from: D) -> Result<u32, D::Error> {
+    from.deserialize_u32(Millionths)
+}
+
+struct Millionths;
+
+impl Visitor<'_> for Millionths {
+    type Value = u32;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a whole number of parts per million, such as 10000 for 1%")
+    }
+
+    fn visit_u64<E: Error>(self, number: u64) -> Result<u32, E> {
+        number.try_into().map_err(|_| E::invalid_value(Unexpected::Unsigned(number), &self))
+    }
+
+    fn visit_i64<E: Error>(self, number: i64) -> Result<u32, E> {
+        number.try_into().map_err(|_| E::invalid_value(Unexpected::Signed(number), &self))
+    }
+
+    fn visit_f64<E: Error>(self, number: f64) -> Result<u32, E> {
+        if !(0.0..=1.0).contains(&number) {
+            return Err(E::invalid_type(Unexpected::Float(number), &self));
+        }
+        let parts = (number * 1e6).round();
+        Err(E::custom(format!(
+            "probabilities are in parts per million: for {number}, write {parts}"
+        )))
+    }
 }
 
 /// Deserializes a network or the name of a preset.

@@ -28,7 +28,7 @@ impl Visitor<'_> for SpanVisitor {
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Span, E> {
         read(text).ok_or_else(|| {
-            E::custom(format!("`{text}` is not a duration: write \"150ms\", \"1.5s\" or \"20us\""))
+            E::custom(format!("`{text}` is not a duration: write \"150ms\" or \"1.5s\", with one of the units us, ms, s, m, h and d"))
         })
     }
 
@@ -125,7 +125,8 @@ pub(crate) mod rows {
     }
 }
 
-/// Parses a duration as [`Span`] prints it. Returns `None` if it is malformed or overflows.
+/// Parses a duration as [`Span`] prints it, or in minutes, hours or days. Returns `None` if it is
+/// malformed or overflows.
 fn read(text: &str) -> Option<Span> {
     let digits = text.find(|letter: char| letter.is_ascii_alphabetic())?;
     let (number, unit) = text.split_at(digits);
@@ -133,7 +134,9 @@ fn read(text: &str) -> Option<Span> {
         "s" => (1_000_000, 6),
         "ms" => (1_000, 3),
         "us" => (1, 0),
-        "m" => (60_000_000, 0),
+        "m" => (60_000_000, 6),
+        "h" => (3_600_000_000, 6),
+        "d" => (86_400_000_000, 6),
         _ => return None,
     };
     let (whole, rest) = match number.split_once('.') {
@@ -147,7 +150,8 @@ fn read(text: &str) -> Option<Span> {
     }
     let whole: u64 = whole.parse().ok()?;
     let rest: u64 = format!("{rest:0<places$}0").parse().ok()?;
-    Some(Span::micros(whole.checked_mul(unit)?.checked_add(rest / 10)?))
+    let rest = rest / 10 * (unit / 10_u64.pow(places as u32));
+    Some(Span::micros(whole.checked_mul(unit)?.checked_add(rest)?))
 }
 
 #[cfg(test)]
@@ -160,7 +164,9 @@ mod tests {
         for span in [Span::ZERO, 7.us(), 1_002.us(), 150.ms(), 1_500.ms(), 2.s(), 86_400.s()] {
             assert_eq!(read(&span.to_string()), Some(span));
         }
-        assert_eq!(read("2m"), Some(120.s()));
+        for (text, seconds) in [("2m", 120), ("1.5m", 90), ("1h", 3_600), ("0.25d", 21_600)] {
+            assert_eq!(read(text), Some(seconds.s()), "{text}");
+        }
     }
 
     #[test]
@@ -176,9 +182,9 @@ mod tests {
             ".5s",
             "1.0005ms",
             "0.5us",
-            "1h",
+            "1y",
             "1 s",
-            "1.5m",
+            "1h30m",
             "99999999999999999999s",
             "18446744073709551615s",
         ] {

@@ -73,6 +73,7 @@ pub struct Link {
     pub loss: Loss,
     /// How many messages in a million are duplicated in the fault phase. FIFO links duplicate none.
     #[serde(default, skip_serializing_if = "is_default")]
+    #[serde(deserialize_with = "super::script::millionths")]
     pub duplication: u32,
     /// The bandwidth in messages per second, or 0 for no limit. Excess messages queue. A message
     /// reserves its place in every queue on its route when it is sent.
@@ -88,17 +89,21 @@ pub struct Link {
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Loss {
     /// Each message is lost independently with this probability.
-    Independent(u32),
+    Independent(#[serde(deserialize_with = "super::script::millionths")] u32),
     /// Burst loss (Gilbert 1960, Elliott 1963): with each message, the link may switch between a
     /// good and a bad state, and each state has its own loss rate.
     Bursty {
         /// The probability that a burst begins.
+        #[serde(deserialize_with = "super::script::millionths")]
         begins: u32,
         /// The probability that a burst ends.
+        #[serde(deserialize_with = "super::script::millionths")]
         ends: u32,
         /// The loss rate during a burst.
+        #[serde(deserialize_with = "super::script::millionths")]
         within: u32,
         /// The loss rate between bursts.
+        #[serde(deserialize_with = "super::script::millionths")]
         between: u32,
     },
 }

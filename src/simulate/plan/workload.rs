@@ -95,6 +95,7 @@ pub enum Keys {
         /// The number of keys.
         of: u32,
         /// How many requests in a million are for key 0.
+        #[serde(deserialize_with = "super::script::millionths")]
         share: u32,
     },
 }

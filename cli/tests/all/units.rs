@@ -1,0 +1,57 @@
+//! Durations, probabilities and seeds as people write them.
+
+use super::{toy, toy_in};
+
+fn printed_plan(plan: &str) -> (u8, String) {
+    let folder = tempfile::tempdir().expect("a folder");
+    std::fs::write(folder.path().join("plan.toml"), plan).expect("written");
+    let (code, out, err) = toy_in(folder.path(), "simulate toy --plan DIR/plan.toml --print-plan");
+    (code, out + &err)
+}
+
+#[test]
+fn a_plan_may_last_minutes_hours_or_days() {
+    for (written, seconds) in [("1h", 3_600), ("1.5m", 90), ("0.25d", 21_600)] {
+        let (code, printed) = printed_plan(&format!("stormy = \"{written}\""));
+        assert!(code == 0 && printed.contains(&format!("stormy = \"{seconds}s\"")), "{printed}");
+    }
+}
+
+#[test]
+fn the_error_for_a_fraction_gives_a_value_that_works() {
+    let link = |rest: &str| {
+        format!(
+            r#"network = {{ topology = "mesh", link = {{ latency = {{ constant = "1ms" }}, {rest} }} }}"#
+        )
+    };
+    for line in [
+        "loss = P".to_string(),
+        "duplication = P".to_string(),
+        link("duplication = P"),
+        link("loss = { independent = P }"),
+        link("loss = { bursty = { begins = 1, ends = 1, within = P, between = 1 } }"),
+    ] {
+        let with = |value| printed_plan(&format!("stormy = \"5s\"\n{}", line.replace('P', value)));
+        for (value, advice) in [("0.08", "for 0.08, write 80000"), ("\"8%\"", "10000 for 1%")] {
+            let (code, error) = with(value);
+            assert!(
+                code == 2 && error.contains("per million") && error.contains(advice),
+                "{error}"
+            );
+        }
+        let (code, printed) = with("80000");
+        assert!(code == 0 && printed.contains("= 80000"), "{printed}");
+    }
+}
+
+#[test]
+fn every_seed_may_be_hexadecimal() {
+    let plan = |seed: &str| toy(&format!("simulate toy --print-plan --seed {seed}"));
+    assert_eq!(plan("0xDEADBEEF"), plan("3735928559"));
+    assert_eq!(plan("0xdead_beef"), plan("3_735_928_559"));
+    assert_ne!(plan("0xDEADBEEF"), plan("1"));
+    for command in ["simulate toy", "check toy", "bugs"] {
+        let (code, _, err) = toy(&format!("{command} --seed 0xG"));
+        assert!(code == 2 && err.contains("such as 7 or 0xDEADBEEF"), "{err}");
+    }
+}
