@@ -327,6 +327,17 @@ pub trait Protocol: Data {
         None
     }
 
+    /// Returns the timers that are not set in `state`, but that a real system may fire there. Only
+    /// trace validation tries them: exploration and simulation do not.
+    ///
+    /// Their handler must make a [choice](Outbox::choose). That distinguishes the step, in a trace,
+    /// from the timeout of a timer that is set.
+    #[doc(hidden)]
+    fn optional_timers(&self, state: &Self::State) -> Vec<Self::Timer> {
+        let _ = state;
+        Vec::new()
+    }
+
     /// Returns whether `timer` continues work that its node has begun, as opposed to a timeout.
     ///
     /// [`Scenario::timer`](crate::Scenario::timer) does not count such a timer,

@@ -74,7 +74,11 @@ impl<P: Protocol> World<P> {
             }
             Act::Duplicate { from, message } => in_mailbox(*from, message).map(drop),
             Act::Timeout(timer) => {
-                when(node.up && node.has_set(timer), || {
+                let is_optional = || {
+                    !step.choices.is_empty()
+                        && scenario.protocol.optional_timers(&node.state).contains(timer)
+                };
+                when(node.up && (node.has_set(timer) || is_optional()), || {
                     // If the timer's meaning depends on the state, its name alone is not
                     // informative.
                     let by_state = node.up && scenario.protocol.action(timer).is_none();

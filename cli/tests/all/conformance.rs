@@ -163,3 +163,24 @@ fn the_python_raft_passes_both_checks_and_its_mutants_fail() {
         assert!(tested.contains(&format!(": {field} is ")), "{right}:\n{tested}");
     }
 }
+
+#[test]
+fn a_raft_leader_may_step_down_in_its_own_term() {
+    let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let run = |line: &str| answer_in(folder.path(), "splitbrain", &catalog, line);
+    let check = |log: &str| {
+        std::fs::write(folder.path().join("log"), log).expect("written");
+        run("check-log raft_textbook DIR/log --always-logged receive,timeout,input --save DIR")
+    };
+    let campaigns = include_str!("../logs/leader-steps-down.jsonl");
+    assert_eq!(check(campaigns).0, 0);
+    let (code, out, _) = run("replay DIR/raft_textbook-storm-followed.json");
+    assert!(code == 0 && out.contains("all of 4 steps"), "{out}");
+
+    let elected = campaigns.lines().take(9).collect::<Vec<_>>().join("\n");
+    let follows = r#"{"node":"n0","timeout":"election","state":{"role":"follower","term":1}}"#;
+    assert_eq!(check(&format!("{elected}\n{follows}\n")).0, 0);
+    let command = r#"{"node":"n0","input":{"command":"x"}}"#;
+    assert_eq!(check(&format!("{elected}\n{command}\n")).0, 0);
+    assert_eq!(check(&format!("{elected}\n{follows}\n{command}\n")).0, 1);
+}

@@ -16,6 +16,10 @@
 //!
 //! A command is any text. With `noop`, a new leader appends the empty one (§8).
 //!
+//! In a log, a leader may also step down in its own term, as with CheckQuorum: on an election timeout
+//! it becomes a follower, or at once a candidate of the next term. Exploration and simulation do not
+//! take that step.
+//!
 //! The model is stricter than the figure in two ways. A delayed append never lowers a follower's
 //! commit index. A server commits and applies an entry as soon as it can.
 //!
@@ -217,10 +221,19 @@ impl Protocol for RaftTextbook {
 
     fn on_timeout(&self, server: &mut Server, _: Timer, out: &mut Out) {
         wait_for_leader(out);
+        // A leader steps down, and may start the next election in the same step.
+        if server.leads() && out.choose(2) == 0 {
+            server.role = Role::Follower;
+            return;
+        }
         (server.term, server.voted_for) = (server.term.next(), Some(out.me()));
         server.role = Role::Candidate { votes: BTreeSet::from([out.me()]) };
         let (last_term, last_index) = server.end();
         out.broadcast(Message::RequestVote { term: server.term, last_index, last_term });
+    }
+
+    fn optional_timers(&self, server: &Server) -> Vec<Timer> {
+        if server.leads() { vec![Timer::Election] } else { Vec::new() }
     }
 
     fn accepts(&self, _: NodeId, server: &Server, _: &Input) -> bool {

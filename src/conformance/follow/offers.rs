@@ -10,7 +10,7 @@ use super::line::{LogLine, Verb};
 use crate::conformance::fields::{Side, form_of, kind, shown};
 use crate::lists::SharedSort;
 use crate::protocol::step::Act;
-use crate::protocol::{ClientId, NodeId};
+use crate::protocol::{ClientId, NodeId, Protocol};
 use crate::shape::clear;
 use crate::system::untyped::{Value, ValueRole};
 
@@ -55,7 +55,8 @@ impl Follower<'_> {
         for from in self.scenario.node_ids() {
             causes.extend(self.unlogged_arrivals(run, (from, me), 0));
         }
-        for (timer, _) in &node.timers {
+        let optional = self.scenario.protocol.optional_timers(&node.state);
+        for timer in node.timers.iter().map(|(it, _)| it).chain(&optional) {
             if !(has_lines && self.is_logged_timer(timer)) {
                 causes.push(StepCause::of(Act::Timeout(timer.clone())));
             }
@@ -240,8 +241,11 @@ impl Follower<'_> {
             (Some(Verb::Life), "wipe") => vec![StepCause::of(Act::Wiped)],
             (Some(Verb::Life), _) => vec![StepCause::of(Act::Restart)],
             (Some(Verb::Timeout), _) => {
-                let set: Vec<&Value> = run.of(me).node.timers.iter().map(|(it, _)| it).collect();
+                let node = &run.of(me).node;
+                let set: Vec<&Value> = node.timers.iter().map(|(it, _)| it).collect();
+                let optional = self.scenario.protocol.optional_timers(&node.state);
                 let mut fitting = set.clone();
+                fitting.extend(optional.iter().filter(|_| node.up));
                 fitting
                     .retain(|it| self.view(Verb::Timeout, it).fits(&self.lines.reader.names, line));
                 if fitting.is_empty() {

@@ -48,6 +48,7 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn action(&self, timer: &Value) -> Option<String>;
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String>;
     fn describe_choices(&self, node: &AnyState) -> Option<String>;
+    fn optional_timers(&self, node: &AnyState) -> Vec<Value>;
     fn is_work(&self, timer: &Value) -> bool;
     fn learns(&self) -> Option<bool>;
     fn needs_one_thread(&self) -> bool;
@@ -173,6 +174,10 @@ impl Protocol for AnyProtocol {
 
     fn describe_choices(&self, node: &AnyState) -> Option<String> {
         self.0.describe_choices(node)
+    }
+
+    fn optional_timers(&self, node: &AnyState) -> Vec<Value> {
+        self.0.optional_timers(node)
     }
 
     fn is_work(&self, timer: &Value) -> bool {

@@ -183,6 +183,11 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.scenario.protocol.describe_choices(&node.as_typed::<P>().state)
     }
 
+    fn optional_timers(&self, node: &AnyState) -> Vec<Value> {
+        let timers = self.scenario.protocol.optional_timers(&node.as_typed::<P>().state);
+        each(&timers, |timer| Value::of(timer.clone()))
+    }
+
     fn is_work(&self, timer: &Value) -> bool {
         self.scenario.protocol.is_work(timer.as_typed())
     }
