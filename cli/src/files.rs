@@ -41,10 +41,17 @@ pub(crate) fn standard_input(
 ) -> Result<(String, String), Problem> {
     let mut bytes = Vec::new();
     let read = io::stdin().read_to_end(&mut bytes).and_then(|_| text(bytes));
-    let text = read.map_err(|error| {
-        Problem(format!("cannot read {STANDARD_INPUT}: {error}; give it {what} as text"))
-    })?;
+    let text = read.map_err(|error| unreadable_input(&error, what))?;
     Ok((STANDARD_INPUT.to_string(), text))
+}
+
+/// Describes an error in reading standard input, which should have held `what`.
+pub(crate) fn unreadable_input(error: &io::Error, what: &str) -> Problem {
+    let remedy = match error.kind() {
+        io::ErrorKind::OutOfMemory => "give this process more memory".to_string(),
+        _ => format!("give it {what} as text"),
+    };
+    Problem(format!("cannot read {STANDARD_INPUT}: {error}; {remedy}"))
 }
 
 /// Returns the model that a counterexample belongs to.

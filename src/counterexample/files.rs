@@ -26,7 +26,7 @@ pub fn read(path: &Path) -> std::result::Result<String, FileError> {
 /// # Errors
 ///
 /// The bytes are neither UTF-8 nor UTF-16 with a byte order mark.
-pub fn decoded(bytes: Vec<u8>) -> Result<String> {
+pub fn decoded(mut bytes: Vec<u8>) -> Result<String> {
     let wrong = |what: String| Error::new(ErrorKind::InvalidData, what);
     let utf_16 = |unit: fn([u8; 2]) -> u16| {
         let units = bytes[2..].chunks(2).map(|pair| match pair {
@@ -34,12 +34,15 @@ pub fn decoded(bytes: Vec<u8>) -> Result<String> {
             // An odd trailing byte becomes a lone surrogate, which fails to decode.
             _ => 0xD800,
         });
-        char::decode_utf16(units).collect::<std::result::Result<String, _>>().map_err(|_| {
-            wrong(
-                "it has a UTF-16 byte order mark but is not valid UTF-16; save it as UTF-8 text"
-                    .to_string(),
-            )
-        })
+        let mut text = String::new();
+        for letter in char::decode_utf16(units) {
+            let why =
+                "it has a UTF-16 byte order mark but is not valid UTF-16; save it as UTF-8 text";
+            let letter = letter.map_err(|_| wrong(why.to_string()))?;
+            text.try_reserve(letter.len_utf8())?;
+            text.push(letter);
+        }
+        Ok(text)
     };
     match bytes.as_slice() {
         [0xFF, 0xFE, ..] => utf_16(u16::from_le_bytes),
@@ -47,7 +50,10 @@ pub fn decoded(bytes: Vec<u8>) -> Result<String> {
         [0x1F, 0x8B, ..] => {
             Err(wrong("it is compressed with gzip; unpack it first (gunzip)".to_string()))
         }
-        [0xEF, 0xBB, 0xBF, text @ ..] => decoded(text.to_vec()),
+        [0xEF, 0xBB, 0xBF, ..] => {
+            bytes.drain(..3);
+            decoded(bytes)
+        }
         _ => String::from_utf8(bytes).map_err(|error| {
             let at = error.utf8_error().valid_up_to() + 1;
             wrong(format!("byte {at} is not valid UTF-8; save it as UTF-8"))
@@ -59,6 +65,7 @@ pub fn decoded(bytes: Vec<u8>) -> Result<String> {
 pub(super) fn remedy(source: &Error) -> &'static str {
     match source.kind() {
         ErrorKind::InvalidData => "",
+        ErrorKind::OutOfMemory => "; give this process more memory",
         _ => "; name a file that exists and may be read",
     }
 }

@@ -7,7 +7,7 @@ use splitbrain::conformance::{Followed, Log};
 
 use super::Answer;
 use crate::arguments::{CheckLog, Invocation};
-use crate::files::text_of;
+use crate::files::{is_standard, name_of, unreadable_input};
 use crate::print::command::Command;
 use crate::print::{Mood, Page};
 use crate::progress::Watch;
@@ -78,8 +78,12 @@ pub(super) fn check_log(
 fn log_of(flags: &CheckLog) -> Result<Log, Problem> {
     let mut log = Log::default().names(&flags.names);
     for path in &flags.logs {
-        let (name, text) = text_of(path)?;
-        log = log.and(&name, text);
+        log = match is_standard(path) {
+            true => log
+                .and_reader(&name_of(path), std::io::stdin())
+                .map_err(|error| unreadable_input(&error, "a file"))?,
+            false => log.and_file(path)?,
+        };
     }
     log = flags.always_logged.iter().fold(log, |log, what| log.always(what));
     log = flags.sometimes_logged.iter().fold(log, |log, what| log.sometimes(what));

@@ -1,6 +1,9 @@
 //! A log: its files, its options, and its lines by node.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Read};
+use std::panic::resume_unwind;
 use std::path::Path;
 use std::rc::Rc;
 
@@ -8,10 +11,11 @@ use serde_json::Value as Json;
 
 use super::line::{ENVELOPE, EnvelopeField, LineReader, LogLine, Verb};
 use super::log_order::{WrittenAt, order_files, ranks};
-use super::log_records::records;
+use super::log_source::{LogError, LogSource, TextRange};
 use super::vocabulary::Vocabulary;
+use crate::conformance::Oversight;
 use crate::conformance::fields::{NodeNames, form_of, plain};
-use crate::counterexample::{FileError, read};
+use crate::counterexample::FileError;
 use crate::names::choose_among;
 use crate::protocol::NodeId;
 use crate::system::untyped::AnyScenario;
@@ -19,6 +23,9 @@ use crate::words::many;
 
 /// The number of parsed lines cached per node.
 const KEPT: usize = 1_024;
+
+/// The number of lines that are read between two checks of the limits.
+const UNWATCHED: usize = 4_096;
 
 /// The maximum number of line forms by which messages are indexed.
 const FORMS: usize = 64;
@@ -35,7 +42,7 @@ const FORMS: usize = 64;
 #[derive(Clone, Debug, Default)]
 pub struct Log {
     /// The name and the text of each file.
-    files: Vec<(String, String)>,
+    files: Vec<(String, LogSource)>,
     names: Vec<String>,
     always: Vec<String>,
     sometimes: Vec<String>,
@@ -53,19 +60,40 @@ impl Log {
     /// Adds another file. Files with lines of the same node are ordered by their timestamps, or
     /// else in the order in which they were added.
     pub fn and(mut self, name: &str, text: impl Into<String>) -> Log {
-        self.files.push((name.to_string(), text.into()));
+        self.files.push((name.to_string(), LogSource::Text(text.into())));
         self
     }
 
-    /// Reads a log from files.
+    /// Adds the file at `path`. A large file of lines is not loaded, but read as a stream during the
+    /// check, up to its present end. If any other file does not fit in memory, the check is
+    /// inconclusive.
+    ///
+    /// # Errors
+    ///
+    /// The file cannot be read.
+    pub fn and_file(mut self, path: &Path) -> Result<Log, FileError> {
+        let unreadable = |source| FileError::Unreadable { path: path.to_path_buf(), source };
+        self.files.push((path.display().to_string(), LogSource::open(path).map_err(unreadable)?));
+        Ok(self)
+    }
+
+    /// Adds all the text of `reader`. If it does not fit in memory, the check is inconclusive.
+    ///
+    /// # Errors
+    ///
+    /// The text cannot be read or decoded.
+    pub fn and_reader(mut self, name: &str, mut reader: impl Read) -> io::Result<Log> {
+        self.files.push((name.to_string(), LogSource::whole(&mut reader)?));
+        Ok(self)
+    }
+
+    /// Reads a log from files, each as by [`and_file`](Log::and_file).
     ///
     /// # Errors
     ///
     /// A file cannot be read.
     pub fn read(paths: impl IntoIterator<Item = impl AsRef<Path>>) -> Result<Log, FileError> {
-        paths.into_iter().try_fold(Log::default(), |log, path| {
-            Ok(log.and(&path.as_ref().display().to_string(), read(path.as_ref())?))
-        })
+        paths.into_iter().try_fold(Log::default(), |log, path| log.and_file(path.as_ref()))
     }
 
     /// Sets the log's names for n0, n1 and so on.
@@ -130,10 +158,10 @@ impl Log {
     }
 }
 
-/// The text and location of a line.
+/// The location of a line.
 #[derive(Clone, Copy)]
-struct LinePlace<'a> {
-    text: &'a str,
+struct LinePlace {
+    text: TextRange,
     file: u32,
     number: u32,
     /// Its estimated position among the lines of all nodes.
@@ -148,7 +176,7 @@ type KeptLine = (usize, Rc<LogLine>);
 pub(super) struct NodeLines<'a> {
     pub(super) log: &'a Log,
     pub(super) reader: LineReader,
-    places: Vec<Vec<LinePlace<'a>>>,
+    places: Vec<Vec<LinePlace>>,
     kept: Vec<Vec<Option<KeptLine>>>,
     pub(super) kinds: LoggedKinds,
     /// One `receive` value of each form, by the hash of the form.
@@ -175,7 +203,8 @@ impl<'a> NodeLines<'a> {
         log: &'a Log,
         scenario: &AnyScenario,
         compared: &BTreeSet<EnvelopeField>,
-    ) -> Result<NodeLines<'a>, String> {
+        watch: Oversight<'_>,
+    ) -> Result<NodeLines<'a>, LogError> {
         let mut lines = NodeLines {
             log,
             reader: LineReader {
@@ -198,7 +227,7 @@ impl<'a> NodeLines<'a> {
             ambiguous: BTreeSet::new(),
             doubt: None,
         };
-        let written = lines.read_files()?;
+        let written = lines.read_files(watch)?;
         if lines.timed.iter().any(|node| scenario.first_clock(*node).is_none()) {
             lines.notes.push(
                 "`clock` is not compared where the scenario gives a node no clock".to_string(),
@@ -209,14 +238,21 @@ impl<'a> NodeLines<'a> {
     }
 
     /// Reads all files, and returns by node where and when each line was written.
-    fn read_files(&mut self) -> Result<Vec<Vec<WrittenAt>>, String> {
+    fn read_files(&mut self, watch: Oversight<'_>) -> Result<Vec<Vec<WrittenAt>>, LogError> {
         let log = self.log;
         let mut written: Vec<Vec<WrittenAt>> = self.places.iter().map(|_| Vec::new()).collect();
         let (mut others, mut byzantine, mut position) = (Vec::new(), Vec::new(), 0);
-        for ((name, text), file) in log.files.iter().zip(0..) {
-            for record in records(text).map_err(|why| format!("{name}, {why}"))? {
+        let mut read = 0;
+        for ((name, source), file) in log.files.iter().zip(0..) {
+            source.visit(name, &mut |record| {
+                read += 1;
+                if read % UNWATCHED == 0
+                    && let Some(why) = watch(0, read)
+                {
+                    return Err(LogError::Stopped(format!("{why}, reading {name}"), read));
+                }
                 let (text, number) = (record.text, record.line);
-                let place = LinePlace { text, file, number, rank: 0 };
+                let place = LinePlace { text: TextRange::of(&record), file, number, rank: 0 };
                 let at_line = |why| format!("{name}, line {number}: {why}");
                 match self.reader.read(text) {
                     Ok(Some(line)) if self.is_byzantine(&line) => byzantine.push(place),
@@ -233,14 +269,15 @@ impl<'a> NodeLines<'a> {
                     Err(_) if record.is_unterminated && number > 1 && is_cut_off(text) => {
                         self.notes.push(format!("{name}, line {number} is cut off, and left out"));
                     }
-                    Err(why) => return Err(at_line(why)),
+                    Err(why) => return Err(at_line(why).into()),
                 }
-            }
+                Ok(())
+            })?;
         }
         let verbs = "`receive`, `timeout`, `input`, `life`, `send`, `event` or `state`";
         if position == 0 && byzantine.is_empty() {
             let names: Vec<&str> = log.files.iter().map(|(name, _)| name.as_str()).collect();
-            return Err(format!("no line of {} has a field {verbs}", names.join(", ")));
+            return Err(format!("no line of {} has a field {verbs}", names.join(", ")).into());
         }
         for (skipped, why) in [
             (others, format!("as ignored, or without {verbs}")),
@@ -261,7 +298,7 @@ impl<'a> NodeLines<'a> {
         self.reader.liars.iter().any(|liar| *liar == line.node || Some(*liar) == receiver)
     }
 
-    fn add(&mut self, place: LinePlace<'a>, line: LogLine) {
+    fn add(&mut self, place: LinePlace, line: LogLine) {
         self.timed.extend(line.clock.map(|_| line.node));
         self.has_states |= line.state.is_some();
         self.inputs += usize::from(line.verb == Some(Verb::Input));
@@ -316,7 +353,12 @@ impl<'a> NodeLines<'a> {
         let place = self.places[node.index()].get(at)?;
         let kept = &mut self.kept[node.index()][at % KEPT];
         if kept.as_ref().is_none_or(|(which, _)| *which != at) {
-            let line = self.reader.read(place.text).ok().flatten().expect("it was read before");
+            let line = self
+                .reader
+                .read(&text_at(self.log, place))
+                .ok()
+                .flatten()
+                .expect("it was read before");
             *kept = Some((at, Rc::new(line)));
         }
         kept.as_ref().map(|(_, line)| Rc::clone(line))
@@ -328,14 +370,23 @@ impl<'a> NodeLines<'a> {
     }
 
     /// Returns the file, line number and text of a line.
-    pub(super) fn place(&self, node: NodeId, at: usize) -> Option<(&'a str, u32, &'a str)> {
+    pub(super) fn place(&self, node: NodeId, at: usize) -> Option<(&'a str, u32, Cow<'a, str>)> {
         let place = self.places[node.index()].get(at)?;
-        Some((&self.log.files[place.file as usize].0, place.number, place.text))
+        Some((&self.log.files[place.file as usize].0, place.number, text_at(self.log, place)))
     }
 
-    fn in_words(&self, place: &LinePlace<'_>) -> String {
+    fn in_words(&self, place: &LinePlace) -> String {
         format!("{}, line {}", self.log.files[place.file as usize].0, place.number)
     }
+}
+
+/// Returns the text of a line. If its file has changed or fails, this unwinds with a [`LogError`]:
+/// the search cannot continue without the line.
+fn text_at<'a>(log: &'a Log, place: &LinePlace) -> Cow<'a, str> {
+    let (name, source) = &log.files[place.file as usize];
+    source.text(place.text).unwrap_or_else(|error| {
+        resume_unwind(Box::new(LogError::Invalid(format!("cannot read {name}: {error}"))))
+    })
 }
 
 fn is_cut_off(text: &str) -> bool {

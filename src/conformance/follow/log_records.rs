@@ -10,6 +10,8 @@ const NANOS: i128 = 1_000_000_000;
 /// The text of one record.
 pub(super) struct LogRecord<'a> {
     pub(super) text: &'a str,
+    /// The index of its first byte in the file.
+    pub(super) offset: u64,
     /// The line on which it starts, from 1.
     pub(super) line: u32,
     /// The time that a container runtime printed before it.
@@ -18,25 +20,29 @@ pub(super) struct LogRecord<'a> {
     pub(super) is_unterminated: bool,
 }
 
-/// Returns the records of a file: its lines, the items of a JSON array, or pretty-printed objects.
-pub(super) fn records(text: &str) -> Result<Vec<LogRecord<'_>>, String> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+/// Returns whether a file that starts with `text` has one record on each line.
+pub(super) fn is_by_line(text: &str) -> bool {
+    let text = text.trim_start_matches('\u{feff}');
     let first = text.trim_start().lines().next().unwrap_or_default().trim_end();
     let opens_array = first.strip_prefix('[').map(str::trim_start);
-    let items: Result<Vec<&RawValue>, _> = match opens_array {
-        Some(rest) if rest.is_empty() || rest.starts_with('{') => serde_json::from_str(text),
-        _ if first == "{" => serde_json::Deserializer::from_str(text).into_iter().collect(),
-        _ => return Ok(lines(text)),
+    first != "{" && !opens_array.is_some_and(|rest| rest.is_empty() || rest.starts_with('{'))
+}
+
+/// Returns the items of a JSON array, or a sequence of pretty-printed objects.
+pub(super) fn items(file: &str) -> Result<impl Iterator<Item = LogRecord<'_>>, String> {
+    let text = file.trim_start_matches('\u{feff}');
+    let items: Result<Vec<&RawValue>, _> = match text.trim_start().starts_with('[') {
+        true => serde_json::from_str(text),
+        false => serde_json::Deserializer::from_str(text).into_iter().collect(),
     };
     let items = items.map_err(|error| format!("line {}: {}", error.line(), not_json(&error)))?;
     let (mut line, mut counted) = (1, 0);
-    let records = items.into_iter().map(|item| {
-        let start = item.get().as_ptr().addr() - text.as_ptr().addr();
-        line += text[counted..start].matches('\n').count() as u32;
+    Ok(items.into_iter().map(move |item| {
+        let (text, start) = (item.get(), item.get().as_ptr().addr() - file.as_ptr().addr());
+        line += file[counted..start].matches('\n').count() as u32;
         counted = start;
-        LogRecord { text: item.get(), line, time: None, is_unterminated: false }
-    });
-    Ok(records.collect())
+        LogRecord { text, offset: start as u64, line, time: None, is_unterminated: false }
+    }))
 }
 
 /// Describes a syntax error, without its line.
@@ -46,14 +52,14 @@ pub(super) fn not_json(error: &serde_json::Error) -> String {
     format!("it is not JSON ({what}, at column {})", error.column())
 }
 
-fn lines(text: &str) -> Vec<LogRecord<'_>> {
-    let end = if text.contains('\n') { '\n' } else { '\r' };
-    let records = text.split_inclusive(end).zip(1..).map(|(whole, line)| {
-        // Concatenated files each bring their byte order mark.
-        let (text, time) = without_prefix(whole.trim_start_matches('\u{feff}').trim());
-        LogRecord { text, line, time, is_unterminated: !whole.ends_with(end) }
-    });
-    records.filter(|record| !record.text.is_empty()).collect()
+/// Returns the record on a line, if it has one. `whole` starts at `offset`, and includes the line
+/// break `end`.
+pub(super) fn record_on(whole: &str, line: u32, offset: u64, end: char) -> Option<LogRecord<'_>> {
+    // Concatenated files each bring their byte order mark.
+    let (text, time) = without_prefix(whole.trim_start_matches('\u{feff}').trim());
+    let offset = offset + (text.as_ptr().addr() - whole.as_ptr().addr()) as u64;
+    let is_unterminated = !whole.ends_with(end);
+    (!text.is_empty()).then_some(LogRecord { text, offset, line, time, is_unterminated })
 }
 
 /// Removes what `docker compose logs`, `docker logs -t` and `kubectl logs --prefix` print before a

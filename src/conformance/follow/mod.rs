@@ -1,8 +1,8 @@
 //! Trace validation: searches for a run of the model that explains a log.
 //!
-//! - `log_records` splits a file, `line` parses a record, `log_order` orders them, and `log` holds
-//!   them all. `repeated_keys` and `vocabulary` recognise format problems, and `views` converts the
-//!   model's values to JSON.
+//! - `log_source` reads a file, `log_records` splits it, `line` parses a record, `log_order` orders
+//!   them, and `log` holds them all. `repeated_keys` and `vocabulary` recognise format problems, and
+//!   `views` converts the model's values to JSON.
 //! - `explanation` is a run that explains the lines so far, `channel` its messages in flight, and
 //!   `chain` the list that runs share.
 //! - `follower` calls handlers, `offers` lists possible stimuli, `advance` takes a node over its
@@ -25,6 +25,7 @@ mod line;
 pub(super) mod log;
 mod log_order;
 mod log_records;
+mod log_source;
 mod mismatch;
 mod offers;
 mod repeated_keys;
@@ -34,6 +35,7 @@ mod vocabulary;
 mod witness;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 pub(super) use self::channel::LinkFaults;
 pub(super) use self::witness::is_safety;
@@ -46,6 +48,7 @@ use self::follower::Follower;
 use self::inevitable::Inevitability;
 use self::line::{EnvelopeField, Verb};
 use self::log::{Log, NodeLines};
+use self::log_source::LogError;
 use self::mismatch::step_in_words;
 use self::witness::{Extent, SAVED_STEPS, Truncation, Witness};
 use super::Oversight;
@@ -90,6 +93,46 @@ pub(crate) fn followed(
     log: &Log,
     watch: Oversight<'_>,
 ) -> Result<Followed, String> {
+    let checked = catch_unwind(AssertUnwindSafe(|| check(scenario, log, watch)));
+    let checked = checked.unwrap_or_else(|payload| {
+        Err(*payload.downcast::<LogError>().unwrap_or_else(|other| resume_unwind(other)))
+    });
+    checked.or_else(|error| match error {
+        LogError::Invalid(why) => Err(why),
+        LogError::Stopped(why, lines) => Ok(unread(scenario, why, lines)),
+    })
+}
+
+/// Returns the report of a check that reached a limit after reading `lines` lines.
+fn unread(scenario: &AnyScenario, why: String, lines: usize) -> Followed {
+    let evidence = Evidence {
+        omitted: vec![Omission::Stopped(why)],
+        covered: "no lines".to_string(),
+        ..Evidence::default()
+    };
+    let (by, minimality) = (FoundBy::Explore, Minimality::AsFound);
+    Followed {
+        verdict: evidence.verdict(),
+        lines,
+        explained: 0,
+        steps: 0,
+        guessed: Vec::new(),
+        logged: Vec::new(),
+        unlogged: Vec::new(),
+        ignored: Vec::new(),
+        unchecked: Vec::new(),
+        untried: Vec::new(),
+        assumed: Vec::new(),
+        names: None,
+        mismatch: None,
+        advice: Vec::new(),
+        notes: vec!["the log was not read to its end, so it may have more lines".to_string()],
+        last_steps: Vec::new(),
+        run: Counterexample::new(scenario, Vec::new(), Violation::none(), by, minimality).text(),
+    }
+}
+
+fn check(scenario: &AnyScenario, log: &Log, watch: Oversight<'_>) -> Result<Followed, LogError> {
     let mut attempt = read_and_search(scenario, log, &BTreeSet::new(), watch)?;
     if let Some((verb, kind, field)) = attempt.shadowed.first().filter(|_| attempt.fits()) {
         // The model has a field that was taken for the logger's. If it matches too, both readings
@@ -131,14 +174,18 @@ fn read_and_search(
     log: &Log,
     compared: &BTreeSet<EnvelopeField>,
     watch: Oversight<'_>,
-) -> Result<Attempt, String> {
-    let mut found = search(scenario, NodeLines::of(log, scenario, compared)?, true, watch)?;
+) -> Result<Attempt, LogError> {
+    let lines = NodeLines::of(log, scenario, compared, watch)?;
+    let mut found = search(scenario, lines, true, watch)?;
     if !found.is_spent {
         return Ok(found);
     }
     // A short log may lack kinds that its system does log. Retry assuming that all stimuli are
     // logged.
-    let mut lines = NodeLines::of(log, scenario, compared)?;
+    let mut lines = match NodeLines::of(log, scenario, compared, watch) {
+        Err(LogError::Stopped(..)) => return Ok(found),
+        lines => lines?,
+    };
     if !lines.kinds.assume_causes() {
         return Ok(found);
     }
