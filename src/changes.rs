@@ -1,6 +1,8 @@
 //! Describes what a step changed in a node, by comparing `Debug` output.
 
+use std::collections::VecDeque;
 use std::fmt::Debug;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::shape::{Shape, folded};
 
@@ -17,10 +19,28 @@ pub(crate) fn changes(one: &impl Debug, other: &impl Debug) -> Vec<String> {
 }
 
 /// The `Debug` output of a value, parsed once for all comparisons.
-#[derive(Clone)]
 pub(super) struct Printout {
     text: String,
-    shape: Shape,
+    pub(super) shape: Shape,
+}
+
+/// A cache of the most recently used printouts. Parsing takes much longer than printing.
+#[derive(Default)]
+pub(super) struct Printouts(Mutex<VecDeque<Arc<Printout>>>);
+
+impl Printouts {
+    const CAPACITY: usize = 128;
+
+    pub(super) fn of(&self, value: &impl Debug) -> Arc<Printout> {
+        let text = format!("{value:?}");
+        let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = recent.iter().position(|it| it.text == text).and_then(|at| recent.remove(at));
+        let printout =
+            known.unwrap_or_else(|| Arc::new(Printout { shape: Shape::clear(&text), text }));
+        recent.truncate(Self::CAPACITY - 1);
+        recent.push_front(Arc::clone(&printout));
+        printout
+    }
 }
 
 impl Printout {

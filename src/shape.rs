@@ -75,6 +75,34 @@ impl Shape {
         }
     }
 
+    /// Returns a copy in which each collection has only its last `most` items, after a count of the
+    /// others.
+    pub(crate) fn abridged(&self, most: usize) -> Shape {
+        let all = |items: &[Shape]| items.iter().map(|it| it.abridged(most)).collect::<Vec<_>>();
+        let count =
+            |omitted: usize| (omitted > 0).then(|| Shape::Atom(format!("… {omitted} more")));
+        let last = |items: &[Shape]| {
+            let omitted = items.len().saturating_sub(most);
+            count(omitted).into_iter().chain(all(&items[omitted..])).collect()
+        };
+        match self {
+            Shape::Atom(_) => self.clone(),
+            Shape::Struct { name, fields } => {
+                let fields = fields.iter().map(|(field, it)| (field.clone(), it.abridged(most)));
+                Shape::Struct { name: name.clone(), fields: fields.collect() }
+            }
+            Shape::Tuple { name, items } => Shape::Tuple { name: name.clone(), items: all(items) },
+            Shape::List(items) => Shape::List(last(items)),
+            Shape::Set(items) => Shape::Set(last(items)),
+            Shape::Map(entries) => {
+                let omitted = entries.len().saturating_sub(most);
+                let first = count(omitted).map(|count| (count, Shape::Atom("…".to_string())));
+                let rest = entries[omitted..].iter().map(|(k, v)| (k.clone(), v.abridged(most)));
+                Shape::Map(first.into_iter().chain(rest).collect())
+            }
+        }
+    }
+
     /// Formats with fewer spaces: `Vote{term:2, for:n1}`.
     fn tight(&self) -> String {
         match self {

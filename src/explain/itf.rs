@@ -1,18 +1,36 @@
 //! Exports the states of a trace in the Informal Trace Format (Apalache, ADR-015), which the tools
 //! around TLA+ and Quint read.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
 use crate::explain::lost_run::Unrecovered;
 use crate::explain::telling::in_words;
+use crate::protocol::NodeId;
 use crate::protocol::mail::Links;
+use crate::protocol::shared::Shared;
 use crate::shape::{Shape, clear, unquoted};
 use crate::system::replay::{follow, unwatched};
 use crate::system::situation::Situation;
 use crate::system::starts::{Start, starts_in};
-use crate::system::untyped::{AnyNode, AnyScenario, AnyStep};
+use crate::system::untyped::{AnyNode, AnyScenario, AnyStep, Value};
+
+/// The states of a trace. They share most nodes and messages, so each of those is converted once.
+struct ItfTrace {
+    states: Vec<ItfState>,
+    /// The JSON text of each node and each message.
+    nodes: Vec<String>,
+    messages: Vec<String>,
+}
+
+/// The step that led to a state, and the indices of its nodes and its messages in flight.
+#[derive(Clone)]
+struct ItfState {
+    step: String,
+    nodes: Vec<usize>,
+    messages: Vec<usize>,
+}
 
 /// Exports the state after the steps `before`, and the state after each step of `last`.
 #[inline]
@@ -25,37 +43,76 @@ pub(super) fn itf(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) 
 pub(crate) fn unrecovered_to_itf(scenario: &AnyScenario, run: &Unrecovered) -> String {
     // State `n` is the result of step `n`, counted from 1.
     let again = run.again.map(|again| again - starts_in(&run.steps[..run.calm]) + 1);
-    let mut states = states(scenario, &[], &run.steps);
+    let mut trace = states(scenario, &[], &run.steps);
     // A loop needs a state, so stuttering repeats the last one.
-    if let Some(mut last) = states.last().filter(|_| run.again == Some(run.steps.len())).cloned() {
-        last["#meta"]["index"] = json!(states.len());
-        last["step"] = json!("stutter");
-        states.push(last);
+    if let Some(last) = trace.states.last().filter(|_| run.again == Some(run.steps.len())).cloned()
+    {
+        trace.states.push(ItfState { step: "stutter".to_string(), ..last });
     }
-    document(scenario, &states, again.filter(|index| *index < states.len()))
+    document(scenario, &trace, again.filter(|index| *index < trace.states.len()))
 }
 
 #[inline]
-fn states(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> Vec<Json> {
+fn states(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> ItfTrace {
     let scenario = &unwatched(scenario);
     let (mut here, told) = match before {
         [] => (Start::of_trace(scenario, last).here, starts_in(last)),
         _ => (Situation::behind(scenario, before).0, 0),
     };
     let mut out = scenario.outbox();
-    let mut states = vec![state(scenario, &here, 0, "start")];
+    let mut states: Vec<ItfState> = Vec::new();
+    let mut nodes: Vec<Shared<AnyNode>> = Vec::new();
+    let mut messages: Vec<(NodeId, NodeId, Value)> = Vec::new();
+    let mut indices = BTreeMap::new();
+    let mut add = |here: &Situation, step: String| {
+        let mut state = ItfState { step, nodes: Vec::new(), messages: Vec::new() };
+        for (me, node) in here.world.nodes.iter().enumerate() {
+            let same = states.last().map(|last| last.nodes[me]).filter(|at| nodes[*at] == *node);
+            state.nodes.push(same.unwrap_or(nodes.len()));
+            nodes.extend(same.is_none().then(|| node.clone()));
+        }
+        for (to, mail) in scenario.node_ids().zip(&here.world.mail) {
+            for letter in mail.letters() {
+                let index = indices.entry((letter.from, to, letter.message.clone()));
+                state.messages.push(*index.or_insert_with_key(|message| {
+                    messages.push(message.clone());
+                    messages.len() - 1
+                }));
+            }
+        }
+        states.push(state);
+    };
+    add(&here, "start".to_string());
     for step in &last[told..] {
         if follow(scenario, &mut here, step, &mut out).is_err() {
             break;
         }
-        states.push(state(scenario, &here, states.len(), &in_words(scenario, step, false)));
+        add(&here, in_words(scenario, step, false));
     }
-    restore_empty_maps(&mut states);
-    states
+    let message = |at: usize| {
+        let (from, to, message) = &messages[at];
+        json!({ "from": from.to_string(), "to": to.to_string(), "message": read(message) })
+    };
+    ItfTrace {
+        states,
+        nodes: texts(nodes.len(), &|at| of(scenario, &nodes[at])),
+        messages: texts(messages.len(), &message),
+    }
 }
 
 #[inline]
-fn document(scenario: &AnyScenario, states: &[Json], loop_start: Option<usize>) -> String {
+fn document(scenario: &AnyScenario, trace: &ItfTrace, loop_start: Option<usize>) -> String {
+    let states = &trace.states;
+    let variables = |state: &ItfState| {
+        let nodes = scenario.node_ids().zip(&state.nodes);
+        let nodes = nodes.map(|(name, at)| format!("[\"{name}\",{}]", trace.nodes[*at]));
+        let nodes = nodes.collect::<Vec<_>>().join(",");
+        let mail = state.messages.iter().map(|at| trace.messages[*at].as_str());
+        let mail = mail.collect::<Vec<_>>().join(",");
+        let (open, close) =
+            if scenario.links == Links::Set { ("{\"#set\":", "}") } else { ("", "") };
+        format!("\"messages\":{open}[{mail}]{close},\"nodes\":{{\"#map\":[{nodes}]}}")
+    };
     let names = scenario.node_ids().map(|node| format!("{node}: {}", scenario.node_name(node)));
     // The crate `itf` accepts only strings here.
     let mut meta = json!({
@@ -68,36 +125,53 @@ fn document(scenario: &AnyScenario, states: &[Json], loop_start: Option<usize>) 
         meta["bug"] = json!(bug);
     }
     if let (Some(index), Some(last)) = (loop_start, states.last())
-        && ["nodes", "messages"].iter().any(|name| states[index - 1][name] != last[name])
+        && variables(&states[index - 1]) != variables(last)
     {
         meta["description"] = json!("The loop repeats up to growing terms and obsolete messages.");
     }
-    // One state per line.
-    let states = states.iter().map(Json::to_string).collect::<Vec<_>>().join(",\n");
     let vars = json!(["step", "nodes", "messages"]);
     let lasso = loop_start.map(|index| format!("\"loop\":{index},\n")).unwrap_or_default();
-    format!("{{\"#meta\":{meta},\n\"vars\":{vars},\n{lasso}\"states\":[\n{states}\n]}}\n")
+    let mut text = format!("{{\"#meta\":{meta},\n\"vars\":{vars},\n{lasso}\"states\":[\n");
+    // One state per line.
+    for (index, state) in states.iter().enumerate() {
+        let (variables, step) = (variables(state), json!(state.step));
+        let comma = if index + 1 < states.len() { "," } else { "" };
+        text +=
+            &format!("{{\"#meta\":{{\"index\":{index}}},{variables},\"step\":{step}}}{comma}\n");
+    }
+    text + "]}\n"
 }
 
-/// Turns each empty set into an empty map if some state has a map at the same path, so that no variable
+/// Returns the JSON texts of `count` values of one type.
+///
+/// An empty set becomes an empty map if some value has a map at the same path, so that no variable
 /// changes its type. `Debug` prints both as `{}`.
-fn restore_empty_maps(states: &mut [Json]) {
-    let mut maps = BTreeSet::new();
-    for state in &mut *states {
-        visit(state, "", &mut |path, value| {
-            if value.get("#map").is_some() {
-                maps.insert(path.to_string());
-            }
-        });
+fn texts(count: usize, value: &dyn Fn(usize) -> Json) -> Vec<String> {
+    let (mut texts, mut maps) = (Vec::new(), BTreeSet::new());
+    for at in 0..count {
+        let mut value = value(at);
+        texts.push(value.to_string());
+        if texts[at].contains("\"#map\"") {
+            visit(&mut value, "", &mut |path, value| {
+                if value.get("#map").is_some() {
+                    maps.insert(path.to_string());
+                }
+            });
+        }
     }
     let empty = json!({ "#set": [] });
-    for state in states {
-        visit(state, "", &mut |path, value| {
-            if *value == empty && maps.contains(path) {
-                *value = json!({ "#map": [] });
-            }
-        });
+    for (at, text) in texts.iter_mut().enumerate() {
+        if !maps.is_empty() && text.contains("\"#set\":[]") {
+            let mut value = value(at);
+            visit(&mut value, "", &mut |path, value| {
+                if *value == empty && maps.contains(path) {
+                    *value = json!({ "#map": [] });
+                }
+            });
+            *text = value.to_string();
+        }
     }
+    texts
 }
 
 /// Calls `visitor` on an expression and all its parts. Parts with the same path have the same type.
@@ -122,31 +196,12 @@ fn visit(value: &mut Json, path: &str, visitor: &mut dyn FnMut(&str, &mut Json))
     }
 }
 
-/// Returns one state: the step that led to it, the nodes, and the messages in flight.
-#[inline]
-fn state(scenario: &AnyScenario, here: &Situation, index: usize, step: &str) -> Json {
-    let names: Vec<String> = scenario.node_ids().map(|node| node.to_string()).collect();
-    let nodes =
-        names.iter().zip(&here.world.nodes).map(|(name, node)| json!([name, of(scenario, node)]));
-    let nodes: Vec<Json> = nodes.collect();
-    let mail = names.iter().zip(&here.world.mail).flat_map(|(to, mail)| {
-        mail.letters().iter().map(move |letter| {
-            json!({ "from": letter.from.to_string(), "to": to, "message": read(&letter.message) })
-        })
-    });
-    let mail: Vec<Json> = mail.collect();
-    let messages = if scenario.links == Links::Set { json!({ "#set": mail }) } else { json!(mail) };
-    json!({
-        "#meta": { "index": index }, "step": step, "nodes": { "#map": nodes }, "messages": messages,
-    })
-}
-
 #[inline]
 fn of(scenario: &AnyScenario, node: &AnyNode) -> Json {
     let name = |timer: String| unquoted(&timer).unwrap_or(timer);
     let timers: Vec<String> = scenario.own_timers(node).map(|timer| name(clear(timer))).collect();
-    let mut told =
-        json!({ "up": node.up, "state": read(&node.state), "timers": { "#set": timers } });
+    let mut told = json!({ "up": node.up, "timers": { "#set": timers } });
+    told["state"] = read(&node.state);
     if let Some(clock) = node.clock {
         told["clock"] = number(&clock.to_string());
     }
@@ -160,10 +215,10 @@ fn read(value: &impl std::fmt::Debug) -> Json {
 /// Converts a value to an ITF expression. Enum variants and named structs become ITF variants.
 #[inline]
 fn expression(shape: &Shape) -> Json {
-    let all = |items: &[Shape]| items.iter().map(expression).collect::<Vec<Json>>();
+    let all = |items: &[Shape]| Json::Array(items.iter().map(expression).collect());
     let variant = |name: &str, value: Json| match name {
         "" => value,
-        name => json!({ "tag": name, "value": value }),
+        name => object([("tag", name.into()), ("value", value)]),
     };
     match shape {
         Shape::Atom(text) => atom(text),
@@ -175,14 +230,24 @@ fn expression(shape: &Shape) -> Json {
         Shape::Tuple { name, items } if !name.is_empty() && items.len() == 1 => {
             variant(name, expression(&items[0]))
         }
-        Shape::Tuple { name, items } => variant(name, json!({ "#tup": all(items) })),
-        Shape::List(items) => json!(all(items)),
-        Shape::Set(items) => json!({ "#set": all(items) }),
+        Shape::Tuple { name, items } => variant(name, object([("#tup", all(items))])),
+        Shape::List(items) => all(items),
+        Shape::Set(items) => object([("#set", all(items))]),
         Shape::Map(entries) => {
-            let entries = entries.iter().map(|(key, value)| [expression(key), expression(value)]);
-            json!({ "#map": entries.collect::<Vec<_>>() })
+            let entries =
+                entries.iter().map(|(key, value)| vec![expression(key), expression(value)]);
+            object([("#map", entries.map(Json::Array).collect())])
         }
     }
+}
+
+/// Builds an object. Unlike `json!`, it does not copy the values.
+fn object<const N: usize>(fields: [(&str, Json); N]) -> Json {
+    let mut object = serde_json::Map::new();
+    for (name, value) in fields {
+        object.insert(name.to_string(), value);
+    }
+    Json::Object(object)
 }
 
 /// Converts a number, boolean, string or unit variant. Anything else stays as printed.
@@ -242,8 +307,8 @@ mod tests {
     fn an_empty_map_has_the_type_that_its_field_has_elsewhere() {
         let printed =
             ["(A({}), B({}), {})", "(A({a: {}}), B({a}), {})", "(A({a: {b: c}}), A({}), {a})"];
-        let mut states = printed.map(|state| expression(&Shape::clear(state)));
-        restore_empty_maps(&mut states);
+        let texts = texts(printed.len(), &|at| expression(&Shape::clear(printed[at])));
+        let states: Vec<Json> = texts.iter().map(|it| it.parse().expect("JSON")).collect();
         let (map, set) = (json!({ "#map": [] }), json!({ "#set": [] }));
         let first = &states[0]["#tup"];
         assert_eq!([&first[0]["value"], &first[1]["value"], &first[2]], [&map, &set, &set]);

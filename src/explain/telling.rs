@@ -1,8 +1,9 @@
 //! Replays a trace and records what each step did.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use crate::changes::Printout;
+use crate::changes::{Printout, Printouts};
 use crate::explain::lost_run::Unrecovered;
 use crate::explain::story::{Ending, Moment, Sent, StepKind, Story, at_node};
 use crate::protocol::mail::Links;
@@ -177,7 +178,8 @@ pub(crate) struct Teller<'a> {
     /// Annotations, each with the number of steps that precede it.
     remarks: Vec<(usize, String)>,
     /// The printed state of each node since its last change, if it has changed.
-    states: Vec<Option<Printout>>,
+    states: Vec<Option<Arc<Printout>>>,
+    cache: Option<&'a Printouts>,
     /// Whether to record only that a node changed, without describing the change.
     wordless: bool,
 }
@@ -195,6 +197,7 @@ impl<'a> Teller<'a> {
             steps: Vec::new(),
             remarks: Vec::new(),
             states: (0..scenario.nodes).map(|_| None).collect(),
+            cache: None,
             wordless: false,
         };
         // If a node panics at its start there is no state to show. The ending reports the panic.
@@ -227,19 +230,24 @@ impl<'a> Teller<'a> {
         if before.is_empty() {
             return Teller::new(scenario, &[]);
         }
-        let here = Situation::behind(scenario, before).0;
+        Teller::at(scenario, Situation::behind(scenario, before).0)
+    }
+
+    /// Starts in the state `here`, with the messages that are in flight there.
+    pub(crate) fn at(scenario: &'a AnyScenario, here: Situation) -> Self {
         let mut teller = Teller { here, ..Teller::new(scenario, &[]) };
         teller.greetings.iter_mut().for_each(Vec::clear);
         teller.mail.clear();
         let places = teller.here.world.nodes.iter().enumerate();
         teller.down = places.filter(|(_, node)| !node.up).map(|(place, _)| place).collect();
+        // Set links keep delivered messages, so none is known to be still on its way.
+        if scenario.links == Links::Set {
+            return teller;
+        }
         for (to, mail) in scenario.node_ids().zip(&teller.here.world.mail) {
             for letter in mail.letters() {
                 let flights = teller.mail.entry((letter.from, to, letter.message.clone()));
-                let flights = flights.or_default();
-                flights.sent.push((None, 0));
-                // Set links keep delivered messages, so this one may have arrived already.
-                flights.ended += usize::from(scenario.links == Links::Set);
+                flights.or_default().sent.push((None, 0));
             }
         }
         teller
@@ -249,6 +257,17 @@ impl<'a> Teller<'a> {
     /// only need causality.
     pub(crate) fn wordless(self) -> Self {
         Teller { wordless: true, ..self }
+    }
+
+    /// Looks up printed states in `cache`.
+    pub(crate) fn caching(self, cache: &'a Printouts) -> Self {
+        Teller { cache: Some(cache), ..self }
+    }
+
+    /// Returns the printed state of a node.
+    pub(crate) fn printout(&mut self, node: usize) -> Arc<Printout> {
+        let state = &self.here.world.nodes[node].state;
+        Arc::clone(self.states[node].get_or_insert_with(|| printout(self.cache, state)))
     }
 
     fn story(self, ending: Ending) -> Story {
@@ -308,7 +327,13 @@ impl<'a> Teller<'a> {
             sends: Vec::new(),
             events: Vec::new(),
             changes: match self.wordless {
-                false => node_changes(self.scenario, &mut self.states[at], &before, after, fired),
+                false => node_changes(
+                    self.scenario,
+                    (&mut self.states[at], self.cache),
+                    &before,
+                    after,
+                    fired,
+                ),
                 true if *before == **after => Vec::new(),
                 true => vec![String::new()],
             },
@@ -409,7 +434,7 @@ fn subject(scenario: &AnyScenario, before: Option<&AnyNode>, act: &AnyAct) -> (S
 /// it.
 fn node_changes(
     scenario: &AnyScenario,
-    state: &mut Option<Printout>,
+    (state, cache): (&mut Option<Arc<Printout>>, Option<&Printouts>),
     before: &AnyNode,
     after: &AnyNode,
     fired: Option<&Value>,
@@ -417,8 +442,8 @@ fn node_changes(
     let mut found = if before.state == after.state {
         Vec::new()
     } else {
-        let old = state.take().unwrap_or_else(|| Printout::of(&before.state));
-        old.changes_to(state.insert(Printout::of(&after.state)))
+        let old = state.take().unwrap_or_else(|| printout(cache, &before.state));
+        old.changes_to(state.insert(printout(cache, &after.state)))
     };
     if let (Some(old), Some(new)) = (before.clock, after.clock)
         && old != new
@@ -439,6 +464,10 @@ fn node_changes(
         found.push(format!("timers: {}", halves.join(" ")));
     }
     found
+}
+
+fn printout(cache: Option<&Printouts>, state: &impl std::fmt::Debug) -> Arc<Printout> {
+    cache.map_or_else(|| Arc::new(Printout::of(state)), |cache| cache.of(state))
 }
 
 /// Returns the printed names of the node's timers that satisfy `holds`, in order.

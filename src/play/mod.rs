@@ -3,9 +3,18 @@
 //! A [`Play`] has no current position. Each call takes a path (`way`): one code per step, joined by
 //! dots, such as `0c.4k`. A code is the step's index among the enabled steps, followed by a
 //! checksum letter that detects stale paths.
+//!
+//! Finding that index calls every enabled handler, which is too slow for long runs. So `r` stands for
+//! the next step of a long recorded run, and other late steps have the index of their action and that
+//! of its outcome: `12-0k`.
+
+mod window;
+
+use std::sync::{Arc, OnceLock};
 
 use serde::Serialize;
 
+use self::window::{WindowCache, WindowStart};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::causes::{causes, contradicting};
 use crate::explain::lost_run::Unrecovered;
@@ -24,11 +33,13 @@ use crate::scenario::invariant::{Scope, Violation};
 use crate::shape::{Shape, clear};
 use crate::shrink::Minimality;
 use crate::system::behaviour::LivenessViolation;
-use crate::system::replay::{follow, possible_acts, unwatched};
+use crate::system::replay::{follow, go_on, possible_acts, unwatched};
 use crate::system::situation::Situation;
 use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyInvariant, AnyNode, AnyScenario, AnyStep, untyped_steps};
 
+#[doc(hidden)]
+pub use self::window::RunWindow;
 pub use crate::explain::Highlights;
 // Old names, kept for compatibility.
 #[doc(hidden)]
@@ -37,6 +48,12 @@ pub use self::{PossibleStep as Choice, WayFound as Found};
 /// The self-contained HTML page. Without an embedded recording, it queries a server.
 #[doc(hidden)]
 pub const PAGE: &str = include_str!("page.html");
+
+/// The number of steps above which a run is long.
+const LONG: usize = 100;
+
+/// The number of items that a card shows of each collection in a long run.
+const ITEMS: usize = 4;
 
 /// A scenario to step through, with an optional recorded trace.
 #[derive(Clone)]
@@ -52,6 +69,9 @@ pub struct Play {
     /// The full recorded run, if it fails to recover.
     unrecovered: Option<Unrecovered>,
     highlights: Highlights,
+    /// The codes of the recorded steps that can be replayed.
+    recorded_codes: OnceLock<Vec<String>>,
+    cache: Arc<WindowCache>,
 }
 
 /// The steps taken so far and the steps enabled next.
@@ -214,6 +234,8 @@ impl Play {
             recorded,
             unrecovered: None,
             highlights: Highlights::default(),
+            recorded_codes: OnceLock::new(),
+            cache: Arc::default(),
         }
     }
 
@@ -228,7 +250,7 @@ impl Play {
     /// Sets the scenario without the injected bug, so that views show where the bug takes effect.
     #[must_use]
     pub fn beside<P: Protocol>(self, correct: &Scenario<P>) -> Play {
-        Play { correct: Some(unwatched(&correct.system())), ..self }
+        Play { correct: Some(unwatched(&correct.system())), cache: Arc::default(), ..self }
     }
 
     /// Sets the fields of states and messages to show first.
@@ -239,19 +261,36 @@ impl Play {
 
     /// Returns the view after the steps of `way`.
     pub fn look(&self, way: &str) -> View {
-        self.walk(way, &mut |_, _| {})
+        self.walk(self.steps(way), PlayPosition::first(self), &mut |_, _| {})
     }
 
     /// Returns the trace of `way` with the alternatives at each step.
     pub fn record(&self, way: &str) -> Recording {
         let mut menus = Vec::new();
-        let view = self.walk(way, &mut |position, taken| menus.push(self.menu(position, taken)));
+        let view = self.walk(self.steps(way), PlayPosition::first(self), &mut |position, taken| {
+            menus.push(self.menu(position, taken));
+        });
         Recording { view, menus, file: self.save(way) }
     }
 
     /// Returns a self-contained HTML page that steps through `way`.
+    ///
+    /// The page of a run of more than 100 steps has no alternatives, and shows only the last items of
+    /// each collection in a node.
     pub fn page(&self, way: &str) -> String {
-        let run = serde_json::to_string(&self.record(way)).expect("it is text and numbers");
+        let path = self.steps(way);
+        let recording = if path.1.len() <= LONG {
+            self.record(way)
+        } else {
+            let position = PlayPosition { detail: Detail::Steps, ..PlayPosition::first(self) };
+            let menus = vec![Menu { next: Vec::new(), held: Vec::new() }; path.1.len()];
+            Recording {
+                view: self.walk(path, position, &mut |_, _| {}),
+                menus,
+                file: self.save(way),
+            }
+        };
+        let run = serde_json::to_string(&recording).expect("it is text and numbers");
         // Escape `<`, so that the data cannot close its script element.
         let run = run.replace('<', "\\u003c");
         let script = "<script>\n";
@@ -310,30 +349,39 @@ impl Play {
         })
     }
 
-    /// Takes the steps of `way`, calling `watch` before each.
-    fn walk(&self, way: &str, watch: &mut dyn FnMut(&PlayPosition<'_>, &[AnyStep])) -> View {
-        let (way, steps) = self.steps(way);
-        let mut position = PlayPosition::first(self);
+    /// Takes the steps of `way` that follow `position`, calling `watch` before each. The view numbers
+    /// them from 1.
+    fn walk(
+        &self,
+        (way, steps): (Vec<String>, Vec<AnyStep>),
+        mut position: PlayPosition<'_>,
+        watch: &mut dyn FnMut(&PlayPosition<'_>, &[AnyStep]),
+    ) -> View {
+        let skipped = position.start.map_or(0, |start| start.steps.len());
         let cards =
-            position.here.world.nodes.iter().map(|node| Card::of(&self.bare, node)).collect();
+            (0..position.here.world.nodes.len()).map(|at| position.card(self, at)).collect();
         let mut broken = position.broken(self);
-        let mut effects = Vec::with_capacity(steps.len());
-        for (taken, step) in steps.iter().enumerate() {
+        let mut effects = Vec::with_capacity(steps.len() - skipped);
+        for (taken, step) in steps.iter().enumerate().skip(skipped) {
             watch(&position, &steps[..taken]);
             effects.extend(position.take(self, step));
         }
         let menu = self.menu(&position, &steps);
         // Where messages were delivered is known only after all steps.
-        let rendered = position.teller.steps.iter().skip(self.started.len());
+        let rendered = position.teller.steps.iter().skip(position.hidden);
         for (effect, moment) in effects.iter_mut().zip(rendered) {
-            effect.moment = self.numbered(moment);
+            effect.moment = position.numbered(moment);
         }
         if let Some(whole) = self.unrecovered_by(&steps) {
             let Violation { invariant, reason } = &whole.violation;
-            let last = self.recorded.len().checked_sub(1).and_then(|last| effects.get_mut(last));
+            let last = self.recorded.len().checked_sub(skipped + 1);
+            let last = last.and_then(|last| effects.get_mut(last));
             let broken = last.map_or(&mut broken, |last| &mut last.broken);
             broken.push((invariant.clone(), self.scenario.in_names(reason)));
         }
+        let mut remarks = self.remarks(&steps);
+        remarks.retain(|(after, _)| *after >= skipped);
+        remarks.iter_mut().for_each(|(after, _)| *after -= skipped);
         let moments: Vec<&Moment> = effects.iter().map(|effect| &effect.moment).collect();
         let nodes = self.scenario.node_ids().map(|node| self.scenario.node_name(node));
         let nodes: Vec<String> = nodes.collect();
@@ -342,7 +390,8 @@ impl Play {
             let reasons = effects[at].broken.iter();
             distinct(reasons.flat_map(|(_, why)| contradicting(&moments[..=at], &nodes, why)))
         });
-        let greetings = position.teller.greetings.iter().map(|sends| self.ending(sends)).collect();
+        let greetings =
+            position.teller.greetings.iter().map(|sends| position.ending(sends)).collect();
         let named = |name: &str, sentence: &str| (name.to_string(), sentence.to_string());
         let Scenario { model, name, bug, invariants, goals, .. } = &self.scenario;
         let once_calm = invariants.iter().filter(|it| self.needs_search(it));
@@ -357,13 +406,13 @@ impl Play {
             invariants: invariants.iter().map(|it| named(it.name, it.sentence)).collect(),
             once_calm: once_calm.map(|it| it.name.to_string()).collect(),
             goals: goals.iter().map(|it| named(it.name, it.sentence)).collect(),
-            recorded: self.codes(&self.recorded),
+            recorded: self.recorded_codes().to_vec(),
             way,
             cards,
             greetings,
             broken,
-            mistake: self.mistake(&steps, &effects),
-            remarks: self.remarks(&steps),
+            mistake: self.mistake(position.start, &steps[skipped..], &effects),
+            remarks,
             steps: effects,
             menu,
         }
@@ -385,29 +434,21 @@ impl Play {
         remarks.map(|(behind, it)| (behind, it.clone())).collect()
     }
 
-    /// Renumbers a step to exclude the hidden startup steps.
-    fn numbered(&self, moment: &Moment) -> Moment {
-        let shown = |number: usize| number.saturating_sub(self.started.len());
-        let (number, sent_at) = (shown(moment.number), moment.sent_at.map(shown));
-        Moment { number, sent_at, sends: self.ending(&moment.sends), ..moment.clone() }
-    }
-
-    /// Renumbers the delivery steps of messages likewise.
-    fn ending(&self, sends: &[Sent]) -> Vec<Sent> {
-        let mut sends = sends.to_vec();
-        let ends = sends.iter_mut().flat_map(|sent| &mut sent.ends);
-        ends.for_each(|end| *end -= self.started.len());
-        sends
-    }
-
     /// Returns the menu after the steps `taken`.
     fn menu(&self, position: &PlayPosition<'_>, taken: &[AnyStep]) -> Menu {
-        let possible = self.possible(&position.here, taken).into_iter().enumerate();
-        let choices = possible.filter_map(|(place, step)| {
+        if position.detail == Detail::Steps {
+            return Menu { next: Vec::new(), held: Vec::new() };
+        }
+        let is_offered = |act: &AnyStep| position.start.is_none_or(|it| it.offers(act));
+        let possible = self.possible(&position.here, taken, &|_, act| is_offered(act));
+        let choices = possible.into_iter().filter_map(|(code, step)| {
             let effect = position.clone().take(self, &step)?;
             let beyond = position.here.affordable(&self.scenario, &step).err();
             let beyond = beyond.map(|bound| self.scenario.bound_in_words(bound));
-            Some(PossibleStep { code: code(place, &step), beyond, effect })
+            let is_recorded =
+                self.recorded.len() > LONG && self.next_recorded(taken) == Some(&step);
+            let code = if is_recorded { self::code(RECORDED, &step) } else { code };
+            Some(PossibleStep { code, beyond, effect })
         });
         Menu { next: choices.collect(), held: self.held(position) }
     }
@@ -482,16 +523,30 @@ impl Play {
         Start::of_trace(scenario, &self.started).here
     }
 
+    fn recorded_codes(&self) -> &[String] {
+        self.recorded_codes.get_or_init(|| self.codes(&self.recorded))
+    }
+
+    /// Returns the step that follows `taken` in the recorded run, if that starts with them.
+    fn next_recorded(&self, taken: &[AnyStep]) -> Option<&AnyStep> {
+        self.recorded.strip_prefix(taken)?.first()
+    }
+
     /// Decodes the longest valid prefix of `way`.
     fn steps(&self, way: &str) -> (Vec<String>, Vec<AnyStep>) {
-        let (mut codes, mut steps) = (Vec::new(), Vec::new());
-        let (mut here, mut out) = (self.first(&self.bare), self.bare.outbox());
-        for sign in way.split('.') {
-            let place = sign.get(..sign.len().saturating_sub(1)).and_then(|it| it.parse().ok());
-            let step = place.and_then(|at: usize| self.possible(&here, &steps).into_iter().nth(at));
-            let step = step.filter(|step| place.is_some_and(|at| code(at, step) == sign));
-            let Some(step) = step else { break };
-            if follow(&self.bare, &mut here, &step, &mut out).is_err() {
+        let recorded = self.recorded_codes();
+        let same = way.split('.').zip(recorded).take_while(|(one, other)| one == other).count();
+        let (mut codes, mut steps) = (recorded[..same].to_vec(), self.recorded[..same].to_vec());
+        let (mut here, mut out) = (None, self.bare.outbox());
+        for sign in way.split('.').skip(same) {
+            let here = here.get_or_insert_with(|| self.bare_after(&steps));
+            let step = if recorded.get(steps.len()).is_some_and(|code| code == sign) {
+                self.next_recorded(&steps).cloned()
+            } else {
+                None
+            };
+            let Some(step) = step.or_else(|| self.decoded(here, &steps, sign)) else { break };
+            if go_on(&self.bare, here, &step, &mut out).is_err() {
                 break;
             }
             codes.push(sign.to_string());
@@ -500,39 +555,81 @@ impl Play {
         (codes, steps)
     }
 
+    /// Returns the enabled step that has the code `sign`.
+    fn decoded(&self, here: &Situation, taken: &[AnyStep], sign: &str) -> Option<AnyStep> {
+        let place = sign.get(..sign.len().checked_sub(1)?)?;
+        let (act, outcome) = match place.split_once('-') {
+            Some((act, outcome)) => (Some(act.parse::<usize>().ok()?), outcome),
+            None => (None, place),
+        };
+        let possible = self.possible(here, taken, &|at, _| act.is_none_or(|act| act == at));
+        let (_, step) = possible.into_iter().nth(outcome.parse().ok()?)?;
+        (code(place, &step) == sign).then_some(step)
+    }
+
     /// Encodes the longest prefix of `steps` that can be replayed.
     fn codes(&self, steps: &[AnyStep]) -> Vec<String> {
         let (mut here, mut out) = (self.first(&self.bare), self.bare.outbox());
+        let same = steps.iter().zip(&self.recorded).take_while(|(one, other)| one == other).count();
         let coded = steps.iter().enumerate().map_while(|(taken, step)| {
-            let possible = self.possible(&here, &steps[..taken]);
-            let place = possible.iter().position(|other| other == step)?;
-            follow(&self.bare, &mut here, step, &mut out).ok()?;
-            Some(code(place, step))
+            let code = if taken < same && self.recorded.len() > LONG {
+                code(RECORDED, step)
+            } else {
+                let possible = self.possible(&here, &steps[..taken], &|_, _| true);
+                possible.into_iter().find(|(_, other)| other == step)?.0
+            };
+            go_on(&self.bare, &mut here, step, &mut out).ok()?;
+            Some(code)
         });
         coded.collect()
     }
 
     /// Returns the enabled steps regardless of budgets, one for each outcome of a handler's
-    /// choices.
-    fn possible(&self, here: &Situation, taken: &[AnyStep]) -> Vec<AnyStep> {
+    /// choices, with their codes. `is_wanted` selects actions, given with their indices.
+    fn possible(
+        &self,
+        here: &Situation,
+        taken: &[AnyStep],
+        is_wanted: &dyn Fn(usize, &AnyStep) -> bool,
+    ) -> Vec<(String, AnyStep)> {
         let mut out = self.bare.outbox();
         let mut steps = Vec::new();
-        for act in possible_acts(&self.bare, here) {
-            here.outcomes(&self.bare, &act, &mut out, |step, _, _| steps.push(step));
+        for (at, act) in possible_acts(&self.bare, here).iter().enumerate() {
+            if !is_wanted(at, act) {
+                continue;
+            }
+            let first = steps.len();
+            here.outcomes(&self.bare, act, &mut out, |step, _, _| {
+                let place = match taken.len() > LONG {
+                    true => format!("{at}-{}", steps.len() - first),
+                    false => steps.len().to_string(),
+                };
+                steps.push((code(&place, &step), step));
+            });
         }
         // A simulation takes steps that exploration does not, such as repeating a client script.
-        let recorded = self.recorded.strip_prefix(taken).and_then(<[_]>::first);
-        let missing = recorded.filter(|step| {
-            !steps.contains(step) && follow(&self.bare, &mut here.clone(), step, &mut out).is_ok()
+        let missing = self.next_recorded(taken).filter(|step| {
+            steps.iter().all(|(_, other)| other != *step)
+                && follow(&self.bare, &mut here.clone(), step, &mut out).is_ok()
         });
-        let missing = missing.cloned();
-        steps.extend(missing);
+        steps.extend(missing.map(|step| (code(&steps.len().to_string(), step), step.clone())));
         steps
     }
 
-    /// Replays the steps without the injected bug, and returns the first that differs.
-    fn mistake(&self, steps: &[AnyStep], effects: &[Effect]) -> Option<Mistake> {
-        let mut teller = Teller::new(self.correct.as_ref()?, &self.started);
+    /// Replays the steps after `start` without the injected bug, and returns the first that differs.
+    fn mistake(
+        &self,
+        start: Option<&WindowStart>,
+        steps: &[AnyStep],
+        effects: &[Effect],
+    ) -> Option<Mistake> {
+        let correct = self.correct.as_ref()?;
+        let mut teller = match start {
+            Some(start) => {
+                Teller::at(correct, start.correct.clone()?).caching(&self.cache.printouts)
+            }
+            None => Teller::new(correct, &self.started),
+        };
         for (step, effect) in steps.iter().zip(effects) {
             let should = match teller.take(step) {
                 Ok(()) => lines(teller.steps.last()?),
@@ -558,11 +655,24 @@ fn lines(moment: &Moment) -> Vec<String> {
     moment.changes.iter().cloned().chain(rendered).chain(sent).collect()
 }
 
-/// Returns a step's code: its index and a checksum letter.
-fn code(place: usize, step: &AnyStep) -> String {
+/// The place of the next step of a long recorded run.
+const RECORDED: &str = "r";
+
+/// Returns a step's code: its place and a checksum letter.
+fn code(place: &str, step: &AnyStep) -> String {
     let add = |sum: u32, byte: u8| sum.wrapping_mul(31).wrapping_add(byte.into());
     let letter = step.to_string().bytes().fold(0, add) % 26;
     format!("{place}{}", char::from(b'a' + letter as u8))
+}
+
+/// How much a view shows.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Detail {
+    Everything,
+    /// Cards have only the last items of each collection.
+    Abridged,
+    /// The same, and menus are empty.
+    Steps,
 }
 
 /// A position in a trace: the steps rendered so far, and the state with its budgets and monitors.
@@ -570,25 +680,60 @@ fn code(place: usize, step: &AnyStep) -> String {
 struct PlayPosition<'a> {
     teller: Teller<'a>,
     here: Situation,
+    /// The number of startup steps that the teller has rendered, and views hide.
+    hidden: usize,
+    /// Where rendering began, unless that is the initial state.
+    start: Option<&'a WindowStart>,
+    detail: Detail,
 }
 
 impl<'a> PlayPosition<'a> {
     fn first(play: &'a Play) -> Self {
-        let teller = Teller::new(&play.bare, &play.started);
-        PlayPosition { teller, here: play.first(&play.scenario) }
+        PlayPosition {
+            teller: Teller::new(&play.bare, &play.started),
+            here: play.first(&play.scenario),
+            hidden: play.started.len(),
+            start: None,
+            detail: Detail::Everything,
+        }
+    }
+
+    /// Renumbers a step to exclude the hidden startup steps.
+    fn numbered(&self, moment: &Moment) -> Moment {
+        let shown = |number: usize| number.saturating_sub(self.hidden);
+        let (number, sent_at) = (shown(moment.number), moment.sent_at.map(shown));
+        Moment { number, sent_at, sends: self.ending(&moment.sends), ..moment.clone() }
+    }
+
+    /// Renumbers the delivery steps of messages likewise.
+    fn ending(&self, sends: &[Sent]) -> Vec<Sent> {
+        let mut sends = sends.to_vec();
+        let ends = sends.iter_mut().flat_map(|sent| &mut sent.ends);
+        ends.for_each(|end| *end -= self.hidden);
+        sends
+    }
+
+    fn card(&mut self, play: &Play, node: usize) -> Card {
+        let state = &self.teller.printout(node).shape;
+        let state = match self.detail {
+            Detail::Everything => state.clone(),
+            Detail::Abridged | Detail::Steps => state.abridged(ITEMS),
+        };
+        Card::of(&play.bare, &self.here.world.nodes[node], state)
     }
 
     /// Takes an enabled step.
     fn take(&mut self, play: &Play, step: &AnyStep) -> Option<Effect> {
         self.teller.take(step).ok()?;
         let shown = self.here.take(&play.scenario, step, &mut play.scenario.outbox());
+        let card = self.card(play, step.node.index());
         let goals = play.scenario.goals.iter().enumerate();
         let reached = goals.filter(|(at, goal)| {
             shown.goals.contains(at) || self.here.reaches(&play.scenario, goal) == Ok(true)
         });
         Some(Effect {
-            moment: play.numbered(self.teller.steps.last()?),
-            card: Card::of(&play.bare, self.here.world.nodes.get(step.node.index())?),
+            moment: self.numbered(self.teller.steps.last()?),
+            card,
             broken: self.broken(play),
             reached: reached.map(|(_, goal)| goal.name.to_string()).collect(),
         })
@@ -601,8 +746,8 @@ impl<'a> PlayPosition<'a> {
 }
 
 impl Card {
-    fn of(scenario: &AnyScenario, node: &Shared<AnyNode>) -> Card {
-        let (name, fields) = fields(Shape::clear(&format!("{:?}", node.state)));
+    fn of(scenario: &AnyScenario, node: &Shared<AnyNode>, state: Shape) -> Card {
+        let (name, fields) = fields(state);
         let timers = scenario.own_timers(node).map(clear).collect();
         Card { name, fields, timers, clock: node.clock, up: node.up }
     }

@@ -14,13 +14,13 @@ use crate::session::{Problem, Session, exit};
 pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8, Problem> {
     let (place, text) = text_of(&explain.file)?;
     let model = crate::files::model_of(session.catalog, &text, &place)?;
-    let story = model.story(&text, &place)?;
-    let printed = render(model, explain.format, (&text, &place), &story)?;
+    let printed = render(model, explain.format, (&text, &place))?;
     let out = explain.out.as_deref().filter(|path| !is_standard(path));
     if let Some(path) = out {
         write_whole(path, &printed)?;
     }
     if session.json {
+        let story = model.story(&text, &place)?;
         let written = out.map(|path| path.display().to_string());
         session.say_json(&json!({
             "story": story, "format": explain.format.name(), "told": printed, "written": written,
@@ -34,19 +34,19 @@ pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8
     Ok(exit::HOLDS)
 }
 
-/// Renders a counterexample in `format`, given the file's text and name, and its story.
+/// Renders a counterexample in `format`, given the file's text and name.
 pub(super) fn render(
     model: &dyn AnyModel,
     format: Format,
     (text, place): (&str, &str),
-    story: &Story,
 ) -> Result<String, Problem> {
+    let story = || model.story(text, place);
     Ok(match format {
-        Format::Text => in_text(story),
-        Format::Svg => story.to_svg_highlighting(&model.highlights()),
+        Format::Text => in_text(&story()?),
+        Format::Svg => story()?.to_svg_highlighting(&model.highlights()),
         // A whole run is too long to step through, so the page shows only its end.
         Format::Html if holds_run(text) => {
-            let picture = story.to_svg_highlighting(&model.highlights());
+            let picture = story()?.to_svg_highlighting(&model.highlights());
             format!("<!doctype html>\n<meta charset=\"utf-8\">\n{picture}")
         }
         Format::Html => {
@@ -54,9 +54,9 @@ pub(super) fn render(
             let way = play.look("").recorded.join(".");
             play.page(&way)
         }
-        Format::Mermaid => story.to_mermaid(),
+        Format::Mermaid => story()?.to_mermaid(),
         Format::Itf => model.to_itf(text, place)?,
-        Format::Shiviz => story.to_shiviz(),
+        Format::Shiviz => story()?.to_shiviz(),
         Format::Log => model.to_log(text, place)?,
     })
 }

@@ -34,7 +34,7 @@ pub(super) fn reach(
         file.map_err(|error| Problem(super::advice::for_command_line(&error.to_string())))?;
     drop(watch);
     let story = model.story(&file, &title)?;
-    let printed = render(model, reach.format, (&file, &title), &story)?;
+    let printed = render(model, reach.format, (&file, &title))?;
     let out = reach.out.as_deref().filter(|path| !is_standard(path));
     if let Some(path) = out {
         write_whole(path, &printed)?;

@@ -1,14 +1,14 @@
 //! The server for the `play` page.
 //!
-//! The server is stateless apart from running searches: each request has the steps taken so far,
+//! The server is stateless apart from caches and searches: each request has the steps taken so far,
 //! and the file that was opened on the page, if any. It listens only on the loopback interface, and
 //! checks the `Host` and `Origin` headers so that no other site can read from it.
 
 mod http;
 
-use std::borrow::Cow;
 use std::io::{self, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 
 use serde::Deserialize;
@@ -36,7 +36,9 @@ const STATES: usize = 5_000_000;
 pub(crate) struct Server<'a> {
     listener: TcpListener,
     catalog: &'a Catalog,
-    play: Play,
+    play: Arc<Play>,
+    /// The file that was last opened on the page, with its text. Parsing it takes longer than a step.
+    opened: Mutex<Option<(String, Arc<Play>)>>,
     port: u16,
 }
 
@@ -61,7 +63,7 @@ impl<'a> Server<'a> {
         let listener = TcpListener::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let listener = listener.map_err(|error| refused(&error))?;
         let port = listener.local_addr().map_err(|error| refused(&error))?.port();
-        Ok(Server { listener, catalog, play, port })
+        Ok(Server { listener, catalog, play: Arc::new(play), opened: Mutex::default(), port })
     }
 
     /// Returns the page's URL.
@@ -109,7 +111,7 @@ impl<'a> Server<'a> {
         }
         match (head.method.as_str(), head.path.as_str()) {
             ("GET", "/") => return Err((200, "text/html", PAGE.to_string())),
-            ("POST", "/look" | "/find" | "/save" | "/page") => {}
+            ("POST", "/look" | "/window" | "/find" | "/save" | "/page") => {}
             _ => return Err((404, "text/plain", "there is no such page".to_string())),
         }
         match serde_json::from_slice(&connection.body(&head)?) {
@@ -119,13 +121,19 @@ impl<'a> Server<'a> {
     }
 
     /// Returns what to play: the file that was opened on the page, or else the command's argument.
-    fn subject(&self, asked: &Question) -> Result<Cow<'_, Play>, Answer> {
-        let Some(text) = &asked.file else { return Ok(Cow::Borrowed(&self.play)) };
+    fn subject(&self, asked: &Question) -> Result<Arc<Play>, Answer> {
+        let Some(text) = &asked.file else { return Ok(Arc::clone(&self.play)) };
+        let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, play)) = opened.as_ref().filter(|(last, _)| last == text) {
+            return Ok(Arc::clone(play));
+        }
         let place = "this file";
         let model = crate::files::model_of(self.catalog, text, place)
             .map_err(splitbrain::catalog::Error::from);
         let play = model.and_then(|model| model.play_file(text, place));
-        play.map(Cow::Owned).map_err(|error| (400, "text/plain", error.to_string()))
+        let play = Arc::new(play.map_err(|error| (400, "text/plain", error.to_string()))?);
+        *opened = Some((text.clone(), Arc::clone(&play)));
+        Ok(play)
     }
 }
 
@@ -145,6 +153,10 @@ fn respond_to(play: &Play, asked: &Question, url: &str) -> Answer {
     match url {
         "/save" => (200, "application/json", play.save(&asked.way).unwrap_or_default()),
         "/page" => (200, "text/html", play.page(&asked.way)),
+        "/window" => {
+            let window = serde_json::to_string(&play.window(&asked.way));
+            (200, "application/json", window.expect("it is text and numbers"))
+        }
         _ => (200, "application/json", json!(play.look(&asked.way)).to_string()),
     }
 }
@@ -304,6 +316,7 @@ mod tests {
             (post("look", r#"{"way":"\u0000.9z"}"#), "200", "\"way\":[]"),
             (post("look", &opened), "200", "\"bug\":\"forgot-vote\""),
             (post("look", r#"{"way":"","file":"{}"}"#), "400", "this file, line 1"),
+            (post("window", &opened), "200", "\"skipped\":0"),
             (post("look", "{"), "400", "invalid request"),
             (post("save", r#"{"way":""}"#), "200", "\"invariant\": \"\""),
             (post("page", &opened), "200", "id=\"recording\">{"),

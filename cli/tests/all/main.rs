@@ -20,6 +20,7 @@ mod invalid_models;
 mod isolation;
 mod large;
 mod linearize;
+mod long_runs;
 #[path = "../../examples/toy/model.rs"]
 mod model;
 mod numbers;
@@ -33,6 +34,7 @@ mod scenarios;
 mod shards;
 mod summaries;
 mod toy;
+mod units;
 
 use std::path::Path;
 use std::process::Command;

@@ -1,0 +1,133 @@
+//! Long logs in `check-log`, and their runs in `play` and `explain`.
+
+use serde_json::{Value, json};
+use splitbrain::catalog::{Error, Request};
+use splitbrain::conformance::{Followed, Log, Oversight};
+use splitbrain::play::{Play, PossibleStep};
+use splitbrain_models::catalog;
+
+/// Returns the log of a Raft leader that commits `commands` commands, in four steps each.
+fn log_of(commands: usize) -> String {
+    let mut log = r#"{"node":"n0","life":"start"}
+{"node":"n1","life":"start"}
+{"node":"n2","life":"start"}
+{"node":"n0","timeout":"election"}
+{"node":"n1","receive":"request_vote","term":1,"from":"n0"}
+{"node":"n0","receive":"vote","term":1,"granted":true,"from":"n1"}
+"#
+    .to_string();
+    for at in 0..commands {
+        let (part, matched) = (format!(r#""prev_index":{at},"entries":1,"commit":{at}"#), at + 1);
+        log += &format!(
+            r#"{{"node":"n0","input":{{"command":"c{at}"}}}}
+{{"node":"n0","input":"replicate",{part}}}
+{{"node":"n1","receive":"append",{part},"from":"n0"}}
+{{"node":"n0","receive":"appended","matched":{matched},"from":"n1"}}
+"#
+        );
+    }
+    log
+}
+
+fn check(log: &Log, watch: Oversight<'_>) -> Result<Followed, Error> {
+    let request = Request { scenario: "storm".to_string(), ..Request::default() };
+    catalog().model("raft_textbook").expect("a model").follow(&request, log, watch)
+}
+
+/// Returns the player of the run of `log_of(commands)`, and the codes of its steps.
+fn play_of(commands: usize) -> (Play, Vec<String>) {
+    let run = check(&Log::new("log", log_of(commands)), &mut |_, _| None).expect("a log").run;
+    let play = catalog().model("raft_textbook").expect("a model").play_file(&run, "the run");
+    let play = play.expect("a run");
+    let codes = play.look("").recorded;
+    assert_eq!(codes.len(), 3 + 4 * commands);
+    (play, codes)
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn running_out_of_memory_is_inconclusive_and_does_not_blame_the_file() {
+    let folder = tempfile::tempdir().expect("a folder");
+    std::fs::write(folder.path().join("log"), log_of(100_000)).expect("written");
+    let huge = std::fs::File::create(folder.path().join("huge")).expect("created");
+    huge.set_len(200 << 20).expect("a sparse file");
+    for (arguments, code) in [
+        ("check-log raft_textbook log --no-save", 3),
+        ("check-log raft_textbook - --no-save < log", 3),
+        ("check-log raft_textbook huge --no-save", 3),
+        ("check-log raft_textbook - --no-save < huge", 3),
+        ("explain huge", 2),
+        ("explain - < huge", 2),
+    ] {
+        let mut command = std::process::Command::new("sh");
+        let limited = format!(r#"ulimit -v 100000; exec "$0" {arguments} 2>&1"#);
+        command.args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).current_dir(&folder);
+        let ran = command.output().expect("it runs");
+        let out = String::from_utf8_lossy(&ran.stdout);
+        assert_eq!(ran.status.code(), Some(code), "{arguments}: {out}");
+        assert!(out.contains("out of memory"), "{arguments}: {out}");
+        assert!(!out.contains("exists") && !out.contains("as text"), "{arguments}: {out}");
+    }
+}
+
+#[test]
+fn a_streamed_file_has_the_result_of_its_text_unless_it_changes() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("log");
+    // Spaces make the file large enough to be streamed.
+    let good = format!("\u{feff}{}", log_of(30).replace('\n', &format!("{:10000}\r\n", "")));
+    let bad = good.replace(r#""matched":30"#, r#""matched":31"#);
+    for (text, code) in [(&bad, 1), (&format!("{good}{{\"node\":"), 0), (&good, 0)] {
+        std::fs::write(&path, text).expect("written");
+        let logs = [Log::read([&path]).expect("a file"), Log::new(&path.to_string_lossy(), text)];
+        let [streamed, whole] = logs.map(|log| {
+            check(&log.always("receive,timeout,input"), &mut |_, _| None).expect("a log")
+        });
+        assert_eq!(streamed.verdict.exit_code(), code, "{streamed}");
+        assert_eq!(json!(streamed), json!(whole));
+    }
+    let mut overwrite = |_, _| std::fs::write(&path, &bad).err().map(|error| error.to_string());
+    let error = check(&Log::read([&path]).expect("a file"), &mut overwrite).expect_err("an error");
+    assert!(error.to_string().contains("changed during the check"), "{error}");
+}
+
+#[test]
+fn a_window_agrees_with_the_end_of_the_whole_view() {
+    let (play, codes) = play_of(35);
+    let effects = |it: &PossibleStep| (it.code.clone(), it.effect.moment.changes.clone());
+    for taken in [100, 101, 143, 119, 120] {
+        let way = codes[..taken].join(".");
+        let (window, whole) = (play.window(&way), play.look(&way));
+        assert_eq!(window.skipped + window.view.steps.len(), taken);
+        assert_eq!(window.skipped > 0, taken > 100);
+        for (shown, step) in window.view.steps.iter().zip(&whole.steps[window.skipped..]) {
+            assert_eq!(shown.moment.label, step.moment.label);
+            assert_eq!(
+                (&shown.moment.changes, &shown.reached),
+                (&step.moment.changes, &step.reached)
+            );
+        }
+        let all: Vec<_> = whole.menu.next.iter().map(effects).collect();
+        assert!(window.view.menu.next.iter().all(|it| all.contains(&effects(it))));
+        assert_eq!(window.view.menu.next.len() + window.not_offered, all.len());
+        assert!(codes.get(taken).is_none_or(|next| all.iter().any(|(code, _)| code == next)));
+        for option in &window.view.menu.next {
+            let after = play.window(&format!("{way}.{}", option.code)).view;
+            assert_eq!(after.way.len(), taken + 1);
+            assert_eq!(after.steps.last().expect("steps").moment.label, option.effect.moment.label);
+        }
+    }
+}
+
+#[test]
+fn a_page_grows_with_the_run_and_a_window_does_not() {
+    let [short, long] = [50, 200].map(|commands| {
+        let (play, codes) = play_of(commands);
+        let (way, mut window) = (codes.join("."), json!(play.window(&codes.join("."))));
+        for whole in ["way", "recorded", "nodes_in_full"] {
+            window[whole] = Value::Null;
+        }
+        (play.page(&way).len(), window.to_string().len())
+    });
+    assert!(long.0 < 5 * short.0 && long.1 < short.1 * 5 / 4, "{short:?} {long:?}");
+}

@@ -1,0 +1,170 @@
+//! Views of only the last steps of a long run, so that a step does not render all that precede it.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use serde::Serialize;
+
+use super::{Card, Detail, LONG, Play, PlayPosition, View};
+use crate::changes::Printouts;
+use crate::explain::telling::Teller;
+use crate::protocol::NodeId;
+use crate::protocol::mail::Links;
+use crate::protocol::step::Act;
+use crate::system::replay::go_on;
+use crate::system::situation::Situation;
+use crate::system::untyped::{AnyStep, Value};
+
+/// A window starts at a multiple of this, and has between one and two times as many steps.
+const STRIDE: usize = 20;
+
+/// The last steps of a run.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
+pub struct RunWindow {
+    /// A view that starts after the skipped steps, and numbers the others from 1. Only its `way` and
+    /// `recorded` cover the whole run.
+    #[serde(flatten)]
+    pub view: View,
+    /// The number of steps that are not shown.
+    pub skipped: usize,
+    /// The goals that those steps reached.
+    pub reached: Vec<String>,
+    /// The number of messages that those steps delivered, and that the menu does not offer again.
+    pub not_offered: usize,
+    /// The nodes after the last step, if the view's cards are abridged.
+    pub nodes_in_full: Vec<Card>,
+}
+
+/// What consecutive windows have in common.
+#[derive(Default)]
+pub(super) struct WindowCache {
+    pub(super) printouts: Printouts,
+    start: Mutex<Option<Arc<WindowStart>>>,
+}
+
+/// The result of the steps before a window.
+#[derive(Clone)]
+pub(super) struct WindowStart {
+    pub(super) steps: Vec<AnyStep>,
+    /// The state with monitors, and the same without them.
+    here: Situation,
+    bare: Situation,
+    /// The state without the injected bug, unless that has had an effect.
+    pub(super) correct: Option<Situation>,
+    /// The indices of the goals that were reached.
+    reached: BTreeSet<usize>,
+    /// The receiver, sender and content of the delivered messages that set links keep.
+    delivered: BTreeSet<(NodeId, NodeId, Value)>,
+}
+
+impl WindowStart {
+    fn first(play: &Play) -> WindowStart {
+        WindowStart {
+            steps: Vec::new(),
+            here: play.first(&play.scenario),
+            bare: play.first(&play.bare),
+            correct: play.correct.as_ref().map(|correct| play.first(correct)),
+            reached: BTreeSet::new(),
+            delivered: BTreeSet::new(),
+        }
+    }
+
+    /// Takes enabled steps.
+    fn take(&mut self, play: &Play, steps: &[AnyStep]) {
+        let (mut out, mut bare_out) = (play.scenario.outbox(), play.bare.outbox());
+        for step in steps {
+            self.reached.extend(self.here.take(&play.scenario, step, &mut out).goals);
+            for (at, goal) in play.scenario.goals.iter().enumerate() {
+                if !self.reached.contains(&at)
+                    && self.here.reaches(&play.scenario, goal) == Ok(true)
+                {
+                    self.reached.insert(at);
+                }
+            }
+            self.bare.take(&play.bare, step, &mut bare_out);
+            if let (Some(scenario), Some(correct)) = (&play.correct, &mut self.correct) {
+                let (mut out, at) = (scenario.outbox(), step.node.index());
+                let is_same = go_on(scenario, correct, step, &mut out).is_ok()
+                    && correct.world.nodes[at] == self.bare.world.nodes[at]
+                    && (&out.sends, &out.events) == (&bare_out.sends, &bare_out.events);
+                self.correct.take_if(|_| !is_same);
+            }
+            if let (Act::Deliver { from, message }, Links::Set) = (&step.act, play.bare.links) {
+                self.delivered.insert((step.node, *from, message.clone()));
+            }
+        }
+        self.steps.extend_from_slice(steps);
+    }
+
+    /// Returns whether the menu offers an enabled action. Set links keep every message, so that it
+    /// would otherwise grow with the run.
+    pub(super) fn offers(&self, step: &AnyStep) -> bool {
+        let Act::Deliver { from, message } = &step.act else { return true };
+        !self.delivered.contains(&(step.node, *from, message.clone()))
+    }
+}
+
+impl Play {
+    /// Like [`look`](Play::look), but shows only the last steps of a run of more than 100.
+    #[doc(hidden)]
+    pub fn window(&self, way: &str) -> RunWindow {
+        let (way, steps) = self.steps(way);
+        if steps.len() <= LONG {
+            let view = self.walk((way, steps), PlayPosition::first(self), &mut |_, _| {});
+            let (reached, nodes_in_full) = (Vec::new(), Vec::new());
+            return RunWindow { view, skipped: 0, reached, not_offered: 0, nodes_in_full };
+        }
+        let skipped = (steps.len() / STRIDE - 1) * STRIDE;
+        let start = self.start_after(&steps[..skipped]);
+        let printouts = &self.cache.printouts;
+        let nodes = self.bare_after(&steps).world.nodes;
+        let in_full =
+            nodes.iter().map(|it| Card::of(&self.bare, it, printouts.of(&it.state).shape.clone()));
+        let position = PlayPosition {
+            teller: Teller::at(&self.bare, start.bare.clone()).caching(printouts),
+            here: start.here.clone(),
+            hidden: 0,
+            start: Some(&start),
+            detail: Detail::Abridged,
+        };
+        let reached = start.reached.iter().map(|at| self.scenario.goals[*at].name.to_string());
+        RunWindow {
+            view: self.walk((way, steps), position, &mut |_, _| {}),
+            skipped,
+            reached: reached.collect(),
+            not_offered: start.delivered.len(),
+            nodes_in_full: in_full.collect(),
+        }
+    }
+
+    /// Returns the start of the last window, if `steps` pass through it.
+    fn start_within(&self, steps: &[AnyStep]) -> Option<Arc<WindowStart>> {
+        let last = self.cache.start.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        last.filter(|start| steps.starts_with(&start.steps))
+    }
+
+    /// Returns the start of a window that skips `steps`, and caches it.
+    fn start_after(&self, steps: &[AnyStep]) -> Arc<WindowStart> {
+        let mut start = self.start_within(steps).unwrap_or_else(|| WindowStart::first(self).into());
+        let rest = &steps[start.steps.len()..];
+        if !rest.is_empty() {
+            Arc::make_mut(&mut start).take(self, rest);
+        }
+        *self.cache.start.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&start));
+        start
+    }
+
+    /// Returns the state without monitors after enabled steps.
+    pub(super) fn bare_after(&self, steps: &[AnyStep]) -> Situation {
+        let (mut here, taken) = match self.start_within(steps) {
+            Some(start) => (start.bare.clone(), start.steps.len()),
+            None => (self.first(&self.bare), 0),
+        };
+        let mut out = self.bare.outbox();
+        for step in &steps[taken..] {
+            here.take(&self.bare, step, &mut out);
+        }
+        here
+    }
+}
