@@ -180,7 +180,8 @@ fn a_raft_leader_may_step_down_in_its_own_term() {
     let elected = campaigns.lines().take(9).collect::<Vec<_>>().join("\n");
     let follows = r#"{"node":"n0","timeout":"election","state":{"role":"follower","term":1}}"#;
     assert_eq!(check(&format!("{elected}\n{follows}\n")).0, 0);
-    let command = r#"{"node":"n0","input":{"command":"x"}}"#;
-    assert_eq!(check(&format!("{elected}\n{command}\n")).0, 0);
-    assert_eq!(check(&format!("{elected}\n{follows}\n{command}\n")).0, 1);
+    let append = r#"{"node":"n0","input":"replicate","prev_index":0,"entries":0,"commit":0}
+                    {"node":"n0","send":"append","to":"n1"}"#;
+    assert_eq!(check(&format!("{elected}\n{append}\n")).0, 0);
+    assert_eq!(check(&format!("{elected}\n{follows}\n{append}\n")).0, 1);
 }

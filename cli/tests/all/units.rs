@@ -1,11 +1,14 @@
 //! Durations, probabilities and seeds as people write them.
 
-use super::{toy, toy_in};
+use splitbrain_models::catalog;
+
+use super::{answer_in, toy};
 
 fn printed_plan(plan: &str) -> (u8, String) {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("plan.toml"), plan).expect("written");
-    let (code, out, err) = toy_in(folder.path(), "simulate toy --plan DIR/plan.toml --print-plan");
+    let line = "simulate raft --plan DIR/plan.toml --print-plan";
+    let (code, out, err) = answer_in(folder.path(), "splitbrain", &catalog(), line);
     (code, out + &err)
 }
 

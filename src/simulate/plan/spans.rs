@@ -165,7 +165,7 @@ mod tests {
             assert_eq!(read(&span.to_string()), Some(span));
         }
         for (text, seconds) in [("2m", 120), ("1.5m", 90), ("1h", 3_600), ("0.25d", 21_600)] {
-            assert_eq!(read(text), Some(seconds.s()), "{text}");
+            assert_eq!(read(text), Some(Span::micros(seconds * 1_000_000)), "{text}");
         }
     }
 
