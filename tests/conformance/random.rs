@@ -271,6 +271,8 @@ proptest! {
         let covering = cover(std::slice::from_ref(&scenario), 200, &mut |_, _| None);
         let suite = covering.expect("a valid scenario").suite;
         prop_assume!(!suite.tests.is_empty());
-        suite.assert_passes(|test| Handlers::new(scenario.protocol.clone(), test.nodes));
+        // A random protocol need not reach its goals, which `assert_passes` would require.
+        let divergences = suite.replay(|test| Handlers::new(scenario.protocol.clone(), test.nodes));
+        prop_assert_eq!(divergences, []);
     }
 }

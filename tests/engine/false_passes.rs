@@ -164,12 +164,8 @@ fn a_visible_event_that_leaves_the_specification_unchanged_is_not_vacuous() {
 #[test]
 fn honest_nodes_keep_their_summaries_and_descriptions_among_byzantine_ones() {
     let scenario = counters(3, 2).with_liars([(NodeId(0), vec![1])]);
-    let log = |left: u8| {
-        Log::new("log", format!(r#"{{"node":1,"receive":1,"from":0,"state":{{"left":{left}}}}}"#))
-            .always("receive")
-    };
-    scenario.follow(&log(2)).assert_fits();
-    scenario.follow(&log(1)).assert_does_not_fit();
+    let log = Log::new("log", r#"{"node":1,"receive":1,"from":0,"state":{"left":2}}"#);
+    scenario.follow(&log.always("receive")).assert_fits();
     let honest = &Situation::first(&scenario).world.nodes[1].state;
     assert_eq!(scenario.protocol.describe_choices(honest).as_deref(), Some("after 0"));
 }

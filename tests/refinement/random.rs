@@ -108,6 +108,8 @@ fn starts_in(trace: &[Step<Table>]) -> usize {
 struct Behaviour {
     initial: BTreeSet<Abstract>,
     steps: BTreeMap<(Abstract, Abstract), usize>,
+    /// Whether any step emits an event.
+    has_event: bool,
 }
 
 /// Takes every step from every state by replaying its trace. `remember` updates the history with an
@@ -134,7 +136,7 @@ fn brute_force(
     if queue.iter().any(|(here, ..)| is_within(&here.world)) {
         queue.retain(|(here, ..)| is_within(&here.world));
     }
-    let (mut steps, mut seen) = (BTreeMap::new(), BTreeSet::new());
+    let (mut steps, mut seen, mut has_event) = (BTreeMap::new(), BTreeSet::new(), false);
     while let Some((here, history, trace)) = queue.pop_front() {
         let depth = trace.len() - starts_in(&trace);
         if scenario.depth == Some(depth as u32) || !seen.insert((here.clone(), history)) {
@@ -152,6 +154,7 @@ fn brute_force(
                     continue;
                 }
                 let event = event_of(&scenario.protocol, &here, &step);
+                has_event |= event.is_some();
                 let after = event.map_or(history, |event| remember(history, event));
                 let (from, to) = (map(&here.world, history), map(&next.world, after));
                 if from != to {
@@ -166,7 +169,7 @@ fn brute_force(
             }
         }
     }
-    Some(Behaviour { initial, steps })
+    Some(Behaviour { initial, steps, has_event })
 }
 
 /// Random scenarios. Half of them allow sleep sets, symmetry and discarding obsolete messages,
@@ -273,7 +276,7 @@ proptest! {
     #[test]
     fn searches_check_every_step(scenario in implementations(), reads in reads(), pick: usize) {
         let all = brute_force(&scenario, (0, |_, event| event), |world, it| reads.map(world, it));
-        let Some(Behaviour { initial, steps }) = all else { return Ok(()) };
+        let Some(Behaviour { initial, steps, .. }) = all else { return Ok(()) };
         let exact = Graph { initial, steps: steps.keys().cloned().collect() };
         let refining = |spec: Graph| scenario.clone().refines(spec, reads.mapping());
         searches_agree(&refining(exact.clone()), None, !steps.is_empty())?;
@@ -297,10 +300,10 @@ proptest! {
         let spec = Automaton { moves };
         let history = (spec.with_hidden(1), |set, event| spec.with_hidden(spec.after(set, event)));
         let all = brute_force(&scenario, history, |_, possible| vec![possible.into()]);
-        let Some(Behaviour { steps, .. }) = all else { return Ok(()) };
+        let Some(Behaviour { steps, has_event, .. }) = all else { return Ok(()) };
         let refused = steps.iter().filter(|((_, to), _)| *to == [0]).map(|(_, length)| *length);
         let scenario = scenario.refines(spec, Mapping::events(event_in, |action| *action < 3));
-        searches_agree(&scenario, refused.min(), !steps.is_empty())?;
+        searches_agree(&scenario, refused.min(), has_event)?;
     }
 
     #[test]
