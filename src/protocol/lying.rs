@@ -239,6 +239,11 @@ impl<P: Protocol> Protocol for WithLiars<P> {
         self.honest.describe_choices(node.honest()?)
     }
 
+    fn optional_timers(&self, node: &Self::State) -> Vec<Self::Timer> {
+        let timers = node.honest().map(|node| self.honest.optional_timers(node));
+        timers.into_iter().flatten().map(TimerOrLie::Own).collect()
+    }
+
     fn action(&self, timer: &Self::Timer) -> Option<String> {
         self.honest.action(&Self::timer_in(timer)?)
     }
