@@ -98,13 +98,16 @@ pub(super) struct StepMonitor<P: Protocol> {
     fairness: Option<Arc<dyn LivenessProperty<P>>>,
 }
 
+/// Turns a state of a specification into what the engines check.
+type Wrap<S> = fn(Arc<Specification<S>>, <S as Transitions>::State) -> Box<dyn AbstractState>;
+
 impl<P: Protocol> StepMonitor<P> {
     /// Creates the monitor of a refinement. `wrap` turns a mapped state into what the engines
     /// check.
     pub(super) fn of_refinement<S: Transitions>(
         spec: S,
         map: fn(&P, &P::State) -> S::State,
-        wrap: fn(Arc<Specification<S>>, S::State) -> Box<dyn AbstractState>,
+        wrap: Wrap<S>,
     ) -> StepMonitor<P> {
         let spec = Specification::new(spec);
         let fairness: Option<Arc<dyn LivenessProperty<P>>> = match spec.system.fairness().is_empty()

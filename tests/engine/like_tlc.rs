@@ -53,6 +53,9 @@ fn a_state_outside_the_constraint_is_neither_a_deadlock_nor_a_panic_of_next() {
     for guarded in [false, true] {
         let of_node = cells(guarded).node_constraint("below 3", |_, _, node| node.state < 3);
         let of_world = cells(guarded).constraint("below 3", |_, world| world.nodes[0].state < 3);
+        for scenario in [&of_node, &of_world] {
+            scenario.simulate(5, 1).assert_holds();
+        }
         for scenario in [of_node, of_world] {
             verdicts(&scenario).iter().for_each(|it| assert!(it.holds(), "{it}"));
             let small = scenario.always("small", "It is small.", |_, at| *at < 3);

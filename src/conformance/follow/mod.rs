@@ -128,7 +128,9 @@ fn unread(scenario: &AnyScenario, why: String, lines: usize) -> Followed {
         advice: Vec::new(),
         notes: vec!["the log was not read to its end, so it may have more lines".to_string()],
         last_steps: Vec::new(),
-        run: Counterexample::new(scenario, Vec::new(), Violation::none(), by, minimality).text(),
+        run: Counterexample::new(scenario, Vec::new(), Violation::none(), by, minimality)
+            .text()
+            .unwrap_or_default(),
     }
 }
 

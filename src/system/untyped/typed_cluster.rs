@@ -100,6 +100,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         let mut out = Outbox::new(scenario.nodes);
         out.choices.chooser = Chooser::Draw(Box::new(stream(seed, run, Purpose::Choices)));
         out.choices.now = Some(0);
+        out.constraint = scenario.constraint_predicate();
         TypedCluster {
             scenario,
             only,
