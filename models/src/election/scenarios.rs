@@ -97,7 +97,7 @@ fn mortal(ask: &Ask<'_>) -> Vec<NodeId> {
 fn faults(ask: &Ask<'_>, algorithm: Algorithm) -> Faults {
     let crashes = ask.count("crashes");
     let drops = match algorithm {
-        Algorithm::Bully if crashes > 0 => Faults::ANY,
+        Algorithm::Bully if crashes > 0 || ask.scenario.starts_with("storm-") => Faults::ANY,
         Algorithm::Bully
         | Algorithm::Ring
         | Algorithm::RingInOrder { .. }
@@ -189,7 +189,7 @@ fn lanes(ask: &Ask<'_>, algorithm: Algorithm) -> Vec<Vec<(To, Input)>> {
 /// - The ring: pauses and crashes. Forwarded messages are not acknowledged, so none may be lost.
 /// - The anonymous ring: pauses.
 ///
-/// No algorithm tolerates duplicates; FIFO links produce none.
+/// No algorithm tolerates duplicates.
 fn storm(algorithm: Algorithm) -> Storm<Election> {
     let crashes = match algorithm {
         Algorithm::Bully | Algorithm::Ring | Algorithm::RingInOrder { .. } => true,
