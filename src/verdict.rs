@@ -78,8 +78,8 @@ impl fmt::Display for Omission {
             }
             Omission::ConstrainedRuns { runs, goal } => write!(
                 f,
-                "{} ended at the state constraint before `{goal}` was reached: relax the \
-                 constraint for simulation",
+                "{} ended at the state constraint without reaching `{goal}` after faults \
+                 stopped: relax the constraint for simulation",
                 many(*runs, "run")
             ),
             Omission::FaultNotInjected(why) => {

@@ -321,6 +321,7 @@ fn a_fault_that_cannot_be_injected_is_an_omission_or_an_error() {
         (named(FaultKinds { wipes: true, ..FaultKinds::ALL }).may_crash([]), Plans::Drawn),
         (lock().storm(Storm::default().keeps(Keeps::AtLeast(3))), Plans::Drawn),
         (named(FaultKinds::ALL), Plans::Preset(Preset::Clocks)),
+        (lock().storm(Storm::default().keeps(Keeps::AtLeast(3))), Plans::Preset(Preset::Storm)),
         (lock(), split(Vec::new())),
         (lock(), split(vec![NodeId(0), NodeId(1), NodeId(2)])),
     ] {
@@ -361,4 +362,40 @@ fn a_campaign_from_before_crashes_were_corrected_is_not_continued() {
     let first = run(&scenario, &splitbrain::simulate::plan_of(&scenario, 1, 0), 1).digest;
     let why = resume(Books { first_digest: format!("{first:016x}"), ..saves.0 }).unwrap_err();
     assert!(why.contains("from an earlier release, which left out crashes"), "{why}");
+}
+
+#[test]
+fn a_permanent_crash_is_an_omission_if_the_recovery_check_would_restart_the_node() {
+    let plan = Plan::calm(5.s()).fault(500.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
+    let exit_code = |faults| {
+        let scenario = once(true, faults).invariant(arrives());
+        campaign(&scenario, Plans::Given(Box::new(plan.clone()))).verdict.exit_code()
+    };
+    assert_eq!((exit_code(Faults::NONE), exit_code(RESTART)), (1, 3));
+}
+
+/// Ends each run when n0 sends its message.
+fn until_sent(scenario: Scenario<Once>) -> Scenario<Once> {
+    scenario.node_constraint("n0 waits", |_, me, node| me != NodeId(0) || node.has_set(&()))
+}
+
+#[test]
+fn a_permanently_crashed_node_is_not_restarted_at_the_constraint() {
+    let plan = Plan::calm(5.s()).fault(500.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
+    let outcome = run(&until_sent(once(true, Faults::NONE).invariant(arrives())), &plan, 1);
+    assert_eq!(outcome.tally.restarts, 0);
+    assert!(outcome.violation.is_some_and(|it| it.invariant == "arrives"));
+}
+
+#[test]
+fn convergence_is_not_checked_without_a_message_that_waits_for_a_restart() {
+    let converges = Invariant::<Once>::converges("arrives", "It arrives.", 9.s(), |_, nodes| {
+        if nodes[1].state > 0 { Ok(()) } else { broken("n1 has nothing") }
+    });
+    let scenario = once(true, RESTART).links(Links::Fifo).invariant(converges);
+    let scenario = scenario.constraint("n1 is down while it has messages", |_, world| {
+        !world.nodes[1].up || world.mail[1].is_empty()
+    });
+    let outcome = run(&scenario, &down_at_arrival(), 1);
+    assert_eq!((outcome.violation, outcome.recovery_undecided), (None, true));
 }

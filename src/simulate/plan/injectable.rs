@@ -3,7 +3,8 @@
 use crate::scenario::storm::FaultKinds;
 use crate::simulate::plan::preset::{Plans, Preset};
 use crate::simulate::plan::strategy::Storms;
-use crate::simulate::plan::{Fault, Plan};
+use crate::simulate::plan::{Fault, Plan, TimedFault};
+use crate::simulate::run::recovery::RecoveryCheck;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Omission;
 
@@ -68,8 +69,16 @@ impl Storms {
 }
 
 impl Plan {
-    /// Describes the first fault that has no effect on `nodes` nodes.
-    fn left_out(&self, nodes: usize) -> Option<String> {
+    /// Describes the first fault that does not have its effect in `scenario`.
+    fn left_out(&self, scenario: &AnyScenario) -> Option<String> {
+        let assumes_restarts =
+            scenario.faults.restarts > 0 && RecoveryCheck::of(scenario, None) == RecoveryCheck::Due;
+        if assumes_restarts && self.faults.iter().any(TimedFault::is_permanent) {
+            let why = "a permanent crash: the check of recovery restarts every node, because the \
+                       fault budget has restarts";
+            return Some(why.to_string());
+        }
+        let nodes = scenario.nodes;
         let faults = || self.faults.iter().map(|timed| &timed.fault);
         let cuts = faults().any(|fault| fault.is_partition() && !fault.is_empty_partition(nodes));
         let fault = faults().find_map(|fault| match fault {
@@ -91,11 +100,13 @@ pub(in crate::simulate) fn not_injected(scenario: &AnyScenario, plans: &Plans) -
         Plans::Drawn => Storms::of(scenario).left_out(scenario),
         // A preset asks for whichever of its faults apply.
         Plans::Preset(preset) => {
-            let storms = Storms::of(scenario).under(plans, scenario);
-            let is_empty = storms.is_ok_and(|storms| storms.lacks_faults_of(*preset));
-            is_empty.then(|| format!("the scenario allows no fault of the preset `{preset}`"))
+            let storms = Storms::of(scenario).under(plans, scenario).ok()?;
+            match storms.lacks_faults_of(*preset) {
+                true => Some(format!("the scenario allows no fault of the preset `{preset}`")),
+                false => storms.left_out(scenario).filter(|_| !scenario.names_kinds()),
+            }
         }
-        Plans::Given(plan) => plan.left_out(scenario.nodes),
+        Plans::Given(plan) => plan.left_out(scenario),
     };
     fault.map(Omission::FaultNotInjected)
 }

@@ -54,7 +54,8 @@ impl Run<'_> {
         // The check assumes that no node restarts unless the budget has restarts.
         if self.scenario.faults.restarts == 0 && !self.may_stay_down() {
             for node in self.scenario.node_ids() {
-                if !self.nodes[node.index()].up && self.outcome.violation.is_none() {
+                let would_restart = !self.nodes[node.index()].up && !self.stays_down(node);
+                if would_restart && self.outcome.violation.is_none() {
                     self.restart(node);
                 }
             }
@@ -69,8 +70,14 @@ impl Run<'_> {
     /// Whether `converges` applies in this state: the messages in flight may be lost, or there are
     /// none. On set links, every message that was sent stays in flight.
     pub(in crate::simulate) fn can_check_convergence(&self) -> bool {
-        let is_kept = self.scenario.links == Links::Set && self.gauge.seen.sent > 0;
-        self.scenario.loses_freely() || self.awaiting == 0 && self.deferred.is_empty() && !is_kept
+        let scenario = self.scenario;
+        let is_kept = scenario.links == Links::Set && self.gauge.seen.sent > 0;
+        // The check would restart a node without the messages that wait for it.
+        let awaits_restart = scenario.faults.restarts > 0
+            && !self.loses_when_down
+            && self.nodes.iter().any(|node| node.waiting > 0);
+        scenario.loses_freely()
+            || self.awaiting == 0 && self.deferred.is_empty() && !is_kept && !awaits_restart
     }
 
     /// Called before a restart. If the budget has crashes but no restarts, the system must also
@@ -79,6 +86,13 @@ impl Run<'_> {
         if self.may_stay_down() {
             self.check_recovery(self.scenario.loses_freely());
         }
+    }
+
+    /// Whether a node has crashed permanently.
+    fn stays_down(&self, node: NodeId) -> bool {
+        let mut faults = self.plan.faults.iter().zip(&self.active);
+        faults
+            .any(|(timed, active)| *active && timed.is_permanent() && timed.fault.nodes() == [node])
     }
 
     /// Whether the budget allows the nodes that are down to stay down.
