@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use splitbrain::{Evidence, Omission, Verdict, Violation};
-use splitbrain_histories::objects::{Checked, Looked, Operation, Situation, Told};
+use splitbrain_histories::objects::{Checked, Looked, Object, Operation, Situation, Told};
 use splitbrain_histories::record::Process;
 
 use super::timeline::{Bar, picture};
@@ -106,7 +106,7 @@ fn explain(page: &mut Page, looked: &Looked) {
     };
     let places = Places::of(looked);
     page.list("could be", &states(situations), " · ");
-    if let Some(hint) = hint(&looked.operations[*operation], situations) {
+    if let Some(hint) = hint(looked.object, &looked.operations[*operation], situations) {
         page.row("perhaps", &hint);
     }
     page.list("besides", &besides(*others, *undecided), "; ");
@@ -214,16 +214,23 @@ fn broken(
 }
 
 /// Suggests a recording convention that could explain an invalid response.
-fn hint(one: &Operation, situations: &[Situation]) -> Option<String> {
+fn hint(object: Object, one: &Operation, situations: &[Situation]) -> Option<String> {
     let answer = one.answered.as_deref()?;
     if answer == "nil" && one.asked == "read" {
         let how = "if your clients write nil for a read with an unknown result: --nil-is-unknown";
         return Some(how.to_string());
     }
     if ["0", "\"\""].contains(&answer) && situations.iter().any(|other| other.answer == "nil") {
-        return Some(format!(
-            "if your clients read {answer} where nothing was written: --initial '{answer}'"
-        ));
+        return match object {
+            Object::Register | Object::KeyValue | Object::VersionedRegister => Some(format!(
+                "if your clients read {answer} where nothing was written: --initial '{answer}'"
+            )),
+            Object::Queue | Object::UnorderedQueue => Some(format!(
+                "if {answer} means that the queue was empty: record that dequeue as null or with \
+                 \"found\": false"
+            )),
+            Object::Lock | Object::Mutex | Object::Counter | Object::Set | Object::Bank => None,
+        };
     }
     let bare = |text: &str| {
         let text = text.trim_matches('"');
@@ -426,7 +433,7 @@ fn add_details(value: &mut Value, checked: &Checked) {
             value["other_keys_violated"] = json!(others);
             value["keys_not_decided"] = json!(undecided);
             value["picture"] = json!(window.drawn);
-            if let Some(hint) = hint(&looked.operations[*operation], situations) {
+            if let Some(hint) = hint(looked.object, &looked.operations[*operation], situations) {
                 value["perhaps"] = json!(hint);
             }
         }

@@ -8,7 +8,8 @@ use super::datum::Datum;
 use super::function::{Function, field, is_one_of, spelled_once};
 use super::go::is_zero;
 use super::record::{
-    Lane, OkFalse, PROCESS, Process, Record, Records, Type, Unchecked, is_error, process_of,
+    Lane, OkFalse, PROCESS, Process, Record, Records, Type, Unchecked, is_error, is_missing_key,
+    process_of,
 };
 use super::time::moment;
 use super::{Misread, Place};
@@ -81,6 +82,15 @@ impl<'a> Response<'a> {
             || self.all(OK).chain(self.all(EXISTS)).any(|flag| *flag == Datum::Bool(true))
     }
 
+    /// Returns whether the error says that the key is missing, and no other field contradicts it.
+    fn reports_missing_key(&self) -> bool {
+        let is_error_status = |it: &Datum| it.word().is_some_and(|it| is_one_of(it, &["error"]));
+        self.all(ERROR).any(is_missing_key)
+            && self.value.is_none_or(is_zero)
+            && self.has(EXISTS, true) == Ok(false)
+            && (self.status() != Ok(Some(Type::Info)) || self.all(STATUS).any(is_error_status))
+    }
+
     fn status(&self) -> Result<Option<Type>, String> {
         let mut first = None;
         for status in self.all(STATUS) {
@@ -111,6 +121,9 @@ impl Records {
         let has_error = response.all(ERROR).any(is_error);
         let timed_out = response.all(TIMEOUT).any(|value| *value == Datum::Bool(true));
         match (timed_out || response.has(UNKNOWN, true)?, response.status()?) {
+            (false, _) if self.is_plain_read(function) && response.reports_missing_key() => {
+                return Ok((Type::Negative, None));
+            }
             (true, _) | (_, Some(Type::Info)) => return Ok((Type::Info, None)),
             (_, Some(Type::Fail)) => {
                 return Ok((Type::Fail, has_error.then_some(Unchecked::Error)));
@@ -215,9 +228,11 @@ impl Records {
             _ => ended,
         };
         // Go writes every field of an output struct, also those that the operation does not use.
-        let is_struct = matches!(output, Some(Datum::Map(_)));
-        let zero = value
-            .filter(|it| is_struct && is_zero(it) && matches!(it, Datum::Int(_) | Datum::Text(_)));
+        // Likewise, an update returns a bare zero if the output is a number or a string.
+        let may_be_unset = matches!(output, Some(Datum::Map(_))) || !function.fetches();
+        let zero = value.filter(|it| {
+            may_be_unset && is_zero(it) && matches!(it, Datum::Int(_) | Datum::Text(_))
+        });
         let says = |names| response.all(names).next().is_some();
         let is_unused = !function.fetches() && (!function.is_conditional() || says(OK));
         if function == Function::Read && kind == Type::Ok && ended.is_some() && !says(EXISTS) {

@@ -301,6 +301,12 @@ impl Records {
         let (kind, unchecked) = match () {
             () if is("invoke") => (Type::Invoke, None),
             () if is("ok") => (Type::Ok, None),
+            () if is("fail")
+                && self.is_plain_read(function)
+                && field(event, ERROR).is_some_and(is_missing_key) =>
+            {
+                (Type::Negative, None)
+            }
             () if is("fail") => {
                 (Type::Fail, field(event, ERROR).is_some_and(is_error).then_some(Unchecked::Error))
             }
@@ -358,6 +364,11 @@ impl Records {
         let each = self.errors.iter().map(|(error, times)| format!("{error} ({times})"));
         let each: Vec<String> = each.collect();
         (!each.is_empty()).then(|| format!("recorded errors include {}", each.join(", ")))
+    }
+
+    /// Returns whether `function` is a read outside a history of transactions.
+    pub(crate) fn is_plain_read(&self, function: Function) -> bool {
+        function == Function::Read && !self.whole
     }
 
     /// A failure without a stated cause is an answer if the dialect says that it is a refusal.
@@ -450,6 +461,27 @@ pub(crate) fn is_error(value: &Datum) -> bool {
         }
         _ => true,
     }
+}
+
+/// Returns whether an error says that the key does not exist. The whole text must match, ignoring
+/// case and punctuation: "leader not found" says nothing about the key.
+pub(crate) fn is_missing_key(error: &Datum) -> bool {
+    const MISSING: &[&str] = &[
+        "nokey",
+        "nosuchkey",
+        "notfound",
+        "keynotfound",
+        "missingkey",
+        "keymissing",
+        "notexist",
+        "keynotexist",
+        "doesnotexist",
+        "keydoesnotexist",
+    ];
+    let Some(text) = error.word() else { return false };
+    let text = text.to_ascii_lowercase().replace(|it: char| !it.is_alphanumeric(), "");
+    let name = text.strip_prefix("error").or_else(|| text.strip_prefix("err")).unwrap_or(&text);
+    MISSING.contains(&name)
 }
 
 fn index_of(event: &Datum) -> Option<i64> {

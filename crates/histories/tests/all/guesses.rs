@@ -89,3 +89,59 @@ fn a_process_with_several_clients_is_not_taken_for_the_holder_of_a_lock() {
     assert_refused(text, "keep only one of `process` and `client`");
     assert_result(&text.replace(r#""process":7,"#, ""), "violated", "");
 }
+
+#[test]
+fn a_missing_key_error_is_an_answer() {
+    let lost = r#"
+        {"Input":{"Op":"put","Key":"a","Value":"x"},"Call":3,"Output":{"Value":"","Err":"OK"},"Return":4}
+        {"Input":{"Op":"get","Key":"a"},"Call":5,"Output":{"Value":"","Err":"ErrNoKey"},"Return":6}"#;
+    for error in ["ErrNoKey", "not found", "Key not found.", "NOT_FOUND", "error: no such key"] {
+        let text = lost.replace("ErrNoKey", error);
+        assert_result(&text, "violated", "");
+        assert_result(&text.replace(r#""Call":5"#, r#""Call":1"#), "holds", "");
+    }
+    for error in ["leader not found", "not found in time", "ErrWrongLeader"] {
+        assert_result(&lost.replace("ErrNoKey", error), "vacuous", error);
+    }
+    for (field, expected) in [
+        (r#""status":"error""#, "violated"),
+        (r#""status":"fail""#, "violated"),
+        (r#""ok":false"#, "violated"),
+        (r#""status":"unknown""#, "vacuous"),
+        (r#""timeout":true"#, "vacuous"),
+        (r#""found":true"#, "vacuous"),
+    ] {
+        assert_result(&lost.replace(r#""Call":5"#, &format!(r#"{field},"Call":5"#)), expected, "");
+    }
+    let events = "
+        {:process 0, :type :invoke, :f :write, :value 1}
+        {:process 0, :type :ok, :f :write, :value 1}
+        {:process 0, :type :invoke, :f :read}
+        {:process 0, :type :fail, :f :read, :error :not-found}";
+    assert_result(events, "violated", "");
+    assert_result(&events.replace(":fail", ":info"), "vacuous", "");
+}
+
+#[test]
+fn a_null_set_is_refused_with_the_fix() {
+    let text = r#"
+        {"Input":{"Op":"read"},"Call":1,"Output":{"Value":null},"Return":2}
+        {"Input":{"Op":"add","Value":1},"Call":3,"Output":{"Value":null},"Return":4}
+        {"Input":{"Op":"read"},"Call":5,"Output":{"Value":[1]},"Return":6}"#;
+    assert_refused(text, "record an empty set as []");
+    assert_result(&text.replacen("null", "[]", 1), "holds", "");
+}
+
+#[test]
+fn a_bare_zero_is_no_result_of_an_update() {
+    let text = r#"
+        {"Input":{"Op":false,"Value":100},"Call":1,"Output":0,"Return":5}
+        {"Input":{"Op":true,"Value":0},"Call":11,"Output":100,"Return":15}"#;
+    let mut options = Options::default();
+    options.op_names = vec!["put".into(), "get".into()];
+    assert_eq!(verdict(&checked(text, &options)), "holds");
+    let text = text.replace("false", r#""put""#).replace("true", r#""get""#);
+    assert_result(&text.replace(r#""Output":0"#, r#""Output":"""#), "holds", "");
+    assert_result(&text.replace(r#""Output":100"#, r#""Output":0"#), "violated", "");
+    assert_refused(&text.replace(r#""Output":0"#, r#""Output":7"#), "is ok with 7");
+}

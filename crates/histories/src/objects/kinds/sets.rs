@@ -76,9 +76,15 @@ impl Kind for Sets {
             }
             other => {
                 let found = other.map_or("none".to_string(), Datum::to_string);
+                let how = match other {
+                    Some(Datum::Nil) => {
+                        "; record an empty set as [] (Go writes a nil slice as null)"
+                    }
+                    _ => "",
+                };
                 ended_wrong(
                     call,
-                    format!("a read of a set needs all members as its value, found {found}"),
+                    format!("a read of a set needs all members as its value, found {found}{how}"),
                 )
             }
         }
