@@ -8,13 +8,13 @@
 //! the next step of a long recorded run, and other late steps have the index of their action and that
 //! of its outcome: `12-0k`.
 
-mod window;
+mod long_run;
 
 use std::sync::{Arc, OnceLock};
 
 use serde::Serialize;
 
-use self::window::{WindowCache, WindowStart};
+use self::long_run::{WindowCache, WindowStart};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::causes::{causes, contradicting};
 use crate::explain::lost_run::Unrecovered;
@@ -39,7 +39,7 @@ use crate::system::starts::{Start, starts_in};
 use crate::system::untyped::{AnyInvariant, AnyNode, AnyScenario, AnyStep, untyped_steps};
 
 #[doc(hidden)]
-pub use self::window::RunWindow;
+pub use self::long_run::RunWindow;
 pub use crate::explain::Highlights;
 // Old names, kept for compatibility.
 #[doc(hidden)]

@@ -15,7 +15,7 @@ use crate::simulate::plan::strategy::Storms;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::Tally;
-use crate::simulate::run::recovery::RecoveryCheck;
+use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::system::untested::Unmoved;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Evidence;

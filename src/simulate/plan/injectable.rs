@@ -4,7 +4,7 @@ use crate::scenario::storm::FaultKinds;
 use crate::simulate::plan::preset::{Plans, Preset};
 use crate::simulate::plan::strategy::Storms;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
-use crate::simulate::run::recovery::RecoveryCheck;
+use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Omission;
 

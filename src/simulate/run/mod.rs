@@ -9,7 +9,7 @@
 //! - `clients` sends requests, and `sessions` handles more complex workloads.
 //! - `faults` starts and ends faults, `byzantine` schedules forged messages, and `clock` is a
 //!   node's local clock.
-//! - `recovery` checks that the system recovers after faults stop.
+//! - `recovery_check` checks that the system recovers after faults stop.
 //! - `outcome` is the result. `measures` collects client metrics in a `histogram`, and `measured`
 //!   summarizes them for reports.
 
@@ -24,7 +24,7 @@ pub(crate) mod measured;
 pub(crate) mod measures;
 pub(crate) mod network;
 pub(crate) mod outcome;
-pub(crate) mod recovery;
+pub(crate) mod recovery_check;
 pub(crate) mod sessions;
 pub(crate) mod wires;
 
@@ -45,7 +45,7 @@ use crate::simulate::run::clients::ClientCursor;
 use crate::simulate::run::clock::Clock;
 use crate::simulate::run::measures::{Gauge, Measures};
 use crate::simulate::run::outcome::{Outcome, Tally};
-use crate::simulate::run::recovery::RecoveryCheck;
+use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::simulate::run::sessions::Sessions;
 use crate::simulate::run::wires::RunNetwork;
 use crate::system::untyped::AnyScenario;
