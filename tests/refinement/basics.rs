@@ -164,7 +164,8 @@ fn trace_inclusion_sees_the_actions_of_a_transition_system() {
 #[test]
 fn a_step_into_a_known_state_is_found_shrunk_and_replayed() {
     let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
-    let scenario = greeters().faults(faults).refines(counter(&[1], 6), total());
+    // Restarted nodes greet again, so a lower limit could be violated first.
+    let scenario = greeters().faults(faults).refines(counter(&[1], 99), total());
     for checked in [scenario.explore(), scenario.simulate(200, 1)] {
         let found = checked.assert_violates(NAME);
         // A greeting is sent and received, and its receiver crashes and restarts.

@@ -537,7 +537,7 @@ mod tests {
                 &["a drift of -1000000 is too much"],
             ),
             (
-                "stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"\noffset = \"2h\"".into(),
+                "stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"\noffset = \"2w\"".into(),
                 Some(4),
                 &["not a duration"],
             ),
