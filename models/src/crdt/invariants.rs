@@ -24,6 +24,15 @@ pub(super) fn explained() -> Invariant<Replication> {
             broken(format!("{me} says {says}, and its past {:?} means {means}", copy.past))
         },
     )
+    // Most steps are gossip that changes no copy.
+    .still_noting(|checked: &mut BTreeMap<NodeId, Copy>, _, nodes, me| {
+        let copy = &nodes[me.index()].state.copy;
+        let is_same = checked.get(&me) == Some(copy);
+        if !is_same {
+            checked.insert(me, copy.clone());
+        }
+        is_same
+    })
 }
 
 /// No update that a replica has seen is lost.
@@ -85,21 +94,32 @@ pub(super) fn merge_laws() -> Invariant<Replication> {
             let nobody = ReplicaId::new(0);
             let known: Vec<AnyCrdt> =
                 nodes.iter().map(|node| node.state.copy.value.fork(nobody)).collect();
-            known.iter().try_for_each(|one| {
-                law("idempotent", one, &merged(protocol.bug, one, one))?;
-                known.iter().try_for_each(|two| {
-                    let both = merged(protocol.bug, one, two);
-                    law("commutative", &both, &merged(protocol.bug, two, one))?;
-                    law("monotone", &both, &merged(protocol.bug, &both, two))?;
-                    known.iter().try_for_each(|three| {
-                        let right = merged(protocol.bug, two, three);
-                        let left = merged(protocol.bug, &both, three);
-                        law("associative", &left, &merged(protocol.bug, one, &right))
-                    })
-                })
-            })
+            let with_each = |one| known.iter().map(|two| merged(protocol.bug, one, two)).collect();
+            let pairs: Vec<Vec<AnyCrdt>> = known.iter().map(with_each).collect();
+            for (i, one) in known.iter().enumerate() {
+                law("idempotent", one, &pairs[i][i])?;
+                for (j, two) in known.iter().enumerate() {
+                    let both = &pairs[i][j];
+                    law("commutative", both, &pairs[j][i])?;
+                    law("monotone", both, &merged(protocol.bug, both, two))?;
+                    for (three, right) in known.iter().zip(&pairs[j]) {
+                        let left = merged(protocol.bug, both, three);
+                        law("associative", &left, &merged(protocol.bug, one, right))?;
+                    }
+                }
+            }
+            Ok(())
         },
     )
+    // The check takes dozens of merges, and most steps change no value.
+    .still_noting(|checked: &mut Vec<AnyCrdt>, _, nodes, _| {
+        let values = nodes.iter().map(|node| &node.state.copy.value);
+        let are_same = values.clone().eq(checked.iter());
+        if !are_same {
+            *checked = values.cloned().collect();
+        }
+        are_same
+    })
 }
 
 fn merged(bug: Option<Bug>, one: &AnyCrdt, two: &AnyCrdt) -> AnyCrdt {
