@@ -49,7 +49,7 @@ pub enum Progress<'a> {
         failures: u64,
         /// The number of kinds of fault that have occurred.
         faults: usize,
-        /// In a guided campaign, the number of distinct coverage signals seen.
+        /// Always `None`.
         shown: Option<u64>,
     },
     /// The shrinking of a counterexample.

@@ -10,7 +10,7 @@ use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::counterexample::{FileError, read, what_is_wrong, write_whole};
 use splitbrain::exact;
 use splitbrain::report::SimulateReport;
-use splitbrain::simulate::{Books, Campaign, Plans, Until};
+use splitbrain::simulate::{Books, Campaign, Plans, Sampler, Until};
 
 use crate::print::of;
 use crate::session::Problem;
@@ -91,7 +91,7 @@ impl CampaignFile {
     pub(crate) fn new(
         path: &Path,
         (model, request): (&dyn AnyModel, &Request),
-        campaign: &Campaign,
+        (campaign, sampler): (&Campaign, Sampler),
         for_time: Option<Duration>,
     ) -> Result<CampaignFile, Problem> {
         let until = match campaign.until {
@@ -99,7 +99,11 @@ impl CampaignFile {
             Until::Lasted(time) => Amount::VirtualMicros(time.as_micros()),
             Until::Enough => Amount::ForMillis(for_time.map_or(0, millis)),
         };
-        let identity = identity(model, request, campaign)?;
+        let mut identity = identity(model, request, campaign)?;
+        // The number of the first run identifies a campaign of paced runs.
+        if sampler == Sampler::Timed {
+            identity["sampler"] = json!("timed");
+        }
         let plain = Request { parameters: BTreeMap::new(), ..request.clone() };
         let defaults = model.describe(&plain)?.parameters;
         Ok(CampaignFile { path: path.to_path_buf(), campaign: identity, defaults, until })
@@ -112,10 +116,11 @@ impl CampaignFile {
     pub(crate) fn open(
         path: &Path,
         (model, request): (&dyn AnyModel, &Request),
-        campaign: &Campaign,
+        (campaign, sampler): (&Campaign, Sampler),
         for_time: Option<Duration>,
     ) -> Result<(CampaignFile, Option<Found>), Problem> {
-        let campaign_file = CampaignFile::new(path, (model, request), campaign, for_time)?;
+        let campaign_file =
+            CampaignFile::new(path, (model, request), (campaign, sampler), for_time)?;
         let text = match read(path) {
             Ok(text) => text,
             Err(FileError::Unreadable { source, .. })
@@ -239,6 +244,10 @@ impl CampaignFile {
         there["system"] = self.campaign["system"].clone();
         // Files outlive releases. The engine detects changed runs by repeating some of them.
         there["splitbrain"] = self.campaign["splitbrain"].clone();
+        // Earlier releases made only timed runs, without saying so.
+        if there["sampler"].is_null() && file.results.paced().is_none() {
+            there["sampler"] = self.campaign["sampler"].clone();
+        }
         // A parameter that the model gained later has its default value.
         if let Some(parameters) = there["parameters"].as_object_mut() {
             for (name, value) in &self.defaults {

@@ -29,7 +29,6 @@ mod campaign_file;
 mod commands;
 mod files;
 #[cfg(feature = "dev-tools")]
-mod mann_whitney;
 mod play;
 mod print;
 mod progress;

@@ -427,10 +427,9 @@ fn in_words(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -> Strin
             goals,
             failures,
             faults,
-            shown,
+            shown: _,
         } => {
             let s = if faults == 1 { "" } else { "s" };
-            let shown = shown.map_or(String::new(), |shown| format!(", {} features", count(shown)));
             let of = of.map_or(String::new(), |of| format!(" of {}", count(of)));
             let of_time = of_time
                 .map_or(String::new(), |time| format!(" of {}", time_lasted(time.as_micros())));
@@ -440,7 +439,7 @@ fn in_words(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -> Strin
             };
             format!(
                 "{}{of} runs{failed}, {} steps/s, {}{of_time} of virtual time, {reached} of {goals} \
-                 goals, {faults} kind{s} of fault{shown}, {} runs/s{memory}, {seconds} s",
+                 goals, {faults} kind{s} of fault, {} runs/s{memory}, {seconds} s",
                 count(runs),
                 rate(steps),
                 time_lasted(lasted.as_micros()),
@@ -525,7 +524,7 @@ mod tests {
     #[test]
     fn progress_of_a_campaign_shows_its_target() {
         let hour = splitbrain::Span::seconds(3_600);
-        let parts = |of, of_time, failures, shown| {
+        let parts = |of, of_time, failures| {
             let progress = Progress::Simulating {
                 runs: 1_234,
                 of,
@@ -536,18 +535,16 @@ mod tests {
                 goals: 3,
                 failures,
                 faults: 7,
-                shown,
+                shown: None,
             };
             in_words(&progress, Duration::from_secs(10), 0)
         };
-        let by_runs = parts(Some(5_000), None, 0, None);
+        let by_runs = parts(Some(5_000), None, 0);
         let words = "1,234 of 5,000 runs, 5,000 steps/s, 1 h 0 min of virtual time, 2 of 3 goals, 7 kinds of \
              fault, 123";
         assert!(by_runs.starts_with(words), "{by_runs}");
-        let by_time = parts(None, Some(hour * 2), 7, None);
+        let by_time = parts(None, Some(hour * 2), 7);
         let words = "1,234 runs, 7 failed, 5,000 steps/s, 1 h 0 min of 2 h 0 min of virtual time";
         assert!(by_time.starts_with(words), "{by_time}");
-        let guided = parts(Some(5_000), None, 0, Some(4_321));
-        assert!(guided.contains(", 2 of 3 goals, 7 kinds of fault, 4,321 features, "), "{guided}");
     }
 }

@@ -12,7 +12,7 @@ use crate::observer::Observer;
 use crate::play::Highlights;
 use crate::report::{ExploreReport, ReplayReport, ShrinkReport, SimulateReport, SystemReport};
 use crate::shrink::Effort;
-use crate::simulate::{Campaign, Entry, EntryError, Plan, PlanError, Plans};
+use crate::simulate::{Campaign, Entry, EntryError, PacedRuns, Plan, PlanError, Plans, Sampler};
 use crate::system::untyped::{AnyScenario, Files, Of};
 
 /// A request for one scenario of a model. Anything that is not given has its default.
@@ -128,7 +128,27 @@ pub trait AnyModel: Send + Sync {
         effort: Option<Effort>,
         observer: &mut dyn Observer,
     ) -> Result<SimulateReport, Error> {
-        asked::simulate(self.itself(), request, campaign, effort, observer)
+        Ok(asked::simulate(self.itself(), request, (campaign, Sampler::Both), effort, observer)?.0)
+    }
+
+    /// Like [`simulate`](AnyModel::simulate), but makes only the kinds of run that `sampler`
+    /// selects, and also returns the count of paced runs.
+    ///
+    /// # Errors
+    /// The same as [`simulate`](AnyModel::simulate). The default implementation calls that, so it
+    /// counts no paced runs and cannot select a sampler.
+    fn simulate_with(
+        &self,
+        request: &Request,
+        campaign: &Campaign,
+        sampler: Sampler,
+        effort: Option<Effort>,
+        observer: &mut dyn Observer,
+    ) -> Result<(SimulateReport, PacedRuns), Error> {
+        if sampler != Sampler::Both {
+            return Err(Misfit(format!("`{}` cannot select a sampler", self.name())).into());
+        }
+        Ok((self.simulate(request, campaign, effort, observer)?, PacedRuns::default()))
     }
 
     /// Reports the saved results of a campaign ([`Campaign::from`]) that cannot resume, for the
@@ -163,7 +183,7 @@ pub trait AnyModel: Send + Sync {
         asked::read_plan(self.itself(), request, text)
     }
 
-    /// Parses an entry of the corpus of a guided simulation.
+    /// Parses an entry of a corpus.
     ///
     /// # Errors
     /// The request does not match the model, or the text is not a valid entry for the scenario.
@@ -247,6 +267,16 @@ pub trait AnyModel: Send + Sync {
 }
 
 impl<M: Model> AnyModel for M {
+    fn simulate_with(
+        &self,
+        request: &Request,
+        campaign: &Campaign,
+        sampler: Sampler,
+        effort: Option<Effort>,
+        observer: &mut dyn Observer,
+    ) -> Result<(SimulateReport, PacedRuns), Error> {
+        asked::simulate(self, request, (campaign, sampler), effort, observer)
+    }
     fn name(&self) -> &'static str {
         Model::name(self)
     }

@@ -22,7 +22,7 @@ use crate::scenario::invariant::{DETERMINISTIC, Invariant, InvariantKind, Scope,
 use crate::scenario::states::DEADLOCK;
 use crate::shape::clear;
 use crate::shrink::Minimality;
-use crate::simulate::Rerun;
+use crate::simulate::{Rerun, RunId};
 use crate::system::calm::WITHOUT_LOSS;
 use crate::system::replay::{Replay, follow_all, replay};
 use crate::system::starts::starts_in;
@@ -104,7 +104,9 @@ impl fmt::Display for FoundBy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             FoundBy::Explore => write!(f, "exploration"),
-            FoundBy::Simulate { seed, run } => write!(f, "simulation, seed {seed}, run {run}"),
+            FoundBy::Simulate { seed, run } => {
+                write!(f, "simulation, seed {seed}, {}", RunId::of(*run))
+            }
             FoundBy::Hand => write!(f, "hand"),
         }
     }

@@ -5,7 +5,7 @@ use crate::explore::{Exploration, Found};
 use crate::observer::{GRACE, Observer};
 use crate::scenario::invariant::Violation;
 use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink, shrink_run};
-use crate::simulate::{Failure, Later, Rerun};
+use crate::simulate::{Failure, Later, Rerun, RunId};
 use crate::system::answer::blaming;
 use crate::system::behaviour::LivenessViolation;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -98,7 +98,7 @@ pub(crate) fn of_failure(
     if !replays && !stalls {
         return None;
     }
-    observer.found(&format!("run {run} violates `{}`", violation.invariant));
+    observer.found(&format!("{} violates `{}`", RunId::of(*run), violation.invariant));
     let by = FoundBy::Simulate { seed: *seed, run: *run };
     let origin = Origin { seed: *seed, run: *run, plan: plan.clone() };
     let sought = violation.invariant.as_str();

@@ -220,7 +220,7 @@ pub struct SimulateReport {
     pub verdict: Verdict,
     /// The seed.
     pub seed: u64,
-    /// The number of runs.
+    /// The number of requested runs that were executed, without the paced runs that follow them.
     pub runs: u64,
     /// The source of the fault plans, unless they were sampled from the scenario's settings.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -250,7 +250,7 @@ pub struct SimulateReport {
     /// The latency and availability that clients saw, if measured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub measured: Option<Measured>,
-    /// Statistics of a guided simulation.
+    /// Statistics of the corpus, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guided: Option<Guided>,
     /// The first failed run.
@@ -280,7 +280,7 @@ pub struct FailureReport {
     pub seed: u64,
     /// Its fault plan, as a timeline.
     pub plan: String,
-    /// Its fault plan in TOML, if the campaign was guided. No seed reproduces such a plan.
+    /// Its fault plan in TOML, if the campaign had a corpus, whose plans no seed may reproduce.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub toml: Option<String>,
     /// The number of steps, or 0 if it is no longer known.
@@ -333,7 +333,7 @@ impl SimulateReport {
             goals: simulated.goals.iter().map(|(name, runs)| (owned(name), *runs)).collect(),
             marks: simulated.marks.clone(),
             untested: simulated.untested.clone(),
-            // A guided run cannot be repeated by its number.
+            // With a corpus, a run's offset does not give its number.
             unserved: simulated
                 .one_unserved
                 .filter(|_| campaign.guided.is_none())

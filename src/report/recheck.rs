@@ -11,7 +11,7 @@ use crate::scenario::Scenario;
 use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, NO_PANIC, Violation};
 use crate::shrink::Standing;
 use crate::shrink::standing::{around, contains, is_led_to, may_depend_on_samples, walk_near};
-use crate::simulate::{Campaign, Rerun, simulate};
+use crate::simulate::{Campaign, Rerun, RunId, simulate};
 use crate::system::behaviour::{LivenessViolation, UNFAIR_TO_SPEC};
 use crate::system::replay::{Replay, replay};
 use crate::system::starts::starts_in;
@@ -445,11 +445,11 @@ impl<'a> Hunt<'a> {
                 Err(why) => return Break(HuntEnd::Blocked(Omission::Unchecked(why))),
             };
             if let Some(failure) = simulated.failure {
-                let (violation, run) = (failure.violation, failure.run);
+                let (violation, run) = (failure.violation, RunId::of(failure.run));
                 if violation.invariant != *invariant {
                     return Break(masked_by(&violation.invariant, &violation.reason));
                 }
-                let place = format!("run {run} of seed {seed} still violates `{invariant}`");
+                let place = format!("{run} of seed {seed} still violates `{invariant}`");
                 return Break(HuntEnd::Found { violation, steps: failure.trace.len(), place });
             }
             self.sampled += simulated.runs;
@@ -482,7 +482,7 @@ impl<'a> Hunt<'a> {
     /// Returns the number of runs in a sample.
     fn runs(&self) -> u64 {
         let needed = match self.file.found_by {
-            FoundBy::Simulate { run, .. } => run.saturating_add(1),
+            FoundBy::Simulate { run, .. } => RunId::of(run).timed().saturating_add(1),
             FoundBy::Explore | FoundBy::Hand => 0,
         };
         let (least, most) = DEFAULT_RUNS;

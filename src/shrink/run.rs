@@ -12,7 +12,7 @@ use crate::protocol::time::Span;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::Violation;
 use crate::shrink::{Effort, Failing, Minimality, Origin, Shrinker, Stage};
-use crate::simulate::{Failure, Later, Plan, PlanTree, Rerun, TimedFault};
+use crate::simulate::{Failure, Later, Plan, PlanTree, Rerun, RunId, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 
 /// A shrunk run, with statistics.
@@ -47,7 +47,7 @@ pub(super) fn shrink(
     let again = observer.interrupt(GRACE).run(again);
     let Some((run, violation)) = again.map_err(|why| format!("its run was interrupted: {why}"))?
     else {
-        return Err(format!("run {run} of seed {seed} does not break `{invariant}`"));
+        return Err(format!("{} of seed {seed} does not break `{invariant}`", RunId::of(*run)));
     };
     let most = effort.tries / 100;
     let (before, runs) = (run.steps as usize, effort.runs.min(most / 4));

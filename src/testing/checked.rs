@@ -1,6 +1,7 @@
 //! Exploring or simulating a scenario in a test, and asserting on the result.
 
 use std::io::Write;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use crate::counterexample::Counterexample;
@@ -11,7 +12,7 @@ use crate::report::found::{of_failure, of_found};
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
 use crate::shrink::Effort;
-use crate::simulate::{Campaign, Tally, simulate};
+use crate::simulate::{Campaign, RunId, Sampler, Tally, simulate_with};
 use crate::system::refinement::{CheckedBy, is_safety_only};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 use crate::testing::failure::failure_in_words;
@@ -29,8 +30,10 @@ pub struct Covered {
     pub transitions: u64,
     /// The greatest depth reached; 0 for a simulation.
     pub depth: u32,
-    /// The number of runs; 0 for an exploration.
+    /// The number of requested runs that were executed; 0 for an exploration.
     pub runs: u64,
+    /// The number of paced runs; see [`Sampler`].
+    pub paced_runs: u64,
     /// The number of steps in all runs; 0 for an exploration.
     pub steps: u64,
     /// The number of requests that nodes accepted in all runs; 0 for an exploration.
@@ -60,7 +63,7 @@ pub struct Covered {
 /// let explored = scenario.explore().covered;
 /// assert_eq!((explored.states, explored.transitions, explored.depth), (4, 4, 2));
 /// let simulated = scenario.simulate(10, 1).covered;
-/// assert_eq!((simulated.runs, simulated.steps), (10, 20));
+/// assert_eq!((simulated.runs, simulated.paced_runs, simulated.steps), (10, 10, 40));
 /// ```
 #[derive(Clone, Debug)]
 #[must_use = "a check has no effect unless you assert on its result"]
@@ -77,6 +80,10 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     untested: Vec<String>,
     /// What a pass does not show of the properties that were asked for.
     caveats: Vec<String>,
+    /// The arguments of the simulation, if a paced run ended it before its last timed run.
+    preempted: Option<((u64, u64), Duration)>,
+    /// The counterexample of the timed runs alone, once it is needed.
+    timed: OnceLock<Option<Counterexample<P>>>,
 }
 
 impl<P: Saved> Scenario<P> {
@@ -105,7 +112,8 @@ impl<P: Saved> Scenario<P> {
     }
 
     /// Simulates `runs` random runs on all cores, stops at the first failure, and shrinks it. The
-    /// same `seed` gives the same runs.
+    /// same `seed` gives the same runs. Each is followed by short runs with frequent faults, which
+    /// take about as many steps; see [`Sampler`].
     ///
     /// Unlike exploration, simulation cannot prove that a bug is absent. Clients repeat their
     /// inputs; see [`Scenario::client`].
@@ -126,7 +134,18 @@ impl<P: Saved> Scenario<P> {
     /// When the scenario is invalid.
     #[track_caller]
     pub fn simulate_within(&self, runs: u64, seed: u64, time: Duration) -> Checked<P> {
-        let simulated = simulated(&self.saved_system(), (runs, seed), time);
+        let simulated = simulated(&self.saved_system(), (runs, seed), Sampler::Both, time);
+        simulated.unwrap_or_else(|why| panic!("{why}")).typed(self)
+    }
+
+    /// Like [`simulate`](Scenario::simulate), but makes only the kinds of run that `sampler`
+    /// selects.
+    ///
+    /// # Panics
+    /// When the scenario is invalid.
+    #[track_caller]
+    pub fn simulate_with(&self, runs: u64, seed: u64, sampler: Sampler) -> Checked<P> {
+        let simulated = simulated(&self.saved_system(), (runs, seed), sampler, Duration::MAX);
         simulated.unwrap_or_else(|why| panic!("{why}")).typed(self)
     }
 }
@@ -150,26 +169,45 @@ fn explored(scenario: &AnyScenario, time: Duration) -> Result<Checked, String> {
         caveats.extend(scenario.temporal_names(None).into_iter().map(bounded));
     }
     let (verdict, untested) = (explored_verdict(scenario, &explored), explored.untested);
-    let (system, scenario) = (scenario.headline(), scenario.clone());
-    Ok(Checked { verdict, covered, counterexample, scenario, system, untested, caveats })
+    let (system, scenario, preempted) = (scenario.headline(), scenario.clone(), None);
+    Ok(Checked {
+        verdict,
+        covered,
+        counterexample,
+        scenario,
+        system,
+        untested,
+        caveats,
+        preempted,
+        timed: OnceLock::new(),
+    })
 }
 
 fn simulated(
     scenario: &AnyScenario,
     (runs, seed): (u64, u64),
+    sampler: Sampler,
     time: Duration,
 ) -> Result<Checked, String> {
     let campaign = Campaign { threads: cores(), ..Campaign::new(runs, seed) };
     let mut watch = CheckWatch::within(&scenario.name, time);
-    let simulated =
-        simulate(scenario, &campaign, &mut watch).map_err(|why| scenario.invalid(&why))?;
+    let simulated = simulate_with(scenario, &campaign, sampler, &mut watch)
+        .map_err(|why| scenario.invalid(&why))?;
     let states = scenario.protocol.affordable_states().unwrap_or(50_000);
     let effort = Some(Effort { states, ..Effort::default() });
     let failure = simulated.failure.as_ref();
     let found = failure.and_then(|failure| of_failure(scenario, failure, effort, &mut watch));
     let counterexample = found.map(|found| (found.scenario, found.file));
+    let is_paced = failure.is_some_and(|failure| RunId::of(failure.run).is_paced());
+    let preempted = (is_paced && sampler == Sampler::Both).then_some(((runs, seed), time));
     let Tally { steps, requests, .. } = simulated.tally;
-    let covered = Covered { runs: simulated.runs, steps, requests, ..Covered::default() };
+    let covered = Covered {
+        runs: simulated.runs,
+        paced_runs: simulated.paced.runs,
+        steps,
+        requests,
+        ..Covered::default()
+    };
     let (verdict, untested) = (simulated_verdict(scenario, &simulated), simulated.untested);
     let mut system = scenario.storm_in_words(&simulated.tally);
     if watch.gave_up {
@@ -178,7 +216,17 @@ fn simulated(
         );
     }
     let (caveats, scenario) = (safety_only(scenario, CheckedBy::Simulation), scenario.clone());
-    Ok(Checked { verdict, covered, counterexample, scenario, system, untested, caveats })
+    Ok(Checked {
+        verdict,
+        covered,
+        counterexample,
+        scenario,
+        system,
+        untested,
+        caveats,
+        preempted,
+        timed: OnceLock::new(),
+    })
 }
 
 /// Returns a caveat for each refinement of which the check shows only safety.
@@ -214,9 +262,19 @@ impl Checked {
             (given.with_nodes(scenario.nodes), file.typed())
         };
         let counterexample = self.counterexample.map(typed);
-        let Checked { verdict, covered, system, untested, caveats, .. } = self;
+        let Checked { verdict, covered, system, untested, caveats, preempted, .. } = self;
         let scenario = given.clone();
-        Checked { verdict, covered, counterexample, scenario, system, untested, caveats }
+        Checked {
+            verdict,
+            covered,
+            counterexample,
+            scenario,
+            system,
+            untested,
+            caveats,
+            preempted,
+            timed: OnceLock::new(),
+        }
     }
 }
 
@@ -257,6 +315,8 @@ impl<P: Saved> Checked<P> {
 
     /// Asserts that the invariant called `invariant` is violated, and returns the counterexample.
     ///
+    /// If a paced run ended a simulation by violating another invariant, the timed runs decide.
+    ///
     /// # Panics
     /// If nothing or a different invariant is violated, or if the scenario has no such invariant.
     #[doc(alias = "assert_any_discovery")]
@@ -266,6 +326,9 @@ impl<P: Saved> Checked<P> {
         match &self.counterexample {
             Some((_, file)) if file.invariant == invariant => file,
             Some(_) => {
+                if let Some(file) = self.of_timed_runs().filter(|it| it.invariant == invariant) {
+                    return file;
+                }
                 panic!(
                     "`{invariant}` should be violated, but another invariant is\n{}",
                     self.failure_in_words()
@@ -286,6 +349,16 @@ impl<P: Saved> Checked<P> {
     pub fn story(&self) -> Option<Story> {
         let (scenario, file) = self.counterexample.as_ref()?;
         Some(file.story(scenario))
+    }
+
+    /// Returns the counterexample that the simulation would have found without paced runs.
+    fn of_timed_runs(&self) -> Option<&Counterexample<P>> {
+        let (runs, time) = self.preempted?;
+        let simulate = || {
+            let timed = simulated(&self.scenario.saved_system(), runs, Sampler::Timed, time);
+            Some(timed.ok()?.counterexample?.1.typed())
+        };
+        self.timed.get_or_init(simulate).as_ref()
     }
 
     fn verdict_with_notes(&self) -> String {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::counterexample::{Counterexample, write_to_first_free, write_whole};
 use crate::play::Play;
 use crate::shell;
+use crate::simulate::RunId;
 use crate::system::untyped::AnyScenario;
 use crate::words::many;
 
@@ -23,8 +24,9 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
         None => writeln!(text, "  found by {}, {steps} ({minimality})\n", file.found_by),
         Some(run) => writeln!(
             text,
-            "  found by {}; showing the shrunk fault plan, with the random choices of run {}: {steps}\n",
-            file.found_by, run.run
+            "  found by {}; showing the shrunk fault plan, with the random choices of {}: {steps}\n",
+            file.found_by,
+            RunId::of(run.run)
         ),
     };
     if let Some(hint) = file.hint(scenario) {

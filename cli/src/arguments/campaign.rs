@@ -5,14 +5,18 @@ use std::time::Duration;
 
 use clap::Args;
 use splitbrain::Span;
-use splitbrain::simulate::{Campaign, Until};
+use splitbrain::simulate::{Campaign, Sampler, Until};
 
 use crate::shard::Shard;
 use crate::values;
 
-/// When a long simulation stops, and which files it writes.
+/// Which runs a simulation makes, when it stops, and which files it writes.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct CampaignFlags {
+    /// Make only `timed` runs (long, with faults at random times) or only `paced` runs (short, with
+    /// frequent faults right after steps) [default: paced runs follow each timed run]
+    #[arg(long, value_name = "KIND", value_parser = str::parse::<Sampler>)]
+    sampler: Option<Sampler>,
     /// Run for this much wall-clock time instead of a number of runs, such as 90s, 10m, 2h or 3d
     #[arg(
         long = "for",
@@ -21,7 +25,7 @@ pub(crate) struct CampaignFlags {
         conflicts_with_all = ["runs", "virtual_time", "time"]
     )]
     pub(crate) for_time: Option<Duration>,
-    /// Run until the simulated time of all runs adds up to TIME, such as 12h or 30d
+    /// Run until the simulated time of the requested runs adds up to TIME, such as 12h or 30d
     #[arg(
         long,
         alias = "virtual",
@@ -49,6 +53,11 @@ pub(crate) struct CampaignFlags {
 }
 
 impl CampaignFlags {
+    /// Returns the kinds of run to make.
+    pub(crate) fn sampler(&self) -> Sampler {
+        self.sampler.unwrap_or_default()
+    }
+
     /// Applies these flags to `campaign`.
     pub(crate) fn of(&self, campaign: Campaign) -> Campaign {
         let until = match (self.for_time, self.virtual_time) {

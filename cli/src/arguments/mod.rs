@@ -123,14 +123,13 @@ pub(crate) struct Bugs {
     /// Write the table to PATH as Markdown
     #[arg(long, hide = true, value_name = "PATH")]
     pub(crate) markdown: Option<PathBuf>,
-    /// Measure each bug's failure rate instead, and write it to PATH: docs/hits.md
+    /// Measure each bug's CPU time per failure instead, and write it to PATH: docs/hits.md
     #[arg(long, hide = true, value_name = "PATH", conflicts_with_all = ["save", "markdown", "guidance"])]
     pub(crate) hits: Option<PathBuf>,
-    /// Compare guided and unguided simulation on the hard bugs instead, and write the result to
-    /// PATH
+    /// Write an empty comparison of guided and unguided simulation, which are the same, to PATH
     #[arg(long, hide = true, value_name = "PATH", conflicts_with_all = ["save", "markdown"])]
     pub(crate) guidance: Option<PathBuf>,
-    /// The number of seeds for --guidance
+    /// Has no effect
     #[arg(long, hide = true, default_value_t = 20, requires = "guidance")]
     #[arg(value_parser = clap::value_parser!(u64).range(2..=1_000))]
     pub(crate) seeds: u64,
@@ -296,7 +295,7 @@ pub(crate) struct Simulate {
     /// Enable this bug; the default scenario is then the one that exposes it
     #[arg(long)]
     pub(crate) bug: Option<String>,
-    /// The number of runs
+    /// The number of runs, without the paced runs that follow them
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: u64,
     #[command(flatten)]
@@ -321,12 +320,11 @@ pub(crate) struct Simulate {
     /// Print the fault plan of the first run as TOML, without running it
     #[arg(long)]
     pub(crate) print_plan: bool,
-    /// Search like a coverage-guided fuzzer: keep the fault plans that led to rare behaviour, and
-    /// mutate them for later runs. One run in five stays purely random
-    #[arg(long, conflicts_with_all = ["campaign", "plan"])]
+    /// Allows --corpus, and has no other effect on the runs
+    #[arg(long, hide = true, conflicts_with_all = ["campaign", "plan"])]
     pub(crate) guided: bool,
-    /// Save the fault plans that --guided keeps in DIR, and start from those already there
-    #[arg(long, value_name = "DIR", requires = "guided", conflicts_with = "no_save")]
+    /// Repeat the runs in DIR first, and add the failing runs and the last one
+    #[arg(long, hide = true, value_name = "DIR", requires = "guided", conflicts_with = "no_save")]
     pub(crate) corpus: Option<PathBuf>,
     /// Do not stop at the first failed run: count all failed runs, and report up to 5 different
     /// failures

@@ -11,7 +11,7 @@ use splitbrain::testing::memory::cores;
 use splitbrain::{Evidence, Omission};
 
 #[cfg(feature = "dev-tools")]
-use super::measured;
+use super::hits;
 use crate::arguments::{Bugs, ResourceLimits};
 use crate::print;
 use crate::print::bugs::{Explored, Row, Simulated};
@@ -27,11 +27,11 @@ pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, Problem
     }
     #[cfg(feature = "dev-tools")]
     if let Some(path) = &bugs.hits {
-        return measured::hits(session, bugs, path);
+        return hits::hits(session, bugs, path);
     }
     #[cfg(feature = "dev-tools")]
     if let Some(path) = &bugs.guidance {
-        return measured::guidance(session, bugs, path);
+        return hits::guidance(session, path);
     }
     let models: Vec<&dyn AnyModel> = match &bugs.model {
         Some(name) => vec![session.catalog.model(name)?],

@@ -8,15 +8,15 @@ mod check_isolation;
 mod check_log;
 #[cfg(feature = "completions")]
 mod completions;
+mod corpus;
 mod explain;
 mod explore;
 mod gen_tests;
-mod guided;
+#[cfg(feature = "dev-tools")]
+mod hits;
 #[cfg(feature = "histories")]
 mod linearize;
 mod list;
-#[cfg(feature = "dev-tools")]
-mod measured;
 #[cfg(feature = "dev-tools")]
 mod pages;
 mod play;

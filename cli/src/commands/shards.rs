@@ -9,11 +9,11 @@ use serde_json::json;
 use splitbrain::catalog::{AnyModel, Error, Request};
 use splitbrain::counterexample::read;
 use splitbrain::engine::{Observer, Progress};
-use splitbrain::simulate::{Books, Campaign};
+use splitbrain::simulate::{Books, Campaign, RunId, Sampler};
 use splitbrain::{Evidence, Omission, Violation};
 
 use super::Answer;
-use crate::arguments::{ResourceLimits, Simulate};
+use crate::arguments::{CampaignFlags, ResourceLimits, Simulate};
 use crate::campaign_file::{CampaignFile, ShardResults};
 use crate::files::text_of;
 use crate::print::{Page, count, of};
@@ -32,10 +32,7 @@ pub(super) fn check_flags(simulate: &Simulate) -> Result<(), Problem> {
             long.for_time.is_some() || long.virtual_time.is_some(),
             "shards divide a number of runs, which --for and --virtual-time leave open; give --runs",
         ),
-        (
-            simulate.guided,
-            "--guided derives each run from earlier ones, so shards cannot divide them",
-        ),
+        (simulate.guided, "--guided numbers its runs after a corpus, so shards cannot divide them"),
         (
             simulate.print_plan,
             "--print-plan makes no runs, so it takes neither --shard nor --merge",
@@ -61,12 +58,12 @@ pub(super) fn check_flags(simulate: &Simulate) -> Result<(), Problem> {
 pub(super) fn run(
     session: &mut Session<'_>,
     (model, request): (&dyn AnyModel, &Request),
-    whole: &Campaign,
+    (whole, sampler): (&Campaign, Sampler),
     (shard, path): (Shard, &Path),
     resources: &ResourceLimits,
 ) -> Result<u8, Problem> {
     let (campaign_file, place) =
-        (CampaignFile::new(path, (model, request), whole, None)?, path.display());
+        (CampaignFile::new(path, (model, request), (whole, sampler), None)?, path.display());
     let (mut part, mut digests, mut before) = (shard.part_of(whole), Vec::new(), Duration::ZERO);
     if path.exists() {
         let there = campaign_file.read_shard(&read(path)?, model.name())?;
@@ -87,8 +84,13 @@ pub(super) fn run(
         campaign_file.write_shard(shard, results, &digests.borrow(), elapsed)
     };
     let mut writer = Writer { watch, write: &write, clock: &clock, due: 0.0, written: Ok(()) };
-    let ran =
-        model.run_shard(request, &part, &mut |one| digests.borrow_mut().push(one), &mut writer);
+    let ran = model.run_shard_with(
+        request,
+        &part,
+        sampler,
+        &mut |one| digests.borrow_mut().push(one),
+        &mut writer,
+    );
     drop(writer.watch);
     writer.written?;
     let (results, stopped) = ran.map_err(|error| match part.from {
@@ -119,12 +121,16 @@ pub(super) fn run(
     let (made, asked) = (count(results.runs), of(part.runs, "run"));
     page.row(
         "covered",
-        &format!("{made} of {asked} (seed {}), from run {} on", part.seed, part.first),
+        &format!("{made} of {asked} (seed {}), from {} on", part.seed, RunId::of(part.first)),
     );
+    let paced = results.paced().unwrap_or_default();
+    if paced.runs > 0 {
+        page.row("paced", &format!("{}, {}", of(paced.runs, "run"), of(paced.steps, "step")));
+    }
     if let Some(first) = results.kept.first() {
         page.row(
             "violated",
-            &format!("{} in run {}: {}", first.invariant, first.run, first.reason),
+            &format!("{} in {}: {}", first.invariant, RunId::of(first.run), first.reason),
         );
     }
     if let Some(why) = &stopped {
@@ -135,7 +141,7 @@ pub(super) fn run(
     let value = json!({
         "shard": shard, "first_run": part.first, "asked": part.runs, "runs": results.runs,
         "failures": results.failures, "failure": results.kept.first(), "stopped": stopped,
-        "unchecked": unchecked, "saved": place.to_string(), "exit_code": code,
+        "unchecked": unchecked, "saved": place.to_string(), "exit_code": code, "paced": paced,
     });
     Answer { page, value, code, unsaved: None }.print(session)
 }
@@ -188,14 +194,20 @@ impl Observer for Writer<'_> {
     }
 }
 
-/// Merges the shards in `paths`, if any, into the state that `whole` resumes from.
+/// Merges the shards of `--merge`, if any, into the state that `whole` resumes from.
 pub(super) fn merge(
     session: &mut Session<'_>,
     (model, request): (&dyn AnyModel, &Request),
     whole: &mut Campaign,
-    paths: &[PathBuf],
+    flags: &CampaignFlags,
 ) -> Result<(), Problem> {
-    let parts = read_all((model, request), whole, paths)?;
+    let parts = read_all((model, request), (whole, flags.sampler()), &flags.merge)?;
+    if parts.values().any(|(_, part)| part.results.paced().is_some()) {
+        for (place, _) in parts.values().filter(|(_, part)| part.results.paced().is_none()) {
+            session
+                .remark(&format!("{place} was begun by an earlier release, and has no paced runs"));
+        }
+    }
     let shards = parts.values().next().map_or(0, |(_, part)| part.shard.of);
     let mut gaps = Vec::new();
     for number in 1..=shards {
@@ -237,13 +249,14 @@ const MOST_GAPS: usize = 10;
 /// Reads the shards, and returns them by number with the names of their files.
 fn read_all(
     (model, request): (&dyn AnyModel, &Request),
-    whole: &Campaign,
+    (whole, sampler): (&Campaign, Sampler),
     paths: &[PathBuf],
 ) -> Result<BTreeMap<u16, (String, ShardResults)>, Problem> {
     let mut parts: BTreeMap<u16, (String, ShardResults)> = BTreeMap::new();
     for path in paths {
         let (place, text) = text_of(path)?;
-        let campaign_file = CampaignFile::new(Path::new(&place), (model, request), whole, None)?;
+        let campaign_file =
+            CampaignFile::new(Path::new(&place), (model, request), (whole, sampler), None)?;
         let part = campaign_file.read_shard(&text, model.name())?;
         let shard = part.shard;
         if let Some((other, first)) = parts.values().next().filter(|it| it.1.shard.of != shard.of) {

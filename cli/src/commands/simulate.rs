@@ -9,16 +9,16 @@ use splitbrain::catalog::{AnyModel, Engine, Error, Request};
 use splitbrain::counterexample::write_whole;
 use splitbrain::report::{FailureReport, SimulateReport};
 use splitbrain::shrink::Effort;
-use splitbrain::simulate::{Campaign, Plans, Until};
+use splitbrain::simulate::{Campaign, PacedRuns, Plans, RunId, Until};
 use splitbrain::testing::memory::cores;
 
-use super::{Answer, advice, file_name, guided, shards};
+use super::{Answer, advice, corpus, file_name, shards};
 use crate::arguments::{CampaignFlags, Invocation, ResourceLimits, Saving, Simulate};
 use crate::campaign_file::{CampaignFile, Found};
 use crate::files::text_of;
 use crate::print::check::Summary;
 use crate::print::command::Command;
-use crate::print::simulate::Context;
+use crate::print::simulate::{Context, RunCounts};
 use crate::print::{self, Page, measures, report, wording};
 use crate::progress::Watch;
 use crate::session::{Problem, Session, code_of, exit};
@@ -57,24 +57,24 @@ pub(super) fn simulate(
     }
     let mut campaign = simulate.long.of(Campaign {
         plans,
-        first: simulate.first_run,
+        first: simulate.long.sampler().run_number(simulate.first_run),
         threads: simulate.threads.map_or_else(cores, usize::from),
         keep_going: simulate.keep_going,
         twice: simulate.check_determinism,
         only: simulate.only.clone(),
-        guided: guided::guidance(model, &request, simulate)?,
+        guided: corpus::guidance(model, &request, simulate)?,
         ..Campaign::new(simulate.runs, simulate.seed)
     });
     if let (Some(shard), Some(path)) = (simulate.long.shard, &simulate.long.campaign) {
         return shards::run(
             session,
             (model, &request),
-            &campaign,
+            (&campaign, simulate.long.sampler()),
             (shard, path),
             &simulate.resources,
         );
     }
-    shards::merge(session, (model, &request), &mut campaign, &simulate.long.merge)?;
+    shards::merge(session, (model, &request), &mut campaign, &simulate.long)?;
     let effort = (!simulate.no_shrink).then(Effort::default);
     let (resources, saving) = (&simulate.resources, &simulate.saving);
     let what = (&campaign, simulate.plan.as_deref(), simulate.corpus.as_deref());
@@ -104,7 +104,7 @@ fn print_plan(
     plans: &Plans,
     simulate: &Simulate,
 ) -> Result<u8, Problem> {
-    let (seed, run) = (simulate.seed, simulate.first_run);
+    let (seed, run) = (simulate.seed, simulate.long.sampler().run_number(simulate.first_run));
     let plan = model.plan(request, plans, seed, run)?;
     let (timeline, toml) = (plan.to_string(), plan.to_toml());
     if session.json {
@@ -126,27 +126,28 @@ fn made(
     effort: Option<Effort>,
     long: &CampaignFlags,
     resources: &ResourceLimits,
-) -> Result<(SimulateReport, Option<Problem>), Problem> {
+) -> Result<((SimulateReport, PacedRuns), Option<Problem>), Problem> {
+    let sampler = long.sampler();
     let title = format!("{} {}", model.name(), request.scenario);
     let mut watch = Watch::new(&title, resources, session.progress)?;
     watch.threads = campaign.threads;
     let Some(path) = &long.campaign else {
         watch.run_for(long.for_time, Duration::ZERO);
-        let report = match model.simulate(request, campaign, effort, &mut watch) {
+        let report = match model.simulate_with(request, campaign, sampler, effort, &mut watch) {
             // Merged shards whose runs cannot be repeated can still be reported.
-            Err(Error::Scenario(why)) if campaign.from.is_some() => {
-                model.as_it_stood(request, campaign, &why, &mut watch)
-            }
+            Err(Error::Scenario(why)) if campaign.from.is_some() => model
+                .as_it_stood(request, campaign, &why, &mut watch)
+                .map(|report| (report, saved_paced(campaign))),
             report => report,
         };
         return Ok((report?, None));
     };
     let (campaign_file, there) =
-        CampaignFile::open(path, (model, request), campaign, long.for_time)?;
+        CampaignFile::open(path, (model, request), (campaign, sampler), long.for_time)?;
     let Some(Found { results, elapsed, system, since }) = there else {
         watch.save_to(campaign_file);
         watch.run_for(long.for_time, Duration::ZERO);
-        let report = model.simulate(request, campaign, effort, &mut watch)?;
+        let report = model.simulate_with(request, campaign, sampler, effort, &mut watch)?;
         return Ok((report, watch.take_campaign_file().and_then(|(_, problem)| problem)));
     };
     let campaign = Campaign { from: Some(Box::new(results)), ..campaign.clone() };
@@ -155,7 +156,7 @@ fn made(
         Some(since) => (campaign_file, format!("{since}; name another file to start over")),
         None => {
             watch.save_to(campaign_file);
-            let report = model.simulate(request, &campaign, effort, &mut watch);
+            let report = model.simulate_with(request, &campaign, sampler, effort, &mut watch);
             let (campaign_file, problem) = watch.take_campaign_file().expect("it keeps them");
             match report {
                 Err(Error::Scenario(why)) => (campaign_file, why),
@@ -166,8 +167,13 @@ fn made(
     // The campaign cannot resume, but its results so far can still be reported.
     match model.as_it_stood(request, &campaign, &why, &mut watch) {
         Err(Error::Scenario(why)) => Err(campaign_file.invalid(&why)),
-        report => Ok((system.of(report?), None)),
+        report => Ok(((system.of(report?), saved_paced(&campaign)), None)),
     }
+}
+
+/// Returns the paced runs in a campaign's saved state.
+fn saved_paced(campaign: &Campaign) -> PacedRuns {
+    campaign.from.as_ref().and_then(|saved| saved.paced()).unwrap_or_default()
 }
 
 /// Simulates a scenario and saves its counterexamples. `script` is the value of `--plan`, and
@@ -183,7 +189,7 @@ pub(super) fn answer(
     resources: &ResourceLimits,
     saving: &Saving,
 ) -> Result<(Answer, Summary), Problem> {
-    let (mut report, mut unsaved) =
+    let ((mut report, paced), mut unsaved) =
         made(session, (model, request), campaign, effort, long, resources)?;
     advice::adapt(&mut report.verdict);
     let what = request.bug.as_deref().unwrap_or(&request.scenario);
@@ -205,30 +211,33 @@ pub(super) fn answer(
     }
     let code = code_of(&report.verdict, request.bug.as_deref());
     let mut page = Page::new(session.colour);
-    if let Err(problem) = guided::keep(&report, campaign, corpus) {
+    if let Err(problem) = corpus::keep(&report, campaign, corpus) {
         unsaved.get_or_insert(problem);
     }
     let name = file_name(model.name(), what, "simulated");
-    let plans = guided::failing_plans(session, &report, saving, &name);
+    let plans = corpus::failing_plans(session, &report, saving, &name);
     let plans = plans.unwrap_or_else(|problem| {
         unsaved.get_or_insert(problem);
         vec![None; failures(&report).count()]
     });
     let program = session.program;
     let rerun = |run: (u64, u64), plan: Option<&str>| {
-        again((program, model, request), (campaign, script), &report, (run, plan))
+        again((program, model, request), (campaign, script), (run, plan))
     };
     let commands = failures(&report).zip(&plans);
     let commands = commands.map(|(one, plan)| rerun((one.seed, one.run), plan.as_deref()));
     let commands: Vec<String> = commands.collect();
     let first = saved.first().and_then(Option::as_deref);
     let asked = (campaign.until == Until::Runs).then_some(campaign.runs);
+    let is_paced_only = paced.runs > 0 && RunId::of(campaign.first).is_paced();
+    let timed = if is_paced_only { 0 } else { report.runs };
+    let runs = RunCounts { asked, timed, paced: paced.runs };
     let of_first = commands.first().cloned().unwrap_or_default();
     let instead = instead(program, model, request, &report.verdict);
     let unserved = report.unserved.map_or(String::new(), |run| rerun((report.seed, run), None));
     let ignored = ignored_bounds(model, request);
     let beside = Context {
-        asked,
+        runs,
         again: of_first,
         saved: first,
         unserved: &unserved,
@@ -243,7 +252,7 @@ pub(super) fn answer(
         let (saved, again, instead) = (&saved[..], &commands[..], &instead[..]);
         let printed = report::Contents {
             report: &report,
-            asked,
+            runs,
             parameters: model.parameters(),
             program,
             saved,
@@ -262,6 +271,7 @@ pub(super) fn answer(
     }
     let mut value = serde_json::to_value(&report)?;
     value["engine"] = json!("simulate");
+    value["paced"] = json!(paced);
     value["exit_code"] = json!(code);
     value["saved"] = json!(first);
     if !instead.is_empty() {
@@ -270,7 +280,7 @@ pub(super) fn answer(
     for (place, path) in others.iter().enumerate() {
         value["other_failures"][place]["saved"] = json!(path);
     }
-    Ok((Answer { page, value, code, unsaved }, Summary::of_simulation(&report)))
+    Ok((Answer { page, value, code, unsaved }, Summary::of_simulation(&report, runs)))
 }
 
 /// Warns of each given parameter that changes a budget which limits only an exploration.
@@ -325,8 +335,7 @@ fn failures(report: &SimulateReport) -> impl Iterator<Item = &FailureReport> {
 fn again(
     (program, model, request): (&str, &dyn AnyModel, &Request),
     (campaign, script): (&Campaign, Option<&str>),
-    report: &SimulateReport,
-    (one, made): ((u64, u64), Option<&str>),
+    ((seed, run), made): ((u64, u64), Option<&str>),
 ) -> String {
     let command = Command::new(program, "simulate").name(model.name());
     let mut command = command.with("scenario", &request.scenario);
@@ -347,18 +356,5 @@ fn again(
     if campaign.twice {
         command = command.flag("check-determinism");
     }
-    // A guided run's plan depends on all earlier runs.
-    let all = campaign.guided.is_some() && made.is_none();
-    let (seed, first, runs) = match all {
-        true => (campaign.seed, campaign.first, report.runs),
-        false => (one.0, one.1, 1),
-    };
-    if all {
-        command = command.flag("guided");
-    }
-    command = command.with("seed", seed).with("first-run", first).with("runs", runs);
-    if all && campaign.keep_going {
-        command = command.with("failures", campaign.keeps);
-    }
-    command.to_string()
+    command.with("seed", seed).with("first-run", run).with("runs", 1).to_string()
 }

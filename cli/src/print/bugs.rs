@@ -121,7 +121,7 @@ pub(crate) fn markdown(
          that no shorter trace exists within the scenario's bounds. *locally minimal* means that \
          the search started after a fixed prefix, and the trace was then shrunk.\n\
          - **states**: the number of states stored until the violation.\n\
-         - **runs to find**: the first run of seed {seed} that fails, counted from 1, of up to {}.\n\
+         - **runs to find**: the timed runs of seed {seed} until one of them, or a paced run after it, fails; at most {}.\n\
          - **line ran in**: the number of those runs in which the buggy line had an effect.\n\
          - **found → shrunk**: the steps of that run before and after shrinking.\n\n\
          With smaller budgets than the scenario's, a bug may be *not reachable within these \

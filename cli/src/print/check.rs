@@ -4,6 +4,7 @@
 use splitbrain::catalog::Engine;
 use splitbrain::report::{ExploreReport, SimulateReport, SystemReport};
 
+use super::simulate::RunCounts;
 use super::{Mood, Page, explore, of, simulate, wording};
 
 /// A labelled piece of a report.
@@ -27,7 +28,7 @@ impl Summary {
         Summary { system: report.system.clone(), simulated: false, size, notes }
     }
 
-    pub(crate) fn of_simulation(report: &SimulateReport) -> Summary {
+    pub(crate) fn of_simulation(report: &SimulateReport, runs: RunCounts) -> Summary {
         let kinds = simulate::fault_kinds(&report.tally).into_iter();
         let kinds: Vec<&str> = kinds.filter(|kind| kind.0 > 0).map(|kind| kind.2).collect();
         let kinds = if kinds.is_empty() { "none".to_string() } else { kinds.join(", ") };
@@ -36,7 +37,8 @@ impl Summary {
             ("after faults", format!("`{name}` becomes true within {within}"))
         }));
         notes.extend(labelled("note", &wording::notes(&simulate::notes(report))));
-        let (runs, steps) = (of(report.runs, "run"), of(report.tally.steps, "step"));
+        let (runs, steps) =
+            (RunCounts { asked: None, ..runs }.describe(), of(report.tally.steps, "step"));
         let size = format!("{runs} (seed {}), {steps}", report.seed);
         Summary { system: report.system.clone(), simulated: true, size, notes }
     }

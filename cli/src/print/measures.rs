@@ -1,18 +1,20 @@
 //! Prints what the clients of a simulation saw, and its further failures.
 
 use splitbrain::report::{FailureReport, SimulateReport};
+use splitbrain::simulate::RunId;
 use splitbrain::simulate::{Requests, Slice};
 
 use super::command::Command;
+use super::simulate::RunCounts;
 use super::{Page, count};
 
 /// Prints the measurements. Without `details`, only the requests are counted.
-pub(crate) fn measured(page: &mut Page, report: &SimulateReport, details: bool) {
-    let Some(measured) = &report.measured else { return taken(page, report) };
+pub(crate) fn measured(page: &mut Page, report: &SimulateReport, runs: RunCounts, details: bool) {
+    let Some(measured) = &report.measured else { return taken(page, report, runs) };
     if let Some(requests) = &measured.requests {
         page.row("requests", &outcomes(requests));
     } else {
-        taken(page, report);
+        taken(page, report, runs);
     }
     if !details {
         return;
@@ -26,9 +28,9 @@ pub(crate) fn measured(page: &mut Page, report: &SimulateReport, details: bool) 
 }
 
 /// Prints the number of requests, for scenarios that do not recognise responses.
-fn taken(page: &mut Page, report: &SimulateReport) {
+fn taken(page: &mut Page, report: &SimulateReport, runs: RunCounts) {
     let requests = report.tally.requests;
-    let each = (requests * 10).checked_div(report.runs).unwrap_or(0);
+    let each = runs.tenths_per_run(requests);
     if requests > 0 {
         page.row(
             "requests",
@@ -135,8 +137,8 @@ pub(crate) fn others(
     for ((failure, path), again) in report.other_failures.iter().zip(saved).zip(again) {
         page.gap();
         page.row("violated", &format!("{}: {}", failure.invariant, failure.reason));
-        let (run, seed) = (failure.run, failure.seed);
-        page.row("failed", &format!("run {run} of seed {seed}, {}", alike(failure)));
+        let (run, seed) = (RunId::of(failure.run), failure.seed);
+        page.row("failed", &format!("{run} of seed {seed}, {}", alike(failure)));
         if let Some(one) = &failure.counterexample {
             super::counterexample::size(page, one);
         }

@@ -7,12 +7,12 @@ pub(crate) mod command;
 pub(crate) mod counterexample;
 pub(crate) mod coverage;
 pub(crate) mod explore;
+#[cfg(feature = "dev-tools")]
+pub(crate) mod hits;
 #[cfg(feature = "histories")]
 pub(crate) mod isolation;
 #[cfg(feature = "histories")]
 pub(crate) mod linearize;
-#[cfg(feature = "dev-tools")]
-pub(crate) mod measured;
 pub(crate) mod measures;
 pub(crate) mod numbers;
 #[cfg(feature = "dev-tools")]

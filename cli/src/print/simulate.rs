@@ -2,7 +2,7 @@
 
 use splitbrain::Verdict;
 use splitbrain::report::{FailureReport, SimulateReport};
-use splitbrain::simulate::{Guided, Tally};
+use splitbrain::simulate::{Guided, RunId, Tally};
 
 use super::measures::measured;
 use super::{
@@ -13,10 +13,38 @@ use super::{
 /// The number of lines that are printed of a fault plan.
 const PLAN_LINES: usize = 8;
 
+/// The numbers of runs in a simulation.
+#[derive(Clone, Copy)]
+pub(crate) struct RunCounts {
+    /// The requested number, if the campaign is limited by runs.
+    pub(crate) asked: Option<u64>,
+    pub(crate) timed: u64,
+    pub(crate) paced: u64,
+}
+
+impl RunCounts {
+    /// Returns the mean of `total` over all runs, in tenths.
+    pub(crate) fn tenths_per_run(self, total: u64) -> u64 {
+        (total * 10).checked_div(self.timed + self.paced).unwrap_or(0)
+    }
+
+    /// Returns a description such as `7 of 100 runs and 30 paced runs`.
+    pub(crate) fn describe(self) -> String {
+        let requested = |made, noun| match self.asked.filter(|asked| *asked != made) {
+            None => of(made, noun),
+            Some(asked) => format!("{} of {}", count(made), of(asked, noun)),
+        };
+        match (self.timed, self.paced) {
+            (timed, 0) => requested(timed, "run"),
+            (0, paced) => requested(paced, "paced run"),
+            (timed, paced) => format!("{} and {}", requested(timed, "run"), of(paced, "paced run")),
+        }
+    }
+}
+
 /// What the command knows about a simulation beyond its report.
 pub(crate) struct Context<'a> {
-    /// The requested number of runs, if the campaign is limited by runs.
-    pub(crate) asked: Option<u64>,
+    pub(crate) runs: RunCounts,
     /// The command that repeats the failed run.
     pub(crate) again: String,
     /// The path of its counterexample.
@@ -49,7 +77,7 @@ pub(crate) fn simulated(
         failed(page, failure, beside, style);
         page.gap();
     }
-    page.row("covered", &covered(report, beside.asked));
+    page.row("covered", &covered(report, beside.runs));
     system(page, &report.system, style);
     page.list("warning", beside.ignored, " · ");
     page.row("progress", &progress_goal(&report.system).unwrap_or_default());
@@ -63,8 +91,8 @@ pub(crate) fn simulated(
     if !beside.unserved.is_empty() {
         page.whole_row("such a run", beside.unserved);
     }
-    measured(page, report, style.details);
-    page.row("guided", &report.guided.as_ref().map_or(String::new(), guided));
+    measured(page, report, beside.runs, style.details);
+    page.row("corpus", &report.guided.as_ref().map_or(String::new(), corpus));
     if style.details {
         page.row("fingerprint", &report.digest);
     }
@@ -98,7 +126,7 @@ fn suggest_instead(page: &mut Page, instead: &[String]) {
 }
 
 fn failed(page: &mut Page, failure: &FailureReport, beside: &Context<'_>, style: &Style) {
-    let (run, seed) = (failure.run, failure.seed);
+    let (run, seed) = (RunId::of(failure.run), failure.seed);
     let counterexample = failure.counterexample.as_ref();
     if let Some(one) = counterexample {
         counterexample::size(page, one);
@@ -110,7 +138,7 @@ fn failed(page: &mut Page, failure: &FailureReport, beside: &Context<'_>, style:
     }
     let is_shrunk = counterexample.is_some_and(|one| one.steps < failure.steps);
     let when = if is_shrunk { " before shrinking" } else { "" };
-    page.row("failed", &format!("run {run} of seed {seed}{}{when}", steps(failure)));
+    page.row("failed", &format!("{run} of seed {seed}{}{when}", steps(failure)));
     page.whole_row("rerun", &beside.again);
     // Without a counterexample, the plan is all there is to see.
     if style.details || counterexample.is_none() {
@@ -147,11 +175,8 @@ pub(crate) fn plan(page: &mut Page, label: &str, plan: &str) {
     }
 }
 
-pub(crate) fn covered(report: &SimulateReport, asked: Option<u64>) -> String {
-    let runs = match asked.filter(|asked| *asked != report.runs) {
-        None => of(report.runs, "run"),
-        Some(asked) => format!("{} of {}", count(report.runs), of(asked, "run")),
-    };
+pub(crate) fn covered(report: &SimulateReport, runs: RunCounts) -> String {
+    let runs = runs.describe();
     let failures = match report.failures {
         0 => String::new(),
         failures => format!(", {} failed", count(failures)),
@@ -166,27 +191,9 @@ pub(crate) fn covered(report: &SimulateReport, asked: Option<u64>) -> String {
     )
 }
 
-/// Describes a guided simulation: the features seen, the corpus, and the origin of its runs.
-fn guided(guided: &Guided) -> String {
-    let Guided { blind, mutated, known, features, grew, corpus } = guided;
-    let steps = grew.iter().rev().skip(1).step_by(3).take(3).collect::<Vec<_>>();
-    let grew: Vec<String> = steps
-        .iter()
-        .rev()
-        .map(|(runs, features)| format!("{} after {}", count(*features), of(*runs, "run")))
-        .collect();
-    let grew = if grew.is_empty() { String::new() } else { format!(" ({})", grew.join(", ")) };
-    let known = match known {
-        0 => String::new(),
-        known => format!(", {} from the corpus", count(*known)),
-    };
-    format!(
-        "{}{grew}; {} kept; {} unguided, {} mutated{known}",
-        of(*features, "feature"),
-        of(corpus.len() as u64, "run"),
-        of(*blind, "run"),
-        count(*mutated)
-    )
+fn corpus(guided: &Guided) -> String {
+    let (known, kept) = (of(guided.known, "run"), count(guided.corpus.len() as u64));
+    format!("{known} repeated, {kept} kept; --guided does not change how new runs are sampled")
 }
 
 /// Formats seconds of virtual time in the two largest units.

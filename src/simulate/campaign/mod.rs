@@ -1,39 +1,38 @@
 //! A campaign: many runs in parallel, with the same result for any number of threads.
 //!
-//! - `choosing` is the main loop, and `guide` adds coverage guidance.
+//! - `batches` is the main loop, and `runner` executes the runs, which `sampler` numbers.
+//! - `recording` records a failing run, and `corpus` holds runs to repeat.
 //! - `totals` holds the results and saved state, and `kinds` groups failures.
 //! - `shards` divides a campaign among machines.
 //! - `rerun` is a saved run, and `twice` checks determinism.
 
-pub(crate) mod choosing;
-pub(crate) mod guide;
+mod batches;
+pub(crate) mod corpus;
 pub(crate) mod kinds;
+mod recording;
 pub(crate) mod rerun;
+pub(crate) mod runner;
+pub(crate) mod sampler;
 pub(crate) mod shards;
 pub(crate) mod totals;
 mod twice;
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::thread;
 use std::time::Duration;
 
-use splitbrain_invariants::interrupt::Interrupt;
-
-use crate::lists::SharedSort;
 use crate::observer::{GRACE, Observer};
 use crate::protocol::Protocol;
 use crate::protocol::step::Step;
 use crate::protocol::time::Span;
 use crate::random::{Purpose, stream};
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, NO_PANIC, Violation};
-use crate::simulate::campaign::choosing::{Choosing, Unguided};
-use crate::simulate::campaign::guide::{Guidance, Guided};
+use crate::scenario::invariant::{InvariantKind, Violation};
+use crate::simulate::campaign::corpus::{Entry, Guidance, Guided};
 use crate::simulate::campaign::kinds::Kinds;
+use crate::simulate::campaign::recording::record_failure;
+use crate::simulate::campaign::runner::{Round, Runner, paced_plan};
+use crate::simulate::campaign::sampler::{PacedRuns, RunId, Sampler};
 use crate::simulate::campaign::totals::{Books, CampaignTotals, chained};
-use crate::simulate::campaign::twice::twice;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::plan::preset::Plans;
@@ -42,8 +41,7 @@ use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
 use crate::system::refinement::{CheckedBy, qualify_refinements};
-use crate::system::replay::{Replay, follow_all, replay, unwatched};
-use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
+use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 use crate::verdict::{Evidence, Omission, Verdict};
 use crate::words::many;
@@ -51,13 +49,13 @@ use crate::words::many;
 /// The settings of a campaign: a series of simulated runs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Campaign {
-    /// The number of runs, if `until` is [`Until::Runs`].
+    /// The number of runs, if `until` is [`Until::Runs`]. Paced runs are added; see [`Sampler`].
     pub runs: u64,
     /// When the campaign ends.
     pub until: Until,
     /// The random seed.
     pub seed: u64,
-    /// The number of the first run.
+    /// The number of the first run; see [`RunId`].
     pub first: u64,
     /// The number of threads. It does not affect the result.
     pub threads: usize,
@@ -72,10 +70,10 @@ pub struct Campaign {
     pub twice: bool,
     /// Where the runs' plans come from.
     pub plans: Plans,
-    /// The saved state to resume from. Its runs are not executed again. A guided campaign resumes
-    /// from its corpus instead.
+    /// The saved state to resume from. Its runs are not executed again. A campaign that began
+    /// without paced runs continues without them. One with a corpus resumes from that instead.
     pub from: Option<Box<Books>>,
-    /// The settings for coverage guidance, if it is enabled.
+    /// The corpus of runs to repeat first, if any.
     pub guided: Option<Guidance>,
 }
 
@@ -109,15 +107,9 @@ impl Campaign {
         }
     }
 
-    /// Validates the campaign against the scenario, and prepares what its runs share.
-    fn prepare<'a>(
-        &self,
-        scenario: &'a AnyScenario,
-    ) -> Result<(PreparedScenario<'a>, Storms), String> {
-        scenario.validate()?;
-        self.only.as_deref().map_or(Ok(()), |only| scenario.promised(only))?;
-        let storms = Storms::of(scenario).under(&self.plans, scenario)?;
-        Ok((PreparedScenario::of(scenario), storms))
+    /// Returns the campaign with the run numbers of `sampler`.
+    pub(crate) fn numbered_for(&self, sampler: Sampler) -> Campaign {
+        Campaign { first: sampler.run_number(self.first), ..self.clone() }
     }
 
     /// Returns one past the last run number, or `u64::MAX` if that is not known in advance.
@@ -137,6 +129,9 @@ impl Campaign {
 }
 
 /// What a campaign found and covered.
+///
+/// In the counts of runs, a timed run and the paced runs that follow it are one run. They end at
+/// their first failure.
 #[derive(Clone, Debug)]
 pub struct Simulation<P: Protocol = AnyProtocol> {
     /// The verdict that follows from [`evidence`](Self::evidence).
@@ -147,8 +142,10 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub failure: Option<Failure<P>>,
     /// The first failing run of each other kind, up to [`Campaign::keeps`] in all.
     pub others: Vec<Failure<P>>,
-    /// The number of runs executed.
+    /// The number of requested runs that were executed.
     pub runs: u64,
+    /// The number of paced runs, and their share of the steps.
+    pub paced: PacedRuns,
     /// The number of runs that failed.
     pub failures: u64,
     /// The number of runs truncated at the step limit.
@@ -175,13 +172,13 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub goals: Vec<(&'static str, u64)>,
     /// For each marked line, the number of runs that executed it and the total count.
     pub marks: BTreeMap<String, (u64, u64)>,
-    /// Client metrics over all runs.
+    /// Client metrics of the requested runs.
     pub measures: Measures,
-    /// Virtual time, over all runs.
+    /// The virtual time of the requested runs.
     pub lasted: Span,
     /// A fingerprint of everything that happened in all runs.
     pub digest: u64,
-    /// Statistics of the guidance, if the campaign was guided.
+    /// Statistics of the corpus, if the campaign had one.
     pub guided: Option<Guided>,
 }
 
@@ -190,7 +187,7 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
 pub struct Failure<P: Protocol = AnyProtocol> {
     /// The campaign's seed.
     pub seed: u64,
-    /// The run number.
+    /// The run number; see [`RunId`].
     pub run: u64,
     /// The run's plan.
     pub plan: Plan,
@@ -207,42 +204,14 @@ pub struct Failure<P: Protocol = AnyProtocol> {
     pub alike: u64,
 }
 
-/// The number of runs distributed to the threads at a time.
-pub(in crate::simulate) const BATCH: u64 = 32;
-
-/// The inputs of a run: its plan, and the seed and number of its random streams.
-#[derive(Clone)]
-pub(in crate::simulate) struct Planned {
-    pub(in crate::simulate) seed: u64,
-    pub(in crate::simulate) run: u64,
-    pub(in crate::simulate) plan: Plan,
-}
-
-/// Where the runs of a campaign come from.
-pub(in crate::simulate) trait Source: Sync {
-    /// Returns the inputs of run `run`.
-    fn planned(&self, campaign: &Campaign, run: u64) -> Planned;
-}
-
-impl Source for Storms {
-    fn planned(&self, campaign: &Campaign, run: u64) -> Planned {
-        let plan = self.sample(&mut stream(campaign.seed, run, Purpose::Plan));
-        Planned { seed: campaign.seed, run, plan }
-    }
-}
-
-impl<S: Source> Source for &S {
-    fn planned(&self, campaign: &Campaign, run: u64) -> Planned {
-        (*self).planned(campaign, run)
-    }
-}
-
-/// Implements [`simulate`](crate::simulate::simulate).
+/// Implements [`simulate_with`](crate::simulate::simulate_with).
 pub(in crate::simulate) fn simulate(
     scenario: &AnyScenario,
     campaign: &Campaign,
+    sampler: Sampler,
     observer: &mut dyn Observer,
 ) -> Result<Simulation, String> {
+    let campaign = &campaign.numbered_for(sampler);
     if let Some(results) = campaign.from.as_deref()
         && !scenario.names_kinds()
         && !results.as_allowed
@@ -250,29 +219,37 @@ pub(in crate::simulate) fn simulate(
     {
         return report_legacy_campaign(scenario, (campaign, results), observer);
     }
-    let (ready, storms) = campaign.prepare(scenario)?;
-    if let Some(guidance) = &campaign.guided {
-        return Ok(guide::simulate(&ready, &storms, campaign, guidance, observer));
-    }
+    let runner = Runner::new(scenario, campaign, sampler)?;
     let mut totals = CampaignTotals::none(scenario, campaign);
     let mut kinds = Kinds::none(scenario, campaign.keeps);
     let mut stopped = None;
-    if let Some(results) = &campaign.from {
-        let interrupt = observer.interrupt(Duration::ZERO);
-        stopped = totals.resume(results, (&ready, &storms), campaign, &mut kinds, &interrupt)?;
+    if let Some(results) = campaign.from.as_ref().filter(|_| campaign.guided.is_none()) {
+        stopped =
+            totals.resume(results, &runner, &mut kinds, &observer.interrupt(Duration::ZERO))?;
     }
     // Failures are recorded as they are found: at a time limit it would be too late.
-    let (mut failures, interrupt) = (Vec::new(), observer.interrupt(GRACE));
-    let on_failure = &mut |run, violation: &Violation| {
-        failures.push(record_failure(&ready, &storms, campaign, (run, violation), &interrupt));
-    };
-    kinds.kept.iter().for_each(|kept| on_failure(kept.run, &kept.violation()));
-    if stopped.is_none() {
-        let (first, on_digest) = (campaign.first, &mut |_| {});
-        let mut unguided = Unguided { storms: &storms, first, on_digest, on_failure };
-        stopped = totals.make(&ready, campaign, &mut unguided, &mut kinds, observer);
+    let (mut failures, mut last, interrupt) = (Vec::new(), None, observer.interrupt(GRACE));
+    for kept in &kinds.kept {
+        let entry = runner.entry_within(kept.run, &interrupt);
+        failures.push(record_failure(&runner, &entry, &kept.violation(), &interrupt));
     }
-    Ok(totals.close(scenario, campaign, failures, &kinds, stopped))
+    let on_round = &mut |round: Round, is_new_failure: bool| {
+        if let Some(violation) = round.outcome.violation.filter(|_| is_new_failure) {
+            failures.push(record_failure(&runner, &round.entry, &violation, &interrupt));
+        }
+        last = Some(round.entry);
+    };
+    let stopped = stopped.or_else(|| totals.run_batches(&runner, &mut kinds, on_round, observer));
+    let failed =
+        failures.iter().map(|it| Entry { seed: it.seed, run: it.run, plan: it.plan.clone() });
+    let guided =
+        campaign.guided.as_ref().map(|it| it.report(totals.results.runs, failed.chain(last)));
+    let mut simulation = totals.close(scenario, campaign, failures, &kinds, stopped);
+    if runner.lacks_paced {
+        let note = "the campaign began without paced runs, and continues without them";
+        simulation.untested.push(note.to_string());
+    }
+    Ok(Simulation { guided, ..simulation })
 }
 
 /// Reports a campaign saved by an older release, which sampled every basic fault kind if the
@@ -292,7 +269,7 @@ fn report_legacy_campaign(
     }
     let mut then = scenario.clone();
     then.storm.named = true;
-    simulate(&then, campaign, observer)
+    simulate(&then, campaign, Sampler::Timed, observer)
 }
 
 /// Implements [`run`](crate::simulate::run()).
@@ -312,183 +289,26 @@ pub(in crate::simulate) fn record(
     (outcome, journal.steps)
 }
 
-/// Returns the plan that run number `run` of a campaign with `seed` samples.
+/// Returns the plan that run number `run` of a campaign with `seed` samples. A paced run is
+/// executed to record its faults.
 pub fn plan_of<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Plan {
-    Storms::of(scenario).sample(&mut stream(seed, run, Purpose::Plan))
-}
-
-/// Executes run number `run`.
-pub(in crate::simulate) fn one(
-    ready: &PreparedScenario<'_>,
-    source: &impl Source,
-    campaign: &Campaign,
-    run: u64,
-    listener: Option<&mut dyn Listener>,
-) -> (Planned, Outcome) {
-    let planned = source.planned(campaign, run);
-    let (streams, only) = ((planned.seed, planned.run), campaign.only.as_deref());
-    let (outcome, _) = ready.recorded(&planned.plan, streams, only, RecordLevel::Nothing, listener);
-    (planned, outcome)
-}
-
-/// A run's number, its outcome, and what its listener collected.
-type FinishedRun<H> = (u64, Outcome, H);
-
-/// Executes the runs `first..first + many` in parallel and returns them in order. Runs after a
-/// failure that ends the campaign may be omitted.
-///
-/// If a run is interrupted, returns only the runs before it, and the reason. The result is
-/// therefore always a prefix of the uninterrupted result.
-pub(in crate::simulate) fn run_batch<C: Choosing>(
-    ready: &PreparedScenario<'_>,
-    source: &C::Source,
-    campaign: &Campaign,
-    (first, many): (u64, u64),
-    interrupt: &Interrupt,
-) -> (Vec<FinishedRun<C::Observed>>, Option<String>) {
-    let taken = AtomicUsize::new(0);
-    let end = AtomicU64::new(first + many);
-    let work = || {
-        let mut done = Vec::new();
-        loop {
-            let run = first + taken.fetch_add(1, Ordering::Relaxed) as u64;
-            if run >= end.load(Ordering::Relaxed) {
-                return done;
-            }
-            let mut heard = C::begins(ready.scenario.nodes);
-            let outcome = interrupt.run(|| match campaign.twice {
-                true => twice(ready, source, campaign, run, C::listener(&mut heard)),
-                false => one(ready, source, campaign, run, C::listener(&mut heard)).1,
-            });
-            let ends = |outcome: &Outcome| outcome.violation.is_some() && !campaign.keep_going;
-            if outcome.as_ref().map_or(true, ends) {
-                end.fetch_min(run + 1, Ordering::Relaxed);
-            }
-            done.push((run, outcome, heard));
-        }
-    };
-    let mut outcomes: Vec<(u64, Result<Outcome, String>, C::Observed)> = if campaign.threads <= 1 {
-        work()
-    } else {
-        thread::scope(|scope| {
-            let threads: Vec<_> = (0..campaign.threads).map(|_| scope.spawn(work)).collect();
-            threads.into_iter().flat_map(|thread| thread.join().expect("a run")).collect()
-        })
-    };
-    outcomes.shared_sort_by_key(|(run, ..)| *run);
-    let mut finished = Vec::new();
-    for (run, outcome, heard) in outcomes {
-        match outcome {
-            Ok(outcome) => finished.push((run, outcome, heard)),
-            Err(why) => return (finished, Some(why)),
-        }
-    }
-    (finished, None)
-}
-
-/// Repeats a failing run to record its steps. If that is interrupted, the failure has no steps, and
-/// its seed and number are the witness.
-pub(in crate::simulate) fn record_failure(
-    ready: &PreparedScenario<'_>,
-    source: &impl Source,
-    campaign: &Campaign,
-    (run, failed): (u64, &Violation),
-    interrupt: &Interrupt,
-) -> Failure {
-    let planned = source.planned(campaign, run);
-    interrupt.run(|| recorded(ready, planned.clone(), campaign, failed)).unwrap_or_else(|_| {
-        let (Planned { seed, run, plan }, violation) = (planned, failed.clone());
-        let (trace, replays, stalls) = (Vec::new(), false, false);
-        Failure { seed, run, plan, violation, trace, replays, stalls, alike: 1 }
-    })
-}
-
-/// Repeats a failing run to record it, and confirms the trace by a strict replay.
-fn recorded(
-    ready: &PreparedScenario<'_>,
-    Planned { seed, run, plan }: Planned,
-    campaign: &Campaign,
-    failed: &Violation,
-) -> Failure {
-    let scenario = ready.scenario;
-    let (outcome, journal) =
-        ready.recorded(&plan, (seed, run), campaign.only.as_deref(), RecordLevel::All, None);
-    let mut trace = journal.steps;
-    let not_same = |reason: String| Violation { invariant: DETERMINISTIC.to_string(), reason };
-    let (mut replays, mut stalls) = (false, false);
-    let mut violation = match outcome.violation {
-        _ if failed.invariant == DETERMINISTIC => failed.clone(),
-        None => not_same(format!(
-            "run {run} of seed {seed} broke `{}` ({}), and not when it was made again",
-            failed.invariant, failed.reason
-        )),
-        Some(violation) if scenario.progress_named(&violation.invariant).is_some() => {
-            // No step violates anything and the trace may be long, so replay it without invariants.
-            match follow_all(&unwatched(scenario), &trace) {
-                Ok(there) if there.panicked.is_none() => {
-                    stalls = true;
-                    violation
-                }
-                Ok(_) => not_same(format!(
-                    "run {run} of seed {seed} makes no progress, and a handler panics when it is \
-                     replayed"
-                )),
-                Err(why) => not_same(format!(
-                    "run {run} of seed {seed} makes no progress, and a step of it cannot happen when \
-                     it is replayed: {why}"
-                )),
-            }
-        }
-        Some(Violation { invariant, reason }) => {
-            let broke = format!("run {run} of seed {seed} broke `{invariant}` ({reason})");
-            let violation = Violation { invariant, reason };
-            match replay(&sought(scenario, &violation), &trace, Some(&violation.invariant)) {
-                // A replay checks after every clock tick, and may find the violation earlier.
-                Replay::Breaks { steps, violation } => {
-                    trace.truncate(steps);
-                    replays = true;
-                    violation
-                }
-                Replay::RanToEnd => not_same(format!("{broke}, and its replay does not")),
-                Replay::WentAnotherWay(detour) => not_same(format!(
-                    "{broke}, and when it is replayed, step {} ({}) cannot happen: {}",
-                    detour.at + 1,
-                    detour.step,
-                    detour.why
-                )),
-            }
-        }
-    };
-    if violation.invariant == DETERMINISTIC {
-        // This replay calls each handler twice, and so finds the first nondeterministic one.
-        match replay(&unwatched(scenario), &trace, Some(DETERMINISTIC)) {
-            Replay::Breaks { steps, violation: found } if found.invariant == DETERMINISTIC => {
-                trace.truncate(steps);
-                replays = true;
-                violation.reason = format!("{}; {}", violation.reason, found.reason);
-            }
-            _ => violation.reason.push_str(": a handler depends on something beside its arguments"),
-        }
-    }
-    Failure { seed, run, plan, violation, trace, replays, stalls, alike: 1 }
-}
-
-/// Returns the scenario in which to replay a violation. Unlike a run, a replay evaluates goals that
-/// were already reached. They are removed so that they cannot cause an unrelated panic.
-fn sought<'a>(scenario: &'a AnyScenario, violation: &Violation) -> Cow<'a, AnyScenario> {
-    match violation.invariant == NO_PANIC {
-        true => Cow::Borrowed(scenario),
-        false => Cow::Owned(AnyScenario { goals: Vec::new(), ..scenario.clone() }),
+    let storms = Storms::of(scenario);
+    match RunId::of(run) {
+        RunId::Timed(_) => storms.sample(&mut stream(seed, run, Purpose::Plan)),
+        RunId::Paced(..) => paced_plan(&scenario.system(), &storms, (seed, run)),
     }
 }
 
 impl CampaignTotals {
-    /// Adds a run to the totals.
-    pub(in crate::simulate) fn add(&mut self, outcome: &Outcome) {
+    /// Adds a round to the totals.
+    fn add(&mut self, Round { outcome, first_digest, paced, .. }: &Round) {
         if self.results.runs == 0 {
-            self.first_digest = self.stamped(outcome.digest);
+            self.first_digest = self.stamped(*first_digest);
         }
         let results = &mut self.results;
+        if paced.runs > 0 {
+            results.add_paced(*paced);
+        }
         if outcome.measures.is_hardly_served() {
             results.unserved += 1;
             results.one_unserved.get_or_insert(results.runs);
@@ -529,14 +349,9 @@ impl CampaignTotals {
         let seconds = results.virtual_micros / 1_000_000;
         let covered = format!(
             "in {}{}{} (seed {}), {}, {}",
-            many(results.runs, "run"),
+            results.paced().unwrap_or_default().describe_with(campaign.first, results.runs),
             campaign.plans.in_words().map_or(String::new(), |plans| format!(" {plans}")),
-            match (campaign.guided.is_some(), campaign.twice) {
-                (true, true) => ", guided, each executed twice",
-                (true, false) => ", guided",
-                (false, true) => ", each executed twice",
-                (false, false) => "",
-            },
+            if campaign.twice { ", each executed twice" } else { "" },
             campaign.seed,
             many(results.tally.steps, "step"),
             many(seconds, "virtual second")
@@ -624,6 +439,7 @@ impl<P: Protocol> Simulation<P> {
             failure: self.failure.map(|failure| failure.map_steps(convert)),
             others: self.others.into_iter().map(|failure| failure.map_steps(convert)).collect(),
             runs: self.runs,
+            paced: self.paced,
             failures: self.failures,
             cut_short: self.cut_short,
             at_boundary: self.at_boundary,

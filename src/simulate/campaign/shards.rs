@@ -11,34 +11,31 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::Observer;
 use crate::simulate::campaign::Campaign;
-use crate::simulate::campaign::choosing::Unguided;
 use crate::simulate::campaign::kinds::Kinds;
+use crate::simulate::campaign::runner::{Round, Runner};
+use crate::simulate::campaign::sampler::Sampler;
 use crate::simulate::campaign::totals::{Books, CampaignTotals, chained};
-use crate::simulate::plan::strategy::Storms;
-use crate::simulate::run::PreparedScenario;
 use crate::system::untyped::AnyScenario;
 
 /// Executes a shard's remaining runs. Returns its state, and the reason if the observer stopped it.
 pub(crate) fn run(
     scenario: &AnyScenario,
-    shard: &Campaign,
+    (shard, sampler): (&Campaign, Sampler),
     on_digest: &mut dyn FnMut(u64),
     observer: &mut dyn Observer,
 ) -> Result<(Books, Option<String>), String> {
-    let (ready, storms) = prepare(scenario, shard)?;
+    let shard = &shard.numbered_for(sampler);
+    let runner = runner(scenario, shard, sampler)?;
     let (mut totals, mut kinds) =
         (CampaignTotals::none(scenario, shard), Kinds::none(scenario, usize::MAX));
     if let Some(results) = &shard.from {
         let interrupt = observer.interrupt(Duration::ZERO);
-        if let Some(why) =
-            totals.resume(results, (&ready, &storms), shard, &mut kinds, &interrupt)?
-        {
+        if let Some(why) = totals.resume(results, &runner, &mut kinds, &interrupt)? {
             return Ok((totals.to_save(&kinds), Some(why)));
         }
     }
-    let mut unguided =
-        Unguided { storms: &storms, first: shard.first, on_digest, on_failure: &mut |_, _| {} };
-    let stopped = totals.make(&ready, shard, &mut unguided, &mut kinds, observer);
+    let on_round = &mut |round: Round, _| on_digest(round.outcome.digest);
+    let stopped = totals.run_batches(&runner, &mut kinds, on_round, observer);
     Ok((totals.to_save(&kinds), stopped))
 }
 
@@ -49,7 +46,6 @@ pub(crate) fn append(
     shard: &Books,
     digests: &[u64],
 ) -> Result<Books, String> {
-    let (ready, storms) = prepare(scenario, campaign)?;
     let (mut all, mut kinds) =
         (CampaignTotals::none(scenario, campaign), Kinds::none(scenario, campaign.keeps));
     if let Some(results) = &campaign.from {
@@ -59,9 +55,10 @@ pub(crate) fn append(
     }
     // The machine that made the shard may have run other code.
     let range = Campaign { first: campaign.first + all.results.runs, ..campaign.clone() };
+    let runner = runner(scenario, &range, Sampler::Both)?;
     let mut part = CampaignTotals::none(scenario, campaign);
     let its_kinds = &mut Kinds::none(scenario, usize::MAX);
-    let resumed = part.resume(shard, (&ready, &storms), &range, its_kinds, &Interrupt::default());
+    let resumed = part.resume(shard, &runner, its_kinds, &Interrupt::default());
     // The shard of an earlier release is still reported, but the sum must not be resumed.
     let is_outdated = part.is_outdated;
     if !is_outdated {
@@ -85,13 +82,14 @@ pub(crate) fn append(
     Ok(all.to_save(&kinds))
 }
 
-fn prepare<'a>(
+fn runner<'a>(
     scenario: &'a AnyScenario,
-    campaign: &Campaign,
-) -> Result<(PreparedScenario<'a>, Storms), String> {
+    campaign: &'a Campaign,
+    sampler: Sampler,
+) -> Result<Runner<'a>, String> {
     match campaign.guided {
         Some(_) => Err("a guided campaign has no shards".to_string()),
-        None => campaign.prepare(scenario),
+        None => Runner::new(scenario, campaign, sampler),
     }
 }
 

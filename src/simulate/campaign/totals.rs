@@ -9,10 +9,10 @@ use crate::protocol::mail::Links;
 use crate::protocol::time::Span;
 use crate::scenario::invariant::DETERMINISTIC;
 use crate::simulate::campaign::kinds::{Kept, Kinds};
-use crate::simulate::campaign::{Campaign, Simulation, one};
+use crate::simulate::campaign::runner::Runner;
+use crate::simulate::campaign::sampler::{PacedRuns, RunId};
+use crate::simulate::campaign::{Campaign, Simulation};
 use crate::simulate::plan::preset::Plans;
-use crate::simulate::plan::strategy::Storms;
-use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::Tally;
 use crate::simulate::run::recovery_check::RecoveryCheck;
@@ -61,7 +61,8 @@ pub struct Books {
     pub tally: Tally,
     /// Each goal with the number of runs that reached it.
     pub goals: Vec<(String, u64)>,
-    /// For each marked line, the number of runs that executed it and the total count.
+    /// For each marked line, the number of runs that executed it and the total count. One reserved
+    /// entry holds [`Books::paced`].
     pub marks: BTreeMap<String, (u64, u64)>,
     /// Virtual time, in microseconds.
     pub virtual_micros: u64,
@@ -96,7 +97,22 @@ pub(super) fn chained(totals: u64, run: u64) -> u64 {
     (totals ^ run).wrapping_mul(0x0100_0000_01b3)
 }
 
+/// The entry of [`Books::marks`] that counts paced runs and their steps. A field of its own would
+/// break the struct literals of users.
+const PACED_RUNS: &str = "(paced runs)";
+
 impl Books {
+    /// Returns the paced runs so far, or `None` if the campaign makes none.
+    pub fn paced(&self) -> Option<PacedRuns> {
+        self.marks.get(PACED_RUNS).map(|&(runs, steps)| PacedRuns { runs, steps })
+    }
+
+    pub(super) fn add_paced(&mut self, paced: PacedRuns) {
+        let (runs, steps) = self.marks.entry(PACED_RUNS.to_string()).or_default();
+        *runs += paced.runs;
+        *steps += paced.steps;
+    }
+
     /// Returns the total virtual time.
     pub(in crate::simulate) fn lasted(&self) -> Span {
         Span::micros(self.virtual_micros)
@@ -181,7 +197,9 @@ impl CampaignTotals {
         evidence: Evidence,
         untested: Vec<String>,
     ) -> Simulation {
-        let CampaignTotals { results, digest, .. } = self;
+        let CampaignTotals { mut results, digest, .. } = self;
+        let paced = results.paced().unwrap_or_default();
+        results.marks.remove(PACED_RUNS);
         let goals = scenario.goals.iter().zip(&results.goals);
         Simulation {
             verdict: evidence.verdict(),
@@ -189,6 +207,7 @@ impl CampaignTotals {
             failure: None,
             others: Vec::new(),
             runs: results.runs,
+            paced,
             failures: results.failures,
             cut_short: results.cut_short,
             at_boundary: results.at_boundary,
@@ -215,16 +234,15 @@ impl CampaignTotals {
     /// # Errors
     ///
     /// The state belongs to another campaign, or the model has changed.
-    pub(in crate::simulate) fn resume(
+    pub(super) fn resume(
         &mut self,
         results: &Books,
-        (ready, storms): (&PreparedScenario<'_>, &Storms),
-        campaign: &Campaign,
+        runner: &Runner<'_>,
         kinds: &mut Kinds<'_>,
         interrupt: &Interrupt,
     ) -> Result<Option<String>, String> {
+        let (scenario, campaign) = (runner.prepared.scenario, runner.campaign);
         self.take(results, campaign)?;
-        let scenario = ready.scenario;
         let names = |goals: Vec<&str>| goals.join(", ");
         let known = names(results.goals.iter().map(|(name, _)| name.as_str()).collect());
         let own = names(scenario.goals.iter().map(|goal| goal.name).collect());
@@ -239,10 +257,11 @@ impl CampaignTotals {
                 counts.1
             ));
         }
-        let again = |run| one(ready, storms, campaign, run, None).1;
+        let again = |run| runner.execute(run).1;
         let changed = |run| {
+            let run = RunId::of(run);
             format!(
-                "run {run} gave a different result when it was repeated: the model or the \
+                "{run} gave a different result when it was repeated: the model or the \
                  program has changed; name another file"
             )
         };
@@ -281,7 +300,10 @@ impl CampaignTotals {
     /// The state is inconsistent, or covers other runs.
     pub(super) fn take(&mut self, results: &Books, campaign: &Campaign) -> Result<(), String> {
         let end = campaign.first.checked_add(results.runs).ok_or("its run numbers overflow")?;
-        let ours = |kept: &Kept| (campaign.first..end).contains(&kept.run);
+        let ours = |kept: &Kept| {
+            (campaign.first..end).contains(&kept.run)
+                || results.paced().is_some() && RunId::of(kept.run).is_paced()
+        };
         if let Some(other) = results.kept.iter().find(|kept| !ours(kept)) {
             let (first, run) = (campaign.first, other.run);
             return Err(format!("its run {run} failed, which is not among {first} to {end}"));

@@ -6,67 +6,42 @@ use rustc_hash::FxHasher;
 
 use crate::protocol::NodeId;
 use crate::scenario::invariant::{DETERMINISTIC, Violation};
-use crate::simulate::campaign::{Campaign, Source, one};
-use crate::simulate::run::PreparedScenario;
+use crate::simulate::campaign::sampler::RunId;
 use crate::simulate::run::outcome::Outcome;
-use crate::system::untyped::numbered_cluster::{ClusterEvent, HandlerOutput, Hashes, Listener};
+use crate::system::untyped::numbered_cluster::{HandlerOutput, Hashes, Listener};
 use crate::words::many;
 
-/// A listener that hashes the inputs and outputs of handlers, and forwards them to another.
+/// A listener that hashes the inputs and outputs of handlers.
 #[derive(Default)]
-struct Contents<'a> {
-    said: FxHasher,
-    also: Option<&'a mut dyn Listener>,
-}
+struct Contents(FxHasher);
 
-impl<'a> Contents<'a> {
-    fn beside(also: Option<&'a mut dyn Listener>) -> Contents<'a> {
-        Contents { also, ..Contents::default() }
+impl Listener for Contents {
+    fn comes(&mut self, me: NodeId, value: Option<&dyn Hashes>) {
+        self.0.write_u8(me.0);
+        value.inspect(|value| value.hash_into(&mut self.0));
     }
 
-    fn fingerprint(&self) -> u64 {
-        self.said.finish()
-    }
-}
-
-impl Listener for Contents<'_> {
-    fn comes(&mut self, me: NodeId, what: ClusterEvent, value: Option<&dyn Hashes>) {
-        self.said.write_u8(me.0);
-        value.inspect(|value| value.hash_into(&mut self.said));
-        if let Some(also) = &mut self.also {
-            also.comes(me, what, value);
-        }
-    }
-
-    fn came(&mut self, me: NodeId, spoken: &dyn HandlerOutput) {
+    fn came(&mut self, spoken: &dyn HandlerOutput) {
         for at in 0..spoken.sends() {
-            spoken.message(at).hash_into(&mut self.said);
+            spoken.message(at).hash_into(&mut self.0);
         }
         spoken.timers(&mut |timer, is_set| {
-            timer.hash_into(&mut self.said);
-            self.said.write_u8(u8::from(is_set));
+            timer.hash_into(&mut self.0);
+            self.0.write_u8(u8::from(is_set));
         });
-        spoken.events(&mut |event| event.hash_into(&mut self.said));
-        if let Some(also) = &mut self.also {
-            also.came(me, spoken);
-        }
+        spoken.events(&mut |event| event.hash_into(&mut self.0));
     }
 }
 
-/// Executes run number `run` twice. It fails if the executions differ.
+/// Executes a run twice. It fails if the executions differ.
 pub(super) fn twice(
-    ready: &PreparedScenario<'_>,
-    source: &impl Source,
-    campaign: &Campaign,
-    run: u64,
-    listener: Option<&mut dyn Listener>,
+    (seed, run): (u64, u64),
+    execute: impl Fn(Option<&mut dyn Listener>) -> Outcome,
 ) -> Outcome {
-    let mut first = Contents::beside(listener);
-    let (planned, mut outcome) = one(ready, source, campaign, run, Some(&mut first));
-    let mut second = Contents::default();
-    let again = one(ready, source, campaign, run, Some(&mut second)).1;
-    if again != outcome || first.fingerprint() != second.fingerprint() {
-        outcome.violation = Some(nondeterminism(planned.seed, planned.run, &outcome, &again));
+    let (mut first, mut second) = (Contents::default(), Contents::default());
+    let (mut outcome, again) = (execute(Some(&mut first)), execute(Some(&mut second)));
+    if again != outcome || first.0.finish() != second.0.finish() {
+        outcome.violation = Some(nondeterminism(seed, run, &outcome, &again));
     }
     outcome
 }
@@ -77,7 +52,7 @@ fn nondeterminism(seed: u64, run: u64, first: &Outcome, second: &Outcome) -> Vio
         let Outcome { tally, digest, .. } = outcome;
         format!("{} with the fingerprint {digest:016x}", many(tally.steps, "step"))
     };
-    let run = format!("run {run} of seed {seed}");
+    let run = format!("{} of seed {seed}", RunId::of(run));
     let reason = match first == second {
         true => format!(
             "{run} had the same steps when it was made again, and its nodes said something else"

@@ -1,7 +1,7 @@
 //! The plan of a run: its network, clocks, workload and timed faults.
 //!
 //! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `alive` keeps enough
-//!   nodes alive, and `preset` selects a campaign's plans.
+//!   nodes alive, and `preset` selects a campaign's plans. `pace` samples the faults of a paced run.
 //! - `compose` builds plans by hand, and `validate` checks them. `injectable` finds the requested
 //!   faults that cannot occur.
 //! - `script` reads and writes TOML, using `spans` for durations and `json` for line numbers.
@@ -19,6 +19,7 @@ mod json;
 pub(crate) mod latency;
 pub(crate) mod networks;
 pub(crate) mod operations;
+pub(crate) mod pace;
 pub(crate) mod patterns;
 pub(crate) mod preset;
 pub(crate) mod script;

@@ -7,6 +7,8 @@ use crate::protocol::Protocol;
 use crate::random::{Purpose, stream};
 use crate::scenario::Scenario;
 use crate::scenario::storm::FaultKinds;
+use crate::simulate::campaign::runner::paced_plan;
+use crate::simulate::campaign::sampler::RunId;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::strategy::Storms;
 
@@ -115,6 +117,11 @@ impl Preset {
 }
 
 impl Plans {
+    /// Returns whether the times of faults are left open, as paced runs require.
+    pub(crate) fn allow_pacing(&self) -> bool {
+        !matches!(self, Plans::Given(_) | Plans::Preset(Preset::Calm | Preset::Jepsen))
+    }
+
     /// Returns the description used in a verdict, or `None` for the default.
     pub fn in_words(&self) -> Option<String> {
         match self {
@@ -142,7 +149,8 @@ impl FromStr for Preset {
     }
 }
 
-/// Returns the plan of run number `run` of a campaign with `seed`.
+/// Returns the plan of run number `run` of a campaign with `seed`. A paced run is executed to
+/// record its faults.
 ///
 /// # Errors
 ///
@@ -154,6 +162,9 @@ pub fn plan_under<P: Protocol>(
     run: u64,
 ) -> Result<Plan, String> {
     let storms = Storms::of(scenario).under(plans, scenario)?;
+    if RunId::of(run).is_paced() && plans.allow_pacing() {
+        return Ok(paced_plan(&scenario.system(), &storms, (seed, run)));
+    }
     Ok(storms.sample(&mut stream(seed, run, Purpose::Plan)))
 }
 

@@ -10,6 +10,7 @@ use crate::protocol::{NodeId, Protocol};
 use crate::random::{below, between, chance, exponential};
 use crate::scenario::Scenario;
 use crate::scenario::storm::{FaultKinds, Keeps};
+use crate::simulate::plan::alive::FaultFilter;
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::operations::Demand;
 use crate::simulate::plan::preset::{Plans, Preset};
@@ -44,12 +45,12 @@ pub struct Storms {
     pub(in crate::simulate) clocks: Vec<NodeId>,
     /// The maximum clock offset in microseconds.
     pub(in crate::simulate) clock_error: u64,
-    stormy: Span,
+    pub(super) stormy: Span,
     pub(in crate::simulate) kinds: FaultKinds,
     pub(in crate::simulate) keeps: Keeps,
     /// How many nodes may crash, if they never restart.
     permanent_crashes: Option<u16>,
-    clients: u8,
+    pub(super) clients: u8,
     /// The space of workloads, if the scenario has operations.
     demand: Option<Demand>,
     /// Whether clients repeat their scripts.
@@ -121,12 +122,26 @@ impl Storms {
     /// Samples a plan. As in swarm testing (Groce et al., ISSTA 2012), each run samples which kinds
     /// of fault it has, their rates, and the intensity of its workload.
     pub(crate) fn sample(&self, stream: &mut impl Rng) -> Plan {
-        let swarm = match &self.plans {
-            Plans::Given(plan) => return (**plan).clone(),
-            Plans::Drawn | Plans::Preset(Preset::Storm) => true,
-            // A specific preset enables its faults in every run.
-            Plans::Preset(_) => false,
-        };
+        if let Plans::Given(plan) = &self.plans {
+            return (**plan).clone();
+        }
+        let (mut plan, kinds) = self.sample_conditions(stream, None);
+        plan.faults = self.sample_faults(stream, kinds, plan.stormy);
+        self.sample_demand(stream, &mut plan);
+        let mut filter = self.fault_filter(&plan);
+        plan.faults.retain_mut(|timed| filter.admits(timed));
+        plan
+    }
+
+    /// Samples a plan without faults, and the kinds of fault for it. `think` replaces the sampled
+    /// think time.
+    pub(super) fn sample_conditions(
+        &self,
+        stream: &mut impl Rng,
+        think: Option<Span>,
+    ) -> (Plan, FaultKinds) {
+        // A specific preset enables its faults in every run.
+        let swarm = matches!(self.plans, Plans::Drawn | Plans::Preset(Preset::Storm));
         let mut on = |allowed: bool| allowed && (!swarm || chance(stream, 500_000));
         let kinds = FaultKinds {
             loss: on(self.kinds.loss),
@@ -147,14 +162,14 @@ impl Storms {
         let latency = sample_latency(stream);
         let loss = pick(stream, &[10_000, 50_000, 200_000, 400_000]);
         let duplication = pick(stream, &[10_000, 50_000, 200_000]);
-        let think = pick(stream, &[2, 10, 50, 200, 500, 1_000, 2_000, 4_000]).ms();
+        let think = think.unwrap_or(pick(stream, &[2, 10, 50, 200, 500, 1_000, 2_000, 4_000]).ms());
         let gives_up = pick(stream, &[0, 1, 4]);
         let clients = 1 + below(stream, u64::from(self.clients.max(1))) as u8;
         // Without swarm testing, half the runs still use plain loss and duplication and no network.
         let through = kinds.networks && (swarm || chance(stream, 500_000));
         // About 200 requests per client.
         let stormy = (think * 200).clamp(self.stormy / 6, self.stormy);
-        let mut plan = Plan {
+        let plan = Plan {
             stormy,
             latency,
             loss: if kinds.loss { loss } else { 0 },
@@ -168,29 +183,21 @@ impl Storms {
                 ..Workload::default()
             },
             clocks: if kinds.clocks { self.sample_clocks(stream) } else { Vec::new() },
-            faults: self.sample_faults(stream, kinds, stormy),
+            faults: Vec::new(),
         };
+        (plan, kinds)
+    }
+
+    /// Samples the operations of the workload, if the scenario has any.
+    pub(super) fn sample_demand(&self, stream: &mut impl Rng, plan: &mut Plan) {
         if let Some(demand) = &self.demand {
             demand.sample(stream, &mut plan.workload);
         }
-        self.keeping(plan)
     }
 
-    /// Removes the faults that would crash too many nodes permanently, or leave too few alive.
-    pub(in crate::simulate) fn keeping(&self, mut plan: Plan) -> Plan {
-        if let Some(most) = self.permanent_crashes {
-            let mut down = Vec::new();
-            plan.faults.retain_mut(|timed| match timed.fault {
-                Fault::Crash(node) if down.len() < usize::from(most) && !down.contains(&node) => {
-                    down.push(node);
-                    timed.lasts = TimedFault::FOREVER;
-                    true
-                }
-                Fault::Crash(_) => false,
-                _ => true,
-            });
-        }
-        plan.keeping(self.keeps, self.nodes)
+    /// Returns the filter for the sampled faults of `plan`.
+    pub(in crate::simulate) fn fault_filter(&self, plan: &Plan) -> FaultFilter {
+        FaultFilter::new(plan, self.keeps, self.nodes, self.permanent_crashes)
     }
 
     fn sample_clocks(&self, stream: &mut impl Rng) -> Vec<ClockError> {
@@ -215,23 +222,7 @@ impl Storms {
             true => lasts.as_micros(),
             false => stormy.as_micros() / pick(stream, &[3, 10, 30]),
         };
-        let crash = kinds.crashes && !self.may_crash.is_empty();
-        let wipe = kinds.wipes && !self.may_crash.is_empty();
-        let jump = kinds.clocks && !self.clocks.is_empty();
-        let partition = kinds.partitions && self.nodes > 1;
-        let mut sampled: Vec<FaultChoice> = Vec::new();
-        let mut add = |on: bool, some: &[FaultChoice]| sampled.extend(some.iter().filter(|_| on));
-        add(partition, &[FaultChoice::Isolate, FaultChoice::Split, FaultChoice::OneWay]);
-        add(partition && self.nodes > 2, &[FaultChoice::Bridge]);
-        add(kinds.pauses, &[FaultChoice::Pause, FaultChoice::Pause]);
-        add(crash, &[FaultChoice::Crash, FaultChoice::Crash]);
-        add(wipe, &[FaultChoice::Wipe]);
-        add(jump, &[FaultChoice::Jump]);
-        add(
-            kinds.power && !self.may_crash.is_empty(),
-            &[FaultChoice::PowerCut, FaultChoice::PowerCut],
-        );
-        sampled.extend(self.patterns(kinds));
+        let mut sampled = self.fault_choices(kinds);
         if self.plans == Plans::Preset(Preset::Jepsen) {
             sampled.retain(|kind| !kind.goes_on());
             return self.one_at_a_time(stream, &sampled, stormy);
@@ -255,6 +246,28 @@ impl Storms {
         // The parts of a compound fault interleave with later faults.
         faults.shared_sort_by_key(|timed| timed.at);
         faults
+    }
+
+    /// Returns the faults of `kinds` that this cluster can have, each repeated by its weight.
+    pub(super) fn fault_choices(&self, kinds: FaultKinds) -> Vec<FaultChoice> {
+        let crash = kinds.crashes && !self.may_crash.is_empty();
+        let wipe = kinds.wipes && !self.may_crash.is_empty();
+        let jump = kinds.clocks && !self.clocks.is_empty();
+        let partition = kinds.partitions && self.nodes > 1;
+        let mut sampled: Vec<FaultChoice> = Vec::new();
+        let mut add = |on: bool, some: &[FaultChoice]| sampled.extend(some.iter().filter(|_| on));
+        add(partition, &[FaultChoice::Isolate, FaultChoice::Split, FaultChoice::OneWay]);
+        add(partition && self.nodes > 2, &[FaultChoice::Bridge]);
+        add(kinds.pauses, &[FaultChoice::Pause, FaultChoice::Pause]);
+        add(crash, &[FaultChoice::Crash, FaultChoice::Crash]);
+        add(wipe, &[FaultChoice::Wipe]);
+        add(jump, &[FaultChoice::Jump]);
+        add(
+            kinds.power && !self.may_crash.is_empty(),
+            &[FaultChoice::PowerCut, FaultChoice::PowerCut],
+        );
+        sampled.extend(self.patterns(kinds));
+        sampled
     }
 
     /// Alternates faults and equally long breaks, each a quarter of the fault phase and at most

@@ -4,9 +4,10 @@ use crate::protocol::NodeId;
 use crate::protocol::mail::Links;
 use crate::scenario::budget::Faults;
 use crate::scenario::invariant::{InvariantKind, Scope, Violation};
+use crate::simulate::RunId;
 use crate::simulate::run::Run;
 use crate::simulate::run::agenda::{Delivery, Due};
-use crate::system::calm::Recovery;
+use crate::system::calm::{MOST_STATES, Recovery};
 use crate::system::checks::asked_now;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::Since;
@@ -31,6 +32,12 @@ impl RecoveryCheck {
             false => RecoveryCheck::Done,
         }
     }
+}
+
+/// Returns how many states run number `run` may search for a short counterexample, once a sampled
+/// schedule has failed to recover. Beyond the limit, that schedule is the counterexample.
+pub(super) fn state_limit(run: u64) -> usize {
+    if RunId::of(run).is_paced() { 2_000 } else { MOST_STATES }
 }
 
 impl Run<'_> {
@@ -90,7 +97,7 @@ impl Run<'_> {
 
     /// Whether a node has crashed permanently.
     fn stays_down(&self, node: NodeId) -> bool {
-        let mut faults = self.plan.faults.iter().zip(&self.active);
+        let mut faults = self.faults.iter().zip(&self.active);
         faults
             .any(|(timed, active)| *active && timed.is_permanent() && timed.fault.nodes() == [node])
     }
@@ -114,7 +121,8 @@ impl Run<'_> {
                 _ if self.outcome.violation.is_some() => return,
                 Scope::Recovers(rules, well) => {
                     let world = world.get_or_insert_with(|| self.cluster.world(&self.in_flight()));
-                    let lost = Recovery::new(scenario, *rules, &**well).seems_lost(world);
+                    let lost = Recovery::new(scenario, *rules, &**well)
+                        .seems_lost(world, self.recovery_states);
                     self.outcome.recovery_undecided |= lost.is_err();
                     lost.ok().flatten().map(|lost| lost.to_string())
                 }

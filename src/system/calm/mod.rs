@@ -52,7 +52,7 @@ pub(crate) use lasso::{LostRun, WITHOUT_LOSS};
 pub(crate) use lookahead::Batching;
 
 /// The state limit of a search that has a single origin.
-const MOST: usize = 2_000_000;
+pub(crate) const MOST_STATES: usize = 2_000_000;
 /// The graph may be infinite, so the search looks for a failing run after this many states, and
 /// again each time it has doubled.
 const FIRST_LOOK: usize = 1 << 15;
@@ -224,9 +224,13 @@ impl<'a> Recovery<'a> {
     /// Returns a short run that does not recover if faults stop in this state. Where there are too
     /// many states to try all runs, it may be a sampled one.
     pub(crate) fn lost(&mut self, world: &AnyWorld) -> Option<LostRun> {
-        let mut found = self.search_from(self.cases(), world, MOST).ok();
+        self.lost_within(world, MOST_STATES)
+    }
+
+    fn lost_within(&mut self, world: &AnyWorld, most: usize) -> Option<LostRun> {
+        let mut found = self.search_from(self.cases(), world, most).ok();
         if found.as_ref().is_some_and(|(_, it)| it.lasso.is_none()) && !self.flushed_soundly() {
-            found = self.search_from(self.cases(), world, MOST).ok();
+            found = self.search_from(self.cases(), world, most).ok();
         }
         let Some((fate, Analysis { summary, lasso: Some(lasso), .. })) = found else {
             let is_decided = found.is_some() && self.graph.cut_off.is_none();
@@ -256,17 +260,22 @@ impl<'a> Recovery<'a> {
         result
     }
 
-    /// Like [`lost`](Self::lost), but searches only if a sampled schedule does not recover.
+    /// Like [`lost`](Self::lost), but searches only if a sampled schedule does not recover. If one
+    /// fails, the search for a shorter one ends after about `most` states.
     ///
     /// # Errors
     /// Fails if a sampled schedule was cut off and the search was inconclusive.
-    pub(crate) fn seems_lost(&mut self, world: &AnyWorld) -> Result<Option<LostRun>, Undecided> {
+    pub(crate) fn seems_lost(
+        &mut self,
+        world: &AnyWorld,
+        most: usize,
+    ) -> Result<Option<LostRun>, Undecided> {
         let sampled = self.sample(world);
         // The result must be the one that a replay finds, which starts with empty tables.
         self.graph = self.graph.empty_like();
         match sampled {
             Ok(None) => Ok(None),
-            Ok(Some(_)) => self.lost(world).map(Some).ok_or(Undecided),
+            Ok(Some(_)) => self.lost_within(world, most).map(Some).ok_or(Undecided),
             Err(_) => match self.search_from(self.cases(), world, FIRST_LOOK * 2) {
                 Ok((_, Analysis { lasso: Some(_), .. })) => {
                     self.graph = self.graph.empty_like();
@@ -356,7 +365,7 @@ impl Situation {
     ) -> Result<Option<Violation>, Undecided> {
         let Some(name) = name else { return Ok(None) };
         let Some(mut recovery) = self.recovery(scenario, name) else { return Ok(None) };
-        let lost = recovery.seems_lost(&self.world)?;
+        let lost = recovery.seems_lost(&self.world, MOST_STATES)?;
         Ok(lost.map(|lost| Violation { invariant: name.to_string(), reason: lost.to_string() }))
     }
 

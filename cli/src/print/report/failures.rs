@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use splitbrain::report::{CounterexampleReport, FailureReport};
+use splitbrain::simulate::RunId;
 
 use super::{Contents, escaped, put};
 use crate::print::command::Command;
@@ -25,8 +26,8 @@ pub(super) fn failures(body: &mut String, contents: &Contents<'_>) {
         put!(body, "<h2>{number}: <code>{invariant}</code></h2>");
         put!(body, "<p class=\"reason\">{}</p>", escaped(&failure.reason));
         let alike = alike(failure);
-        let (run, seed, steps) = (failure.run, failure.seed, steps(failure));
-        let run = format!("Run {run} of seed {seed}{steps}, {alike}.");
+        let (run, seed, steps) = (RunId::of(failure.run), failure.seed, steps(failure));
+        let run = format!("Found in {run} of seed {seed}{steps}, {alike}.");
         put!(body, "<p class=\"note\">{}</p>", escaped(&run));
         commands(body, contents, place);
         if let Some(one) = &failure.counterexample {

@@ -12,7 +12,7 @@ use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Requests, Slice};
 
 use super::measures::{lasted, share, short, tenths_in_words};
-use super::simulate::{MEANT_FOR_EXPLORING, covered, fault_kinds};
+use super::simulate::{MEANT_FOR_EXPLORING, RunCounts, covered, fault_kinds};
 use super::{changed_parameters, count, of, progress_in_words};
 
 const STYLE: &str = include_str!("style.css");
@@ -20,8 +20,7 @@ const STYLE: &str = include_str!("style.css");
 /// The contents of the report.
 pub(crate) struct Contents<'a> {
     pub(crate) report: &'a SimulateReport,
-    /// The requested number of runs, if the campaign was limited by runs.
-    pub(crate) asked: Option<u64>,
+    pub(crate) runs: RunCounts,
     /// The model's parameters, with their defaults.
     pub(crate) parameters: &'static [Parameter],
     /// The program's name.
@@ -46,7 +45,7 @@ pub(crate) fn page(contents: &Contents<'_>) -> String {
     failures::failures(&mut body, contents);
     body.push_str("<div class=\"columns\">\n");
     goals(&mut body, report);
-    tallies(&mut body, report);
+    tallies(&mut body, report, contents.runs);
     body.push_str("</div>\n");
     system(&mut body, report, contents.parameters);
     let title = escaped(&format!("{} {}", report.system.model, report.system.scenario));
@@ -113,7 +112,7 @@ fn head(body: &mut String, contents: &Contents<'_>) {
         );
         put!(body, "<pre class=\"commands\">{}</pre>", escaped(&contents.instead.join("\n")));
     }
-    put!(body, "<p class=\"covered\">{}</p>", escaped(&covered(report, contents.asked)));
+    put!(body, "<p class=\"covered\">{}</p>", escaped(&covered(report, contents.runs)));
     put!(body, "</header>");
 }
 
@@ -238,11 +237,11 @@ fn goals(body: &mut String, report: &SimulateReport) {
     put!(body, "</table>\n</section>");
 }
 
-fn tallies(body: &mut String, report: &SimulateReport) {
+fn tallies(body: &mut String, report: &SimulateReport, runs: RunCounts) {
     let kinds = fault_kinds(&report.tally);
     put!(body, "<section>\n<h2>Faults</h2>\n<table>");
     for (times, _, many) in kinds.iter().filter(|(times, ..)| *times > 0) {
-        let each = (times * 10).checked_div(report.runs).unwrap_or(0);
+        let each = runs.tenths_per_run(*times);
         put!(
             body,
             "<tr><th>{many}</th><td class=\"number\">{}</td><td class=\"number\">{} per run</td></tr>",

@@ -13,7 +13,7 @@ use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::report::wording;
-use splitbrain::simulate::Campaign;
+use splitbrain::simulate::{Campaign, Sampler};
 use splitbrain::testing::memory::cores;
 use splitbrain::{Evidence, Omission, Verdict};
 use splitbrain_raft::RaftModel;
@@ -75,11 +75,13 @@ fn check_all(runs: u64, out: &mut dyn Write) -> Result<u8> {
         let request = request(&check.name);
         let (verdict, size) = if check.simulated {
             let campaign = Campaign { threads: cores(), ..Campaign::new(runs, SEED) };
-            let report = MODEL.simulate(&request, &campaign, None, &mut Undisturbed)?;
+            let (report, paced) =
+                MODEL.simulate_with(&request, &campaign, Sampler::Both, None, &mut Undisturbed)?;
             check.add("faults", [report::fault_kinds(&report.tally)]);
             check.add("note", wording::notes(&report.untested));
             let (runs, steps) = (count(report.runs, "run"), count(report.tally.steps, "step"));
-            (report.verdict, format!("{runs} (seed {SEED}), {steps}"))
+            let paced = count(paced.runs, "paced run");
+            (report.verdict, format!("{runs} and {paced} (seed {SEED}), {steps}"))
         } else {
             let limits = Limits { threads: cores(), ..Limits::default() };
             let report = MODEL.explore(&request, &limits, &mut Undisturbed)?;

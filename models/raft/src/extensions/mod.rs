@@ -40,7 +40,9 @@
 //! may be stale. A restarted server has forgotten its promise, so it waits as long as any promise
 //! can last. A leader that has sent TimeoutNow has no lease for the rest of its term, because the
 //! target's vote requests override promises. A leader that changes the configuration has no lease
-//! until the new configuration confirms it.
+//! until the new configuration confirms it. A read waits for a valid lease, so `lease - skew` must
+//! exceed a round trip, or each lease expires before it is confirmed. With `--lease 13 --skew 12`
+//! that margin is one tick of 250 ms, and simulated runs with a latency of 150 ms stall.
 //!
 //! **Snapshots (§7, §5).** A snapshot of the state machine, including its sessions, replaces the
 //! applied entries. The log discards them and keeps the index and term of the last one. A follower

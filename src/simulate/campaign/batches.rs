@@ -1,139 +1,63 @@
-//! The main loop of a campaign, shared by unguided and guided campaigns.
+//! The main loop of a campaign, and its result.
 
 use std::time::Duration;
 
 use crate::observer::{Observer, Progress};
-use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, Violation};
+use crate::scenario::invariant::{DETERMINISTIC, InvariantKind};
 use crate::simulate::campaign::kinds::Kinds;
+use crate::simulate::campaign::runner::{Round, Runner};
+use crate::simulate::campaign::sampler::{PacedRuns, RunId};
 use crate::simulate::campaign::totals::CampaignTotals;
-use crate::simulate::campaign::{BATCH, Campaign, Failure, Simulation, Source, Until, run_batch};
-use crate::simulate::plan::strategy::Storms;
-use crate::simulate::run::PreparedScenario;
-use crate::simulate::run::outcome::Outcome;
+use crate::simulate::campaign::{Campaign, Failure, Simulation, Until};
 use crate::system::untested::untested;
 use crate::system::untyped::AnyScenario;
-use crate::system::untyped::numbered_cluster::Listener;
 use crate::words;
 
-/// A strategy that chooses the runs of a campaign and observes their results.
-pub(in crate::simulate) trait Choosing {
-    /// The source of a batch's runs.
-    type Source: Source;
-    /// What the strategy collects during each run.
-    type Observed: Send;
-    /// Whether run numbers determine the runs, so that the campaign can be saved and resumed.
-    const IS_RESUMABLE: bool;
-
-    /// Returns the source, first number and count of the next batch of at most `many` runs. `made`
-    /// is the number of runs so far.
-    ///
-    /// # Errors
-    ///
-    /// There are no more runs.
-    fn next(&mut self, made: u64, many: u64) -> Result<(Self::Source, u64, u64), String>;
-
-    /// Returns an empty collector for a run with `nodes` nodes.
-    fn begins(nodes: usize) -> Self::Observed;
-
-    /// Returns the run's listener, if any.
-    fn listener(heard: &mut Self::Observed) -> Option<&mut dyn Listener>;
-
-    /// Records a finished run.
-    fn note(&mut self, from: &Self::Source, run: u64, outcome: &Outcome, heard: Self::Observed);
-
-    /// Records the first failing run of a kind.
-    fn failed(&mut self, from: &Self::Source, run: u64, violation: &Violation);
-
-    /// Returns the number of distinct features seen, if the strategy counts them.
-    fn shown(&self) -> Option<u64>;
-}
-
-/// The unguided strategy: a run depends only on its number.
-pub(in crate::simulate) struct Unguided<'a> {
-    pub(in crate::simulate) storms: &'a Storms,
-    /// The number of the first run.
-    pub(in crate::simulate) first: u64,
-    /// Receives the fingerprint of each run, in order.
-    pub(in crate::simulate) on_digest: &'a mut dyn FnMut(u64),
-    /// Receives the first failing run of each kind.
-    pub(in crate::simulate) on_failure: &'a mut dyn FnMut(u64, &Violation),
-}
-
-impl<'a> Choosing for Unguided<'a> {
-    type Source = &'a Storms;
-    type Observed = ();
-    const IS_RESUMABLE: bool = true;
-
-    fn next(&mut self, made: u64, many: u64) -> Result<(&'a Storms, u64, u64), String> {
-        Ok((self.storms, self.first + made, many))
-    }
-
-    fn begins(_: usize) {}
-
-    fn listener((): &mut ()) -> Option<&mut dyn Listener> {
-        None
-    }
-
-    fn note(&mut self, _: &&'a Storms, _: u64, outcome: &Outcome, (): ()) {
-        (self.on_digest)(outcome.digest);
-    }
-
-    fn failed(&mut self, _: &&'a Storms, run: u64, violation: &Violation) {
-        (self.on_failure)(run, violation);
-    }
-
-    fn shown(&self) -> Option<u64> {
-        None
-    }
-}
+/// The number of requested runs distributed to the threads at a time.
+const BATCH: u64 = 32;
 
 impl CampaignTotals {
     /// Executes runs until the campaign is over. Returns the reason if it stopped early.
-    pub(in crate::simulate) fn make<C: Choosing>(
+    ///
+    /// `on_round` receives each round in order, and whether it is the first failure of its kind.
+    pub(super) fn run_batches(
         &mut self,
-        ready: &PreparedScenario<'_>,
-        campaign: &Campaign,
-        choosing: &mut C,
+        runner: &Runner<'_>,
         kinds: &mut Kinds,
+        on_round: &mut dyn FnMut(Round, bool),
         observer: &mut dyn Observer,
     ) -> Option<String> {
+        let campaign = runner.campaign;
+        // With a corpus, the number of runs does not determine the next one.
+        let is_resumable = campaign.guided.is_none();
+        if runner.adds_paced {
+            self.results.add_paced(PacedRuns::default());
+        }
         let (mut stopped, interrupt) = (None, observer.interrupt(Duration::ZERO));
         while stopped.is_none() && !campaign.is_over(&self.results) {
             // A resumed campaign may already be done.
             if campaign.until == Until::Enough && self.results.runs > 0 && observer.enough() {
                 break;
             }
-            let most = BATCH.min(campaign.end() - campaign.first - self.results.runs);
-            let (source, first, many) = match choosing.next(self.results.runs, most) {
-                Ok(next) => next,
-                Err(why) => {
-                    stopped = Some(why);
-                    break;
-                }
-            };
+            let many = BATCH.min(campaign.end() - campaign.first - self.results.runs);
             let lasted = self.results.virtual_micros;
-            let (finished, interrupted) =
-                run_batch::<C>(ready, &source, campaign, (first, many), &interrupt);
-            for (run, outcome, heard) in finished {
-                self.add(&outcome);
-                if let Some(violation) = &outcome.violation
-                    && kinds.note(run, violation, 1)
-                {
-                    choosing.failed(&source, run, violation);
-                }
-                choosing.note(&source, run, &outcome, heard);
+            let (finished, interrupted) = runner.batch((self.results.runs, many), &interrupt);
+            for round in finished {
+                self.add(&round);
+                let violation = round.outcome.violation.as_ref();
+                let is_new = violation.is_some_and(|it| kinds.note(round.entry.run, it, 1));
+                on_round(round, is_new);
                 if campaign.is_over(&self.results) {
                     break;
                 }
             }
-            if C::IS_RESUMABLE {
+            if is_resumable {
                 observer.keep(&|| self.to_save(kinds), false);
             }
             if campaign.is_over(&self.results) {
                 break;
             }
-            stopped =
-                interrupted.or_else(|| observer.look(&self.progress(campaign, choosing.shown())));
+            stopped = interrupted.or_else(|| observer.look(&self.progress(campaign)));
             if self.results.virtual_micros == lasted && campaign.until != Until::Runs {
                 stopped.get_or_insert(format!(
                     "no virtual time passes in {}",
@@ -141,7 +65,7 @@ impl CampaignTotals {
                 ));
             }
         }
-        if C::IS_RESUMABLE {
+        if is_resumable {
             observer.keep(&|| self.to_save(kinds), true);
         }
         stopped
@@ -167,9 +91,9 @@ impl CampaignTotals {
         for failure in failure.iter().chain(&others) {
             if !failure.replays && !failure.stalls && failure.violation.invariant != DETERMINISTIC {
                 untested.push(format!(
-                    "a limit was reached before the steps of run {} were recorded; repeat that run \
+                    "a limit was reached before the steps of {} were recorded; repeat that run \
                      to get a counterexample",
-                    failure.run
+                    RunId::of(failure.run)
                 ));
             }
         }
@@ -206,7 +130,7 @@ impl CampaignTotals {
         Simulation { failure, others, ..self.simulation(scenario, evidence, untested) }
     }
 
-    fn progress(&self, campaign: &Campaign, shown: Option<u64>) -> Progress<'static> {
+    fn progress(&self, campaign: &Campaign) -> Progress<'static> {
         let results = &self.results;
         Progress::Simulating {
             runs: results.runs,
@@ -221,7 +145,7 @@ impl CampaignTotals {
             goals: results.goals.len(),
             failures: results.failures,
             faults: results.tally.kinds_of_fault(),
-            shown,
+            shown: None,
         }
     }
 }

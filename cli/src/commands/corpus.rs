@@ -1,4 +1,4 @@
-//! Guided simulation: reading and writing the corpus, and saving the plans of failed runs.
+//! `simulate --guided`: reads and writes a corpus, and saves the plans of failed runs.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -71,7 +71,7 @@ pub(super) fn keep(
     Ok(())
 }
 
-/// Saves the plans of failed guided runs, which no seed reproduces, and returns their paths.
+/// Saves the plans of failed runs, which may come from the corpus, and returns their paths.
 pub(super) fn failing_plans(
     session: &mut Session<'_>,
     report: &SimulateReport,

@@ -1,0 +1,262 @@
+//! Executes the runs of a campaign. Each depends only on the seed and its number.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread;
+
+use splitbrain_invariants::interrupt::Interrupt;
+
+use crate::lists::SharedSort;
+use crate::protocol::time::Span;
+use crate::random::{Purpose, stream};
+use crate::scenario::invariant::NO_PANIC;
+use crate::simulate::campaign::Campaign;
+use crate::simulate::campaign::corpus::Entry;
+use crate::simulate::campaign::sampler::{
+    PACED_PER_TIMED, PacedRuns, RunId, Sampler, paced_number,
+};
+use crate::simulate::campaign::totals::chained;
+use crate::simulate::campaign::twice::twice;
+use crate::simulate::plan::Plan;
+use crate::simulate::plan::pace::Profile;
+use crate::simulate::plan::strategy::Storms;
+use crate::simulate::run::PreparedScenario;
+use crate::simulate::run::outcome::Outcome;
+use crate::system::untyped::AnyScenario;
+use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
+
+/// A campaign with the state that its runs share.
+pub(super) struct Runner<'a> {
+    pub(super) prepared: PreparedScenario<'a>,
+    pub(super) campaign: &'a Campaign,
+    storms: Storms,
+    /// Whether paced runs follow each timed run.
+    pub(super) adds_paced: bool,
+    /// Whether they would, had the campaign not begun without them.
+    pub(super) lacks_paced: bool,
+    /// The saved runs that are executed first.
+    corpus: &'a [Entry],
+    /// The number of the first sampled run.
+    first: u64,
+    /// Measured by the first paced run, so that a time limit can interrupt it.
+    profile: OnceLock<Profile>,
+}
+
+/// A requested run and the paced runs that follow it, up to the first failure.
+pub(super) struct Round {
+    /// The combined outcome.
+    pub(super) outcome: Outcome,
+    /// The fingerprint of the requested run alone.
+    pub(super) first_digest: u64,
+    pub(super) paced: PacedRuns,
+    /// The run that failed, or else the requested run.
+    pub(super) entry: Entry,
+}
+
+impl<'a> Runner<'a> {
+    /// Validates the campaign against the scenario.
+    pub(super) fn new(
+        scenario: &'a AnyScenario,
+        campaign: &'a Campaign,
+        sampler: Sampler,
+    ) -> Result<Runner<'a>, String> {
+        scenario.validate()?;
+        campaign.only.as_deref().map_or(Ok(()), |only| scenario.promised(only))?;
+        let storms = Storms::of(scenario).under(&campaign.plans, scenario)?;
+        if sampler == Sampler::Paced && !campaign.plans.allow_pacing() {
+            let why = "a written plan and the presets `calm` and `jepsen` fix when faults occur, so \
+                       their runs cannot be paced";
+            return Err(why.to_string());
+        }
+        let began_paced = campaign.from.as_ref().is_none_or(|saved| saved.paced().is_some());
+        let wants_paced =
+            sampler == Sampler::Both && campaign.plans.allow_pacing() && storms.has_paced_faults();
+        let (adds_paced, lacks_paced) = (wants_paced && began_paced, wants_paced && !began_paced);
+        let corpus = campaign.guided.as_ref().map_or(&[][..], |guidance| &guidance.corpus);
+        // Continue after the last run in the corpus.
+        let own = corpus.iter().filter(|entry| entry.seed == campaign.seed);
+        let after = own.map(|entry| RunId::of(entry.run).timed().saturating_add(1)).max();
+        let first = campaign.first.max(after.unwrap_or(0).min(u64::MAX - campaign.runs));
+        let (prepared, profile) = (PreparedScenario::of(scenario), OnceLock::new());
+        Ok(Runner { prepared, campaign, storms, adds_paced, lacks_paced, corpus, first, profile })
+    }
+
+    /// Returns whether this run samples its faults while it executes.
+    fn is_paced(&self, run: u64) -> bool {
+        RunId::of(run).is_paced() && self.campaign.plans.allow_pacing()
+    }
+
+    /// Returns the inputs that reproduce a run. A paced run has to be executed for that; if it is
+    /// interrupted, the plan is empty.
+    pub(super) fn entry_within(&self, run: u64, interrupt: &Interrupt) -> Entry {
+        let unknown = |_| Entry { seed: self.campaign.seed, run, plan: Plan::calm(Span::ZERO) };
+        match self.is_paced(run) {
+            true => interrupt.run(|| self.execute(run).0).unwrap_or_else(unknown),
+            false => self.timed_entry(run),
+        }
+    }
+
+    fn timed_entry(&self, run: u64) -> Entry {
+        let seed = self.campaign.seed;
+        Entry { seed, run, plan: self.storms.sample(&mut stream(seed, run, Purpose::Plan)) }
+    }
+
+    /// Executes one run, and returns the inputs that reproduce it.
+    pub(super) fn execute(&self, run: u64) -> (Entry, Outcome) {
+        if !self.is_paced(run) {
+            return self.repeat(self.timed_entry(run));
+        }
+        let (seed, only) = (self.campaign.seed, self.campaign.only.as_deref());
+        let profile = self.profile.get_or_init(|| self.prepared.profile(&self.storms));
+        let (plan, outcome) = self.prepared.paced((&self.storms, *profile), (seed, run), only);
+        let entry = Entry { seed, run, plan };
+        match self.campaign.twice && outcome.violation.is_none() {
+            true => self.repeat(entry),
+            false => (entry, outcome),
+        }
+    }
+
+    /// Executes a run whose plan is known.
+    fn repeat(&self, entry: Entry) -> (Entry, Outcome) {
+        let (streams, only) = ((entry.seed, entry.run), self.campaign.only.as_deref());
+        let once = |listener: Option<&mut dyn Listener>| {
+            self.prepared.recorded(&entry.plan, streams, only, RecordLevel::Nothing, listener).0
+        };
+        let outcome = if self.campaign.twice { twice(streams, once) } else { once(None) };
+        (entry, outcome)
+    }
+
+    /// Executes the campaign's requested run `index`, from 0, and the paced runs that follow it.
+    fn round(&self, index: u64) -> Round {
+        let sampled = index.checked_sub(self.corpus.len() as u64);
+        let sampled = sampled.map(|offset| self.first.wrapping_add(offset));
+        let (entry, outcome) = match sampled {
+            Some(run) => self.execute(run),
+            None => self.repeat(self.corpus[index as usize].clone()),
+        };
+        let (first_digest, steps) = (outcome.digest, outcome.tally.steps);
+        let mut round = Round { outcome, first_digest, paced: PacedRuns::default(), entry };
+        match sampled {
+            Some(run) if self.is_paced(run) => round.paced = PacedRuns { runs: 1, steps },
+            Some(run) if self.adds_paced && round.outcome.violation.is_none() => {
+                self.add_paced(&mut round, run);
+            }
+            Some(_) | None => {}
+        }
+        round
+    }
+
+    /// Adds paced runs, at least one, until they have about as many steps as the timed run.
+    fn add_paced(&self, round: &mut Round, timed: u64) {
+        let (budget, mut spent) = (round.outcome.tally.steps, 0);
+        for index in 0..PACED_PER_TIMED {
+            let (entry, outcome) = self.execute(paced_number(timed, index));
+            round.paced.runs += 1;
+            round.paced.steps += outcome.tally.steps;
+            // Starting a node costs as much as a step.
+            spent += outcome.tally.steps + self.prepared.scenario.nodes as u64;
+            round.outcome.add_paced(outcome);
+            if round.outcome.violation.is_some() {
+                round.entry = entry;
+                return;
+            }
+            // Stop if an average run would take the total further from the budget.
+            if spent + spent / (2 * round.paced.runs) >= budget {
+                return;
+            }
+        }
+    }
+
+    /// Executes the rounds `first..first + count` in parallel and returns them in order. Rounds
+    /// after a failure that ends the campaign may be omitted.
+    ///
+    /// If a round is interrupted, returns only those before it, and the reason. The result is
+    /// therefore always a prefix of the uninterrupted result.
+    pub(super) fn batch(
+        &self,
+        (first, count): (u64, u64),
+        interrupt: &Interrupt,
+    ) -> (Vec<Round>, Option<String>) {
+        let Campaign { threads, keep_going, .. } = *self.campaign;
+        let (next, end) = (AtomicU64::new(first), AtomicU64::new(first + count));
+        let work = || {
+            let mut done = Vec::new();
+            loop {
+                let index = next.fetch_add(1, Ordering::Relaxed);
+                if index >= end.load(Ordering::Relaxed) {
+                    return done;
+                }
+                let round = interrupt.run(|| self.round(index));
+                let ends = |round: &Round| round.outcome.violation.is_some() && !keep_going;
+                if round.as_ref().map_or(true, ends) {
+                    end.fetch_min(index + 1, Ordering::Relaxed);
+                }
+                done.push((index, round));
+            }
+        };
+        let mut rounds: Vec<(u64, Result<Round, String>)> = if threads <= 1 {
+            work()
+        } else {
+            thread::scope(|scope| {
+                let threads: Vec<_> = (0..threads).map(|_| scope.spawn(work)).collect();
+                threads.into_iter().flat_map(|thread| thread.join().expect("a run")).collect()
+            })
+        };
+        rounds.shared_sort_by_key(|(index, _)| *index);
+        let mut finished = Vec::new();
+        for (_, round) in rounds {
+            match round {
+                Ok(round) => finished.push(round),
+                Err(why) => return (finished, Some(why)),
+            }
+        }
+        (finished, None)
+    }
+}
+
+/// Executes a paced run, and returns its plan. No invariant ends the run early.
+pub(in crate::simulate) fn paced_plan(
+    scenario: &AnyScenario,
+    storms: &Storms,
+    streams: (u64, u64),
+) -> Plan {
+    let prepared = PreparedScenario::of(scenario);
+    prepared.paced((storms, prepared.profile(storms)), streams, Some(NO_PANIC)).0
+}
+
+impl Outcome {
+    /// Adds a paced run to the timed run that it follows.
+    fn add_paced(&mut self, paced: Outcome) {
+        // No `..`, so that a new field is a compile error here. Virtual time and client metrics
+        // describe timed runs: under constant faults they say nothing about a protocol.
+        let Outcome {
+            violation,
+            tally,
+            goals,
+            marks,
+            lasted: _,
+            quiet,
+            came_to_rest,
+            unmoved,
+            asked_to_settle,
+            recovery_undecided,
+            cut_short,
+            at_boundary,
+            measures: _,
+            digest,
+        } = paced;
+        self.violation = violation;
+        self.tally.add(&tally);
+        self.goals.iter_mut().zip(goals).for_each(|(reached, also)| *reached |= also);
+        marks.into_iter().for_each(|(mark, times)| *self.marks.entry(mark).or_default() += times);
+        self.quiet += quiet;
+        self.came_to_rest |= came_to_rest;
+        self.unmoved.retain(|monitor| unmoved.contains(monitor));
+        // The round counts as checked only if each of its runs was.
+        self.asked_to_settle = self.asked_to_settle.min(asked_to_settle);
+        self.recovery_undecided |= recovery_undecided;
+        self.cut_short |= cut_short;
+        self.at_boundary |= at_boundary;
+        self.digest = chained(self.digest, digest);
+    }
+}

@@ -1,0 +1,131 @@
+//! The two kinds of run, and how they are numbered and counted.
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::Serialize;
+
+use crate::words::many;
+
+/// Selects the kinds of run that a simulation makes.
+///
+/// A *timed* run is long, and its faults begin at times that are sampled in advance. A *paced* run
+/// is short and has few requests, and each step is followed by a fault with a fixed probability.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum Sampler {
+    /// The requested runs are timed. Each is followed by paced runs with about as many steps.
+    #[default]
+    Both,
+    /// The requested runs are timed, and there are no others.
+    Timed,
+    /// The requested runs are paced, and there are no others.
+    Paced,
+}
+
+impl Sampler {
+    /// Returns the number of the run that this sampler makes when `run` is requested.
+    pub fn run_number(self, run: u64) -> u64 {
+        match (self, RunId::of(run)) {
+            (Sampler::Paced, RunId::Timed(run)) => paced_number(run, 0),
+            (_, _) => run,
+        }
+    }
+}
+
+/// Parses `timed` or `paced`.
+impl FromStr for Sampler {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Sampler, String> {
+        match text {
+            "timed" => Ok(Sampler::Timed),
+            "paced" => Ok(Sampler::Paced),
+            _ => Err("choose `timed` or `paced`, or leave it out to use both".to_string()),
+        }
+    }
+}
+
+/// The number of paced run 0.0. JSON tools read the numbers of paced runs without rounding.
+const FIRST_PACED: u64 = 1_000_000_000_000_000;
+
+/// The maximum number of paced runs that follow one timed run.
+pub(super) const PACED_PER_TIMED: u64 = 1_000;
+
+/// The difference between the numbers of two paced runs that follow the same timed run.
+const STRIDE: u64 = FIRST_PACED / PACED_PER_TIMED;
+
+/// Returns the number of a paced run.
+pub(super) fn paced_number(timed: u64, index: u64) -> u64 {
+    FIRST_PACED + index * STRIDE + timed % STRIDE
+}
+
+/// The meaning of a run number.
+///
+/// Timed run 17 is followed by the paced runs 17.0, 17.1, and so on. Files and functions identify a
+/// run by a single number, which for paced run `n.k` is `10^15 + k * 10^12 + n`.
+/// [`plan_of`](crate::simulate::plan_of) and [`Campaign::first`](crate::simulate::Campaign::first)
+/// accept it like any other.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum RunId {
+    /// Timed run `n`.
+    Timed(u64),
+    /// Paced run `n.k`.
+    Paced(u64, u64),
+}
+
+impl RunId {
+    /// Returns the run with this number.
+    pub fn of(number: u64) -> RunId {
+        match number / FIRST_PACED {
+            1 => RunId::Paced(number % STRIDE, number % FIRST_PACED / STRIDE),
+            _ => RunId::Timed(number),
+        }
+    }
+
+    /// Returns whether this is a paced run.
+    pub fn is_paced(self) -> bool {
+        matches!(self, RunId::Paced(..))
+    }
+
+    /// Returns the number of this timed run, or of the one that this paced run follows.
+    pub(crate) fn timed(self) -> u64 {
+        match self {
+            RunId::Timed(run) | RunId::Paced(run, _) => run,
+        }
+    }
+}
+
+/// Formats the run as `run 17` or `paced run 17.2`.
+impl fmt::Display for RunId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            RunId::Timed(run) => write!(f, "run {run}"),
+            RunId::Paced(run, index) => write!(f, "paced run {run}.{index}"),
+        }
+    }
+}
+
+/// The work that a simulation did in paced runs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct PacedRuns {
+    /// The number of paced runs.
+    pub runs: u64,
+    /// The number of their steps.
+    pub steps: u64,
+}
+
+impl PacedRuns {
+    /// Describes the `runs` requested runs from number `first` on, and the paced runs among or after
+    /// them: `100 runs and 412 paced runs`.
+    pub(crate) fn describe_with(self, first: u64, runs: u64) -> String {
+        let (timed, paced) = (many(runs, "run"), many(self.runs, "paced run"));
+        match RunId::of(first) {
+            _ if self.runs == 0 => timed,
+            RunId::Timed(_) => format!("{timed} and {paced}"),
+            RunId::Paced(..) => paced,
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! Injects the faults of a paced run, and records them as an ordinary plan.
+//!
+//! A fault begins one microsecond after the step that triggers it, and its events get the place in
+//! the queue that a planned fault would have. The recorded plan therefore gives exactly the same
+//! run, so saving, replay and shrinking need to know nothing about pacing.
+
+use crate::protocol::time::Span;
+use crate::protocol::{NodeId, Protocol};
+use crate::random::{Purpose, stream};
+use crate::scenario::invariant::NO_PANIC;
+use crate::simulate::plan::Plan;
+use crate::simulate::plan::alive::FaultFilter;
+use crate::simulate::plan::pace::{Pace, Profile};
+use crate::simulate::plan::strategy::Storms;
+use crate::simulate::run::outcome::Outcome;
+use crate::simulate::run::{PreparedScenario, Run};
+use crate::system::untyped::numbered_cluster::RecordLevel;
+
+/// The number of runs that measure a [`Profile`], and the most steps in each.
+const PILOT_RUNS: u64 = 8;
+const PILOT_STEPS: u64 = 200;
+
+/// Samples faults, and rejects those that the scenario forbids.
+pub(super) struct Pacer<'a> {
+    pace: Pace<'a>,
+    filter: FaultFilter,
+}
+
+impl PreparedScenario<'_> {
+    /// Executes the start of a few timed runs. The result depends on neither the seed nor the
+    /// invariants.
+    pub(in crate::simulate) fn profile(&self, storms: &Storms) -> Profile {
+        let Profile { mut scales, mut steps } = Profile::default();
+        for number in 0..PILOT_RUNS {
+            let (streams, only) = ((0, number), Some(NO_PANIC));
+            let plan = storms.sample(&mut stream(0, number, Purpose::Plan));
+            let mut cluster = self.clusters.begin(streams, only, RecordLevel::Nothing, None);
+            let mut run = Run::new(self.scenario, &mut *cluster, &plan, streams, only);
+            (run.step_limit, run.recovery_phase, run.scales) = (PILOT_STEPS, Span::ZERO, scales);
+            run.execute();
+            scales = run.scales;
+            steps = steps.saturating_add(match run.outcome.tally.steps {
+                all @ ..PILOT_STEPS => all,
+                some => some.saturating_mul(plan.stormy.as_micros()) / run.now.max(1),
+            });
+        }
+        Profile { scales, steps: steps / PILOT_RUNS }
+    }
+
+    /// Executes a paced run, and returns the plan that reproduces it.
+    pub(in crate::simulate) fn paced(
+        &self,
+        (storms, profile): (&Storms, Profile),
+        streams: (u64, u64),
+        only: Option<&str>,
+    ) -> (Plan, Outcome) {
+        let (mut plan, pace) =
+            storms.sample_paced(stream(streams.0, streams.1, Purpose::Plan), profile);
+        let mut cluster = self.clusters.begin(streams, only, RecordLevel::Nothing, None);
+        let mut run = Run::new(self.scenario, &mut *cluster, &plan, streams, only);
+        run.pacer = Some(Box::new(Pacer { filter: storms.fault_filter(&plan), pace }));
+        run.execute();
+        let (faults, fault_phase) = (std::mem::take(&mut run.faults).into_owned(), run.fault_phase);
+        let (mut outcome, recovery) = run.finish();
+        (plan.faults, plan.stormy) = (faults, fault_phase);
+        self.check_within_constraint(
+            (&mut outcome, recovery),
+            &plan,
+            streams,
+            only,
+            RecordLevel::Nothing,
+        );
+        (plan, outcome)
+    }
+}
+
+impl Run<'_> {
+    /// Called after a step of `node` in a paced run. It may inject a fault or end the fault phase.
+    pub(super) fn pace_faults(&mut self, node: NodeId) {
+        let Some(pacer) = &mut self.pacer else { return };
+        let at = Span::micros(self.now + 1);
+        if at >= self.fault_phase {
+            self.pacer = None;
+        } else if self.outcome.tally.steps >= pacer.pace.steps.min(self.step_limit / 2) {
+            self.pacer = None;
+            // The delays of forged messages are sampled from the planned length.
+            if self.scenario.protocol.liars().is_none() {
+                self.end_fault_phase(at + Span::micros(1));
+            }
+        } else {
+            let mut faults = pacer.pace.after_step(node, at);
+            faults.retain_mut(|timed| pacer.filter.admits(timed));
+            for timed in faults {
+                self.faults.to_mut().push(timed);
+                self.active.push(false);
+                self.schedule_fault(self.faults.len() - 1);
+            }
+        }
+    }
+
+    /// Moves the end of the fault phase forward. The events at the old times will have no effect.
+    fn end_fault_phase(&mut self, at: Span) {
+        self.fault_phase = at;
+        for index in 0..self.faults.len() {
+            if self.faults[index].at + self.faults[index].lasts > at {
+                self.schedule_end(index);
+            }
+        }
+        self.schedule_heal();
+    }
+}
