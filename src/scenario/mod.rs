@@ -531,6 +531,13 @@ impl<P: Protocol> Scenario<P> {
         self.links != Links::Fifo && self.patience.is_empty() && !self.lost_only_when_down
     }
 
+    /// Whether `converges` must not lose a message to a node that is down, because it waits for
+    /// the restart.
+    pub(crate) fn delivers_after_restart(&self) -> bool {
+        let may_lose = self.loses_freely() || self.faults.drops > 0 || self.links == Links::Set;
+        self.faults.restarts > 0 && !may_lose
+    }
+
     /// Returns the scenario reduced to its first `nodes` nodes, without references to the others.
     pub(crate) fn with_nodes(&self, nodes: usize) -> Scenario<P> {
         let mut smaller = self.clone();

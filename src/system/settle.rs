@@ -10,7 +10,8 @@
 //! - The messages in flight at the start are lost if the scenario may lose any message
 //!   (`Scenario::loses_freely`). Otherwise, as on FIFO links or with timing assumptions that depend
 //!   on messages, only states without messages in flight are checked.
-//! - Nodes that are down restart if the scenario has restarts, and otherwise stay down.
+//! - Nodes that are down restart if the scenario has restarts, and otherwise stay down. Messages
+//!   wait for the restart, unless they may be lost (`Scenario::delivers_after_restart`).
 //! - Byzantine nodes and clients are silent. A perfect failure detector (`Offered::About`) still
 //!   reports the nodes that are down.
 
@@ -23,7 +24,7 @@ use splitbrain_invariants::{Broken, Held, broken};
 
 use crate::protocol::choices::Chooser;
 use crate::protocol::cluster::Nodes;
-use crate::protocol::mail::Deferred;
+use crate::protocol::mail::{Deferred, Letter};
 use crate::protocol::node::{Occurrence, asked};
 use crate::protocol::shared::Shared;
 use crate::protocol::time::{Delay, Span};
@@ -32,8 +33,8 @@ use crate::random::{Purpose, between, stream};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::OfNodes;
 use crate::system::untyped::{
-    AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, Value, untyped_look,
-    untyped_nodes,
+    AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld, Value,
+    untyped_look, untyped_nodes,
 };
 
 /// The latency of a message in a continuation.
@@ -56,6 +57,24 @@ pub(crate) fn settles<P: Protocol>(
     let Err(wrong) = well(&scenario.protocol, nodes) else { return Ok(()) };
     let nodes = untyped_nodes(nodes);
     Continuation::from(&scenario.system(), &nodes).settles(within, wrong, &*untyped_look(well))
+}
+
+/// Returns whether a continuation that delivers the messages in flight satisfies `well` in time.
+pub(crate) fn converges_with_messages(
+    scenario: &AnyScenario,
+    world: &AnyWorld,
+    within: Span,
+    well: &OfNodes<AnyProtocol, Held>,
+) -> bool {
+    let mut run = Continuation::from(scenario, &world.nodes);
+    for (to, mail) in scenario.node_ids().zip(&world.mail) {
+        for Letter { from, message } in mail.letters().iter().cloned() {
+            run.put(LATENCY, to, SettleEvent::Arrive { from, message });
+        }
+    }
+    let check =
+        || well(&scenario.protocol, &world.nodes).or_else(|wrong| run.settles(within, wrong, well));
+    matches!(asked(check), Ok(Ok(())))
 }
 
 /// Returns the marks that the continuation from `nodes` hits, in order.
@@ -212,7 +231,12 @@ impl<'a> Continuation<'a> {
         let node = &self.nodes[me.index()];
         let what = match due {
             SettleEvent::Restart => Occurrence::Restart,
-            _ if !node.up => return Some(Ok(false)),
+            SettleEvent::Arrive { .. } if !node.up && !self.scenario.delivers_after_restart() => {
+                return Some(Ok(false));
+            }
+            SettleEvent::Fire { .. } | SettleEvent::Report(_) if !node.up => {
+                return Some(Ok(false));
+            }
             SettleEvent::Arrive { from, message }
                 if self.deferred.hold_back(me, from)
                     || !node.takes(&self.scenario.protocol, me, from, &message) =>

@@ -199,7 +199,10 @@ impl<P: Protocol> Situation<P> {
         }
         let waits = |invariant: &Invariant<P>| matches!(invariant.scope, Scope::Quiet(_));
         let quiet = scenario.invariants.iter().any(waits) && self.world.is_at_rest(scenario);
-        let settling = scenario.loses_freely() || self.world.is_quiet();
+        let settling = match scenario.delivers_after_restart() {
+            true => self.world.mail.iter().all(|mail| mail.is_empty()),
+            false => scenario.loses_freely() || self.world.is_quiet(),
+        };
         let look = Look { quiet, settling, changed, same: false, heard: true };
         violations_of(scenario, &self.world, &self.watches, look)
     }

@@ -194,7 +194,8 @@ impl NodeValues {
         let node = self.local(local);
         let takes = |letter: &Letter<u32>| self.takes(scenario, node, letter.message);
         let waiting = self.mail(mail).deliverable(scenario.links).any(takes);
-        let defers = node.up && !waiting && !self.mail(mail).is_empty();
+        let will_receive = node.up || scenario.delivers_after_restart();
+        let defers = will_receive && !waiting && !self.mail(mail).is_empty();
         let waiting = waiting || node.is_working(&scenario.protocol);
         let outside = !scenario.includes_node(self.me, node);
         let head = SlotHead::new(local, node.up, outside);

@@ -135,7 +135,7 @@ pub(super) struct SlotHead {
     pub(super) up: bool,
     /// Whether a message can be delivered, or the node has work left.
     pub(super) waiting: bool,
-    /// Whether the node is up and has messages in flight, all of which it defers.
+    /// Whether the node has messages in flight, all of which it defers or gets after its restart.
     pub(super) defers: bool,
     /// Whether it is outside the scenario's constraint on nodes.
     pub(super) outside: bool,

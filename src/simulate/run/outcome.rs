@@ -29,7 +29,7 @@ pub struct Outcome {
     /// The monitors whose state never changed, as indices into the history invariants.
     pub unmoved: Vec<usize>,
     /// How often convergence was checked: once, or never if the system was not quiescent after
-    /// faults stopped.
+    /// faults stopped and did not converge from its last state.
     pub asked_to_settle: u64,
     /// Whether the schedules that were sampled for a `recovers` invariant reached their limit
     /// without an answer.

@@ -8,8 +8,11 @@ use crate::simulate::run::Run;
 use crate::simulate::run::agenda::{Delivery, Due};
 use crate::system::calm::Recovery;
 use crate::system::checks::asked_now;
+use crate::system::settle::converges_with_messages;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::Since;
+use crate::verdict::Omission;
+use crate::words::many;
 
 /// When a run checks recovery.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -73,11 +76,27 @@ impl Run<'_> {
         let scenario = self.scenario;
         let is_kept = scenario.links == Links::Set && self.gauge.seen.sent > 0;
         // The check would restart a node without the messages that wait for it.
-        let awaits_restart = scenario.faults.restarts > 0
-            && !self.loses_when_down
+        let awaits_restart = (scenario.delivers_after_restart()
+            || scenario.faults.restarts > 0 && !self.loses_when_down)
             && self.nodes.iter().any(|node| node.waiting > 0);
         scenario.loses_freely()
             || self.awaiting == 0 && self.deferred.is_empty() && !is_kept && !awaits_restart
+    }
+
+    /// Checks `converges` at the end of a run that was never quiescent after faults stopped. A
+    /// replay could not confirm a failure from this state, so that leaves the run unchecked.
+    pub(in crate::simulate) fn check_convergence_at_end(&mut self) {
+        if !self.settling || self.is_over() {
+            return;
+        }
+        let world = self.cluster.world(&self.in_flight());
+        let converges = self.scenario.invariants.iter().all(|it| match &it.scope {
+            Scope::Settles(within, well) if self.only.is_none_or(|only| only == it.name) => {
+                converges_with_messages(self.scenario, &world, *within, &**well)
+            }
+            _ => true,
+        });
+        self.outcome.asked_to_settle += u64::from(converges);
     }
 
     /// Called before a restart. If the budget has crashes but no restarts, the system must also
@@ -89,7 +108,7 @@ impl Run<'_> {
     }
 
     /// Whether a node has crashed permanently.
-    fn stays_down(&self, node: NodeId) -> bool {
+    pub(super) fn stays_down(&self, node: NodeId) -> bool {
         let mut faults = self.plan.faults.iter().zip(&self.active);
         faults
             .any(|(timed, active)| *active && timed.is_permanent() && timed.fault.nodes() == [node])
@@ -156,4 +175,16 @@ impl Run<'_> {
         }
         in_flight
     }
+}
+
+/// Returns the omission if `converges` was neither confirmed nor refuted in `runs` runs.
+pub(in crate::simulate) fn unconverged(scenario: &AnyScenario, runs: u64) -> Option<Omission> {
+    let converges = scenario.invariants.iter().filter(|it| it.kind() == InvariantKind::Converges);
+    let invariant = converges.map(|it| it.name).collect::<Vec<_>>().join("` or `");
+    let why = format!(
+        "{} reached no quiescent state after faults stopped, and did not converge from the last \
+         state; Invariant::recovers needs no quiescence",
+        many(runs, "run")
+    );
+    (runs > 0 && !invariant.is_empty()).then_some(Omission::Recovery { invariant, why })
 }
