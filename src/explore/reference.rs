@@ -154,12 +154,8 @@ impl<'a> Search<'a> for Plain<'a> {
         self.states.len()
     }
 
-    /// A state shares everything with its parent, except one node and about two mailboxes.
     fn bytes(&self) -> usize {
-        let (node, message) = self.scenario.protocol.sizes();
-        let pointers = 2 * self.scenario.nodes * size_of::<usize>();
-        let own = size_of::<AnyNode>() + node + 2 * (message + 64);
-        self.states.len() * (size_of::<Situation>() + size_of::<Parent>() + 24 + pointers + own)
+        self.states.len() * (state_bytes(self.scenario) + size_of::<Parent>())
     }
 
     fn worlds(&self, with_messages: bool, show: &mut Show<'_>) -> Result<(), String> {
@@ -287,4 +283,12 @@ impl Plain<'_> {
         let first = Answer::of(&next.world.nodes[me.index()], panicked, said);
         (first != second).then(|| first.beside(&second))
     }
+}
+
+/// Estimates the size of a stored state. It shares everything with its parent, except one node and
+/// about two mailboxes.
+pub(super) fn state_bytes(scenario: &AnyScenario) -> usize {
+    let (node, message) = scenario.protocol.sizes();
+    let pointers = 2 * scenario.nodes * size_of::<usize>();
+    size_of::<Situation>() + 24 + pointers + size_of::<AnyNode>() + node + 2 * (message + 64)
 }

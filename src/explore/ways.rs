@@ -7,6 +7,7 @@ use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
 use crate::explore::findings::Findings;
+use crate::explore::reference::state_bytes;
 use crate::explore::{Exploration, Found, Limits};
 use crate::lists::inserted;
 use crate::observer::Observer;
@@ -113,10 +114,13 @@ pub(super) fn ways(
             level = passed.states.len();
         }
         let reached = (at, passed.states.len());
+        let bytes = passed.states.len() * state_bytes(scenario) + size_of_val(&passed.before[..]);
         let too_deep = scenario.depth.is_some_and(|depth| findings.depth_of(at) >= depth);
         ended = match too_deep {
             true => Some("the depth bound was reached".to_string()),
-            false => findings.limit(scenario, limits, reached, observer),
+            false => limits
+                .out_of_memory(bytes)
+                .or_else(|| findings.limit(scenario, limits, reached, observer)),
         };
         if ended.is_some() {
             break;
