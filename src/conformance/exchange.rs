@@ -165,8 +165,13 @@ impl Response {
     }
 }
 
-fn stimulus(protocol: &AnyProtocol, act: &AnyAct) -> Option<Stimulus> {
-    let saved = |role, value| fields::saved(protocol, role, value);
+fn stimulus(protocol: &AnyProtocol, act: &AnyAct, exact: &[ValueRole]) -> Option<Stimulus> {
+    let saved = |role, value| {
+        let plain = fields::saved(protocol, role, value);
+        fields::explicit(protocol, role, value, &plain)
+            .filter(|_| exact.contains(&role))
+            .unwrap_or(plain)
+    };
     Some(match act {
         Act::Deliver { from, message } => {
             Stimulus::Receive { from: *from, message: saved(ValueRole::Message, message) }
@@ -182,8 +187,12 @@ fn stimulus(protocol: &AnyProtocol, act: &AnyAct) -> Option<Stimulus> {
 }
 
 /// Returns the stimuli and responses of a run, beginning with each node's start. Stops before a
-/// handler that panics.
-pub(super) fn exchanges(scenario: &AnyScenario, run: &[AnyStep]) -> Result<Vec<TestStep>, String> {
+/// handler that panics. `exact` lists the stimuli that will be deserialized, and so must lose nothing.
+pub(super) fn exchanges(
+    scenario: &AnyScenario,
+    run: &[AnyStep],
+    exact: &[ValueRole],
+) -> Result<Vec<TestStep>, String> {
     let scenario = unwatched(scenario);
     let (protocol, mut out) = (&scenario.protocol, scenario.outbox());
     let described = |node, feed, after: &AnyNode, out: &AnyOutbox| TestStep {
@@ -210,7 +219,8 @@ pub(super) fn exchanges(scenario: &AnyScenario, run: &[AnyStep]) -> Result<Vec<T
         }
         let after = &here.world.nodes[step.node.index()];
         steps.extend(
-            stimulus(protocol, &step.act).map(|feed| described(step.node, feed, after, &out)),
+            stimulus(protocol, &step.act, exact)
+                .map(|feed| described(step.node, feed, after, &out)),
         );
     }
     Ok(steps)
@@ -226,6 +236,6 @@ pub fn log_of<P: Saved>(scenario: &Scenario<P>, run: &[Step<P>]) -> Result<Strin
 }
 
 pub(crate) fn untyped_log_of(scenario: &AnyScenario, run: &[AnyStep]) -> Result<String, String> {
-    let steps = exchanges(scenario, run)?;
+    let steps = exchanges(scenario, run, &[ValueRole::Input])?;
     Ok(steps.iter().map(|step| step.expect.to_log(step.node, &step.feed, step.clock)).collect())
 }

@@ -15,7 +15,7 @@ use super::mistyped::Mistyped;
 use crate::lists::inserted;
 use crate::protocol::{NodeId, Protocol, Summary};
 use crate::shape::{MAX_DEPTH, Shape, folded, unquoted};
-use crate::system::untyped::{AnyProtocol, Value, ValueRole};
+use crate::system::untyped::{AnyProtocol, EXPLICIT, Value, ValueRole};
 
 /// The column limit for displayed values.
 const WIDEST: usize = 160;
@@ -24,6 +24,32 @@ const WIDEST: usize = 160;
 pub(super) fn saved(protocol: &AnyProtocol, role: ValueRole, value: &Value) -> Json {
     let text = protocol.files().write(role, value).ok();
     text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_else(|| printed(value))
+}
+
+/// The note for a comparison of values that plain JSON loses.
+pub(super) const LOSSY: &str = "values are compared as plain JSON, in which `Some(None)` is `None`";
+
+/// Returns a value in the explicit encoding, if its `plain` JSON would be read back as another.
+pub(super) fn explicit(
+    protocol: &AnyProtocol,
+    role: ValueRole,
+    value: &Value,
+    plain: &Json,
+) -> Option<Json> {
+    let text = has_null(plain).then(|| protocol.files().save(role, value))?.ok()?;
+    serde_json::from_str(&text).ok().filter(is_explicit)
+}
+
+pub(super) fn is_explicit(value: &Json) -> bool {
+    value.get(EXPLICIT).is_some()
+}
+
+fn has_null(value: &Json) -> bool {
+    match value {
+        Json::Array(items) => items.iter().any(has_null),
+        Json::Object(fields) => fields.values().any(has_null),
+        _ => value.is_null(),
+    }
 }
 
 /// Converts `Debug` output to JSON: `Elected { term: Term(2) }` becomes `{"elected": {"term": 2}}`.

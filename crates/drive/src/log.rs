@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use splitbrain::conformance::{Response, Stimulus};
 use splitbrain::engine::Occurrence;
+use splitbrain::explicit::Explicit;
 use splitbrain::serde::Serialize;
 use splitbrain::{Effects, NodeId, Protocol, RawNode};
 
@@ -67,7 +68,7 @@ fn lines<P: Protocol<Message: Serialize, Timer: Serialize, Input: Serialize>>(
             Stimulus::Receive { from: *from, message: serde_json::to_value(message)? }
         }
         Occurrence::Timeout(timer) => Stimulus::Timeout(serde_json::to_value(timer)?),
-        Occurrence::Input(input) => Stimulus::Input(serde_json::to_value(input)?),
+        Occurrence::Input(input) => Stimulus::Input(exact_json(input)?),
         Occurrence::Tick => Stimulus::Tick,
         Occurrence::Crash => Stimulus::Crash,
         Occurrence::Restart => Stimulus::Restart,
@@ -75,4 +76,24 @@ fn lines<P: Protocol<Message: Serialize, Timer: Serialize, Input: Serialize>>(
         Occurrence::Wiped => Stimulus::Wipe,
     };
     Ok(Response::of(node, did).to_log(me, &stimulus, node.has_read_clock().then_some(clock)))
+}
+
+/// Returns JSON from which `check-log` reads the same input. Plain JSON loses a `Some` around a
+/// `null`.
+fn exact_json(input: &impl Serialize) -> serde_json::Result<serde_json::Value> {
+    let (plain, explicit) = (serde_json::to_value(input)?, serde_json::to_value(Explicit(input))?);
+    let may_lose = explicit != plain && explicit.to_string().contains("[null]");
+    Ok(if may_lose { serde_json::json!({ "$explicit": explicit }) } else { plain })
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_an_input_that_plain_json_loses_is_explicit() {
+        let json = |input| super::exact_json(&input).expect("JSON").to_string();
+        assert_eq!(
+            [None, Some(Some(1)), Some(None)].map(json),
+            ["null", "1", r#"{"$explicit":[null]}"#]
+        );
+    }
 }

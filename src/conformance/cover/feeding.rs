@@ -1,5 +1,6 @@
 //! Runs generated tests against a real system, and reports where it diverges from the model.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::Serialize;
@@ -8,12 +9,13 @@ use serde_json::Value as Json;
 
 use super::suite::{Suite, Test, TestStep};
 use crate::conformance::exchange::{Response, Stimulus};
-use crate::conformance::fields::{Difference, NodeNames, kind, plain, shown};
+use crate::conformance::fields::{Difference, LOSSY, NodeNames, is_explicit, kind, plain, shown};
 use crate::conformance::pairing::Pairing;
 use crate::lists::SharedSort;
 use crate::protocol::node::{Occurrence, Panicked, asked};
 use crate::protocol::raw::RawNode;
 use crate::protocol::{NodeId, Protocol};
+use crate::system::untyped::decode;
 use crate::verdict::{Evidence, Omission};
 use crate::words::many;
 
@@ -58,8 +60,8 @@ impl<P: Protocol> Handlers<P> {
 }
 
 fn typed<T: DeserializeOwned>(value: &Json) -> Result<T, String> {
-    T::deserialize(value)
-        .map_err(|error| format!("the system cannot read {}: {error}", shown(value)))
+    let typed = if is_explicit(value) { decode(&value.to_string()) } else { T::deserialize(value) };
+    typed.map_err(|error| format!("the system cannot read {}: {error}", shown(value)))
 }
 
 impl<P> System for Handlers<P>
@@ -141,12 +143,17 @@ impl Test {
     /// panics.
     #[inline]
     pub fn replay(&self, system: &mut dyn System) -> Result<usize, Box<Divergence>> {
-        self.compare(system).map(|parts| parts.iter().sum())
+        self.compare(system, &mut BTreeSet::new()).map(|parts| parts.iter().sum())
     }
 
-    /// As [`replay`](Test::replay), but returns the number of compared parts for each step.
+    /// As [`replay`](Test::replay), but returns the number of compared parts for each step. Adds
+    /// the parts that the system does not report to `left_out`.
     #[inline]
-    fn compare(&self, system: &mut dyn System) -> Result<Vec<usize>, Box<Divergence>> {
+    fn compare(
+        &self,
+        system: &mut dyn System,
+        left_out: &mut BTreeSet<&'static str>,
+    ) -> Result<Vec<usize>, Box<Divergence>> {
         let mut compared = Vec::new();
         for (at, step) in self.steps.iter().enumerate() {
             // Hide the expected response, so that the system cannot copy it.
@@ -154,6 +161,11 @@ impl Test {
             let panics = |Panicked(why)| Err(format!("the system panics: {why}"));
             let answer = asked(|| system.step(&blind)).unwrap_or_else(panics);
             let parts = answer.as_ref().map(|it| differences(it, &step.expect)).unwrap_or_default();
+            if let Ok(answer) = &answer
+                && !matches!(step.feed, Stimulus::Crash | Stimulus::Tick)
+            {
+                left_out.extend(unreported(answer, &step.expect));
+            }
             compared.push(parts.len());
             let differences = parts.concat();
             if answer.is_err() || !differences.is_empty() {
@@ -174,7 +186,8 @@ impl Test {
 }
 
 impl Suite {
-    /// Runs each test against a new system. Returns the divergences, sorted by step number.
+    /// Runs each test against a new system. Returns the divergences, sorted by step number, and
+    /// prints what was not compared.
     ///
     /// # Panics
     ///
@@ -183,8 +196,9 @@ impl Suite {
     #[track_caller]
     pub fn replay<S: System>(&self, mut new: impl FnMut(&Test) -> S) -> Vec<Divergence> {
         let (mut found, mut compared) = (Vec::new(), 0);
+        let mut left_out = BTreeSet::new();
         for test in &self.tests {
-            match test.compare(&mut new(test)) {
+            match test.compare(&mut new(test), &mut left_out) {
                 Ok(parts) => {
                     let later =
                         test.steps.iter().zip(parts).filter(|(it, _)| it.feed != Stimulus::Start);
@@ -197,8 +211,25 @@ impl Suite {
             compared + found.len() > 0,
             "nothing was compared: every response after startup was empty, or there are no tests"
         );
+        self.print_notes(left_out);
         found.shared_sort_by_key(|divergence| divergence.step);
         found
+    }
+
+    #[inline]
+    fn print_notes(&self, left_out: BTreeSet<&str>) {
+        let parts = Vec::from_iter(left_out).join(", ");
+        let label = if parts.is_empty() { "" } else { "; it left out: " };
+        eprintln!("note: only the fields that the system reports were compared{label}{parts}");
+        let is_lossy = |step: &TestStep| match &step.feed {
+            Stimulus::Receive { message: it, .. } | Stimulus::Timeout(it) | Stimulus::Input(it) => {
+                is_explicit(it)
+            }
+            _ => false,
+        };
+        if self.tests.iter().flat_map(|test| &test.steps).any(is_lossy) {
+            eprintln!("note: {LOSSY}");
+        }
     }
 
     /// Asserts that a new system passes each test.
@@ -225,12 +256,22 @@ impl Suite {
 /// A message with its receiver, or something else that a response lists.
 type ListItem<'a> = (Option<NodeId>, &'a Json);
 
+/// The names of the parts that [`lists`] returns.
+const LISTS: [&str; 4] = ["sends", "events", "sets", "timers"];
+
+/// Returns the parts in which the model has something, and that the system does not report.
+#[inline]
+fn unreported(system: &Response, model: &Response) -> Vec<&'static str> {
+    let lists = LISTS.into_iter().zip(lists(system).into_iter().zip(lists(model)));
+    let lists = lists
+        .filter_map(|(part, (said, known))| (said.is_none() && !known?.is_empty()).then_some(part));
+    lists.chain((system.state.is_none() && model.state.is_some()).then_some("state")).collect()
+}
+
 /// Returns the differences in each part that both responses have.
 #[inline]
 fn differences(system: &Response, model: &Response) -> Vec<Vec<Difference>> {
-    let lists = ["sends", "events", "sets", "timers"]
-        .into_iter()
-        .zip(lists(system).into_iter().zip(lists(model)));
+    let lists = LISTS.into_iter().zip(lists(system).into_iter().zip(lists(model)));
     let lists = lists.filter_map(|(part, (said, known))| Some(unpaired(part, &said?, &known?)));
     let states = system
         .state

@@ -12,7 +12,7 @@ use crate::lists::SharedSort;
 use crate::protocol::NodeId;
 use crate::scenario::invariant::Violation;
 use crate::shrink::Minimality;
-use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::untyped::{AnyScenario, AnyStep, ValueRole};
 
 /// The value of the `format` field in every test.
 const FORMAT: &str = "splitbrain-test";
@@ -101,7 +101,11 @@ impl Test {
             protocol: protocol
                 .and_then(|it| serde_json::from_str(&it))
                 .map_err(|it| it.to_string())?,
-            steps: exchanges(scenario, run)?,
+            steps: exchanges(
+                scenario,
+                run,
+                &[ValueRole::Message, ValueRole::Timer, ValueRole::Input],
+            )?,
             run: file.text().unwrap_or_default(),
         })
     }

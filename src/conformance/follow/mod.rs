@@ -447,6 +447,15 @@ impl Follower<'_> {
         {
             assumed.push("a crash undoes a logged step only where the run needs that".to_string());
         }
+        if self.lines.kinds.found.keys().any(|(verb, _)| *verb == Verb::Timeout) {
+            assumed.push("any timer delays".to_string());
+        }
+        if self.scenario.nodes > 1
+            && !self.scenario.invariants.is_empty()
+            && witness.broken.is_empty()
+        {
+            assumed.push("invariants need to hold in only one interleaving".to_string());
+        }
         if witness.skips_ticks {
             assumed.push("clocks may jump to their next logged reading".to_string());
         }
@@ -476,6 +485,7 @@ impl Follower<'_> {
                 ));
             }
         }
+        notes.extend(self.views.is_lossy.then(|| super::fields::LOSSY.to_string()));
         let mut of_last_steps = |is_undone: bool, said: &str| {
             let own =
                 moves.iter().filter(|it| it.dies && (it.evidence == Basis::Undone) == is_undone);

@@ -274,7 +274,8 @@ impl Follower<'_> {
                 .ok_or(error)
         });
         let input = input.map_err(|error| crate::counterexample::what_is_wrong(&error))?;
-        match self.view(Verb::Input, &input).fits(&self.lines.reader.names, line) {
+        let fits = self.view(Verb::Input, &input).fits(&self.lines.reader.names, line);
+        match fits || crate::conformance::fields::is_explicit(&line.value) {
             true => Ok(input),
             false => Err(format!("the model reads it as {}", clear(&input))),
         }

@@ -68,6 +68,8 @@ pub(super) struct Views {
     pub(super) kinds: BTreeMap<(Verb, String), String>,
     /// The fields of the model's values that have the name of a logger's field.
     pub(super) shadowed: BTreeSet<EnvelopeField>,
+    /// Whether some value has the same plain JSON as another.
+    pub(super) is_lossy: bool,
 }
 
 impl Views {
@@ -81,10 +83,15 @@ impl Views {
         if let Some(known) = self.known[verb as usize].get(value) {
             return Rc::clone(known);
         }
+        let mut saved = |role| {
+            let json = fields::saved(protocol, role, value);
+            self.is_lossy |= fields::explicit(protocol, role, value, &json).is_some();
+            json
+        };
         let json = match verb {
-            Verb::Receive | Verb::Send => fields::saved(protocol, ValueRole::Message, value),
-            Verb::Timeout => fields::saved(protocol, ValueRole::Timer, value),
-            Verb::Input => fields::saved(protocol, ValueRole::Input, value),
+            Verb::Receive | Verb::Send => saved(ValueRole::Message),
+            Verb::Timeout => saved(ValueRole::Timer),
+            Verb::Input => saved(ValueRole::Input),
             Verb::Event | Verb::Life => fields::printed(value),
         };
         let json = match fields::wrapped(&json) {

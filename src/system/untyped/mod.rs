@@ -24,7 +24,7 @@ mod value;
 
 pub use adapter::Adapter;
 pub(crate) use protocol::{AnyProtocol, ErasedProtocol};
-pub(crate) use saved_values::{Files, Of, ValueRole};
+pub(crate) use saved_values::{EXPLICIT, Files, Of, ValueRole, decode};
 pub(crate) use scenario::{ConvertSteps, typed_steps, untyped_look, untyped_nodes, untyped_steps};
 pub(crate) use value::SavedValue;
 pub use value::{AnyState, Value};

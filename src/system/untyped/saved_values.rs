@@ -62,7 +62,7 @@ fn write<T: Serialize + Data>(value: &Value) -> Result<String> {
 }
 
 /// The name of the only field of a value in the explicit encoding.
-const EXPLICIT: &str = "$explicit";
+pub(crate) const EXPLICIT: &str = "$explicit";
 
 /// Returns the JSON inside a value that has the explicit encoding.
 #[inline]
@@ -72,7 +72,7 @@ fn explicit_part(json: &str) -> Option<&str> {
     fields.get(EXPLICIT).filter(|_| fields.len() == 1).map(|it| it.get())
 }
 
-fn decode<T: DeserializeOwned>(json: &str) -> Result<T> {
+pub(crate) fn decode<T: DeserializeOwned>(json: &str) -> Result<T> {
     match explicit_part(json) {
         Some(json) => Explicit(PhantomData).deserialize(&mut Deserializer::from_str(json)),
         None => from_str(json),
