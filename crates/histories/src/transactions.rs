@@ -389,7 +389,19 @@ impl Transactions {
                 first.line
             )
         });
-        clock.into_iter().chain(changed).chain(is_blind.then(|| blind.to_string())).collect()
+        let is_read = |it: &Operation| matches!(it, Access::Read(..) | Access::ReadList(..));
+        let all = self.listings.iter().zip(&self.transactions);
+        let aborted = all.filter(|(one, _)| one.fate == Fate::Aborted);
+        let unchecked = aborted.flat_map(|(_, one)| &one.accesses).filter(|it| is_read(it)).count();
+        let unchecked = (unchecked > 0).then(|| {
+            format!("the reads of aborted transactions are not checked ({unchecked} here)")
+        });
+        clock
+            .into_iter()
+            .chain(changed)
+            .chain(unchecked)
+            .chain(is_blind.then(|| blind.to_string()))
+            .collect()
     }
 
     /// Returns all transactions.
