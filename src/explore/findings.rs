@@ -132,6 +132,8 @@ pub(super) struct Findings<S> {
     /// The coverage, if it was requested and is available.
     pub(super) coverage: Option<Coverage>,
     pub(super) liveness: LivenessFindings,
+    /// Notes on what a pass does not show.
+    pub(super) untested: Vec<String>,
 }
 
 impl<S> Findings<S> {
@@ -150,6 +152,7 @@ impl<S> Findings<S> {
             unreduced: Vec::new(),
             coverage: None,
             liveness: LivenessFindings::default(),
+            untested: Vec::new(),
         }
     }
 
@@ -169,6 +172,7 @@ impl<S> Findings<S> {
             unreduced: self.unreduced,
             coverage: self.coverage,
             liveness: self.liveness,
+            untested: self.untested,
         }
     }
 
@@ -415,7 +419,10 @@ fn report<'a, S: Search<'a>>(
     let untested = match ended {
         Ended::Exhausted if findings.found.is_empty() => {
             let mut notes = untested(scenario, &findings.unmoved, findings.came_to_rest);
-            notes.append(&mut findings.liveness.untested);
+            notes.append(&mut findings.untested);
+            if recovered.shifts_terms {
+                notes.push("recovery assumes that no distant term is special".to_string());
+            }
             notes
         }
         _ => Vec::new(),

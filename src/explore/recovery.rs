@@ -22,6 +22,8 @@ pub(super) struct Recovered {
     /// What was shown of each `recovers` and `converges` invariant that holds, and under which
     /// assumptions.
     pub(super) shown: Vec<String>,
+    /// Whether a result relies on the declared terms being shiftable.
+    pub(super) shifts_terms: bool,
     /// Why the remaining invariants are undecided.
     pub(super) unknown: Vec<Omission>,
 }
@@ -87,6 +89,7 @@ pub(super) fn recovered<'a>(
         let name = invariant.name;
         match answer {
             RecoveryAnswer::Within(timeouts) => {
+                recovered.shifts_terms |= recovery.parts().terms.are_declared();
                 recovered.within.push((name, timeouts));
                 let (most, cases) = (many(timeouts, "timeout"), rules.cases(scenario));
                 recovered.shown.push(format!("`{name}` within at most {most}{cases}"));

@@ -228,6 +228,7 @@ impl<'a> Search<'a> for TransitionStates<'a> {
     fn closed(mut self, wants_coverage: bool) -> (Findings<AnyStep>, Searched) {
         self.findings.coverage = wants_coverage.then(|| self.differ_by());
         let bytes = self.bytes();
+        self.findings.untested.extend(self.worker.expander.purity_note(self.states()));
         (self.findings, Searched { bytes, ..Searched::plainly() })
     }
 }
@@ -447,7 +448,7 @@ impl TransitionStates<'_> {
             match answer.unwrap_or_else(LivenessAnswer::Unknown) {
                 LivenessAnswer::Holds(untested) => {
                     holding.push(name);
-                    self.findings.liveness.untested.extend(untested);
+                    self.findings.untested.extend(untested);
                 }
                 LivenessAnswer::Violated(start, steps) => {
                     let trace = self.trace_along(start, &steps)?;

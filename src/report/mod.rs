@@ -1,6 +1,7 @@
 //! The results of the engines as plain data, for printing and for JSON.
 
 pub(crate) mod found;
+pub(crate) mod limitations;
 pub(crate) mod recheck;
 mod replayed_file;
 // Shared by the command line and `check-raft`.
@@ -201,7 +202,7 @@ impl ExploreReport {
             quiet: explored.quiet,
             recovers: explored.recovers.iter().map(|(name, most)| (owned(name), *most)).collect(),
             recovery: explored.recovery.clone(),
-            untested: explored.untested.clone(),
+            untested: limitations::explored_notes(scenario, explored),
             waypoints: explored.waypoints.iter().map(|(name, leg)| (owned(name), *leg)).collect(),
             searched: explored.searched.clone(),
             coverage: explored.coverage.clone(),
@@ -332,7 +333,7 @@ impl SimulateReport {
             tally: simulated.tally,
             goals: simulated.goals.iter().map(|(name, runs)| (owned(name), *runs)).collect(),
             marks: simulated.marks.clone(),
-            untested: simulated.untested.clone(),
+            untested: limitations::simulated_notes(scenario, campaign, simulated),
             // A guided run cannot be repeated by its number.
             unserved: simulated
                 .one_unserved

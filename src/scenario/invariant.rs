@@ -107,6 +107,8 @@ pub struct Invariant<P: Protocol> {
     pub(crate) predicate: FunctionId,
     /// Whether states outside the state constraint are exempt.
     pub(crate) only_within_constraint: bool,
+    /// Whether the monitor's type names `LinearizableRequests`, which ignores some responses.
+    pub(crate) ignores_responses: bool,
 }
 
 /// The kind of an [`Invariant`], which corresponds to the constructor that created it.
@@ -171,7 +173,15 @@ pub(crate) type OfObserved<P, T> = dyn Fn(&P, &Observed<'_, P>) -> T + Send + Sy
 impl<P: Protocol> Invariant<P> {
     pub(crate) fn of(name: &'static str, sentence: &'static str, scope: Scope<P>) -> Invariant<P> {
         let predicate = FunctionId::default();
-        Invariant { name, sentence, scope, still: None, predicate, only_within_constraint: false }
+        Invariant {
+            name,
+            sentence,
+            scope,
+            still: None,
+            predicate,
+            only_within_constraint: false,
+            ignores_responses: false,
+        }
     }
 
     /// Records the address of the user's predicate.
@@ -244,11 +254,13 @@ impl<P: Protocol> Invariant<P> {
     /// drops. That does not apply on FIFO links, with
     /// [`timers_wait_for`](crate::Scenario::timers_wait_for), or with
     /// [`lost_only_when_down`](crate::Scenario::lost_only_when_down). In those cases it starts only
-    /// from states in which no running node has a message waiting, deferred or not.
+    /// from states in which no running node has a message waiting, deferred or not. Without drops,
+    /// the same applies to nodes that will restart.
     ///
     /// Nodes that are down restart if the scenario allows restarts. Clients send nothing, but a
     /// perfect failure detector reports. Simulation checks this once per run: when faults stop, or
-    /// else in the first quiescent state after that.
+    /// else in the first quiescent state after that. A run without one must converge from its last
+    /// state, with the messages in flight delivered, or the simulation is inconclusive.
     #[doc(alias = "convergence")]
     pub fn converges(
         name: &'static str,
@@ -317,7 +329,11 @@ impl<P: Protocol> Invariant<P> {
     ) -> Invariant<P> {
         compile_linearizability_search();
         let monitor = Projection { monitor, project };
-        Invariant::of(name, sentence, Scope::History(Box::new(monitor)))
+        let ignores_responses = std::any::type_name::<M>().contains("LinearizableRequests<");
+        Invariant {
+            ignores_responses,
+            ..Invariant::of(name, sentence, Scope::History(Box::new(monitor)))
+        }
     }
 
     /// Lifts the invariant to a protocol that [embeds](Embeds) this one. It sees only the inner
@@ -356,8 +372,18 @@ impl<P: Protocol> Invariant<P> {
             Scope::Temporal(inner) => Scope::Temporal(Arc::new(InnerLiveness::<O, P>::new(inner))),
             Scope::History(monitor) => Scope::History(Box::new(Through { monitor, inner })),
         };
-        let Invariant { name, sentence, predicate, only_within_constraint, .. } = self;
-        Invariant { name, sentence, scope, still: None, predicate, only_within_constraint }
+        let Invariant {
+            name, sentence, predicate, only_within_constraint, ignores_responses, ..
+        } = self;
+        Invariant {
+            name,
+            sentence,
+            scope,
+            still: None,
+            predicate,
+            only_within_constraint,
+            ignores_responses,
+        }
     }
 
     /// Whether the check receives the messages in flight.

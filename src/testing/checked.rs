@@ -8,6 +8,7 @@ use crate::explain::Story;
 use crate::explore::{Limits, explore};
 use crate::protocol::{Protocol, Saved};
 use crate::report::found::{of_failure, of_found};
+use crate::report::limitations::{blocked_timers, explored_notes, simulated_notes};
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
 use crate::shrink::Effort;
@@ -145,11 +146,13 @@ fn explored(scenario: &AnyScenario, time: Duration) -> Result<Checked, String> {
         ..Covered::default()
     };
     let mut caveats = safety_only(scenario, CheckedBy::Exploration);
+    caveats.extend(blocked_timers(scenario));
     if explored.cuts_behaviours() {
         let bounded = |name| format!("`{name}` holds only for the behaviours within the bounds");
         caveats.extend(scenario.temporal_names(None).into_iter().map(bounded));
     }
-    let (verdict, untested) = (explored_verdict(scenario, &explored), explored.untested);
+    let (verdict, untested) =
+        (explored_verdict(scenario, &explored), explored_notes(scenario, &explored));
     let (system, scenario) = (scenario.headline(), scenario.clone());
     Ok(Checked { verdict, covered, counterexample, scenario, system, untested, caveats })
 }
@@ -170,7 +173,10 @@ fn simulated(
     let counterexample = found.map(|found| (found.scenario, found.file));
     let Tally { steps, requests, .. } = simulated.tally;
     let covered = Covered { runs: simulated.runs, steps, requests, ..Covered::default() };
-    let (verdict, untested) = (simulated_verdict(scenario, &simulated), simulated.untested);
+    let verdict = simulated_verdict(scenario, &simulated);
+    let mut untested = simulated_notes(scenario, &campaign, &simulated);
+    // What the runs did not exercise is irrelevant next to a counterexample.
+    untested.retain(|_| counterexample.is_none());
     let mut system = scenario.storm_in_words(&simulated.tally);
     if watch.gave_up {
         system.push_str(
@@ -225,8 +231,9 @@ impl<P: Saved> Checked<P> {
     /// The protocol's assumptions and notes on what may not have been exercised are printed, but do
     /// not fail the test.
     ///
-    /// If a bound cut behaviours off from a temporal property, or a refinement was checked for
-    /// safety only, one line says so even without `--nocapture`.
+    /// If a bound cut behaviours off from a temporal property, a refinement was checked for safety
+    /// only, or a timer may wait forever for a crashed node, one line says so even without
+    /// `--nocapture`.
     ///
     /// # Panics
     /// If the verdict is violated, inconclusive or vacuous. For a violation, the message shows the
@@ -250,7 +257,9 @@ impl<P: Saved> Checked<P> {
             return;
         }
         match &self.counterexample {
-            Some(_) => panic!("{}\nscenario {}", self.failure_in_words(), self.system),
+            Some(_) => {
+                panic!("{}{}\nscenario {}", self.failure_in_words(), self.notes(), self.system)
+            }
             None => panic!("{}\nscenario {}", self.verdict_with_notes(), self.system),
         }
     }
@@ -289,8 +298,11 @@ impl<P: Saved> Checked<P> {
     }
 
     fn verdict_with_notes(&self) -> String {
-        let notes = self.untested.iter().map(|note| format!("\nnote: {note}"));
-        std::iter::once(self.verdict.to_string()).chain(notes).collect()
+        format!("{}{}", self.verdict, self.notes())
+    }
+
+    fn notes(&self) -> String {
+        self.untested.iter().map(|note| format!("\nnote: {note}")).collect()
     }
 
     /// Returns the failure message for the violation, and saves the counterexample.

@@ -33,6 +33,8 @@ mod liars;
 #[cfg(thorough)]
 mod like_tlc;
 #[cfg(thorough)]
+mod limitations;
+#[cfg(thorough)]
 mod liveness_bounds;
 #[cfg(thorough)]
 mod measures;

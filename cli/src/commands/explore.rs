@@ -113,6 +113,12 @@ pub(super) fn answer(
     advice::adapt(&mut report.verdict);
     let has_resumed = watch.has_resumed();
     drop(watch);
+    if has_resumed && report.verdict.holds() {
+        session.remark(
+            "note: the checkpoint's states are not checked again; start over if a predicate reads \
+             a global or a file that has changed",
+        );
+    }
     // A limit may have ended the search while it was reading its checkpoint.
     let has_searched = report.transitions > 0;
     if !has_resumed

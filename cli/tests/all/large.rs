@@ -232,3 +232,11 @@ fn a_resumed_search_stops_before_its_tables_outgrow_the_memory_limit() {
     let out = String::from_utf8_lossy(&ran.stdout);
     assert!(ran.status.code() == Some(3) && out.contains("out of memory"), "{out}");
 }
+
+#[test]
+fn a_resumed_search_says_what_it_assumes() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let search = "explore toy --checkpoint DIR/saved --checkpoint-every 1ms --no-progress";
+    let is_noted = || super::toy_in(folder.path(), search).2.contains("are not checked again");
+    assert_eq!([is_noted(), is_noted()], [false, true]);
+}

@@ -214,8 +214,6 @@ pub(super) struct LivenessFindings {
     /// The properties without an answer, each with the reason.
     pub(super) unknown: Vec<(&'static str, String)>,
     pub(super) unreached: Vec<String>,
-    /// Notes on formulas that hold vacuously.
-    pub(super) untested: Vec<String>,
     /// The end of the verdict's description of what was covered.
     pub(super) covered: String,
 }

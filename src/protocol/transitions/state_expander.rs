@@ -24,6 +24,8 @@ pub trait StateExpander {
     /// Computes the successors of a stored state and returns their number, or `None` if `next` is
     /// not pure.
     fn expand(&mut self, stored: &StoredStates, state: usize) -> Option<usize>;
+    /// Returns a note if a search of this many states checks purity in only some of them.
+    fn purity_note(&self, states: usize) -> Option<String>;
     /// Returns the place of a successor, if it is stored.
     fn place_of(&self, stored: &StoredStates, successor: usize) -> Option<u32>;
     /// Returns the [`Transitions::State`] that was expanded last.
@@ -127,6 +129,13 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
         stored.prefetch(self.successors.iter().map(|(_, draft)| draft.hash));
         let repeats = state < ALWAYS_REPEATED || state.is_multiple_of(T::STORAGE.repeats_every);
         (!repeats || self.is_repeatable()).then_some(self.successors.len())
+    }
+
+    fn purity_note(&self, states: usize) -> Option<String> {
+        let every = T::STORAGE.repeats_every;
+        (every > 1 && states > ALWAYS_REPEATED).then(|| {
+            format!("determinism was checked in {ALWAYS_REPEATED} states, then in one in {every}")
+        })
     }
 
     fn place_of(&self, stored: &StoredStates, successor: usize) -> Option<u32> {

@@ -7,6 +7,7 @@ use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Omission;
+use crate::words::many;
 
 impl Storms {
     /// Returns the enabled kinds of fault that have something to act on in this cluster.
@@ -109,4 +110,34 @@ pub(in crate::simulate) fn not_injected(scenario: &AnyScenario, plans: &Plans) -
         Plans::Given(plan) => plan.left_out(scenario),
     };
     fault.map(Omission::FaultNotInjected)
+}
+
+/// Returns notes on the faults that are enabled, but limited or without effect.
+pub(crate) fn fault_notes(scenario: &AnyScenario, plans: &Plans) -> Vec<String> {
+    let mut notes = Vec::new();
+    if let Plans::Given(plan) = plans {
+        if plan.network.is_some() && (plan.loss > 0 || plan.duplication > 0) {
+            notes.push("the plan's `network` replaces its `loss` and `duplication`".to_string());
+        }
+    } else if let Ok(storms) = Storms::of(scenario).under(plans, scenario) {
+        let (asked, can) = (storms.kinds, storms.injectable());
+        let missing = FaultKinds {
+            partitions: asked.partitions && !can.partitions,
+            pauses: asked.pauses && !can.pauses,
+            crashes: asked.crashes && !can.crashes,
+            clocks: asked.clocks && !can.clocks,
+            ..FaultKinds::NONE
+        };
+        if scenario.names_kinds() && missing != FaultKinds::NONE {
+            notes.push(format!("no node is eligible for {}", missing.in_words()));
+        }
+        let kept = storms.keeps.of(storms.nodes);
+        if kept > 0 {
+            notes.push(format!("faults leave at least {} available", many(kept, "node")));
+        }
+    }
+    if scenario.clocks.of.len() > 1 {
+        notes.push(format!("clocks stay at most {} apart", many(scenario.clocks.apart, "tick")));
+    }
+    notes
 }

@@ -74,6 +74,11 @@ impl TermTables {
         self.zero == ZeroTerm::Misjudged || self.merging == Merging::Misjudged
     }
 
+    /// Whether some node that was seen has terms.
+    pub(crate) fn are_declared(&self) -> bool {
+        self.of_nodes.iter().flatten().any(|terms| !terms.is_empty())
+    }
+
     pub(super) fn assumptions(&self) -> TermAssumptions {
         TermAssumptions(self.zero, self.merging)
     }
@@ -140,7 +145,7 @@ impl TermTables {
 
     /// Returns what may have kept the search from recognising a loop, to be appended to a reason.
     pub(super) fn advice(&self) -> &'static str {
-        let shows_terms = self.of_nodes.iter().flatten().any(|terms| !terms.is_empty());
+        let shows_terms = self.are_declared();
         match self.zero {
             _ if self.merging == Merging::Off => {
                 "; states with higher terms were not merged, because a handler creates a term that \

@@ -1,0 +1,74 @@
+//! The notes that are printed with a verdict: the engine's own, and what the check leaves out by
+//! design.
+
+use crate::explore::Exploration;
+use crate::protocol::Protocol;
+use crate::scenario::budget::Faults;
+use crate::scenario::invariant::InvariantKind;
+use crate::simulate::plan::injectable::fault_notes;
+use crate::simulate::{Campaign, Simulation};
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+
+/// Returns the notes of an exploration.
+pub(crate) fn explored_notes(scenario: &AnyScenario, explored: &Exploration) -> Vec<String> {
+    let mut notes = explored.untested.clone();
+    if explored.verdict.holds() {
+        notes.extend(scenario_notes(scenario));
+    }
+    // Ignoring delays only adds schedules, so it qualifies a counterexample and not a pass.
+    let protocol = &scenario.protocol;
+    let is_timeout = |step: &AnyStep| matches!(&step.act, AnyAct::Timeout(timer) if scenario.lie_in(timer).is_none());
+    // A protocol that says what a search leaves out has its own model of time.
+    if protocol.as_transitions().is_none()
+        && protocol.leaves_out().is_none()
+        && explored.found.iter().flat_map(|found| &found.trace).any(is_timeout)
+    {
+        notes.push("exploration ignores timer delays, so a timeout may come early".to_string());
+    }
+    notes
+}
+
+/// Returns the notes of a simulation.
+pub(crate) fn simulated_notes(
+    scenario: &AnyScenario,
+    campaign: &Campaign,
+    simulated: &Simulation,
+) -> Vec<String> {
+    let mut notes = simulated.untested.clone();
+    if simulated.verdict.holds() {
+        notes.extend(scenario_notes(scenario));
+        notes.extend(fault_notes(scenario, &campaign.plans));
+        notes.extend((!campaign.twice).then(|| "determinism is not checked".to_string()));
+    }
+    notes
+}
+
+/// Returns a note if a timing assumption may hide what a timeout does after a permanent crash.
+pub(crate) fn blocked_timers(scenario: &AnyScenario) -> Option<String> {
+    let note = "a message to a node that stays down holds back the timers that wait for it; allow \
+                drops to check those timeouts";
+    let stays_in_flight =
+        matches!(scenario.faults, Faults { crashes: 1.., restarts: 0, drops: 0, .. });
+    (stays_in_flight && !scenario.patience.is_empty()).then(|| note.to_string())
+}
+
+/// Returns the notes on a pass that apply to both engines.
+fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
+    let mut notes = Vec::from_iter(blocked_timers(scenario));
+    let recovers = scenario.has_invariant(InvariantKind::Recovers)
+        || scenario.has_invariant(InvariantKind::Converges);
+    if recovers {
+        notes.push("recovery assumes a timely network, and stability is not checked".to_string());
+    }
+    if (recovers || scenario.storm.progress.is_some())
+        && scenario.node_ids().any(|node| scenario.is_liar(node))
+    {
+        notes.push("liveness is checked only after Byzantine nodes fall silent".to_string());
+    }
+    for invariant in scenario.invariants.iter().filter(|it| it.ignores_responses) {
+        let name = invariant.name;
+        notes
+            .push(format!("`{name}` ignores repeated responses, and those to superseded requests"));
+    }
+    notes
+}

@@ -1,0 +1,290 @@
+//! What a check leaves out either changes its verdict or is printed with it.
+
+use splitbrain::conformance::{Handlers, Log, Response, System, TestStep, log_of};
+use splitbrain::engine::Undisturbed;
+use splitbrain::explore::{Limits, ways};
+use splitbrain::invariants::{Counter, LinearizableRequests};
+use splitbrain::report::{ExploreReport, SimulateReport};
+use splitbrain::settings::Clocks;
+use splitbrain::simulate::{
+    Campaign, Fault, FaultKinds, Keeps, Plan, Plans, Storm, TimedFault, run, simulate,
+};
+use splitbrain::*;
+
+use super::ring::{assert_contains, failure, search};
+
+type Payload = Option<Option<u8>>;
+
+/// n0 sends n1 a message at each input and at its first timeout, and gives up at its second.
+#[data(Saved)]
+struct Sender {
+    /// Whether each message is sent back, so that one is always in flight.
+    echoes: bool,
+}
+
+impl Protocol for Sender {
+    /// Whether n0 has given up, or n1 has received `Some(None)`.
+    type State = bool;
+    type Message = Payload;
+    type Timer = bool;
+    type Input = Payload;
+    type Event = Nothing;
+    fn start(&self, out: &mut Outbox<Self>) -> bool {
+        if out.me() == NodeId(0) {
+            out.set_timer(false, 10.ms());
+        }
+        false
+    }
+    fn on_timeout(&self, gave_up: &mut bool, is_second: bool, out: &mut Outbox<Self>) {
+        *gave_up = is_second;
+        if !is_second {
+            out.send(NodeId(1), Some(None));
+            out.set_timer(true, 1.s());
+        }
+    }
+    fn on_input(&self, _: &mut bool, payload: Payload, out: &mut Outbox<Self>) {
+        out.send(NodeId(1), payload);
+    }
+    fn on_message(&self, has: &mut bool, from: NodeId, payload: Payload, out: &mut Outbox<Self>) {
+        *has |= payload.is_some();
+        if self.echoes {
+            out.send(from, None);
+        }
+    }
+    fn restart(&self, has: &bool, _: &mut Outbox<Self>) -> bool {
+        *has
+    }
+}
+
+fn sender() -> Scenario<Sender> {
+    Scenario::new("sender", Sender { echoes: false }, 2).may_crash([NodeId(1)]).goal(Goal::nodes(
+        "arrived",
+        "It arrives.",
+        |_, nodes| nodes[1].state,
+    ))
+}
+
+fn has_arrived(_: &Sender, nodes: &Nodes<Sender>) -> Held {
+    if nodes[1].state { Ok(()) } else { broken("n1 has nothing") }
+}
+
+fn never_arrives() -> Invariant<Sender> {
+    Invariant::nodes("never", "It never arrives.", |_, nodes| {
+        if nodes[1].state { broken("it has arrived") } else { Ok(()) }
+    })
+}
+
+fn converging(well: fn(&Sender, &Nodes<Sender>) -> Held) -> Scenario<Sender> {
+    sender().links(Links::Fifo).invariant(Invariant::converges("it", "It does.", 3.s(), well))
+}
+
+fn explored_notes<P: Saved>(scenario: &Scenario<P>) -> String {
+    let explored = search(scenario, Limits::default());
+    ExploreReport::of(scenario, &explored, &mut Undisturbed).untested.join("\n")
+}
+
+fn simulated(scenario: &Scenario<Sender>, campaign: &Campaign) -> SimulateReport {
+    let simulated = simulate(scenario, campaign, &mut Undisturbed).expect("a valid scenario");
+    SimulateReport::of(scenario, campaign, &simulated, None, &mut Undisturbed)
+}
+
+fn simulated_notes(scenario: &Scenario<Sender>) -> String {
+    simulated(scenario, &Campaign::new(20, 1)).untested.join("\n")
+}
+
+fn with_plan(plan: Plan) -> Campaign {
+    Campaign { plans: Plans::Given(Box::new(plan)), ..Campaign::new(2, 1) }
+}
+
+#[test]
+fn convergence_loses_a_message_to_a_node_that_is_down_only_with_drops() {
+    for (drops, plain) in [(0, false), (0, true), (1, false), (1, true)] {
+        let faults = Faults { crashes: 1, restarts: 1, drops, ..Faults::NONE };
+        let scenario = converging(has_arrived).faults(faults);
+        let verdict = search(&scenario, Limits { plain, ..Limits::default() }).verdict;
+        assert_eq!(u16::from(verdict.exit_code()), drops, "{verdict}");
+    }
+}
+
+#[test]
+fn convergence_is_checked_in_a_run_that_is_never_quiescent() {
+    let verdict = |mut scenario: Scenario<Sender>| {
+        scenario.protocol.echoes = true;
+        simulated(&scenario, &with_plan(Plan::calm(100.ms()))).verdict
+    };
+    let gives_up = converging(|_, nodes| if nodes[0].state { Ok(()) } else { broken("it waits") });
+    assert_contains(verdict(gives_up), "holds");
+    assert_contains(
+        verdict(converging(|_, _| broken("never"))),
+        "inconclusive: recovery is undecided: `it`: 2 runs reached no quiescent state",
+    );
+}
+
+fn waiting() -> Scenario<Sender> {
+    sender().timers_wait_for("timers wait", |_| true, |_, _| true)
+}
+
+#[test]
+fn a_message_to_a_permanently_crashed_node_does_not_stall_a_run() {
+    let gives_up = Goal::<Sender>::nodes("gives-up", "n0 gives up.", |_, nodes| nodes[0].state);
+    let scenario = waiting().storm(Storm::default().progress(gives_up));
+    let plan = Plan::calm(2.s()).fault(1.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
+    assert_eq!(run(&scenario, &plan, 1).violation, None);
+}
+
+#[test]
+fn a_timer_that_may_wait_for_a_permanently_crashed_node_is_noted() {
+    let notes =
+        |drops| explored_notes(&waiting().faults(Faults { crashes: 1, drops, ..Faults::NONE }));
+    assert_contains(notes(0), "a node that stays down");
+    assert!(!notes(1).contains("stays down"));
+}
+
+#[test]
+fn faults_that_are_left_out_or_limited_are_noted() {
+    let all = || Storm::default().fault_kinds(FaultKinds::ALL);
+    assert_contains(simulated_notes(&sender().storm(all())), "no node is eligible for clock");
+    let clocks = Clocks { of: vec![NodeId(0), NodeId(1)], until: 2, apart: 1, tick: 1.s() };
+    let notes = simulated_notes(&sender().storm(all()).clocks(clocks));
+    assert!(notes.contains("at most 1 tick apart") && !notes.contains("eligible"), "{notes}");
+    let keeps = sender().storm(Storm::default().keeps(Keeps::AtLeast(1)));
+    assert_contains(simulated_notes(&keeps), "at least 1 node available");
+    let plan = Plan::from_toml("stormy = \"1s\"\nloss = 900000\nnetwork = \"local\"");
+    let notes = simulated(&sender(), &with_plan(plan.expect("a plan"))).untested;
+    assert_contains(notes.join("\n"), "`network` replaces");
+}
+
+#[test]
+fn the_limits_of_a_recovery_check_are_noted() {
+    let recovers = Invariant::recovers("arrives", "It arrives.", Calm::default(), has_arrived);
+    let mut scenario = sender().invariant(recovers);
+    assert_contains(explored_notes(&scenario), "stability is not checked");
+    assert_contains(simulated_notes(&scenario), "stability is not checked");
+    assert!(!explored_notes(&scenario).contains("Byzantine"));
+    scenario.nodes = 3;
+    let byzantine = scenario.with_liars([(NodeId(2), vec![None])]);
+    assert_contains(explored_notes(&byzantine), "Byzantine nodes fall silent");
+}
+
+#[data(Saved)]
+struct FixedTerm;
+
+impl Protocol for FixedTerm {
+    type State = u32;
+    type Message = Nothing;
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+    fn start(&self, out: &mut Outbox<Self>) -> u32 {
+        out.set_timer((), 1.s());
+        1
+    }
+    fn on_message(&self, _: &mut u32, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+    fn on_timeout(&self, _: &mut u32, (): (), _: &mut Outbox<Self>) {}
+    fn terms_in_state(&self, term: &mut u32, terms: &mut Terms<'_>) {
+        terms.current(term);
+    }
+}
+
+#[test]
+fn the_assumption_about_declared_terms_is_noted() {
+    let fires =
+        Invariant::<FixedTerm>::recovers("fires", "It fires.", Calm::default(), |_, nodes| {
+            if nodes[0].has_set(&()) { broken("it is set") } else { Ok(()) }
+        });
+    let scenario = Scenario::new("term", FixedTerm, 1).invariant(fires);
+    assert_contains(explored_notes(&scenario), "no distant term");
+}
+
+#[data(Saved)]
+struct CountsTo(u32);
+
+impl Transitions for CountsTo {
+    type State = u32;
+    type Action = ();
+    const STORAGE: StateStorage<u32> = StateStorage::COMPACT;
+    fn first(&self) -> Vec<u32> {
+        vec![0]
+    }
+    fn next(&self, count: &u32, enabled: &mut Enabled<'_, Self>) {
+        if *count < self.0 {
+            enabled.add((), |count| *count += 1);
+        }
+    }
+}
+
+#[test]
+fn a_partial_check_of_determinism_is_noted() {
+    let counts =
+        |last| Scenario::of("counts", CountsTo(last)).sometimes("one", "One.", |_, it| *it == 1);
+    assert_contains(explored_notes(&counts(10_001)), "one in 64");
+    assert!(!explored_notes(&counts(9)).contains("determinism"));
+    assert_contains(simulated_notes(&sender()), "determinism is not checked");
+    let twice = simulated(&sender(), &Campaign { twice: true, ..Campaign::new(2, 1) });
+    assert!(!twice.untested.concat().contains("determinism"));
+}
+
+#[test]
+fn the_responses_that_a_monitor_ignores_are_noted() {
+    let monitor = vec![LinearizableRequests::<Counter>::default()];
+    let scenario =
+        sender().invariant(Invariant::history("linear", "It is.", monitor, |_, _| Ok(())));
+    assert_contains(explored_notes(&scenario), "`linear` ignores repeated responses");
+}
+
+#[test]
+fn an_explored_counterexample_with_a_timeout_says_that_delays_are_ignored() {
+    let scenario = sender().invariant(never_arrives());
+    assert_contains(explored_notes(&scenario), "ignores timer delays");
+    assert_contains(failure(|| scenario.explore().assert_holds()), "ignores timer delays");
+    assert!(!explored_notes(&sender()).contains("timer delays"));
+}
+
+#[test]
+fn the_search_for_distinct_counterexamples_obeys_the_memory_limit() {
+    let scenario = sender().invariant(never_arrives());
+    let found = |bytes| {
+        let limits = Limits { bytes, ..Limits::default() };
+        ways(&scenario, "never", 1, &limits, &mut Undisturbed).expect("a valid scenario").len()
+    };
+    assert_eq!((found(None), found(Some(1))), (1, 0));
+}
+
+#[test]
+fn generated_tests_feed_a_nested_option() {
+    let scenario = sender().client([(To::Node(NodeId(0)), Some(None))]);
+    scenario.cover().suite.assert_passes(|_| Handlers::new(scenario.protocol.clone(), 2));
+}
+
+#[test]
+fn a_log_with_a_nested_option_conforms_and_says_what_was_not_compared() {
+    let steps = [
+        Step::new(NodeId(0), Act::Input { client: ClientId(0), input: Some(None) }),
+        Step::new(NodeId(1), Act::Deliver { from: NodeId(0), message: Some(None) }),
+        Step::new(NodeId(0), Act::Timeout(false)),
+    ];
+    let scenario = sender().invariant(Invariant::nodes("any", "Any.", |_, _| Ok(())));
+    let log = |length| log_of(&scenario, &steps[..length]).expect("a run");
+    let follow = |log: String| scenario.follow(&Log::new("log", log).always("all"));
+    follow(log(2)).assert_fits();
+    follow(log(2).replace(r#"{"$explicit":[null]}"#, "null")).assert_does_not_fit();
+    for part in ["`Some(None)`", "timer delays", "one interleaving"] {
+        assert_contains(follow(log(3)), part);
+    }
+}
+
+#[test]
+fn generated_tests_print_what_was_not_compared() {
+    const INNER: &str = "SPLITBRAIN_TEST_INNER";
+    if std::env::var_os(INNER).is_some() {
+        return sender().cover().suite.assert_passes(|_| {
+            let mut nodes = Handlers::new(Sender { echoes: false }, 2);
+            move |step: &TestStep| Ok(Response { state: None, events: None, ..nodes.step(step)? })
+        });
+    }
+    let mut test = std::process::Command::new(std::env::current_exe().expect("this program"));
+    let output = test.args(["generated_tests_print_what", "--nocapture"]).env(INNER, "1").output();
+    let printed = String::from_utf8(output.expect("it runs").stderr).expect("text");
+    assert_contains(&printed, "it left out: state\n");
+    assert_contains(&printed, "`Some(None)`");
+}
