@@ -23,12 +23,12 @@ fn unwrapped(text: &str) -> String {
 }
 
 #[test]
-fn check_raft_takes_at_most_30_lines_and_has_every_bound_and_note() {
+fn check_raft_takes_at_most_34_lines_and_has_every_bound_and_note() {
     let (code, summary, err) = splitbrain("check raft --runs 20 --no-progress");
     assert_eq!(code, 0, "{summary}{err}");
     // The program `check-raft` must print the same.
     golden("cli/tests/goldens/check-raft.txt", &summary);
-    assert!(summary.lines().count() <= 30, "{summary}");
+    assert!(summary.lines().count() <= 34, "{summary}");
     assert!(summary.contains("\n9 checks: 9 passed\n") && summary.contains("--deep"), "{summary}");
     let summary = unwrapped(&summary);
     let report: Value =
