@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::observer::{Observer, Progress};
-use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, Violation};
+use crate::scenario::invariant::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::kinds::Kinds;
 use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::{BATCH, Campaign, Failure, Simulation, Source, Until, run_batch};
@@ -179,17 +179,6 @@ impl CampaignTotals {
                 results.at_boundary,
                 words::many(results.runs, "run"),
                 boundary.sentence
-            ));
-        }
-        let converges = scenario.invariants.iter().find(|it| it.kind() == InvariantKind::Converges);
-        if let Some(converges) = converges
-            && (1..results.runs - results.failures).contains(&results.asked_to_settle)
-        {
-            untested.push(format!(
-                "`{}` was checked in {} of {}; the others were not quiescent after faults stopped",
-                converges.name,
-                results.asked_to_settle,
-                words::many(results.runs, "run")
             ));
         }
         // Tolerate a few such runs: severe faults can leave no majority for a long time.

@@ -41,6 +41,7 @@ use crate::simulate::plan::strategy::Storms;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
+use crate::simulate::run::recovery_check::{RecoveryCheck, unconverged};
 use crate::system::refinement::{CheckedBy, qualify_refinements};
 use crate::system::replay::{Replay, follow_all, replay, unwatched};
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
@@ -586,6 +587,12 @@ impl CampaignTotals {
                 why.push_str("; or a run left the state constraint before it could be checked");
             }
             omitted.push(Omission::Recovery { invariant, why });
+        } else if results.cut_short == 0
+            && RecoveryCheck::of(scenario, campaign.only.as_deref()) == RecoveryCheck::Due
+        {
+            let unchecked =
+                (results.runs - results.failures).saturating_sub(results.asked_to_settle);
+            omitted.extend(unconverged(scenario, unchecked));
         }
         for invariant in &scenario.invariants {
             if is_asked(invariant.name) && invariant.kind() == InvariantKind::Temporal {
