@@ -183,8 +183,13 @@ pub(super) fn answer(
     resources: &ResourceLimits,
     saving: &Saving,
 ) -> Result<(Answer, Summary), Problem> {
+    let has_saved_runs =
+        campaign.from.is_some() || long.campaign.as_ref().is_some_and(|it| it.exists());
     let (mut report, mut unsaved) =
         made(session, (model, request), campaign, effort, long, resources)?;
+    if has_saved_runs && report.verdict.holds() {
+        session.remark("note: the saved runs are assumed to be of the same code");
+    }
     advice::adapt(&mut report.verdict);
     let what = request.bug.as_deref().unwrap_or(&request.scenario);
     let mut saved: Vec<Option<String>> = Vec::new();

@@ -5,7 +5,11 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::toy_in as answer;
+use super::{Answer, as_uninterrupted, toy_in};
+
+fn answer(folder: &Path, arguments: &str) -> Answer {
+    as_uninterrupted(toy_in(folder, arguments))
+}
 
 fn in_json(folder: &Path, arguments: &str) -> Value {
     let (_, out, err) = answer(folder, &format!("{arguments} --json"));
@@ -281,7 +285,7 @@ fn campaign_files_of_the_first_release_still_open() {
         std::fs::write(folder.path().join(name), &campaign_file).expect("a copy");
         let path = folder.path().join(name);
         let arguments = format!("{command} {} --details --no-save --no-progress", path.display());
-        let (answered, out, err) = super::splitbrain(&arguments);
+        let (answered, out, err) = as_uninterrupted(super::splitbrain(&arguments));
         assert_eq!((answered, err.as_str()), (code, ""), "{asked}: {out}");
         let campaign_file: Value = serde_json::from_str(&campaign_file).expect("JSON");
         let digest = campaign_file["books"]["digest"].as_str().expect("its fingerprint");
@@ -292,4 +296,16 @@ fn campaign_files_of_the_first_release_still_open() {
             "{asked}: {out}"
         );
     }
+}
+
+#[test]
+fn a_resumed_or_merged_campaign_says_what_it_assumes() {
+    let folder = folder();
+    let is_noted = |flags: &str| {
+        let (_, _, err) = toy_in(folder.path(), &format!("simulate toy --runs 20 {flags}"));
+        err.contains("assumed to be of the same code")
+    };
+    let (whole, shard) = ("--campaign DIR/all.json", "--shard 1/1 --campaign DIR/1.json");
+    let noted = [whole, whole, shard, "--merge DIR/1.json"].map(is_noted);
+    assert_eq!(noted, [false, true, false, true]);
 }

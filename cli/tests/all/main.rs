@@ -76,6 +76,11 @@ fn toy_in(folder: &Path, arguments: &str) -> Answer {
     answer_in(folder, "toy", &Catalog::new().with(model::LockModel), arguments)
 }
 
+/// Removes the one line by which a resumed or merged campaign differs from an uninterrupted one.
+fn as_uninterrupted((code, out, err): Answer) -> Answer {
+    (code, out, err.replace("note: the saved runs are assumed to be of the same code\n", ""))
+}
+
 /// Runs the binary in the repository's root.
 fn splitbrain(arguments: &str) -> Answer {
     let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));

@@ -79,7 +79,7 @@ fn an_unfinished_shard_cannot_be_merged_but_resumes() {
     assert_eq!(simulate(folder, &format!("{shard} --memory 1")).0, 3);
     assert_refused(folder, merge, "shard 1/1 (DIR/1) has finished 32 of 40 runs");
     assert_eq!(simulate(folder, shard).0, 0);
-    assert_eq!(simulate(folder, merge), simulate(folder, "toy --runs 40"));
+    assert_eq!(super::as_uninterrupted(simulate(folder, merge)), simulate(folder, "toy --runs 40"));
 }
 
 #[test]
