@@ -141,10 +141,10 @@ fn presets_and_plan_files_choose_the_faults() {
 }
 
 #[test]
-fn a_guided_campaign_mutates_plans_and_measures_its_clients() {
+fn a_guided_campaign_keeps_a_corpus_and_measures_its_clients() {
     let campaign = Campaign { guided: Some(Guidance::default()), ..Campaign::new(100, 1) };
     let report = simulate(None, campaign, &mut Undisturbed);
-    assert!(report.guided.is_some_and(|guided| guided.mutated > 0 && !guided.corpus.is_empty()));
+    assert!(report.guided.is_some_and(|guided| guided.blind == 100 && !guided.corpus.is_empty()));
     assert!(report.measured.is_some());
 }
 

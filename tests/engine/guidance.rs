@@ -1,6 +1,4 @@
-//! Guided campaigns, tested on a ladder that only a quick series of crashes can climb.
-
-use std::collections::BTreeSet;
+//! Campaigns with a corpus, tested on a ladder that only a quick series of crashes can climb.
 
 use serde::{Deserialize, Serialize};
 use splitbrain::engine::Undisturbed;
@@ -104,33 +102,22 @@ fn a_guided_campaign_is_the_same_for_any_number_of_threads() {
 }
 
 #[test]
-fn the_report_says_where_each_plan_came_from() {
+fn guidance_does_not_change_the_runs() {
     let scenario = ladders(Rung::Ground);
     let simulation = made(&scenario, &guided(300, 1));
-    assert_eq!(simulation.runs, 300);
-    let digest = simulation.digest;
+    assert_eq!(simulation.digest, made(&scenario, &Campaign::new(300, 1)).digest);
     let all = reported(simulation);
-    assert_eq!((all.blind + all.mutated, all.known), (300, 0));
-    // A fifth of the runs are unguided, as are those before anything rare was seen.
-    assert!((60..270).contains(&all.blind), "{} are blind", all.blind);
-    assert!(all.grew.is_sorted() && all.grew.last() == Some(&(300, all.features)), "{all:?}");
-    assert!(all.features > all.grew[0].1, "it grew: {:?}", all.grew);
-    let runs: BTreeSet<u64> = all.corpus.iter().map(|entry| entry.run).collect();
-    assert!(runs.len() == all.corpus.len() && runs.len() > 1, "each run is kept once: {runs:?}");
-    for Entry { plan, .. } in &all.corpus {
-        assert_eq!(plan.fits(&scenario), Ok(()), "{plan}");
-        assert!(plan.faults.is_sorted_by_key(|timed| timed.at), "{plan}");
-    }
+    assert_eq!((all.blind, all.mutated, all.known), (300, 0, 0));
+}
 
-    let blind = Guidance { blind: 1_000_000, ..Guidance::default() };
-    let blind = Campaign { guided: Some(blind), ..Campaign::new(300, 1) };
-    let blind = made(&scenario, &blind);
-    assert_eq!(
-        blind.digest,
-        made(&scenario, &Campaign::new(300, 1)).digest,
-        "the same random choices"
-    );
-    assert_ne!(blind.digest, digest, "and other ones with guidance");
+#[test]
+fn a_failure_joins_the_corpus_and_is_repeated_first() {
+    let scenario = ladders(Rung::Top);
+    let found = made(&scenario, &guided(5_000, 1));
+    let trace = found.failure.clone().expect("somebody climbs").trace;
+    let guidance = Guidance { corpus: reported(found).corpus, ..Guidance::default() };
+    let again = made(&scenario, &Campaign { guided: Some(guidance), ..Campaign::new(1, 2) });
+    assert_eq!(again.failure.expect("it fails again").trace, trace);
 }
 
 #[test]
@@ -159,13 +146,8 @@ fn a_campaign_continues_from_an_earlier_corpus() {
     let second = Campaign { guided: Some(guidance), ..Campaign::new(200, 1) };
     let second = reported(made(&scenario, &second));
     assert_eq!((second.known, second.blind + second.mutated), (known, 200 - known));
-    let last = first.corpus.iter().map(|entry| entry.run).max();
-    let new = second.corpus.iter().filter(|entry| !first.corpus.contains(entry));
-    assert!(new.clone().all(|entry| Some(entry.run) > last), "no run is repeated");
-    assert_eq!(
-        second.grew.iter().find(|(runs, _)| *runs == 1).map(|(_, features)| *features > 0),
-        Some(true)
-    );
+    let kept: Vec<u64> = second.corpus.iter().map(|entry| entry.run).collect();
+    assert_eq!(kept, [99, 298], "new runs are numbered after the corpus");
 }
 
 #[test]

@@ -47,6 +47,7 @@ mod networks;
 mod noting;
 #[cfg(thorough)]
 mod offering;
+mod paced;
 #[cfg(thorough)]
 mod plans;
 mod puppet;

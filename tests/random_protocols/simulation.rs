@@ -1,5 +1,5 @@
 //! Compares simulation with exploration on a random protocol for each combination of links, faults,
-//! state constraint, timing assumption and kind of invariant.
+//! state constraint, timing assumption and kind of invariant. Timed and paced runs are compared separately.
 
 use std::collections::BTreeSet;
 use std::mem::discriminant;
@@ -9,7 +9,7 @@ use proptest::test_runner::TestRunner;
 use splitbrain::engine::{Undisturbed, follow_all, walk};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::settings::Clocks;
-use splitbrain::simulate::{Campaign, Storm, plan_of, record, simulate};
+use splitbrain::simulate::{Campaign, Sampler, Storm, plan_of, record, simulate_with};
 use splitbrain::{
     Act, Calm, Enabled, Faults, Held, Invariant, Links, Mapping, NodeId, Nodes, Observed, Scenario,
     Step, To, Transitions, Units, broken, data,
@@ -21,6 +21,8 @@ use super::table::{Table, tables};
 const DEPTH: u32 = 5;
 /// The number of runs in which simulation must match the search.
 const RUNS: u64 = 2_000;
+
+const SAMPLERS: [Sampler; 2] = [Sampler::Timed, Sampler::Paced];
 
 const CRASH: Faults = Faults { crashes: 1, ..Faults::NONE };
 const FAULTS: [Faults; 7] = [
@@ -176,7 +178,9 @@ fn exploration_could_take_every_simulated_step() {
             *budget = if *budget > 0 { Faults::ANY } else { 0 };
         }
         larger.clocks.until = u64::MAX;
-        for run in 6 * index..6 * (index + 1) {
+        for run in
+            (4 * index..4 * (index + 1)).flat_map(|run| SAMPLERS.map(|it| it.run_number(run)))
+        {
             let mut steps = steps_of(&scenario, run);
             steps.truncate(20);
             let taken = explorable(&larger, &steps);
@@ -195,35 +199,51 @@ fn every_kind_of_explored_step_is_simulated() {
             // A run records a tick only when a handler reads the clock.
             missing.extend(taken.iter().map(|it| it.act.clone()).filter(|it| *it != Act::Tick));
         }
-        for run in 0..RUNS {
-            if missing.is_empty() {
-                break;
+        for sampler in SAMPLERS {
+            let mut missing = missing.clone();
+            for run in 0..RUNS {
+                if missing.is_empty() {
+                    break;
+                }
+                let steps = &steps_of(&scenario, sampler.run_number(run))[starts(&scenario)..];
+                missing.retain(|act| {
+                    steps.iter().all(|it| discriminant(&it.act) != discriminant(act))
+                });
             }
-            let steps = &steps_of(&scenario, run)[starts(&scenario)..];
-            missing.retain(|act| steps.iter().all(|it| discriminant(&it.act) != discriminant(act)));
+            assert_eq!(missing, [], "{}, {sampler:?}", scenario.name);
         }
-        assert_eq!(missing, [], "{}", scenario.name);
     }
 }
 
 #[test]
 fn simulation_finds_the_violations_that_are_within_five_steps() {
-    let (mut violated, mut missed) = (0, Vec::new());
+    let (mut violated, mut missed) = (0, [Vec::new(), Vec::new()]);
     for scenario in scenarios() {
         let limits = Limits { states: Some(5_000), ..Limits::default() };
         let explored = explore(&scenario.clone().depth(DEPTH), &limits, &mut Undisturbed);
         let Some(found) = explored.expect("a valid scenario").found.pop() else { continue };
         violated += 1;
-        let simulated = simulate(&scenario, &Campaign::new(RUNS, 1), &mut Undisturbed);
-        match simulated.expect("a valid scenario").failure {
-            Some(failure) => assert!(failure.replays, "{}: {:?}", scenario.name, failure.violation),
-            None => {
-                let steps: Vec<String> = found.trace.iter().map(Step::to_string).collect();
-                missed.push(format!("{}: {}", scenario.name, steps.join("; ")));
+        for (sampler, missed) in SAMPLERS.into_iter().zip(&mut missed) {
+            let simulated =
+                simulate_with(&scenario, &Campaign::new(RUNS, 1), sampler, &mut Undisturbed);
+            match simulated.expect("a valid scenario").failure {
+                Some(failure) => {
+                    assert!(failure.replays, "{}: {:?}", scenario.name, failure.violation)
+                }
+                None => {
+                    let steps: Vec<String> = found.trace.iter().map(Step::to_string).collect();
+                    missed.push(format!("{}: {}", scenario.name, steps.join("; ")));
+                }
             }
         }
     }
-    let summary = format!("{} of {violated} were missed:\n{}", missed.len(), missed.join("\n"));
-    assert!(violated > 500 && missed.len() * 100 <= violated, "{summary}");
-    println!("{summary}");
+    for (sampler, missed) in SAMPLERS.into_iter().zip(missed) {
+        let summary = format!(
+            "{sampler:?}: {} of {violated} were missed:\n{}",
+            missed.len(),
+            missed.join("\n")
+        );
+        assert!(violated > 500 && missed.len() * 100 <= violated, "{summary}");
+        println!("{summary}");
+    }
 }

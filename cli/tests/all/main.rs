@@ -25,6 +25,7 @@ mod long_runs;
 mod model;
 mod numbers;
 mod old_names;
+mod paced;
 mod packages;
 mod pages;
 mod play;

@@ -39,6 +39,9 @@ fn merged_shards_report_what_one_machine_reports() {
         ("toy --runs 10 --seed 4 --first-run 9007199254740993 --check-determinism", 3),
         ("toy --runs 3 --preset crashes", 3),
         ("toy --runs 35", 1),
+        ("toy --runs 9 --sampler paced", 3),
+        ("toy --runs 9 --sampler timed", 3),
+        ("raft --runs 100 --bug commit-old-term --no-shrink", 4),
         ("toy --runs 40 --bug forgets-holder", 8),
         // Of its two kinds of failure, a shard may first see the one that is not kept.
         ("raft --runs 20 --bug minority-quorum --failures 1 --no-shrink", 7),

@@ -15,7 +15,7 @@ pub(super) fn explained() -> Invariant<Replication> {
         "explained",
         "A replica's value is what the type's specification prescribes for the updates that it has \
          seen.",
-        |protocol, me, node| {
+        |protocol: &Replication, me, node| {
             let copy = &node.state.copy;
             let (says, means) = (copy.value.value(), copy.past.meaning(protocol.kind));
             if says == means {
@@ -89,7 +89,7 @@ pub(super) fn merge_laws() -> Invariant<Replication> {
     Invariant::nodes(
         "merge-laws",
         "Merging replica states is idempotent, commutative, associative and monotone.",
-        |protocol, nodes| {
+        |protocol: &Replication, nodes| {
             // Give all states the same replica id, which does not affect their content.
             let nobody = ReplicaId::new(0);
             let known: Vec<AnyCrdt> =

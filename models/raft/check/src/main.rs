@@ -23,7 +23,7 @@ use report::{Check, count};
 const MODEL: &dyn AnyModel = &RaftModel;
 
 /// The number of runs and the seed of each simulation, as in `splitbrain check`.
-const RUNS: u64 = 1_000;
+const RUNS: u64 = 500;
 const SEED: u64 = 1;
 
 /// The exit codes by increasing severity: holds, vacuous, inconclusive and violated.

@@ -1,0 +1,79 @@
+//! Paced runs on the command line: selecting, counting, repeating and resuming them.
+
+use std::path::Path;
+
+use serde_json::Value;
+use tempfile::tempdir;
+
+use super::{Answer, answer_in};
+
+fn simulate(folder: &Path, arguments: &str) -> Answer {
+    let command = format!("simulate {arguments} --no-progress --no-save --no-shrink");
+    answer_in(folder, "splitbrain", &splitbrain_models::catalog(), &command)
+}
+
+fn report(folder: &Path, arguments: &str) -> Value {
+    let (_, out, err) = simulate(folder, &format!("{arguments} --json"));
+    serde_json::from_str(&out).unwrap_or_else(|_| panic!("{arguments}: {out}{err}"))
+}
+
+#[test]
+fn the_sampler_selects_the_runs_that_are_counted() {
+    let folder = tempdir().expect("a folder");
+    for (flag, paced) in [("--sampler timed", 0..=0), ("--sampler paced", 5..=5), ("", 6..=100)] {
+        let report = report(folder.path(), &format!("raft --runs 5 {flag}"));
+        assert_eq!(report["runs"], 5);
+        assert!(paced.contains(&report["paced"]["runs"].as_u64().expect("a count")), "{report}");
+    }
+    for flags in ["--sampler fast", "--sampler paced --preset jepsen"] {
+        assert_eq!(simulate(folder.path(), &format!("raft {flags}")).0, 2, "{flags}");
+    }
+}
+
+#[test]
+fn figure_8_is_found_within_a_hundred_runs_and_repeated_by_its_number() {
+    let folder = tempdir().expect("a folder");
+    let found = report(folder.path(), "raft --bug commit-old-term --runs 100");
+    assert_eq!(found["failure"]["invariant"], "leader-completeness");
+    let once =
+        format!("raft --bug commit-old-term --runs 1 --first-run {}", found["failure"]["run"]);
+    assert_eq!(report(folder.path(), &once)["failure"], found["failure"]);
+}
+
+#[test]
+fn an_old_campaign_continues_without_paced_runs() {
+    let folder = tempdir().expect("a folder");
+    let timed = report(folder.path(), "paxos --runs 30 --sampler timed");
+    for flag in ["", "--sampler timed"] {
+        std::fs::write(folder.path().join("old"), include_str!("../campaigns/paxos.json"))
+            .expect("a copy");
+        let resumed = report(folder.path(), &format!("paxos --runs 30 --campaign DIR/old {flag}"));
+        assert_eq!((&resumed["digest"], &resumed["paced"]), (&timed["digest"], &timed["paced"]));
+    }
+}
+
+#[test]
+fn a_campaign_is_not_resumed_with_another_sampler() {
+    let flags = ["", "--sampler timed", "--sampler paced"];
+    for began in flags {
+        let folder = tempdir().expect("a folder");
+        let code =
+            |flag| simulate(folder.path(), &format!("paxos --runs 5 --campaign DIR/a {flag}")).0;
+        assert_ne!(code(began), 2);
+        for flag in flags {
+            assert_eq!(code(flag) == 2, flag != began, "`{began}`, then `{flag}`");
+        }
+    }
+}
+
+#[test]
+fn a_lease_must_outlast_a_round_trip() {
+    let folder = tempdir().expect("a folder");
+    let plan = "stormy = \"5s\"\nlatency = { constant = \"150ms\" }\n";
+    std::fs::write(folder.path().join("plan"), plan).expect("a plan");
+    for (lease, violated) in [(13, Value::from("client-answered")), (15, Value::Null)] {
+        let scenario = format!("raft_extensions --scenario storm-lease --skew 12 --lease {lease}");
+        let report = report(folder.path(), &format!("{scenario} --plan DIR/plan --runs 20"));
+        assert_eq!(report["failure"]["invariant"], violated, "lease {lease}");
+    }
+}

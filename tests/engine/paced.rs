@@ -1,0 +1,249 @@
+//! Paced runs, tested on a node whose bug needs several crashes in narrow windows.
+
+use splitbrain::engine::{Observer, Progress, Undisturbed};
+use splitbrain::settings::Clocks;
+use splitbrain::simulate::{
+    Books, Campaign, FaultKinds, Keeps, Plan, Plans, Preset, RunId, Sampler, Simulation, Storm,
+    plan_of, plan_under, record, simulate_with,
+};
+use splitbrain::{
+    Calm, Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units,
+    Verdict, broken, data, testing,
+};
+
+use super::beacon::beacons;
+
+/// A node that rewrites a record ten times a second. A crash in the 20 µs of a write damages one
+/// copy of it. The node stops when all copies are damaged.
+#[data(Saved)]
+struct Writer;
+
+const COPIES: u8 = 3;
+
+#[data(Saved)]
+enum Timer {
+    Begin,
+    Finish,
+}
+
+#[data]
+struct Record {
+    is_writing: bool,
+    damaged: u8,
+    writes: u32,
+}
+
+impl Protocol for Writer {
+    type State = Record;
+    type Message = Nothing;
+    type Timer = Timer;
+    type Input = Nothing;
+    type Event = ();
+
+    fn start(&self, out: &mut Outbox<Self>) -> Record {
+        out.set_timer(Timer::Begin, 90.ms()..110.ms());
+        Record { is_writing: false, damaged: 0, writes: 0 }
+    }
+
+    fn on_message(&self, _: &mut Record, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
+        match message {}
+    }
+
+    fn on_timeout(&self, record: &mut Record, timer: Timer, out: &mut Outbox<Self>) {
+        record.is_writing = timer == Timer::Begin;
+        match timer {
+            Timer::Begin => out.set_timer(Timer::Finish, Span::micros(20)),
+            Timer::Finish => {
+                record.writes += 1;
+                out.emit(());
+                out.set_timer(Timer::Begin, 90.ms()..110.ms());
+            }
+        }
+    }
+
+    fn restart(&self, crashed: &Record, out: &mut Outbox<Self>) -> Record {
+        let damaged = crashed.damaged + u8::from(crashed.is_writing);
+        if damaged < COPIES {
+            out.set_timer(Timer::Begin, 90.ms()..110.ms());
+        }
+        Record { is_writing: false, damaged, writes: crashed.writes }
+    }
+}
+
+fn writer() -> Scenario<Writer> {
+    Scenario::new("writer", Writer, 1).faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
+}
+
+fn has_a_copy() -> Invariant<Writer> {
+    Invariant::<Writer>::node("has-a-copy", "A copy is intact.", |_, _, node| {
+        if node.state.damaged < COPIES { Ok(()) } else { broken("all are damaged") }
+    })
+}
+
+fn simulated<P: Protocol>(
+    scenario: &Scenario<P>,
+    campaign: &Campaign,
+    sampler: Sampler,
+) -> Simulation<P> {
+    simulate_with(scenario, campaign, sampler, &mut Undisturbed).expect("a valid scenario")
+}
+
+#[test]
+fn a_default_simulation_finds_a_bug_that_timed_runs_miss() {
+    let scenario = writer().invariant(has_a_copy());
+    scenario.simulate_with(300, 1, Sampler::Timed).assert_holds();
+    for checked in [scenario.simulate(10, 1), scenario.simulate_with(10, 1, Sampler::Paced)] {
+        // A write begins, the node crashes, and it restarts.
+        assert_eq!(checked.assert_violates("has-a-copy").steps.len(), 3 * usize::from(COPIES));
+    }
+}
+
+#[test]
+fn a_paced_run_checks_recovery() {
+    let recovers =
+        Invariant::<Writer>::recovers("writes", "It writes.", Calm::default(), |_, nodes| {
+            if nodes[0].state.is_writing { Ok(()) } else { broken("it is idle") }
+        });
+    let scenario = writer().invariant(recovers);
+    scenario.simulate_with(50, 1, Sampler::Timed).assert_holds();
+    scenario.simulate(10, 1).assert_violates("writes");
+}
+
+#[test]
+fn a_stalled_paced_run_is_shrunk_saved_and_replayed() {
+    let scenario =
+        writer().storm(Storm::default().progress(Goal::event("writes", "It writes.", |()| true)));
+    let found =
+        simulated(&scenario, &Campaign::new(10, 1), Sampler::Both).failure.expect("a stall");
+    assert!(found.stalls && RunId::of(found.run).is_paced());
+    let checked = scenario.simulate(10, 1);
+    let file = checked.assert_violates("writes");
+    let shrunk = &file.run.as_ref().expect("a run").plan;
+    assert!(shrunk.faults.len() < found.plan.faults.len(), "{shrunk}");
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("stall.json");
+    file.save(&path).expect("it is saved");
+    testing::assert_reproduces(folder.path(), &[scenario]);
+}
+
+#[test]
+fn a_failure_is_repeated_from_its_number_or_its_plan() {
+    let scenario = writer().invariant(has_a_copy());
+    let found = simulated(&scenario, &Campaign::new(10, 7), Sampler::Both).failure.expect("a bug");
+    let written = Plan::from_toml_for(&found.plan.to_toml(), &scenario).expect("a valid plan");
+    let given = [written, plan_of(&scenario, 7, found.run)].map(|it| Plans::Given(Box::new(it)));
+    for plans in given.into_iter().chain([Plans::Drawn]) {
+        let campaign = Campaign { first: found.run, plans, ..Campaign::new(1, 7) };
+        let again = simulated(&scenario, &campaign, Sampler::Both).failure.expect("the same bug");
+        assert_eq!((again.run, &again.trace), (found.run, &found.trace));
+    }
+}
+
+#[test]
+fn the_recorded_plan_is_valid_and_gives_the_same_run() {
+    let clocks = Clocks { of: vec![NodeId(0), NodeId(1)], until: 0, apart: 10, tick: 1.ms() };
+    let kinds = FaultKinds { power: true, wipes: true, ..FaultKinds::ALL };
+    for (links, keeps) in [(Links::Unordered, Keeps::Nothing), (Links::Fifo, Keeps::Majority)] {
+        let storm = Storm::default().lasts(2.s(), 0.s()).fault_kinds(kinds).keeps(keeps);
+        let scenario = beacons(4)
+            .links(links)
+            .clocks(clocks.clone())
+            .may_crash([NodeId(0), NodeId(3)])
+            .storm(storm);
+        for plans in [Plans::Drawn, Plans::Preset(Preset::Storm)] {
+            for run in (0..20).map(|run| Sampler::Paced.run_number(run)) {
+                let campaign = Campaign { first: run, plans: plans.clone(), ..Campaign::new(1, 1) };
+                let paced = simulated(&scenario, &campaign, Sampler::Both);
+                let plan = plan_under(&scenario, &plans, 1, run).expect("a plan");
+                let given = Campaign { plans: Plans::Given(Box::new(plan)), ..campaign };
+                let given = simulated(&scenario, &given, Sampler::Both);
+                assert_eq!((paced.digest, paced.tally), (given.digest, given.tally), "run {run}");
+                assert_eq!((paced.paced.runs, given.paced.runs), (1, 0));
+            }
+        }
+    }
+}
+
+#[test]
+fn paced_runs_add_about_as_many_steps_on_any_number_of_threads() {
+    for nodes in [2, 6] {
+        let (scenario, campaign) = (beacons(nodes), Campaign::new(40, 1));
+        let timed = simulated(&scenario, &campaign, Sampler::Timed);
+        let both = simulated(&scenario, &campaign, Sampler::Both);
+        assert_eq!((timed.runs, timed.paced.runs, both.runs), (40, 0, 40));
+        assert_eq!(both.tally.steps - both.paced.steps, timed.tally.steps);
+        let percent = 100 * both.paced.steps / timed.tally.steps;
+        assert!((70..140).contains(&percent), "{nodes} nodes: {percent} %");
+        let parallel = simulated(&scenario, &Campaign { threads: 3, ..campaign }, Sampler::Both);
+        assert_eq!((parallel.digest, parallel.paced), (both.digest, both.paced));
+    }
+}
+
+#[test]
+fn fixed_fault_schedules_are_not_paced() {
+    let given = Plans::Given(Box::new(Plan::calm(1.s())));
+    for plans in [given, Plans::Preset(Preset::Calm), Plans::Preset(Preset::Jepsen)] {
+        let campaign = Campaign { plans, ..Campaign::new(3, 1) };
+        assert_eq!(simulated(&writer(), &campaign, Sampler::Both).paced.runs, 0);
+        assert!(simulate_with(&writer(), &campaign, Sampler::Paced, &mut Undisturbed).is_err());
+    }
+}
+
+#[test]
+fn an_unchecked_paced_run_makes_the_verdict_inconclusive() {
+    let scenario = writer()
+        .node_constraint("a copy is intact", |_, _, node| node.state.damaged < COPIES)
+        .storm(Storm::default().progress(Goal::event("writes", "It writes.", |()| true)));
+    scenario.simulate_with(10, 1, Sampler::Timed).assert_holds();
+    assert!(matches!(scenario.simulate(10, 1).verdict, Verdict::Inconclusive { .. }));
+}
+
+#[test]
+fn a_paced_failure_does_not_hide_the_bug_that_a_test_expects() {
+    let few = Invariant::<Writer>::node("few", "It writes little.", |_, _, node| {
+        if node.state.writes < 201 { Ok(()) } else { broken("it writes on") }
+    });
+    let checked = writer().invariant(has_a_copy()).invariant(few).simulate(1_000, 1);
+    assert!(
+        matches!(&checked.verdict, Verdict::Violated { invariant, .. } if invariant == "has-a-copy")
+    );
+    checked.assert_violates("few");
+}
+
+/// Keeps the last saved state of a campaign.
+struct Saves(Books);
+
+impl Observer for Saves {
+    fn look(&mut self, _: &Progress<'_>) -> Option<String> {
+        None
+    }
+
+    fn keep(&mut self, results: &dyn Fn() -> Books, _: bool) {
+        self.0 = results();
+    }
+}
+
+#[test]
+fn a_campaign_continues_with_the_kinds_of_run_that_it_began_with() {
+    let scenario = writer().invariant(has_a_copy());
+    let whole = Campaign { keep_going: true, ..Campaign::new(20, 1) };
+    for sampler in [Sampler::Timed, Sampler::Both] {
+        let mut saves = Saves(Books::default());
+        let half = Campaign { runs: 10, ..whole.clone() };
+        simulate_with(&scenario, &half, sampler, &mut saves).expect("a valid scenario");
+        let rest = Campaign { from: Some(Box::new(saves.0)), ..whole.clone() };
+        let summary = |it: Simulation<Writer>| (it.digest, it.paced, it.failure.map(|it| it.trace));
+        assert_eq!(
+            summary(simulated(&scenario, &rest, Sampler::Both)),
+            summary(simulated(&scenario, &whole, sampler))
+        );
+    }
+}
+
+#[test]
+fn an_invariant_does_not_change_the_faults() {
+    let (plain, checked) = (writer(), writer().invariant(has_a_copy()));
+    let found = simulated(&checked, &Campaign::new(10, 1), Sampler::Paced).failure.expect("a bug");
+    let (_, steps) = record(&plain, &plan_of(&plain, 1, found.run), (1, found.run), None);
+    assert!(steps.starts_with(&found.trace));
+}
