@@ -153,7 +153,12 @@ fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
         .simulate(&request(bug.simulated.0, Some(bug.name)), &campaign, effort, &mut Undisturbed)
         .expect("it is listed");
     let failure = report.failure.unwrap_or_else(|| panic!("{}: {}", bug.name, report.verdict));
-    assert_eq!((failure.run + 1, failure.steps), (row.runs, row.found), "{}", bug.name);
+    assert_eq!(
+        (campaign.first + report.runs, failure.steps),
+        (row.runs, row.found),
+        "{}",
+        bug.name
+    );
     let broken = matches!(&report.verdict, Verdict::Violated { invariant, .. } if *invariant == bug.invariant);
     assert!(broken, "{}: {}", bug.name, report.verdict);
     let (line_ran_in, _) = report.marks.get(bug.name).copied().unwrap_or_default();

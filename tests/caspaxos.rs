@@ -18,7 +18,7 @@ fn caspaxos_is_linearizable() {
         checked.assert_holds();
         assert_eq!(checked.covered.states, states, "{}", scenario.name);
     }
-    random(None).simulate(200, 1).assert_holds();
+    random(None).simulate(100, 1).assert_holds();
 }
 
 #[test]

@@ -4,7 +4,7 @@ use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::engine::Undisturbed;
 use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
-use splitbrain::simulate::Campaign;
+use splitbrain::simulate::{Campaign, Sampler};
 
 fn request(scenario: &str, bug: Option<&str>) -> Request {
     let (scenario, bug) = (scenario.to_string(), bug.map(str::to_string));
@@ -49,19 +49,23 @@ fn a_simulation_reports_the_same_bytes_with_any_number_of_threads() {
 fn simulation_digests_never_change() {
     let catalog = splitbrain_models::catalog();
     let mut found = Vec::new();
-    for (name, scenario, ..) in GOLDEN {
+    for (name, scenario, sampler, ..) in GOLDEN {
         let model = catalog.model(name).expect("it is in the catalog");
-        let report = simulated(model, &request(scenario, None), &Campaign::new(20, 1));
-        let digest = report["digest"].as_str().expect("a text").to_string();
-        found.push((name, scenario, digest, report["tally"]["steps"].as_u64().expect("a number")));
+        let (request, campaign) = (request(scenario, None), Campaign::new(20, 1));
+        let (report, _) = model
+            .simulate_with(&request, &campaign, sampler, None, &mut Undisturbed)
+            .expect("it is listed");
+        found.push((report.digest, report.tally.steps));
     }
-    assert_eq!(found, GOLDEN.map(|(a, b, digest, steps)| (a, b, digest.to_string(), steps)));
+    assert_eq!(found, GOLDEN.map(|(.., digest, steps)| (digest.to_string(), steps)));
 }
 
-const GOLDEN: [(&str, &str, &str, u64); 3] = [
-    ("raft", "storm", "2a6ad093c8e156d2", 92_277),
-    ("raft", "storm-5", "aa9f4d6df813761a", 177_338),
-    ("lock", "storm", "5d01bf210c4cb72e", 8_098),
+const GOLDEN: [(&str, &str, Sampler, &str, u64); 5] = [
+    ("raft", "storm", Sampler::Timed, "2a6ad093c8e156d2", 92_277),
+    ("raft", "storm-5", Sampler::Timed, "aa9f4d6df813761a", 177_338),
+    ("lock", "storm", Sampler::Timed, "5d01bf210c4cb72e", 8_098),
+    ("raft", "storm", Sampler::Both, "1889f78299494e6a", 185_185),
+    ("lock", "storm", Sampler::Both, "0e7a2d23cb19457d", 20_955),
 ];
 
 #[test]

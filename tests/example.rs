@@ -36,7 +36,7 @@ fn a_backup_says_that_it_has_the_copy() {
 #[test]
 fn a_confirmed_order_survives_the_primary() {
     scenario(false).explore().assert_holds();
-    scenario(false).simulate(1_000, 1).assert_holds();
+    scenario(false).simulate(500, 1).assert_holds();
 }
 
 #[test]

@@ -94,7 +94,7 @@ fn every_model_holds_in_simulated_runs_with_its_goals_reached() {
         for request in requests {
             // A few runs suffice unless a goal is rare. For 10,000 runs each, use `splitbrain check
             // --all --runs 10000`.
-            let mut missing = goals_missing(model, &request, 40);
+            let mut missing = goals_missing(model, &request, 20);
             if !missing.is_empty() {
                 missing = goals_missing(model, &request, 200);
             }

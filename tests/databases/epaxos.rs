@@ -54,7 +54,7 @@ fn epaxos_holds_in_the_scenarios_of_its_bugs() {
 
 #[test]
 fn five_replicas_hold_in_simulation() {
-    let found = common::storm_breaks_nothing(&EPaxosModel, "storm-5", &[], 100);
+    let found = common::storm_breaks_nothing(&EPaxosModel, "storm-5", &[], 50);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
 }

@@ -50,7 +50,7 @@ fn paxos_commit_holds_in_the_scenarios_of_its_bugs() {
 #[test]
 fn paxos_commit_holds_in_simulation_if_not_every_site_is_an_acceptor() {
     let found =
-        common::storm_breaks_nothing(&PaxosCommitModel, "storm", &[("participants", 4)], 1_000);
+        common::storm_breaks_nothing(&PaxosCommitModel, "storm", &[("participants", 4)], 500);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
 }

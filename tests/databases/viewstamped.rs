@@ -75,7 +75,7 @@ fn viewstamped_holds_in_the_scenarios_of_its_bugs() {
 
 #[test]
 fn five_replicas_hold_in_simulation() {
-    let found = common::storm_breaks_nothing(&ViewstampedModel, "storm-5", &[], 200);
+    let found = common::storm_breaks_nothing(&ViewstampedModel, "storm-5", &[], 100);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
 }

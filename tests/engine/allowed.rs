@@ -148,9 +148,10 @@ fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
     let once = till().storm(Storm::default().repeats(false));
     let named = till().storm(Storm::default().fault_kinds(FaultKinds::NONE).repeats(false));
     for (scenario, how) in [(once, "as it says"), (named, "as it did")] {
-        let requests = scenario.simulate(20, 1).covered.requests;
+        let covered = scenario.simulate(20, 1).covered;
+        let (requests, most) = (covered.requests, 3 * (covered.runs + covered.paced_runs));
         // Some runs end before all requests are made.
-        assert!((50..=60).contains(&requests), "{how}: {requests}");
+        assert!((most - 10..=most).contains(&requests), "{how}: {requests}");
     }
 
     let reported = std::panic::catch_unwind(|| till().simulate(20, 1).assert_holds());

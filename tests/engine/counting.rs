@@ -77,7 +77,11 @@ fn a_run_ends_at_the_state_constraint_and_reports_it() {
         let campaign = Campaign::new(20, 1);
         let made = simulate(&bounded, &campaign, &mut Undisturbed).expect("a valid scenario");
         assert!(made.verdict.holds(), "{}", made.verdict);
-        assert_eq!((made.at_boundary, made.tally.steps), (20, 40), "two steps lead there");
+        assert_eq!(
+            (made.at_boundary, made.tally.steps),
+            (20, 2 * (20 + made.paced.runs)),
+            "two steps lead there"
+        );
         let reported = "20 of 20 runs ended at the state constraint: below two";
         assert!(made.untested.iter().any(|note| note == reported), "{:?}", made.untested);
     }

@@ -564,5 +564,5 @@ fn a_run_that_differs_the_second_time_is_reported() {
     let steady = Campaign { twice: true, ..Campaign::new(50, 1) };
     let beacons = simulate(&beacons(3), &steady, &mut Undisturbed).expect("a valid scenario");
     let Verdict::Holds { covered } = beacons.verdict else { panic!("{}", beacons.verdict) };
-    assert!(covered.contains("50 runs, each executed twice"), "{covered}");
+    assert!(covered.contains("paced runs, each executed twice"), "{covered}");
 }

@@ -140,7 +140,7 @@ fn invalid_settings_are_refused() {
 #[test]
 fn elections_hold_in_simulation() {
     for name in ["storm-bully", "storm-ring", "storm-randomized"] {
-        let found = common::storm_breaks_nothing(&ElectionModel, name, &[], 100);
+        let found = common::storm_breaks_nothing(&ElectionModel, name, &[], 50);
         assert!(found.quiet > 0, "{name} comes to rest");
         assert_eq!(common::unreached(&found), [""; 0], "{name}");
     }

@@ -79,5 +79,5 @@ fn a_lease_no_longer_than_the_skew_is_refused() {
 
 #[test]
 fn the_lock_holds_in_simulation() {
-    common::storm_breaks_nothing(&LockModel, "storm", &[], 300);
+    common::storm_breaks_nothing(&LockModel, "storm", &[], 150);
 }

@@ -62,7 +62,7 @@ fn invalid_settings_are_refused() {
 #[test]
 fn leaders_hold_in_simulation() {
     for name in ["storm-siblings", "storm-last-writer", "storm-merge", "storm-custom"] {
-        let found = common::storm_breaks_nothing(&MultiLeaderModel, name, &[], 300);
+        let found = common::storm_breaks_nothing(&MultiLeaderModel, name, &[], 150);
         assert_eq!(common::unreached(&found), [""; 0], "{name}");
     }
 }

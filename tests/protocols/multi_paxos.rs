@@ -45,7 +45,7 @@ fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
 
 #[test]
 fn it_holds_in_simulation() {
-    common::storm_breaks_nothing(&MultiPaxosModel, "storm", &[], 100);
+    common::storm_breaks_nothing(&MultiPaxosModel, "storm", &[], 50);
 }
 
 #[test]

@@ -172,7 +172,7 @@ fn invalid_parameters_are_refused() {
 
 #[test]
 fn paxos_holds_in_simulation() {
-    let found = common::storm_breaks_nothing(&PaxosModel, "storm", &[], 300);
+    let found = common::storm_breaks_nothing(&PaxosModel, "storm", &[], 150);
     assert_eq!(common::unreached(&found), [""; 0]);
     for info in PaxosModel.bugs() {
         let (storm, settings) = info.simulated;

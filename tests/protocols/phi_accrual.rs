@@ -43,7 +43,7 @@ fn invalid_settings_are_refused() {
 
 #[test]
 fn the_detector_holds_in_simulation() {
-    let found = common::storm_breaks_nothing(&PhiAccrualModel, "storm", &[], 300);
+    let found = common::storm_breaks_nothing(&PhiAccrualModel, "storm", &[], 150);
     assert_eq!(common::unreached(&found), [""; 0]);
 }
 

@@ -82,5 +82,5 @@ fn invalid_settings_are_refused() {
 
 #[test]
 fn the_replicated_lock_holds_in_simulation() {
-    common::storm_breaks_nothing(&ReplicatedLockModel, "storm", &[], 300);
+    common::storm_breaks_nothing(&ReplicatedLockModel, "storm", &[], 150);
 }

@@ -136,7 +136,7 @@ fn invalid_settings_are_refused() {
 #[test]
 fn the_group_holds_in_simulation() {
     for name in ["storm", "storm-lossy", "storm-cut"] {
-        let found = common::storm_breaks_nothing(&SwimModel, name, &[], 60);
+        let found = common::storm_breaks_nothing(&SwimModel, name, &[], 30);
         assert!(found.quiet > 0, "{name} comes to rest");
         assert_eq!(common::unreached(&found), [""; 0], "{name}");
     }

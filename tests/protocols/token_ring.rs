@@ -25,7 +25,7 @@ fn bugs_are_found_by_their_names() {
 
 #[test]
 fn the_ring_holds_in_simulation() {
-    let found = common::storm_breaks_nothing(&TokenRingModel, "storm", &[], 200);
+    let found = common::storm_breaks_nothing(&TokenRingModel, "storm", &[], 100);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
 }

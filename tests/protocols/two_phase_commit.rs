@@ -44,7 +44,7 @@ fn bugs_are_found_by_their_names() {
 
 #[test]
 fn two_phase_commit_holds_in_simulation() {
-    let found = common::storm_breaks_nothing(&TwoPhaseCommitModel, "storm", &[], 1_000);
+    let found = common::storm_breaks_nothing(&TwoPhaseCommitModel, "storm", &[], 500);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
 }

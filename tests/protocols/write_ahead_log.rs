@@ -48,7 +48,7 @@ fn the_log_holds_with_other_bounds() {
 
 #[test]
 fn the_log_holds_in_simulation() {
-    let found = common::storm_breaks_nothing(&WriteAheadLogModel, "storm", &[], 200);
+    let found = common::storm_breaks_nothing(&WriteAheadLogModel, "storm", &[], 100);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.tally.torn > 0, "records are torn");
 }

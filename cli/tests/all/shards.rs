@@ -107,7 +107,7 @@ fn parts_and_flags_that_do_not_fit_are_refused() {
         ("--shard 1/3 --campaign DIR/whole", "not a shard"),
         ("--shard 1/3 --campaign DIR/1 --report DIR/page", "give --report to --merge"),
         ("--shard 1/3", "give --campaign"),
-        ("--shard 1/3 --guided", "from earlier ones"),
+        ("--shard 1/3 --guided", "after a corpus"),
         ("--shard 1/7", "more shards than runs"),
         ("--shard 0/3", "counts from 1"),
         ("--shard 4/3", "counts from 1"),

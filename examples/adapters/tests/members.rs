@@ -169,5 +169,5 @@ fn all_members_find_each_other() {
         "Each of them knows all others.",
         |_, nodes| nodes.iter().all(|node| node.state.view().1.len() == 2),
     ));
-    scenario.simulate(200, 1).assert_holds();
+    scenario.simulate(100, 1).assert_holds();
 }

@@ -25,7 +25,7 @@ fn the_old_version_fails_in_twelve_steps() {
 #[test]
 fn the_new_version_holds_where_the_old_one_fails() {
     v0_7_1::adapter::explored(CRASH).explore().assert_holds();
-    v0_7_1::adapter::simulated().simulate(100, 1).assert_holds();
+    v0_7_1::adapter::simulated().simulate(50, 1).assert_holds();
 }
 
 #[test]

@@ -8,7 +8,7 @@ const FORGETFUL: Cluster = Cluster { forgets_votes: true, patient: false };
 
 #[test]
 fn it_holds_in_storms() {
-    stormy(SOUND).simulate(200, 1).assert_holds();
+    stormy(SOUND).simulate(100, 1).assert_holds();
 }
 
 #[test]

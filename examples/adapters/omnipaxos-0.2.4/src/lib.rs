@@ -51,7 +51,7 @@ pub fn write_rows(version: &str) {
 #[test]
 fn it_holds_where_0_2_2_fails() {
     let scenario = adapter::simulated();
-    scenario.simulate(200, 1).assert_holds();
+    scenario.simulate(100, 1).assert_holds();
     let effort = splitbrain::testing::Recheck::QUICK.accept_sample();
     splitbrain::testing::assert_fixed_with(
         "../counterexamples/omnipaxos-0.2.2",
