@@ -43,7 +43,13 @@ pub(crate) fn simulated_notes(
         notes.extend(fault_notes(scenario, &campaign.plans));
         notes.extend((!campaign.twice).then(|| "determinism is not checked".to_string()));
     }
+    notes.extend(stall_note(scenario, simulated));
     notes
+}
+
+/// Returns a note if a timing assumption may be the cause of a stall.
+pub(crate) fn stall_note(scenario: &AnyScenario, simulated: &Simulation) -> Option<String> {
+    blocked_timers(scenario).filter(|_| simulated.failure.as_ref().is_some_and(|it| it.stalls))
 }
 
 /// Returns a note if a timing assumption may hide what a timeout does after a permanent crash.

@@ -9,7 +9,7 @@ use crate::explain::Story;
 use crate::explore::{Limits, explore};
 use crate::protocol::{Protocol, Saved};
 use crate::report::found::{of_failure, of_found};
-use crate::report::limitations::{blocked_timers, explored_notes, simulated_notes};
+use crate::report::limitations::{blocked_timers, explored_notes, simulated_notes, stall_note};
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
 use crate::shrink::Effort;
@@ -212,9 +212,11 @@ fn simulated(
         ..Covered::default()
     };
     let verdict = simulated_verdict(scenario, &simulated);
-    let mut untested = simulated_notes(scenario, &campaign, &simulated);
-    // What the runs did not exercise is irrelevant next to a counterexample.
-    untested.retain(|_| counterexample.is_none());
+    let untested = match counterexample {
+        // What the runs did not exercise is irrelevant next to a counterexample.
+        Some(_) => Vec::from_iter(stall_note(scenario, &simulated)),
+        None => simulated_notes(scenario, &campaign, &simulated),
+    };
     let mut system = scenario.storm_in_words(&simulated.tally);
     if watch.gave_up {
         system.push_str(

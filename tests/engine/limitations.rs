@@ -118,6 +118,10 @@ fn convergence_is_checked_in_a_run_that_is_never_quiescent() {
         verdict(converging(|_, _| broken("never"))),
         "inconclusive: recovery is undecided: `it`: 2 runs reached no quiescent state",
     );
+    // A shard reports this count.
+    let mut never = converging(|_, _| broken("never"));
+    never.protocol.echoes = true;
+    assert!(run(&never, &Plan::calm(100.ms()), 1).recovery_undecided);
 }
 
 fn waiting() -> Scenario<Sender> {
@@ -125,11 +129,22 @@ fn waiting() -> Scenario<Sender> {
 }
 
 #[test]
-fn a_message_to_a_permanently_crashed_node_does_not_stall_a_run() {
+fn a_message_to_a_permanently_crashed_node_is_not_lost_for_a_progress_goal() {
     let gives_up = Goal::<Sender>::nodes("gives-up", "n0 gives up.", |_, nodes| nodes[0].state);
     let scenario = waiting().storm(Storm::default().progress(gives_up));
     let plan = Plan::calm(2.s()).fault(1.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
-    assert_eq!(run(&scenario, &plan, 1).violation, None);
+    assert_eq!(run(&scenario, &plan, 1).tally.cut, 0);
+
+    let crash = Faults { crashes: 1, ..Faults::NONE };
+    let scenario = scenario.may_crash([NodeId(1)]).faults(crash);
+    let stalls = std::panic::AssertUnwindSafe(|| scenario.simulate(200, 1).assert_holds());
+    let message = std::panic::catch_unwind(stalls).expect_err("the timer waits forever");
+    assert_contains(*message.downcast::<String>().expect("a message"), "allow drops");
+    scenario
+        .faults(Faults { drops: 1, ..crash })
+        .lost_only_when_down()
+        .simulate(200, 1)
+        .assert_holds();
 }
 
 #[test]

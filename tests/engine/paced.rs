@@ -3,15 +3,15 @@
 use splitbrain::engine::{Observer, Progress, Undisturbed};
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
-    Books, Campaign, FaultKinds, Keeps, Plan, Plans, Preset, RunId, Sampler, Simulation, Storm,
-    plan_of, plan_under, record, simulate_with,
+    Books, Campaign, FaultKinds, Guidance, Keeps, Plan, Plans, Preset, RunId, Sampler, Simulation,
+    Storm, plan_of, plan_under, record, simulate_with,
 };
 use splitbrain::{
     Calm, Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units,
     Verdict, broken, data, testing,
 };
 
-use super::beacon::beacons;
+use super::beacon::{Beacon, beacons};
 
 /// A node that rewrites a record ten times a second. A crash in the 20 µs of a write damages one
 /// copy of it. The node stops when all copies are damaged.
@@ -208,6 +208,33 @@ fn a_paced_failure_does_not_hide_the_bug_that_a_test_expects() {
         matches!(&checked.verdict, Verdict::Violated { invariant, .. } if invariant == "has-a-copy")
     );
     checked.assert_violates("few");
+}
+
+#[test]
+fn a_short_fault_phase_leaves_time_to_warm_up() {
+    let warm = Goal::<Beacon>::nodes("warm", "It has run for 3 s.", |_, nodes| {
+        nodes[0].state.beats >= 300
+    });
+    let slow = FaultKinds { slow: true, ..FaultKinds::NONE };
+    let storm = Storm::default().lasts(30.s(), 1.s()).fault_kinds(slow).progress(warm);
+    let checked = Scenario::new("warm", Beacon { beats: 300, reads_clock: false }, 5)
+        .storm(storm)
+        .simulate(2, 1);
+    checked.assert_holds();
+    assert!(checked.covered.paced_runs > 0);
+}
+
+#[test]
+fn paced_runs_continue_after_their_corpus() {
+    let mut corpus = Vec::new();
+    for last in [3, 6] {
+        let guided = Some(Guidance { corpus, ..Guidance::default() });
+        let made =
+            simulated(&writer(), &Campaign { guided, ..Campaign::new(4, 1) }, Sampler::Paced);
+        assert_eq!(made.paced.runs, 4);
+        corpus = made.guided.expect("a corpus").corpus;
+        assert_eq!(corpus.last().map(|it| RunId::of(it.run)), Some(RunId::Paced(last, 0)));
+    }
 }
 
 /// Keeps the last saved state of a campaign.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use splitbrain::simulate::{FaultKinds, Storm};
 use splitbrain::{Invariant, Observed, Scenario, To, Verdict, broken, data};
 use splitbrain_async::tokio::{
     self,
@@ -97,6 +98,9 @@ fn sleeps_end_in_every_order_that_time_allows() {
 fn a_deadline_stays_where_it_is_however_often_it_is_awaited() {
     let scenario = Async::scenario("deadline", Program::Deadline, 1).client([(To::Any, 1)]);
     assert_eq!(can(&scenario, &["short", "end"]), [true, true]);
+    // After a pause that outlasts both, the two tasks wake together. A search has no such pause.
+    assert_eq!(can(&scenario, &["end", "short"]), [false, true]);
+    let scenario = scenario.storm(Storm::default().fault_kinds(FaultKinds::NONE));
     assert_eq!(can(&scenario, &["end", "short"]), [false, false]);
 }
 

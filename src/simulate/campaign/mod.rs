@@ -386,11 +386,19 @@ impl CampaignTotals {
             let (runs, goal) = (results.at_boundary, goal.name.to_string());
             omitted.push(Omission::ConstrainedRuns { runs, goal });
         }
-        if results.recovery_undecided > 0 {
+        // Files of earlier releases do not count these runs as undecided.
+        let unchecked =
+            results.runs.saturating_sub(results.failures).saturating_sub(results.asked_to_settle);
+        if results.cut_short + results.at_boundary == 0
+            && RecoveryCheck::of(scenario, campaign.only.as_deref()) == RecoveryCheck::Due
+            && let Some(omission) = unconverged(scenario, unchecked)
+        {
+            omitted.push(omission);
+        } else if results.recovery_undecided > 0 {
             let is_constrained = results.at_boundary > 0;
             let recovers = scenario.invariants.iter().filter(|it| {
                 it.kind() == InvariantKind::Recovers
-                    || it.kind() == InvariantKind::Converges && is_constrained
+                    || it.kind() == InvariantKind::Converges && (is_constrained || unchecked > 0)
             });
             let invariant = recovers.map(|it| it.name).collect::<Vec<_>>().join("` or `");
             let mut why = format!(
@@ -402,12 +410,6 @@ impl CampaignTotals {
                 why.push_str("; or a run left the state constraint before it could be checked");
             }
             omitted.push(Omission::Recovery { invariant, why });
-        } else if results.cut_short == 0
-            && RecoveryCheck::of(scenario, campaign.only.as_deref()) == RecoveryCheck::Due
-        {
-            let unchecked =
-                (results.runs - results.failures).saturating_sub(results.asked_to_settle);
-            omitted.extend(unconverged(scenario, unchecked));
         }
         for invariant in &scenario.invariants {
             if is_asked(invariant.name) && invariant.kind() == InvariantKind::Temporal {

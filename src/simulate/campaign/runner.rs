@@ -76,7 +76,8 @@ impl<'a> Runner<'a> {
         // Continue after the last run in the corpus.
         let own = corpus.iter().filter(|entry| entry.seed == campaign.seed);
         let after = own.map(|entry| RunId::of(entry.run).timed().saturating_add(1)).max();
-        let first = campaign.first.max(after.unwrap_or(0).min(u64::MAX - campaign.runs));
+        let after = after.unwrap_or(0).min(u64::MAX - campaign.runs);
+        let first = campaign.first.max(sampler.run_number(after));
         let (prepared, profile) = (PreparedScenario::of(scenario), OnceLock::new());
         Ok(Runner { prepared, campaign, storms, adds_paced, lacks_paced, corpus, first, profile })
     }
@@ -137,7 +138,9 @@ impl<'a> Runner<'a> {
         let (first_digest, steps) = (outcome.digest, outcome.tally.steps);
         let mut round = Round { outcome, first_digest, paced: PacedRuns::default(), entry };
         match sampled {
-            Some(run) if self.is_paced(run) => round.paced = PacedRuns { runs: 1, steps },
+            _ if self.is_paced(sampled.unwrap_or(self.first)) => {
+                round.paced = PacedRuns { runs: 1, steps }
+            }
             Some(run) if self.adds_paced && round.outcome.violation.is_none() => {
                 self.add_paced(&mut round, run);
             }

@@ -168,7 +168,7 @@ impl Storms {
         // Without swarm testing, half the runs still use plain loss and duplication and no network.
         let through = kinds.networks && (swarm || chance(stream, 500_000));
         // About 200 requests per client.
-        let stormy = (think * 200).clamp(self.stormy / 6, self.stormy);
+        let stormy = (think * 200).clamp(shortest_fault_phase(self.stormy), self.stormy);
         let plan = Plan {
             stormy,
             latency,
@@ -374,6 +374,11 @@ impl FaultChoice {
     fn goes_on(self) -> bool {
         matches!(self, FaultChoice::Flapping | FaultChoice::Rolling | FaultChoice::CrashLoop)
     }
+}
+
+/// Returns the length of the shortest fault phase that a timed run samples.
+pub(in crate::simulate) fn shortest_fault_phase(longest: Span) -> Span {
+    longest / 6
 }
 
 fn sample_latency(stream: &mut impl Rng) -> Latency {

@@ -173,20 +173,6 @@ impl Run<'_> {
         }
     }
 
-    /// After faults stop, loses the messages that wait for permanently crashed nodes, as `recovers`
-    /// does. They would hold back a timer forever.
-    pub(in crate::simulate) fn lose_undeliverable(&mut self) {
-        for node in self.scenario.node_ids() {
-            if self.in_fault_phase || !self.stays_down(node) {
-                continue;
-            }
-            // Only such nodes are still down, so no other message is affected.
-            self.loses_when_down = true;
-            self.deliver_deferred(node);
-            self.resume(node);
-        }
-    }
-
     /// Delivers a message, or drops it if it is lost or its receiver is down.
     #[inline(always)]
     fn deliver_or_drop(&mut self, to: NodeId, from: NodeId, delivery: Delivery, slot: u32) {

@@ -32,7 +32,7 @@ pub struct Outcome {
     /// faults stopped and did not converge from its last state.
     pub asked_to_settle: u64,
     /// Whether the schedules that were sampled for a `recovers` invariant reached their limit
-    /// without an answer.
+    /// without an answer, or `converges` could not be checked.
     pub recovery_undecided: bool,
     /// Whether the run was truncated at the step limit.
     pub cut_short: bool,

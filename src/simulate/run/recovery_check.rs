@@ -104,6 +104,7 @@ impl Run<'_> {
             _ => true,
         });
         self.outcome.asked_to_settle += u64::from(converges);
+        self.outcome.recovery_undecided |= !converges;
     }
 
     /// Called before a restart. If the budget has crashes but no restarts, the system must also
@@ -115,7 +116,7 @@ impl Run<'_> {
     }
 
     /// Whether a node has crashed permanently.
-    pub(super) fn stays_down(&self, node: NodeId) -> bool {
+    fn stays_down(&self, node: NodeId) -> bool {
         let mut faults = self.faults.iter().zip(&self.active);
         faults
             .any(|(timed, active)| *active && timed.is_permanent() && timed.fault.nodes() == [node])
@@ -191,7 +192,7 @@ pub(in crate::simulate) fn unconverged(scenario: &AnyScenario, runs: u64) -> Opt
     let invariant = converges.map(|it| it.name).collect::<Vec<_>>().join("` or `");
     let why = format!(
         "{} reached no quiescent state after faults stopped, and did not converge from the last \
-         state; Invariant::recovers needs no quiescence",
+         state, or panicked on the way; Invariant::recovers needs no quiescence",
         many(runs, "run")
     );
     (runs > 0 && !invariant.is_empty()).then_some(Omission::Recovery { invariant, why })
