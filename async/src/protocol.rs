@@ -274,6 +274,7 @@ fn in_words(Bounds { orders, delays, preemptions, .. }: Bounds, crash_points: bo
         "at most {SPINS} polls between two events, after which a node is not quiescent"
     ));
     parts.extend((!crash_points).then(|| "no crash before a save that outputs follow".to_string()));
+    parts.push("no timer fires late".to_string());
     parts.push("one sequence of random numbers".to_string());
     parts.push("a node's clock advances only by its own sleeps".to_string());
     parts.join("; ")

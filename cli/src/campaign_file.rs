@@ -100,9 +100,10 @@ impl CampaignFile {
             Until::Enough => Amount::ForMillis(for_time.map_or(0, millis)),
         };
         let mut identity = identity(model, request, campaign)?;
-        // The number of the first run identifies a campaign of paced runs.
-        if sampler == Sampler::Timed {
-            identity["sampler"] = json!("timed");
+        match sampler {
+            Sampler::Timed => identity["sampler"] = json!("timed"),
+            Sampler::Paced => identity["sampler"] = json!("paced"),
+            _ => {}
         }
         let plain = Request { parameters: BTreeMap::new(), ..request.clone() };
         let defaults = model.describe(&plain)?.parameters;
@@ -245,8 +246,18 @@ impl CampaignFile {
         // Files outlive releases. The engine detects changed runs by repeating some of them.
         there["splitbrain"] = self.campaign["splitbrain"].clone();
         // Earlier releases made only timed runs, without saying so.
-        if there["sampler"].is_null() && file.results.paced().is_none() {
-            there["sampler"] = self.campaign["sampler"].clone();
+        if there["sampler"].is_null()
+            && file.results.paced().is_none()
+            && self.campaign["sampler"] == "timed"
+        {
+            there["sampler"] = json!("timed");
+        }
+        if there["sampler"] != self.campaign["sampler"] {
+            let flag = there["sampler"].as_str().map(|name| format!("with --sampler {name}"));
+            let flag = flag.as_deref().unwrap_or("without --sampler");
+            return Err(Problem(format!(
+                "{place} was made {flag}; do the same, or name another file"
+            )));
         }
         // A parameter that the model gained later has its default value.
         if let Some(parameters) = there["parameters"].as_object_mut() {

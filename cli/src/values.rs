@@ -3,7 +3,20 @@
 use std::time::Duration;
 
 use splitbrain::explore::Fingerprint;
-use splitbrain::simulate::Preset;
+use splitbrain::simulate::{Preset, RunId};
+
+/// Parses a run: `17`, or `17.2` for a paced one.
+pub(crate) fn run(text: &str) -> Result<u64, String> {
+    text.parse().map(RunId::number)
+}
+
+/// Formats a run as [`run`] parses it.
+pub(crate) fn run_argument(number: u64) -> String {
+    match RunId::of(number) {
+        RunId::Paced(run, index) => format!("{run}.{index}"),
+        _ => number.to_string(),
+    }
+}
 
 /// Parses a wall-clock duration: `500ms`, `60s`, `5m`, `2h`. A bare number means seconds.
 pub(crate) fn span(text: &str) -> Result<Duration, String> {

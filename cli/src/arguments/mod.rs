@@ -300,8 +300,8 @@ pub(crate) struct Simulate {
     pub(crate) runs: u64,
     #[command(flatten)]
     pub(crate) long: CampaignFlags,
-    /// Start at run number K
-    #[arg(long, value_name = "K", default_value_t = 0)]
+    /// Start at run number K, or at a paced run such as 17.2
+    #[arg(long, value_name = "K", default_value_t = 0, value_parser = values::run)]
     pub(crate) first_run: u64,
     /// The random seed
     #[arg(long, default_value_t = 1, value_parser = values::seed)]
@@ -317,7 +317,7 @@ pub(crate) struct Simulate {
     /// that it does not specify is still random
     #[arg(long, value_name = "FILE")]
     pub(crate) plan: Option<String>,
-    /// Print the fault plan of the first run as TOML, without running it
+    /// Print the fault plan of the first run as TOML, instead of checking it
     #[arg(long)]
     pub(crate) print_plan: bool,
     /// Allows --corpus, and has no other effect on the runs

@@ -9,7 +9,7 @@ use splitbrain::catalog::{AnyModel, Engine, Error, Request};
 use splitbrain::counterexample::write_whole;
 use splitbrain::report::{FailureReport, SimulateReport};
 use splitbrain::shrink::Effort;
-use splitbrain::simulate::{Campaign, PacedRuns, Plans, RunId, Until};
+use splitbrain::simulate::{Campaign, PacedRuns, Plans, RunId, Sampler, Until};
 use splitbrain::testing::memory::cores;
 
 use super::{Answer, advice, corpus, file_name, shards};
@@ -22,6 +22,7 @@ use crate::print::simulate::{Context, RunCounts};
 use crate::print::{self, Page, measures, report, wording};
 use crate::progress::Watch;
 use crate::session::{Problem, Session, code_of, exit};
+use crate::values::run_argument;
 
 /// Simulates a scenario.
 pub(super) fn simulate(
@@ -52,6 +53,7 @@ pub(super) fn simulate(
     }
     shards::check_flags(simulate)?;
     let plans = plans(model, &request, simulate)?;
+    check_sampler(simulate, &plans)?;
     if simulate.print_plan {
         return print_plan(session, model, &request, &plans, simulate);
     }
@@ -83,6 +85,20 @@ pub(super) fn simulate(
         .print(session)
 }
 
+/// Refuses flags that contradict `--sampler`.
+fn check_sampler(simulate: &Simulate, plans: &Plans) -> Result<(), Problem> {
+    let why = match simulate.long.sampler() {
+        Sampler::Timed if RunId::of(simulate.first_run).is_paced() => {
+            "--first-run names a paced run"
+        }
+        Sampler::Paced if !plans.allow_pacing() => {
+            "--plan and the presets `calm` and `jepsen` fix when faults occur"
+        }
+        _ => return Ok(()),
+    };
+    Err(Problem(format!("{why}; omit --sampler")))
+}
+
 /// Returns the source of the fault plans.
 fn plans(model: &dyn AnyModel, request: &Request, simulate: &Simulate) -> Result<Plans, Problem> {
     let Some(path) = &simulate.plan else {
@@ -112,7 +128,13 @@ fn print_plan(
             .say_json(&json!({ "seed": seed, "run": run, "timeline": timeline, "toml": toml }))?;
         return Ok(exit::HOLDS);
     }
-    let title = format!("{} {}, run {run} of seed {seed}", model.name(), request.scenario);
+    let mut title =
+        format!("{} {}, {} of seed {seed}", model.name(), request.scenario, RunId::of(run));
+    // The faults of a paced run fit only its own delays.
+    if RunId::of(run).is_paced() {
+        let run = run_argument(run);
+        title += &format!("; repeat it with --plan FILE --seed {seed} --first-run {run} --runs 1");
+    }
     let printed: String = timeline.lines().map(|line| format!("# {line}\n")).collect();
     session.say(&format!("# {title}\n{printed}\n{toml}"))?;
     Ok(exit::HOLDS)
@@ -361,5 +383,5 @@ fn again(
     if campaign.twice {
         command = command.flag("check-determinism");
     }
-    command.with("seed", seed).with("first-run", run).with("runs", 1).to_string()
+    command.with("seed", seed).with("first-run", run_argument(run)).with("runs", 1).to_string()
 }

@@ -25,7 +25,12 @@ fn the_sampler_selects_the_runs_that_are_counted() {
         assert_eq!(report["runs"], 5);
         assert!(paced.contains(&report["paced"]["runs"].as_u64().expect("a count")), "{report}");
     }
-    for flags in ["--sampler fast", "--sampler paced --preset jepsen"] {
+    for flags in [
+        "--sampler fast",
+        "--first-run 7.1000",
+        "--first-run 7.0 --sampler timed",
+        "--sampler paced --preset jepsen",
+    ] {
         assert_eq!(simulate(folder.path(), &format!("raft {flags}")).0, 2, "{flags}");
     }
 }
@@ -38,6 +43,23 @@ fn figure_8_is_found_within_a_hundred_runs_and_repeated_by_its_number() {
     let once =
         format!("raft --bug commit-old-term --runs 1 --first-run {}", found["failure"]["run"]);
     assert_eq!(report(folder.path(), &once)["failure"], found["failure"]);
+}
+
+#[test]
+fn the_printed_command_and_the_printed_plan_repeat_a_paced_run() {
+    let folder = tempdir().expect("a folder");
+    let (folder, campaign) = (folder.path(), "raft --bug commit-old-term --runs 100");
+    let (_, page, _) = simulate(folder, campaign);
+    let rerun =
+        page.lines().find_map(|line| line.split_once("splitbrain simulate ")).expect("a command").1;
+    std::fs::write(folder.join("plan"), simulate(folder, &format!("{rerun} --print-plan")).1)
+        .expect("a plan");
+    let file =
+        |arguments: &str| report(folder, arguments)["failure"]["counterexample"]["file"].take();
+    let found = file(campaign);
+    assert!(found.is_string());
+    assert_eq!(file(rerun), found);
+    assert_eq!(file(&format!("{rerun} --plan DIR/plan")), found);
 }
 
 #[test]

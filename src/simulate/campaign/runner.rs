@@ -12,9 +12,7 @@ use crate::random::{Purpose, stream};
 use crate::scenario::invariant::NO_PANIC;
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::corpus::Entry;
-use crate::simulate::campaign::sampler::{
-    PACED_PER_TIMED, PacedRuns, RunId, Sampler, paced_number,
-};
+use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, Sampler};
 use crate::simulate::campaign::totals::chained;
 use crate::simulate::campaign::twice::twice;
 use crate::simulate::plan::Plan;
@@ -153,7 +151,7 @@ impl<'a> Runner<'a> {
     fn add_paced(&self, round: &mut Round, timed: u64) {
         let (budget, mut spent) = (round.outcome.tally.steps, 0);
         for index in 0..PACED_PER_TIMED {
-            let (entry, outcome) = self.execute(paced_number(timed, index));
+            let (entry, outcome) = self.execute(RunId::Paced(timed, index).number());
             round.paced.runs += 1;
             round.paced.steps += outcome.tally.steps;
             // Starting a node costs as much as a step.

@@ -27,7 +27,7 @@ impl Sampler {
     /// Returns the number of the run that this sampler makes when `run` is requested.
     pub fn run_number(self, run: u64) -> u64 {
         match (self, RunId::of(run)) {
-            (Sampler::Paced, RunId::Timed(run)) => paced_number(run, 0),
+            (Sampler::Paced, RunId::Timed(run)) => RunId::Paced(run, 0).number(),
             (_, _) => run,
         }
     }
@@ -55,11 +55,6 @@ pub(super) const PACED_PER_TIMED: u64 = 1_000;
 /// The difference between the numbers of two paced runs that follow the same timed run.
 const STRIDE: u64 = FIRST_PACED / PACED_PER_TIMED;
 
-/// Returns the number of a paced run.
-pub(super) fn paced_number(timed: u64, index: u64) -> u64 {
-    FIRST_PACED + index * STRIDE + timed % STRIDE
-}
-
 /// The meaning of a run number.
 ///
 /// Timed run 17 is followed by the paced runs 17.0, 17.1, and so on. Files and functions identify a
@@ -84,6 +79,16 @@ impl RunId {
         }
     }
 
+    /// Returns the run's number.
+    pub fn number(self) -> u64 {
+        match self {
+            RunId::Timed(run) => run,
+            RunId::Paced(run, index) => {
+                FIRST_PACED + index % PACED_PER_TIMED * STRIDE + run % STRIDE
+            }
+        }
+    }
+
     /// Returns whether this is a paced run.
     pub fn is_paced(self) -> bool {
         matches!(self, RunId::Paced(..))
@@ -104,6 +109,22 @@ impl fmt::Display for RunId {
             RunId::Timed(run) => write!(f, "run {run}"),
             RunId::Paced(run, index) => write!(f, "paced run {run}.{index}"),
         }
+    }
+}
+
+/// Parses `17` or `17.2`.
+impl FromStr for RunId {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<RunId, String> {
+        let parse = || match text.split_once('.') {
+            None => Some(RunId::of(text.parse().ok()?)),
+            Some((run, index)) => {
+                let (run, index) = (run.parse().ok()?, index.parse().ok()?);
+                (run < STRIDE && index < PACED_PER_TIMED).then_some(RunId::Paced(run, index))
+            }
+        };
+        parse().ok_or_else(|| "write a run such as 17, or a paced run such as 17.2".to_string())
     }
 }
 

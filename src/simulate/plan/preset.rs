@@ -118,7 +118,7 @@ impl Preset {
 
 impl Plans {
     /// Returns whether the times of faults are left open, as paced runs require.
-    pub(crate) fn allow_pacing(&self) -> bool {
+    pub fn allow_pacing(&self) -> bool {
         !matches!(self, Plans::Given(_) | Plans::Preset(Preset::Calm | Preset::Jepsen))
     }
 

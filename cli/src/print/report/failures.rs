@@ -24,7 +24,7 @@ pub(super) fn failures(body: &mut String, contents: &Contents<'_>) {
         };
         let invariant = escaped(&failure.invariant);
         put!(body, "<h2>{number}: <code>{invariant}</code></h2>");
-        put!(body, "<p class=\"reason\">{}</p>", escaped(&failure.reason));
+        put!(body, "<p class=\"reason\">{}</p>", escaped(reason_of(failure)));
         let alike = alike(failure);
         let (run, seed, steps) = (RunId::of(failure.run), failure.seed, steps(failure));
         let run = format!("Found in {run} of seed {seed}{steps}, {alike}.");
@@ -102,4 +102,10 @@ mod tests {
     fn no_byte_of_an_address_is_markup() {
         assert_eq!(percent_encoded("<a b='ü#\"%\">"), "%3Ca%20b=%27%C3%BC%23%22%25%22%3E");
     }
+}
+
+/// Returns the reason that describes a failure's diagram. Shrinking can change it.
+pub(super) fn reason_of(failure: &FailureReport) -> &str {
+    let shrunk = failure.counterexample.as_ref().filter(|it| it.invariant == failure.invariant);
+    shrunk.map_or(&failure.reason, |it| &it.reason)
 }

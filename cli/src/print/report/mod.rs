@@ -37,7 +37,7 @@ pub(crate) fn page(contents: &Contents<'_>) -> String {
     let report = contents.report;
     let mut body = String::new();
     head(&mut body, contents);
-    tiles(&mut body, report);
+    tiles(&mut body, report, contents.runs);
     if let Some(requests) = report.measured.as_ref().and_then(|measured| measured.requests.as_ref())
     {
         pictures(&mut body, requests);
@@ -98,7 +98,10 @@ fn head(body: &mut String, contents: &Contents<'_>) {
     put!(body, "<h1>{name} <span class=\"verdict\">{sign} {word}</span></h1>");
     let why = match &report.verdict {
         Verdict::Holds { .. } => None,
-        Verdict::Violated { invariant, reason } => Some(format!("{invariant}: {reason}")),
+        Verdict::Violated { invariant, reason } => {
+            let reason = report.failure.as_ref().map_or(&reason[..], failures::reason_of);
+            Some(format!("{invariant}: {reason}"))
+        }
         Verdict::Inconclusive { why, .. } => Some(why.clone()),
         Verdict::Vacuous { missing } => Some(format!("never reached: {}", missing.join(", "))),
     };
@@ -116,11 +119,13 @@ fn head(body: &mut String, contents: &Contents<'_>) {
     put!(body, "</header>");
 }
 
-fn tiles(body: &mut String, report: &SimulateReport) {
+fn tiles(body: &mut String, report: &SimulateReport, runs: RunCounts) {
+    let (all_runs, measured_run) =
+        (runs.timed + runs.paced, if runs.timed > 0 { "timed run" } else { "run" });
     let mut all = vec![
         Tile(
-            count(report.runs),
-            if report.runs == 1 { "run" } else { "runs" }.to_string(),
+            count(all_runs),
+            if all_runs == 1 { "run" } else { "runs" }.to_string(),
             format!("{} failed", count(report.failures)),
         ),
         Tile(
@@ -133,7 +138,7 @@ fn tiles(body: &mut String, report: &SimulateReport) {
         all.extend(measured.requests.iter().flat_map(of_requests));
         for (name, times) in &measured.counts {
             let each = (times * 10).checked_div(report.runs).unwrap_or(0);
-            let each = format!("{} in a run", tenths_in_words(each));
+            let each = format!("{} per {measured_run}", tenths_in_words(each));
             all.push(Tile(count(*times), (*name).to_string(), each));
         }
     }
