@@ -4,16 +4,14 @@ use std::borrow::Cow;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::scenario::budget::Faults;
-use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, NO_PANIC, Violation};
+use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC, Violation};
 use crate::simulate::campaign::Failure;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
 use crate::system::replay::{Replay, follow_all, replay, unwatched};
-use crate::system::starts::starts_in;
+use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::RecordLevel;
-use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// Repeats a failing run to record its steps. If that is interrupted, the failure has no steps, and
 /// its seed and number are the witness.
@@ -64,11 +62,6 @@ fn recorded(runner: &Runner<'_>, Entry { seed, run, plan }: Entry, failed: &Viol
         }
         Some(Violation { invariant, reason }) => {
             let broke = format!("{name} broke `{invariant}` ({reason})");
-            if RunId::of(run).is_paced()
-                && let Some(steps) = unrecoverable_prefix(scenario, &trace, &invariant)
-            {
-                trace.truncate(steps);
-            }
             let violation = Violation { invariant, reason };
             match replay(&sought(scenario, &violation), &trace, Some(&violation.invariant)) {
                 // A replay checks after every clock tick, and may find the violation earlier.
@@ -99,23 +92,6 @@ fn recorded(runner: &Runner<'_>, Entry { seed, run, plan }: Entry, failed: &Viol
         }
     }
     Failure { seed, run, plan, violation, trace, replays, stalls, alike: 1 }
-}
-
-/// Returns the length of a prefix after which a small search refutes the `recovers` invariant `name`.
-/// From the last state of a paced run, a replay may search millions of states for a short loop.
-fn unrecoverable_prefix(scenario: &AnyScenario, trace: &[AnyStep], name: &str) -> Option<usize> {
-    scenario.find_invariant(name).filter(|it| it.kind() == InvariantKind::Recovers)?;
-    let lengths =
-        std::iter::successors(Some(trace.len()), |steps| (*steps > 0).then(|| steps * 2 / 3));
-    lengths.take_while(|steps| *steps >= starts_in(trace)).find(|steps| {
-        follow_all(&unwatched(scenario), &trace[..*steps]).is_ok_and(|state| {
-            // Earlier in the run, more nodes may be down than the budget allows to stay down.
-            let down = state.world.nodes.iter().filter(|node| !node.up).count();
-            let Faults { crashes, restarts, .. } = scenario.faults;
-            let is_checked = *steps == trace.len() || restarts > 0 || down <= usize::from(crashes);
-            is_checked && state.fails_in_few_states(scenario, name)
-        })
-    })
 }
 
 /// Returns the scenario in which to replay a violation. Unlike a run, a replay evaluates goals that

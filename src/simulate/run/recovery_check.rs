@@ -7,7 +7,7 @@ use crate::scenario::invariant::{InvariantKind, Scope, Violation};
 use crate::simulate::RunId;
 use crate::simulate::run::Run;
 use crate::simulate::run::agenda::{Delivery, Due};
-use crate::system::calm::{FEW_STATES, MOST_STATES, Recovery};
+use crate::system::calm::{MOST_STATES, Recovery};
 use crate::system::checks::asked_now;
 use crate::system::settle::converges_with_messages;
 use crate::system::untyped::AnyScenario;
@@ -40,7 +40,7 @@ impl RecoveryCheck {
 /// Returns how many states run number `run` may search for a short counterexample, once a sampled
 /// schedule has failed to recover. Beyond the limit, that schedule is the counterexample.
 pub(super) fn state_limit(run: u64) -> usize {
-    if RunId::of(run).is_paced() { FEW_STATES } else { MOST_STATES }
+    if RunId::of(run).is_paced() { 2_000 } else { MOST_STATES }
 }
 
 impl Run<'_> {

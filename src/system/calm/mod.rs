@@ -53,8 +53,6 @@ pub(crate) use lookahead::Batching;
 
 /// The state limit of a search that has a single origin.
 pub(crate) const MOST_STATES: usize = 2_000_000;
-/// The state limit of such a search in a paced run, whose many faults can leave far more to do.
-pub(crate) const FEW_STATES: usize = 2_000;
 /// The graph may be infinite, so the search looks for a failing run after this many states, and
 /// again each time it has doubled.
 const FIRST_LOOK: usize = 1 << 15;
@@ -369,13 +367,6 @@ impl Situation {
         let Some(mut recovery) = self.recovery(scenario, name) else { return Ok(None) };
         let lost = recovery.seems_lost(&self.world, MOST_STATES)?;
         Ok(lost.map(|lost| Violation { invariant: name.to_string(), reason: lost.to_string() }))
-    }
-
-    /// Whether a small search finds a run that does not recover if faults stop here.
-    pub(crate) fn fails_in_few_states(&self, scenario: &AnyScenario, name: &str) -> bool {
-        let Some(mut recovery) = self.recovery(scenario, name) else { return false };
-        let searched = recovery.search_from(recovery.cases(), &self.world, FEW_STATES);
-        searched.is_ok_and(|(_, analysis)| analysis.lasso.is_some())
     }
 
     /// Whether no schedule recovers if faults stop here and the messages in flight are delivered.
