@@ -94,6 +94,12 @@ fn percent_encoded(text: &str) -> String {
     encoded
 }
 
+/// Returns the reason that describes a failure's diagram. Shrinking can change it.
+pub(super) fn reason_of(failure: &FailureReport) -> &str {
+    let shrunk = failure.counterexample.as_ref().filter(|it| it.invariant == failure.invariant);
+    shrunk.map_or(&failure.reason, |it| &it.reason)
+}
+
 #[cfg(test)]
 mod tests {
     use super::percent_encoded;
@@ -102,10 +108,4 @@ mod tests {
     fn no_byte_of_an_address_is_markup() {
         assert_eq!(percent_encoded("<a b='ü#\"%\">"), "%3Ca%20b=%27%C3%BC%23%22%25%22%3E");
     }
-}
-
-/// Returns the reason that describes a failure's diagram. Shrinking can change it.
-pub(super) fn reason_of(failure: &FailureReport) -> &str {
-    let shrunk = failure.counterexample.as_ref().filter(|it| it.invariant == failure.invariant);
-    shrunk.map_or(&failure.reason, |it| &it.reason)
 }
