@@ -28,7 +28,6 @@ pub mod benchmarks;
 mod campaign_file;
 mod commands;
 mod files;
-#[cfg(feature = "dev-tools")]
 mod play;
 mod print;
 mod progress;
