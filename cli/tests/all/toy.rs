@@ -242,7 +242,7 @@ fn a_plan_that_is_printed_can_be_given_and_makes_the_same_run() {
     };
     for preset in ["", "--preset flaky", "--preset jepsen"] {
         for run in [0, 7] {
-            let which = format!("--seed 5 --first-run {run}");
+            let which = format!("--seed 5 --first-run {run} --sampler timed");
             let printed =
                 answer(folder.path(), &format!("simulate toy {preset} {which} --print-plan"));
             std::fs::write(&plan, &printed.out).expect("a file");
