@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use splitbrain::engine::Saved;
+use splitbrain::simulate::Sampler;
 use splitbrain::testing::Checked;
 use splitbrain::{Scenario, Verdict};
 
@@ -14,9 +15,11 @@ pub fn explore<P: Saved>(version: &str, bounds: &str, scenario: &Scenario<P>) {
     row(version, ("explored", bounds), || scenario.explore());
 }
 
-/// Simulates `runs` runs of a scenario, and reports the result like [`explore`].
+/// Simulates `runs` timed runs of a scenario, and reports the result like [`explore`].
 pub fn simulate<P: Saved>(version: &str, scenario: &Scenario<P>, runs: u64) {
-    row(version, ("simulated", "random faults"), || scenario.simulate(runs, 1));
+    row(version, ("simulated", "random faults"), || {
+        scenario.simulate_with(runs, 1, Sampler::Timed)
+    });
 }
 
 fn row<P: Saved>(version: &str, (how, system): (&str, &str), check: impl FnOnce() -> Checked<P>) {
