@@ -57,7 +57,7 @@ fn scenario(shop: Shop) -> Scenario<Process<Shop>> {
 
 #[test]
 fn retries_are_safe() {
-    scenario(Shop { deduplicates: true, http2: false, orders: 5 }).simulate(50, 1).assert_holds();
+    scenario(Shop { deduplicates: true, http2: false, orders: 5 }).simulate(100, 1).assert_holds();
 }
 
 #[test]
