@@ -10,8 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use splitbrain::invariants::CasRegisterOperation::{CompareAndSet, Read, Write};
 use splitbrain::invariants::{CasRegister, CasRegisterOperation, CasRegisterOutput};
 use splitbrain::invariants::{LinearizableRequests, Specification};
-use splitbrain::simulate::Storm;
-use splitbrain::{ClientId, Faults, Goal, Held, Invariant, NodeId, Observed, Outbox, Protocol};
+use splitbrain::simulate::SimulationConfig;
+use splitbrain::{
+    ClientId, Faults, Goal, Invariant, InvariantResult, NodeId, Observed, Outbox, Protocol,
+};
 use splitbrain::{Scenario, To, Units, data};
 
 #[data(Saved)]
@@ -176,7 +178,7 @@ impl Protocol for CasPaxos {
 type Monitor = LinearizableRequests<CasRegister<u8>, ClientId>;
 
 /// Shows the monitor what the clients send and receive.
-fn observe(monitor: &mut Monitor, observed: &Observed<'_, CasPaxos>) -> Held {
+fn observe(monitor: &mut Monitor, observed: &Observed<'_, CasPaxos>) -> InvariantResult {
     match observed {
         Observed::Input { input: it, .. } => monitor.invoke(it.client, it.number, it.operation),
         Observed::Event { event: Response { request, output }, .. } => {
@@ -188,9 +190,9 @@ fn observe(monitor: &mut Monitor, observed: &Observed<'_, CasPaxos>) -> Held {
 }
 
 fn cluster(name: &str, bug: Option<Bug>) -> Scenario<CasPaxos> {
-    let sentence = "A request takes effect once, between its first attempt and its response.";
+    let description = "A request takes effect once, between its first attempt and its response.";
     Scenario::new(name, CasPaxos { bug }, 3)
-        .invariant(Invariant::history("linearizable", sentence, Monitor::default(), observe))
+        .invariant(Invariant::history("linearizable", description, Monitor::default(), observe))
         .goal(Goal::event("sees-a-write", "A client sees a written value.", |it: &Response| {
             matches!(it.output, CasRegisterOutput::Holds(1..) | CasRegisterOutput::Differs(1..))
         }))
@@ -234,10 +236,10 @@ pub fn random(bug: Option<Bug>) -> Scenario<CasPaxos> {
         let operation = [Read, Write(value), set][(number as usize + client.0 as usize) % 3];
         Some((To::Any, Request { client, number, operation }))
     };
-    let storm = Storm::default().lasts(5.s(), 5.s()).clients(4, request);
+    let config = SimulationConfig::default().lasts(5.s(), 5.s()).clients(4, request);
     cluster("random", bug)
         .faults(Faults { crashes: 1, restarts: 1, drops: 1, duplicates: 1, ..Faults::NONE })
-        .storm(storm.answered(|it: &Response| Some((it.request.client, it.request.number))))
+        .simulation(config.answered(|it: &Response| Some((it.request.client, it.request.number))))
 }
 
 pub fn main() {

@@ -6,7 +6,7 @@
 
 use splitbrain::engine::World;
 use splitbrain::{
-    Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Units, broken, data,
+    Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Units, data, violated,
 };
 
 /// The protocol. Node IDs go to the resource managers, then the acceptors, then the leader.
@@ -69,23 +69,23 @@ impl PaxosCommit {
     }
 
     /// Returns whether the leader may send `message`, given all messages sent so far.
-    fn may_say(&self, world: &World<PaxosCommit>, message: &Message) -> bool {
-        let to_leader = world.mail[self.leader().index()].letters();
+    fn may_send(&self, world: &World<PaxosCommit>, message: &Message) -> bool {
+        let to_leader = world.mail[self.leader().index()].envelopes();
         let votes = |of, vote| {
             let message = Message::Phase2b { of, vote };
-            to_leader.iter().filter(|letter| letter.message == message).count() >= 2
+            to_leader.iter().filter(|envelope| envelope.message == message).count() >= 2
         };
         let is_chosen = |of, prepared| (0..=SECOND).any(|ballot| votes(of, (ballot, prepared)));
         match *message {
             Message::Phase2a { of, vote } => {
-                let to_acceptors = world.mail[usize::from(self.managers)].letters();
-                let is_begun = [true, false].iter().any(|&prepared| {
+                let to_acceptors = world.mail[usize::from(self.managers)].envelopes();
+                let has_proposed = [true, false].iter().any(|&prepared| {
                     let message = Message::Phase2a { of, vote: (SECOND, prepared) };
-                    to_acceptors.iter().any(|letter| letter.message == message)
+                    to_acceptors.iter().any(|envelope| envelope.message == message)
                 });
                 let promises: Vec<Option<Vote>> = to_leader
                     .iter()
-                    .filter_map(|letter| match letter.message {
+                    .filter_map(|envelope| match envelope.message {
                         Message::Phase1b { of: it, voted } if it == of => Some(voted),
                         _ => None,
                     })
@@ -95,7 +95,7 @@ impl PaxosCommit {
                     promises[one].max(promises[other]).is_some_and(|(_, prepared)| prepared)
                 };
                 let pairs = (0..promises.len()).flat_map(|one| (0..one).map(move |it| (one, it)));
-                !is_begun && pairs.into_iter().any(|(one, other)| binds(one, other) == vote.1)
+                !has_proposed && pairs.into_iter().any(|(one, other)| binds(one, other) == vote.1)
             }
             Message::Commit => (0..self.managers).all(|of| is_chosen(of, true)),
             Message::Abort => (0..self.managers).any(|of| is_chosen(of, false)),
@@ -181,14 +181,15 @@ pub fn scenario(managers: u8) -> Scenario<PaxosCommit> {
         let vote = |prepared| Message::Phase2a { of, vote: (SECOND, prepared) };
         [Message::Phase1a { of }, vote(true), vote(false)]
     });
-    let says = instances.chain([Message::Commit, Message::Abort]);
+    let messages = instances.chain([Message::Commit, Message::Abort]);
     let nodes = usize::from(managers + ACCEPTORS + 1);
     let scenario = Scenario::new("commit-by-messages", system, nodes).links(Links::Set);
     // One client per message, so that each is sent at most once, in any order.
-    says.fold(scenario, |scenario, message| scenario.client([(leader, message)]))
+    messages
+        .fold(scenario, |scenario, message| scenario.client([(leader, message)]))
         .global_input_guard(|world, _, message| {
             let managers = world.nodes.len() as u8 - ACCEPTORS - 1;
-            PaxosCommit { managers }.may_say(world, message)
+            PaxosCommit { managers }.may_send(world, message)
         })
         .invariant(Invariant::nodes(
             "consistent",
@@ -196,7 +197,7 @@ pub fn scenario(managers: u8) -> Scenario<PaxosCommit> {
             |_, nodes| {
                 let has = |it| nodes.iter().any(|node| node.state == State::Manager(it));
                 match has(Manager::Committed) && has(Manager::Aborted) {
-                    true => broken("one committed, and another aborted"),
+                    true => violated("one committed, and another aborted"),
                     false => Ok(()),
                 }
             },

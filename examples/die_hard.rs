@@ -38,5 +38,5 @@ pub fn scenario() -> Scenario<DieHard> {
 }
 
 pub fn main() {
-    println!("{}", scenario().explore().story().expect("it can be done").to_text());
+    println!("{}", scenario().explore().render().expect("it can be done").to_text());
 }

@@ -91,5 +91,5 @@ pub fn scenario(votes_needed: usize) -> Scenario<Election> {
 pub fn main() {
     println!("three votes of four: {}", scenario(3).explore().verdict);
     println!("two votes of four:   {}\n", scenario(2).explore().verdict);
-    println!("{}", scenario(2).explore().story().expect("it is violated").to_text());
+    println!("{}", scenario(2).explore().render().expect("it is violated").to_text());
 }

@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 
 use splitbrain::invariants::Durability;
-use splitbrain::{Faults, Goal, Held, Invariant, NodeId, Observed, Outbox, Protocol, Scenario};
+use splitbrain::{
+    Faults, Goal, Invariant, InvariantResult, NodeId, Observed, Outbox, Protocol, Scenario,
+};
 use splitbrain::{To, Units, data};
 
 const PRIMARY: NodeId = NodeId(0);
@@ -63,7 +65,10 @@ impl Protocol for PrimaryBackup {
     }
 }
 
-fn survive(confirmed: &mut Durability<u8>, observed: &Observed<'_, PrimaryBackup>) -> Held {
+fn survive(
+    confirmed: &mut Durability<u8>,
+    observed: &Observed<'_, PrimaryBackup>,
+) -> InvariantResult {
     let Observed::Event { event, state: orders, .. } = observed else { return Ok(()) };
     match event {
         Event::Confirmed(order) => confirmed.acknowledge(*order),

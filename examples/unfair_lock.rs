@@ -4,7 +4,8 @@
 //! Run it with `cargo run --example unfair_lock`.
 
 use splitbrain::{
-    Calm, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Units, broken, data,
+    Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, Units, data,
+    violated,
 };
 
 pub const SERVER: NodeId = NodeId(0);
@@ -89,7 +90,9 @@ impl Protocol for Lock {
         }
         let next = match self {
             Lock::FirstCome => 0,
-            Lock::Lowest => (0..queue.len()).min_by_key(|&at| queue[at]).expect("somebody waits"),
+            Lock::Lowest => {
+                (0..queue.len()).min_by_key(|&index| queue[index]).expect("somebody waits")
+            }
             Lock::Drawn => out.choose(queue.len() as u32) as usize,
         };
         *held = true;
@@ -102,9 +105,9 @@ pub fn scenario(lock: Lock, clients: usize) -> Scenario<Lock> {
     Scenario::new("lock", lock, clients + 1).links(Links::Fifo).invariant(Invariant::recovers(
         "last-is-served",
         "The last client does not wait for ever.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| match nodes.last().is_some_and(|last| last.state == State::Waits) {
-            true => broken("the last client waits"),
+            true => violated("the last client waits"),
             false => Ok(()),
         },
     ))
@@ -113,5 +116,5 @@ pub fn scenario(lock: Lock, clients: usize) -> Scenario<Lock> {
 pub fn main() {
     println!("first come, first served: {}", scenario(Lock::FirstCome, 3).explore().verdict);
     println!("the lowest first:         {}\n", scenario(Lock::Lowest, 3).explore().verdict);
-    println!("{}", scenario(Lock::Lowest, 3).explore().story().expect("it is violated").to_text());
+    println!("{}", scenario(Lock::Lowest, 3).explore().render().expect("it is violated").to_text());
 }

@@ -7,65 +7,67 @@ use std::sync::{Arc, Mutex, PoisonError};
 use crate::shape::{Shape, folded};
 
 /// The width to which values are shortened in violation reasons, which are saved in files.
-const IN_REASONS: usize = 60;
+const REASON_WIDTH: usize = 60;
 /// The same in traces, which have room for more.
-const IN_TRACES: usize = 100;
+const TRACE_WIDTH: usize = 100;
 /// A tuple of up to this many columns is shown whole if a part of it changes.
-const SHORT: usize = 30;
+const MAX_TUPLE_WIDTH: usize = 30;
 
 /// Returns the differences between two values, one per line.
 pub(crate) fn changes(one: &impl Debug, other: &impl Debug) -> Vec<String> {
-    Printout::of(one).changes_within(&Printout::of(other), IN_REASONS)
+    ParsedDebug::of(one).changes_within(&ParsedDebug::of(other), REASON_WIDTH)
 }
 
 /// The `Debug` output of a value, parsed once for all comparisons.
-pub(super) struct Printout {
+pub(super) struct ParsedDebug {
     text: String,
     pub(super) shape: Shape,
 }
 
 /// A cache of the most recently used printouts. Parsing takes much longer than printing.
 #[derive(Default)]
-pub(super) struct Printouts(Mutex<VecDeque<Arc<Printout>>>);
+pub(super) struct ParseCache(Mutex<VecDeque<Arc<ParsedDebug>>>);
 
-impl Printouts {
+impl ParseCache {
     const CAPACITY: usize = 128;
 
-    pub(super) fn of(&self, value: &impl Debug) -> Arc<Printout> {
+    pub(super) fn of(&self, value: &impl Debug) -> Arc<ParsedDebug> {
         let text = format!("{value:?}");
         let mut recent = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = recent.iter().position(|it| it.text == text).and_then(|at| recent.remove(at));
-        let printout =
-            known.unwrap_or_else(|| Arc::new(Printout { shape: Shape::clear(&text), text }));
+        let cached =
+            recent.iter().position(|it| it.text == text).and_then(|index| recent.remove(index));
+        let parsed = cached.unwrap_or_else(|| {
+            Arc::new(ParsedDebug { shape: Shape::parse_simplified(&text), text })
+        });
         recent.truncate(Self::CAPACITY - 1);
-        recent.push_front(Arc::clone(&printout));
-        printout
+        recent.push_front(Arc::clone(&parsed));
+        parsed
     }
 }
 
-impl Printout {
+impl ParsedDebug {
     pub(super) fn of(value: &impl Debug) -> Self {
         let text = format!("{value:?}");
-        Printout { shape: Shape::clear(&text), text }
+        ParsedDebug { shape: Shape::parse_simplified(&text), text }
     }
 
     /// Returns the differences, one per line: `term: 1 → 2`, `log: + [(1, x)]`.
-    pub(super) fn changes_to(&self, after: &Printout) -> Vec<String> {
-        self.changes_within(after, IN_TRACES)
+    pub(super) fn changes_to(&self, after: &ParsedDebug) -> Vec<String> {
+        self.changes_within(after, TRACE_WIDTH)
     }
 
-    fn changes_within(&self, after: &Printout, width: usize) -> Vec<String> {
+    fn changes_within(&self, after: &ParsedDebug, width: usize) -> Vec<String> {
         if self.text == after.text {
             return Vec::new();
         }
-        let mut found = Changes { lines: Vec::new(), width };
-        compare("", &self.shape, &after.shape, &mut found);
-        if found.lines.is_empty() {
+        let mut diff = Changes { lines: Vec::new(), width };
+        compare("", &self.shape, &after.shape, &mut diff);
+        if diff.lines.is_empty() {
             // The texts differ only in something that parsing discards, such as spaces.
             let (before, after) = (folded(&self.text, width), folded(&after.text, width));
-            note("", &format!("{before} → {after}"), &mut found);
+            record("", &format!("{before} → {after}"), &mut diff);
         }
-        found.lines
+        diff.lines
     }
 }
 
@@ -75,7 +77,7 @@ struct Changes {
     width: usize,
 }
 
-fn compare(path: &str, before: &Shape, after: &Shape, found: &mut Changes) {
+fn compare(path: &str, before: &Shape, after: &Shape, diff: &mut Changes) {
     if before == after {
         return;
     }
@@ -84,7 +86,7 @@ fn compare(path: &str, before: &Shape, after: &Shape, found: &mut Changes) {
             if name == other && fields.iter().map(|f| &f.0).eq(others.iter().map(|f| &f.0)) =>
         {
             for ((field, old), (_, new)) in fields.iter().zip(others) {
-                compare(&below(path, field), old, new, found);
+                compare(&field_path(path, field), old, new, diff);
             }
         }
         (Shape::Tuple { name, items }, Shape::Tuple { name: other, items: others })
@@ -92,43 +94,43 @@ fn compare(path: &str, before: &Shape, after: &Shape, found: &mut Changes) {
         {
             match (items.as_slice(), others.as_slice()) {
                 ([old], [new]) if !matches!((old, new), (Shape::Atom(_), Shape::Atom(_))) => {
-                    compare(path, old, new, found);
+                    compare(path, old, new, diff);
                 }
-                _ if before.to_string().chars().count() <= SHORT => {
-                    note(path, &replaced(before, after, found.width), found);
+                _ if before.to_string().chars().count() <= MAX_TUPLE_WIDTH => {
+                    record(path, &format_replacement(before, after, diff.width), diff);
                 }
                 _ => {
-                    for (at, (old, new)) in items.iter().zip(others).enumerate() {
-                        compare(&below(path, &at.to_string()), old, new, found);
+                    for (index, (old, new)) in items.iter().zip(others).enumerate() {
+                        compare(&field_path(path, &index.to_string()), old, new, diff);
                     }
                 }
             }
         }
-        (Shape::List(items), Shape::List(others)) => compare_lists(path, items, others, found),
+        (Shape::List(items), Shape::List(others)) => compare_lists(path, items, others, diff),
         (Shape::Set(items), Shape::Set(others)) => {
-            let lost = items.iter().filter(|item| !others.contains(item)).collect();
-            let won = others.iter().filter(|item| !items.contains(item)).collect();
-            note(path, &shrunk_and_grown(lost, won, Shape::Set, found.width), found);
+            let removed = items.iter().filter(|item| !others.contains(item)).collect();
+            let added = others.iter().filter(|item| !items.contains(item)).collect();
+            record(path, &format_diff(removed, added, Shape::Set, diff.width), diff);
         }
-        (Shape::Map(entries), Shape::Map(others)) => compare_maps(path, entries, others, found),
+        (Shape::Map(entries), Shape::Map(others)) => compare_maps(path, entries, others, diff),
         (Shape::Map(entries), Shape::Set(others)) if others.is_empty() => {
-            compare_maps(path, entries, &[], found);
+            compare_maps(path, entries, &[], diff);
         }
         (Shape::Set(items), Shape::Map(others)) if items.is_empty() => {
-            compare_maps(path, &[], others, found);
+            compare_maps(path, &[], others, diff);
         }
-        _ => note(path, &replaced(before, after, found.width), found),
+        _ => record(path, &format_replacement(before, after, diff.width), diff),
     }
 }
 
 /// Compares lists of equal length and few differences by index. Otherwise reports what was removed
 /// and added between their common prefix and suffix.
-fn compare_lists(path: &str, before: &[Shape], after: &[Shape], found: &mut Changes) {
+fn compare_lists(path: &str, before: &[Shape], after: &[Shape], diff: &mut Changes) {
     if before.len() == after.len() {
         let differing = before.iter().zip(after).filter(|(old, new)| old != new).count();
         if differing <= 2 || differing * 2 <= before.len() {
-            for (at, (old, new)) in before.iter().zip(after).enumerate() {
-                compare(&format!("{path}[{at}]"), old, new, found);
+            for (index, (old, new)) in before.iter().zip(after).enumerate() {
+                compare(&format!("{path}[{index}]"), old, new, diff);
             }
             return;
         }
@@ -137,65 +139,66 @@ fn compare_lists(path: &str, before: &[Shape], after: &[Shape], found: &mut Chan
     let head = before.iter().zip(after).take_while(|(old, new)| old == new).count();
     let ends = before.iter().rev().zip(after.iter().rev());
     let tail = ends.take(shortest - head).take_while(|(old, new)| old == new).count();
-    let lost = before[head..before.len() - tail].iter().collect();
-    let won = after[head..after.len() - tail].iter().collect();
-    note(path, &shrunk_and_grown(lost, won, Shape::List, found.width), found);
+    let removed = before[head..before.len() - tail].iter().collect();
+    let added = after[head..after.len() - tail].iter().collect();
+    record(path, &format_diff(removed, added, Shape::List, diff.width), diff);
 }
 
 fn compare_maps(
     path: &str,
     before: &[(Shape, Shape)],
     after: &[(Shape, Shape)],
-    found: &mut Changes,
+    diff: &mut Changes,
 ) {
     let value = |map: &[(Shape, Shape)], key: &Shape| {
         map.iter().find(|(other, _)| other == key).map(|(_, value)| value.clone())
     };
     for (key, old) in before {
         if let Some(new) = value(after, key) {
-            compare(&format!("{path}[{key}]"), old, &new, found);
+            compare(&format!("{path}[{key}]"), old, &new, diff);
         }
     }
-    let beyond = |map: &[(Shape, Shape)], other: &[(Shape, Shape)]| -> Vec<Shape> {
+    let difference = |map: &[(Shape, Shape)], other: &[(Shape, Shape)]| -> Vec<Shape> {
         map.iter()
             .filter(|(key, _)| value(other, key).is_none())
             .map(|(key, value)| Shape::Atom(format!("{key}: {value}")))
             .collect()
     };
-    let (lost, won) = (beyond(before, after), beyond(after, before));
-    if !(lost.is_empty() && won.is_empty()) {
-        let said =
-            shrunk_and_grown(lost.iter().collect(), won.iter().collect(), Shape::Set, found.width);
-        note(path, &said, found);
+    let (removed, added) = (difference(before, after), difference(after, before));
+    if !(removed.is_empty() && added.is_empty()) {
+        let change =
+            format_diff(removed.iter().collect(), added.iter().collect(), Shape::Set, diff.width);
+        record(path, &change, diff);
     }
 }
 
 /// Formats as `− [b] + [c, d]`, omitting an empty half.
-fn shrunk_and_grown(
-    lost: Vec<&Shape>,
-    won: Vec<&Shape>,
-    around: fn(Vec<Shape>) -> Shape,
+fn format_diff(
+    removed: Vec<&Shape>,
+    added: Vec<&Shape>,
+    wrap: fn(Vec<Shape>) -> Shape,
     width: usize,
 ) -> String {
     let half = |sign: char, items: Vec<&Shape>| {
-        let bracketed = around(items.iter().map(|item| (*item).clone()).collect());
+        let bracketed = wrap(items.iter().map(|item| (*item).clone()).collect());
         (!items.is_empty()).then(|| format!("{sign} {}", bracketed.folded(width)))
     };
-    let halves: Vec<String> = [half('−', lost), half('+', won)].into_iter().flatten().collect();
+    let halves: Vec<String> =
+        [half('−', removed), half('+', added)].into_iter().flatten().collect();
     halves.join(" ")
 }
 
-fn replaced(before: &Shape, after: &Shape, width: usize) -> String {
+fn format_replacement(before: &Shape, after: &Shape, width: usize) -> String {
     format!("{} → {}", before.folded(width), after.folded(width))
 }
 
-fn below(path: &str, field: &str) -> String {
+fn field_path(path: &str, field: &str) -> String {
     if path.is_empty() { field.to_string() } else { format!("{path}.{field}") }
 }
 
-fn note(path: &str, said: &str, found: &mut Changes) {
+fn record(path: &str, change: &str, diff: &mut Changes) {
     let path = if path.is_empty() { "state" } else { path };
-    found.lines.push(format!("{path}: {said}"));
+    diff.lines.push(format!("{path}: {change}"));
 }
 
 #[cfg(test)]
@@ -203,12 +206,15 @@ mod tests {
     use super::*;
 
     fn changes(before: &str, after: &str) -> Vec<String> {
-        let printout = |text: &str| Printout { text: text.to_string(), shape: Shape::clear(text) };
-        printout(before).changes_to(&printout(after))
+        let parsed = |text: &str| ParsedDebug {
+            text: text.to_string(),
+            shape: Shape::parse_simplified(text),
+        };
+        parsed(before).changes_to(&parsed(after))
     }
 
     #[test]
-    fn a_change_names_its_place_and_says_what_became_of_it() {
+    fn changes_show_path_and_values() {
         for (before, after, expected) in [
             ("S { a: 1, b: 2 }", "S { a: 1, b: 2 }", vec![]),
             ("S { term: Term(1), b: 2 }", "S { term: Term(2), b: 2 }", vec!["term: 1 → 2"]),
@@ -248,6 +254,6 @@ mod tests {
         let long = format!("S {{ text: {:?} }}", "x".repeat(200));
         let [line] = changes("S { text: \"\" }", &long).try_into().expect("one change");
         assert!(line.ends_with('…'), "{line}");
-        assert!(line.chars().count() < IN_TRACES + 20, "{line}");
+        assert!(line.chars().count() < TRACE_WIDTH + 20, "{line}");
     }
 }

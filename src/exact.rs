@@ -22,15 +22,15 @@ pub fn json(number: u64) -> Value {
 ///
 /// # Errors
 /// If the serializer fails.
-pub fn serialize<S: Serializer>(number: &u64, to: S) -> Result<S::Ok, S::Error> {
-    json(*number).serialize(to)
+pub fn serialize<S: Serializer>(number: &u64, serializer: S) -> Result<S::Ok, S::Error> {
+    json(*number).serialize(serializer)
 }
 
 /// Deserializes a number, or a string of its digits.
 ///
 /// # Errors
 /// If the value is neither.
-pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
+pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     struct Number;
     impl Visitor<'_> for Number {
         type Value = u64;
@@ -48,5 +48,5 @@ pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> 
             text.parse().map_err(|_| E::invalid_value(Unexpected::Str(text), &self))
         }
     }
-    from.deserialize_any(Number)
+    deserializer.deserialize_any(Number)
 }

@@ -173,12 +173,15 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Explicit<V> {
         self.0.expecting(f)
     }
 
-    fn visit_some<D: Deserializer<'de>>(self, from: D) -> Result<V::Value, D::Error> {
-        from.deserialize_tuple(1, Present(self.0))
+    fn visit_some<D: Deserializer<'de>>(self, deserializer: D) -> Result<V::Value, D::Error> {
+        deserializer.deserialize_tuple(1, SomeVisitor(self.0))
     }
 
-    fn visit_newtype_struct<D: Deserializer<'de>>(self, from: D) -> Result<V::Value, D::Error> {
-        self.0.visit_newtype_struct(Explicit(from))
+    fn visit_newtype_struct<D: Deserializer<'de>>(
+        self,
+        deserializer: D,
+    ) -> Result<V::Value, D::Error> {
+        self.0.visit_newtype_struct(Explicit(deserializer))
     }
 
     fn visit_seq<A: de::SeqAccess<'de>>(self, items: A) -> Result<V::Value, A::Error> {
@@ -202,9 +205,9 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Explicit<V> {
 }
 
 /// Reads `[x]`, and gives `Some(x)` to the visitor of an option.
-struct Present<V>(V);
+struct SomeVisitor<V>(V);
 
-impl<'de, V: Visitor<'de>> Visitor<'de> for Present<V> {
+impl<'de, V: Visitor<'de>> Visitor<'de> for SomeVisitor<V> {
     type Value = V::Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -216,19 +219,19 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Present<V> {
     }
 }
 
-impl<'de, V: Visitor<'de>> DeserializeSeed<'de> for Present<V> {
+impl<'de, V: Visitor<'de>> DeserializeSeed<'de> for SomeVisitor<V> {
     type Value = V::Value;
 
-    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<V::Value, D::Error> {
-        self.0.visit_some(Explicit(from))
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<V::Value, D::Error> {
+        self.0.visit_some(Explicit(deserializer))
     }
 }
 
 impl<'de, T: DeserializeSeed<'de>> DeserializeSeed<'de> for Explicit<T> {
     type Value = T::Value;
 
-    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<T::Value, D::Error> {
-        self.0.deserialize(Explicit(from))
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<T::Value, D::Error> {
+        self.0.deserialize(Explicit(deserializer))
     }
 }
 
@@ -290,8 +293,8 @@ struct ExplicitKey<T>(T);
 impl<'de, T: DeserializeSeed<'de>> DeserializeSeed<'de> for ExplicitKey<T> {
     type Value = T::Value;
 
-    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<T::Value, D::Error> {
-        self.0.deserialize(ExplicitKey(from))
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<T::Value, D::Error> {
+        self.0.deserialize(ExplicitKey(deserializer))
     }
 }
 
@@ -334,8 +337,10 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for ExplicitKey<D> {
         if !text.starts_with('{') {
             return visitor.visit_enum(text.into_deserializer());
         }
-        let mut from = serde_json::Deserializer::from_reader(text.as_bytes());
-        Explicit(&mut from).deserialize_enum(name, variants, visitor).map_err(de::Error::custom)
+        let mut deserializer = serde_json::Deserializer::from_reader(text.as_bytes());
+        Explicit(&mut deserializer)
+            .deserialize_enum(name, variants, visitor)
+            .map_err(de::Error::custom)
     }
 
     keys! {

@@ -24,7 +24,7 @@
 //!
 //! ```
 //! use splitbrain::{Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario};
-//! use splitbrain::{broken, data};
+//! use splitbrain::{violated, data};
 //!
 //! const SERVER: NodeId = NodeId(0);
 //!
@@ -64,7 +64,7 @@
 //!     Scenario::new("lock", Lock { durable }, 3)
 //!         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
 //!         .invariant(Invariant::nodes("mutex", "At most one node holds the lock.", |_, nodes| {
-//!             if nodes[1].state && nodes[2].state { broken("n1 and n2 hold it") } else { Ok(()) }
+//!             if nodes[1].state && nodes[2].state { violated("n1 and n2 hold it") } else { Ok(()) }
 //!         }))
 //!         .goal(Goal::nodes("granted", "n1 gets the lock.", |_, nodes| nodes[1].state))
 //! }
@@ -89,7 +89,7 @@
 //!
 //! Exploration lets a pending timer fire at any moment, so safety may depend on a clock
 //! ([`Outbox::now`]) but never on a timer's delay. For liveness, see [`Invariant::recovers`],
-//! [`simulate::Storm::progress`] and, for transition systems, [`Scenario::temporal`].
+//! [`simulate::SimulationConfig::progress`] and, for transition systems, [`Scenario::temporal`].
 //!
 //! # Coming from TLA+ or Stateright
 //!
@@ -117,9 +117,9 @@
 //! | [`settings`] | bound timers, and give nodes clocks |
 //! | [`simulate`] | choose the faults and workload of a simulation, or write a fault plan |
 //! | [`explore`] | set the limits of an exploration, and read its statistics |
-//! | [`foreign`] | check the code of another crate |
+//! | [`adapters`] | check the code of another crate |
 //! | [`conformance`] | validate the logs of a real system, and generate tests for it |
-//! | [`liars`] | add Byzantine nodes |
+//! | [`byzantine`] | add Byzantine nodes |
 //! | [`counterexample`], [`shrink`] | load, replay and shorten counterexamples |
 //! | [`explain`], [`play`] | render a trace, or step through it in a browser |
 //! | [`catalog`], [`report`] | run your models from the command line, with `splitbrain_cli::run` |
@@ -139,6 +139,8 @@
 mod protocol;
 mod scenario;
 mod system;
+
+mod recovery;
 
 pub mod simulate;
 
@@ -186,10 +188,10 @@ pub use splitbrain_invariants as invariants;
 pub use splitbrain_macros::data;
 
 // The names needed to write and check a protocol.
-pub use invariants::{Broken, Held, broken};
+pub use invariants::{InvariantError, InvariantResult, violated};
 pub use protocol::cluster::Nodes;
 pub use protocol::disk::Disk;
-pub use protocol::mail::Links;
+pub use protocol::mailbox::Links;
 pub use protocol::node::Node;
 pub use protocol::raw::{Effects, RawNode};
 pub use protocol::step::{Act, Step};
@@ -201,8 +203,8 @@ pub use protocol::transitions::storage::StateStorage;
 pub use protocol::transitions::{Enabled, Transitions};
 pub use protocol::{ClientId, NodeId, Nothing, Outbox, Protocol, Summary, Terms};
 pub use scenario::budget::Faults;
-pub use scenario::calm::Calm;
 pub use scenario::invariant::{Goal, Invariant, InvariantKind, Observed, Violation};
+pub use scenario::recovery::RecoveryConfig;
 pub use scenario::refinement::Mapping;
 pub use scenario::temporal::Temporal;
 pub use scenario::{Scenario, To};
@@ -217,63 +219,92 @@ pub mod compact {
 
 /// Adapters for checking the code of another crate as a protocol.
 ///
-/// Wrap a type without `Eq`, `Ord` or `Hash` in [`Keyed`](foreign::Keyed), and one without `Clone`
-/// in [`Replayed`](foreign::Replayed). [`log_invariants`](foreign::log_invariants) checks a
-/// replicated log, and [`documents`](foreign::documents) a CRDT.
-pub mod foreign {
-    pub use crate::protocol::foreign::{Keyed, Machine, Replayed};
+/// Wrap a type without `Eq`, `Ord` or `Hash` in [`Keyed`](adapters::Keyed), and one without `Clone`
+/// in [`Replayed`](adapters::Replayed). [`log_invariants`](adapters::log_invariants) checks a
+/// replicated log, and [`documents`](adapters::documents) a CRDT.
+pub mod adapters {
+    pub use crate::protocol::adapters::{Keyed, Machine, Replayed};
     pub use crate::scenario::append_only_log::{AppendOnlyLog, Commit};
     pub use crate::scenario::document::{Document, Documents, documents};
     pub use crate::scenario::replica::{
-        Replica, ReplicaEvent, Shows, log_invariants, something_committed, state_machine_safety,
+        AsReplica, Replica, ReplicaEvent, log_invariants, something_committed, state_machine_safety,
     };
     // The old name. A deprecated type alias would break `use Progress::*`.
     #[doc(hidden)]
     pub use crate::scenario::replica::ReplicaEvent as Progress;
+
+    // Former names.
+    #[doc(hidden)]
+    pub use self::AsReplica as Shows;
 }
 
-/// Byzantine nodes; see [`Scenario::with_liars`].
-#[doc(alias = "byzantine")]
-pub mod liars {
-    pub use crate::protocol::lying::{Conduct, TimerOrLie, WithLiars, honest};
+/// Byzantine nodes; see [`Scenario::with_byzantine`].
+#[doc(alias = "liars")]
+pub mod byzantine {
+    pub use crate::protocol::byzantine::{ByzantineState, TimerOrForgery, WithByzantine, honest};
+
+    // Former names.
+    #[doc(hidden)]
+    pub use self::{
+        ByzantineState as Conduct, TimerOrForgery as TimerOrLie, WithByzantine as WithLiars,
+    };
 }
 
 /// Types for the less common settings of a [`Scenario`]: timer bounds, clocks, client scripts and
 /// state constraints.
 pub mod settings {
     pub use crate::protocol::time::Delay;
-    pub use crate::scenario::budget::{Bound, Firing};
+    pub use crate::scenario::budget::{Bound, TimerBound};
     pub use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC};
     pub use crate::scenario::{
-        Boundary, Clocks, Lane, Offered, Patience, TimerRule, Timers, Waypoint, Within,
+        ClientScript, Clocks, ConstraintPredicate, InputGuard, StateConstraint, TimerRule, Timers,
+        TimingAssumption, Waypoint,
+    };
+
+    // Former names.
+    #[doc(hidden)]
+    pub use self::{
+        ClientScript as Lane, ConstraintPredicate as Within, InputGuard as Offered,
+        StateConstraint as Boundary, TimerBound as Firing, TimingAssumption as Patience,
     };
 }
 
 /// Lower-level types: global states, messages in flight, replay, and progress observers.
 pub mod engine {
-    pub use crate::observer::{DiskUse, Observer, Progress, Undisturbed};
-    pub use crate::protocol::cluster::{Flight, World};
+    pub use crate::observer::{DiskUse, NoObserver, Observer, Progress};
+    pub use crate::protocol::cluster::{InFlightRef, World};
     pub use crate::protocol::disk::Written;
-    pub use crate::protocol::mail::{Letter, Mailbox};
+    pub use crate::protocol::mailbox::{Envelope, Mailbox};
     pub use crate::protocol::node::{Occurrence, Panicked, panicked_at};
     pub use crate::protocol::shared::Shared;
     pub use crate::protocol::{Choice, Choices, Data, Embeds, Saved};
-    pub use crate::scenario::budget::Ledger;
-    pub use crate::system::replay::{Detour, Replay, follow_all, replay, walk};
-    pub use crate::system::situation::Situation;
+    pub use crate::scenario::budget::BudgetUsage;
+    pub use crate::system::replay::{Replay, ReplayDivergence, replay, replay_all, walk};
+    pub use crate::system::search_state::SearchState;
     pub use splitbrain_invariants::interrupt::Interrupt;
+
+    // Former names.
+    #[doc(hidden)]
+    pub use self::{
+        BudgetUsage as Ledger, Envelope as Letter, InFlightRef as Flight,
+        NoObserver as Undisturbed, ReplayDivergence as Detour, SearchState as Situation,
+        replay_all as follow_all,
+    };
 }
 
-// Old paths. A re-export cannot be deprecated, and a type alias would break `use Firing::*` and
+// Former names and paths. A re-export cannot be deprecated, and a type alias would break `use Firing::*` and
 // make `use splitbrain::*` conflict with `use splitbrain::engine::*`.
 #[doc(hidden)]
 pub use {
+    adapters as foreign, byzantine as liars,
     engine::{
         Choice, Choices, Data, Detour, DiskUse, Embeds, Flight, Ledger, Letter, Mailbox, Observer,
         Occurrence, Panicked, Progress, Replay, Saved, Shared, Situation, Undisturbed, World,
         Written, follow_all, panicked_at, replay, walk,
     },
+    invariants::{Broken, Held, broken},
     scenario::invariant::Observed as Sight,
+    scenario::recovery::RecoveryConfig as Calm,
     settings::{
         Bound, Boundary, Clocks, DETERMINISTIC, Delay, Firing, Lane, NO_PANIC, Offered, Patience,
         TimerRule, Timers, Waypoint, Within,

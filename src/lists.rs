@@ -5,7 +5,7 @@
 //!
 //! - `slice::sort` is compiled again for every element type and closure, and so is `collect` into a
 //!   `BTreeMap` or `BTreeSet`, which sorts. Outside hot loops, use [`SharedSort`], [`distinct`] and
-//!   [`inserted`].
+//!   [`collect_by_insert`].
 //! - An `#[inline]` function is compiled only in the crates that call it, which are usually not
 //!   optimised. So large **cold** functions, such as those that parse files, are marked `#[inline]`
 //!   too. That works only if all their callers in this crate are generic or `#[inline]`.
@@ -14,16 +14,18 @@ use std::cmp::Ordering;
 
 /// Maps a slice to a vector. `map` and `collect` generate several times as much code, which matters
 /// in functions that are compiled for each protocol.
-pub(crate) fn each<T, U>(list: &[T], mut make: impl FnMut(&T) -> U) -> Vec<U> {
-    let mut made = Vec::with_capacity(list.len());
-    for one in list {
-        made.push(make(one));
+pub(crate) fn map_vec<T, U>(list: &[T], mut f: impl FnMut(&T) -> U) -> Vec<U> {
+    let mut mapped = Vec::with_capacity(list.len());
+    for item in list {
+        mapped.push(f(item));
     }
-    made
+    mapped
 }
 
 /// Collects a map or a set by inserting the items one by one.
-pub(crate) fn inserted<C: Default + Extend<T>, T>(items: impl IntoIterator<Item = T>) -> C {
+pub(crate) fn collect_by_insert<C: Default + Extend<T>, T>(
+    items: impl IntoIterator<Item = T>,
+) -> C {
     let mut collection = C::default();
     collection.extend(items);
     collection
@@ -41,7 +43,7 @@ pub(crate) fn distinct<T: Ord>(items: impl IntoIterator<Item = T>) -> Vec<T> {
 }
 
 /// The longest slice that is sorted by insertion, without allocating.
-const SHORT: usize = 20;
+const MAX_INSERTION_SORT: usize = 20;
 
 /// Stable sorts that share one instantiation of the standard sort.
 pub(crate) trait SharedSort<T> {
@@ -64,17 +66,17 @@ pub(crate) trait SharedSort<T> {
 
 impl<T> SharedSort<T> for [T] {
     fn shared_sort_by(&mut self, compare: impl Fn(&T, &T) -> Ordering) {
-        if self.len() > SHORT {
+        if self.len() > MAX_INSERTION_SORT {
             let swaps = sorting_swaps(self.len(), &|one, other| compare(&self[one], &self[other]));
-            for (at, other) in swaps.into_iter().enumerate() {
-                self.swap(at, other);
+            for (index, other) in swaps.into_iter().enumerate() {
+                self.swap(index, other);
             }
             return;
         }
-        for mut at in 1..self.len() {
-            while at > 0 && compare(&self[at], &self[at - 1]).is_lt() {
-                self.swap(at, at - 1);
-                at -= 1;
+        for mut index in 1..self.len() {
+            while index > 0 && compare(&self[index], &self[index - 1]).is_lt() {
+                self.swap(index, index - 1);
+                index -= 1;
             }
         }
     }
@@ -85,8 +87,8 @@ fn sorting_swaps(len: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<
     let mut order: Vec<usize> = (0..len).collect();
     let (mut item_at, mut position_of) = (order.clone(), order.clone());
     order.sort_by(|&one, &other| compare(one, other));
-    for (at, entry) in order.iter_mut().enumerate() {
-        let (other, displaced) = (position_of[*entry], item_at[at]);
+    for (index, entry) in order.iter_mut().enumerate() {
+        let (other, displaced) = (position_of[*entry], item_at[index]);
         (item_at[other], position_of[displaced]) = (displaced, other);
         *entry = other;
     }
@@ -99,9 +101,10 @@ mod tests {
 
     #[test]
     fn the_shared_sort_is_stable_and_agrees_with_the_standard_sort() {
-        for len in (0..=2 * SHORT).chain([1_000]) {
+        for len in (0..=2 * MAX_INSERTION_SORT).chain([1_000]) {
             for keys in [1, 3, 17, 1_009] {
-                let mut list: Vec<_> = (0..len).map(|at| ((at * at + 7) * 31 % keys, at)).collect();
+                let mut list: Vec<_> =
+                    (0..len).map(|index| ((index * index + 7) * 31 % keys, index)).collect();
                 let mut expected = list.clone();
                 expected.sort_by_key(|(key, _)| *key);
                 list.shared_sort_by_key(|(key, _)| *key);

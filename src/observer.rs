@@ -5,7 +5,7 @@ use std::time::Duration;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::protocol::time::Span;
-use crate::simulate::Books;
+use crate::simulate::CampaignState;
 
 /// How long an engine may go on after a limit was reached, to record and render what it has found.
 pub(crate) const GRACE: Duration = Duration::from_millis(700);
@@ -101,8 +101,8 @@ pub trait Observer {
     }
 
     /// Called as soon as a violation is found, before it is shrunk, with a short description.
-    fn found(&mut self, what: &str) {
-        let _ = what;
+    fn found(&mut self, description: &str) {
+        let _ = description;
     }
 
     /// Returns whether an open-ended campaign has done enough runs. Called periodically. The
@@ -114,7 +114,7 @@ pub trait Observer {
     /// Called periodically during a campaign, and with `last` set at its end. `results` returns the
     /// contents of the campaign file, for observers that save it. Not called for runs during
     /// shrinking.
-    fn keep(&mut self, results: &dyn Fn() -> Books, last: bool) {
+    fn keep(&mut self, results: &dyn Fn() -> CampaignState, last: bool) {
         let _ = (results, last);
     }
 
@@ -125,16 +125,16 @@ pub trait Observer {
     }
 
     /// Called after an exploration with `states` states has used the disk.
-    fn stored(&mut self, how: DiskUse, states: usize) {
-        let _ = (how, states);
+    fn stored(&mut self, operation: DiskUse, states: usize) {
+        let _ = (operation, states);
     }
 }
 
 /// Forwards progress to another observer, but saves no campaign file. For work that is part of a
 /// larger task.
-pub(crate) struct LooksOnly<'a>(pub(crate) &'a mut dyn Observer);
+pub(crate) struct ProgressOnly<'a>(pub(crate) &'a mut dyn Observer);
 
-impl Observer for LooksOnly<'_> {
+impl Observer for ProgressOnly<'_> {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         self.0.look(progress)
     }
@@ -151,17 +151,17 @@ impl Observer for LooksOnly<'_> {
         self.0.recovering(invariant, states);
     }
 
-    fn found(&mut self, what: &str) {
-        self.0.found(what);
+    fn found(&mut self, description: &str) {
+        self.0.found(description);
     }
 }
 
 /// An observer that ignores progress and never stops the engine.
 #[doc(alias = "NoopObserver")]
 #[derive(Clone, Copy, Debug)]
-pub struct Undisturbed;
+pub struct NoObserver;
 
-impl Observer for Undisturbed {
+impl Observer for NoObserver {
     fn look(&mut self, _: &Progress<'_>) -> Option<String> {
         None
     }

@@ -37,32 +37,32 @@ pub(crate) fn parts(threads: usize) -> usize {
 /// panics, this function unwinds in the same way.
 pub(crate) fn on_threads(phase: &str, threads: usize, work: &(dyn Fn() + Sync)) {
     let is_in_a_pool = threads > 1 && rayon::current_thread_index().is_some();
-    let pool = if threads > 1 && !is_in_a_pool { own_pool() } else { None };
+    let pool = if threads > 1 && !is_in_a_pool { shared_pool() } else { None };
     if pool.is_none() && !is_in_a_pool {
         return work();
     }
     // The benchmarks time this span to measure the serial share of a search.
     let _span = tracing::trace_span!("parallel", phase).entered();
     let (interrupt, abandoned) = (Interrupt::current(), OnceLock::new());
-    let helping = AtomicUsize::new(threads - 1);
+    let active_helpers = AtomicUsize::new(threads - 1);
     let help = || {
         if let Err(reason) = interrupt.run(work) {
             abandoned.get_or_init(|| reason);
         }
         if !is_in_a_pool && !IS_AWAKE.get() {
-            rayon::spawn(stay_awake);
+            rayon::spawn(spin_for_work);
         }
-        helping.fetch_sub(1, Ordering::Relaxed);
+        active_helpers.fetch_sub(1, Ordering::Relaxed);
     };
     let work = || {
         work();
-        for _ in (0..YIELDS).take_while(|_| helping.load(Ordering::Relaxed) > 0) {
+        for _ in (0..YIELDS).take_while(|_| active_helpers.load(Ordering::Relaxed) > 0) {
             std::thread::yield_now();
         }
     };
     match pool {
-        Some(pool) => pool.in_place_scope(|scope| share(scope, threads, &help, &work)),
-        None => rayon::in_place_scope(|scope| share(scope, threads, &help, &work)),
+        Some(pool) => pool.in_place_scope(|scope| spawn_helpers(scope, threads, &help, &work)),
+        None => rayon::in_place_scope(|scope| spawn_helpers(scope, threads, &help, &work)),
     }
     if let Some(reason) = abandoned.into_inner() {
         abandon(reason);
@@ -70,7 +70,12 @@ pub(crate) fn on_threads(phase: &str, threads: usize, work: &(dyn Fn() + Sync)) 
 }
 
 /// Spawns `help` for all threads but one, and calls `work` on this one.
-fn share<'s>(scope: &Scope<'s>, threads: usize, help: &'s (dyn Fn() + Sync), work: &dyn Fn()) {
+fn spawn_helpers<'s>(
+    scope: &Scope<'s>,
+    threads: usize,
+    help: &'s (dyn Fn() + Sync),
+    work: &dyn Fn(),
+) {
     for _ in 1..threads {
         scope.spawn(|_| help());
     }
@@ -78,12 +83,12 @@ fn share<'s>(scope: &Scope<'s>, threads: usize, help: &'s (dyn Fn() + Sync), wor
 }
 
 thread_local! {
-    /// Whether this thread is in [`stay_awake`].
+    /// Whether this thread is in [`spin_for_work`].
     static IS_AWAKE: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Keeps a thread of the pool looking for work for about a millisecond, until the next phase.
-fn stay_awake() {
+fn spin_for_work() {
     if IS_AWAKE.replace(true) {
         return;
     }
@@ -96,7 +101,7 @@ fn stay_awake() {
 }
 
 /// Returns the number of threads that can work on a phase at once, including this one.
-pub(crate) fn most_threads() -> usize {
+pub(crate) fn max_threads() -> usize {
     static CORES: OnceLock<usize> = OnceLock::new();
     match rayon::current_thread_index() {
         Some(_) => rayon::current_num_threads(),
@@ -106,12 +111,13 @@ pub(crate) fn most_threads() -> usize {
 
 /// Returns the pool, which has a thread for each core but the caller's. Returns `None` if the
 /// operating system refuses to start threads.
-fn own_pool() -> Option<&'static ThreadPool> {
+fn shared_pool() -> Option<&'static ThreadPool> {
     static POOL: OnceLock<Option<ThreadPool>> = OnceLock::new();
     let start = || {
-        let asked = std::env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok());
-        let pool = rayon::ThreadPoolBuilder::new().stack_size(STACK_BYTES.max(asked.unwrap_or(0)));
-        pool.num_threads(most_threads() - 1).build().ok()
+        let requested = std::env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok());
+        let pool =
+            rayon::ThreadPoolBuilder::new().stack_size(STACK_BYTES.max(requested.unwrap_or(0)));
+        pool.num_threads(max_threads() - 1).build().ok()
     };
     POOL.get_or_init(start).as_ref()
 }
@@ -142,15 +148,15 @@ pub(crate) fn for_each<T: Send>(
     for item in items {
         cells.push(Mutex::new(Some(item)));
     }
-    run(phase, threads, cells.len(), &|at| {
-        let item = cells[at].lock().expect("it is locked once").take();
-        work(at, item.expect("it is taken once"));
+    run(phase, threads, cells.len(), &|index| {
+        let item = cells[index].lock().expect("it is locked once").take();
+        work(index, item.expect("it is taken once"));
     });
 }
 
 /// Calls `work` with each item and each turn below `turns`, in order for each item. An item may
 /// move between threads from turn to turn, so three items can keep two threads busy.
-pub(crate) fn in_turns<T: Send>(
+pub(crate) fn round_robin<T: Send>(
     phase: &str,
     threads: usize,
     items: &mut [T],
@@ -183,13 +189,13 @@ pub(crate) fn map<T: Send>(
     count: usize,
     work: &(dyn Fn(usize) -> T + Sync),
 ) -> impl Iterator<Item = T> + use<T> {
-    let each = count.div_ceil(parts(threads)).max(1);
+    let chunk_len = count.div_ceil(parts(threads)).max(1);
     let mut results = Vec::new();
-    results.resize_with(count.div_ceil(each), Vec::new);
+    results.resize_with(count.div_ceil(chunk_len), Vec::new);
     for_each(phase, threads, &mut results, &|part, results| {
-        let mut done = Vec::with_capacity(each);
-        for at in part * each..count.min((part + 1) * each) {
-            done.push(work(at));
+        let mut done = Vec::with_capacity(chunk_len);
+        for index in part * chunk_len..count.min((part + 1) * chunk_len) {
+            done.push(work(index));
         }
         *results = done;
     });
@@ -210,7 +216,7 @@ fn run(phase: &str, threads: usize, count: usize, work: &(dyn Fn(usize) + Sync))
     if threads < 2 {
         return (0..count).for_each(work);
     }
-    let taken: Vec<AtomicBool> = (0..count).map(|_| AtomicBool::new(false)).collect();
+    let claimed: Vec<AtomicBool> = (0..count).map(|_| AtomicBool::new(false)).collect();
     let started = AtomicUsize::new(0);
     let failures = Mutex::new(Vec::new());
     let caller = std::thread::current().id();
@@ -220,16 +226,16 @@ fn run(phase: &str, threads: usize, count: usize, work: &(dyn Fn(usize) + Sync))
         let is_caller = std::thread::current().id() == caller;
         let thread = if is_caller { 0 } else { 1 + started.fetch_add(1, Ordering::Relaxed) };
         let (first, end) = (thread * count / threads, (thread + 1) * count / threads);
-        for at in (first..end).chain((0..first).rev()).chain((end..count).rev()) {
-            if !taken[at].swap(true, Ordering::Relaxed)
-                && let Err(payload) = catch_unwind(AssertUnwindSafe(|| work(at)))
+        for index in (first..end).chain((0..first).rev()).chain((end..count).rev()) {
+            if !claimed[index].swap(true, Ordering::Relaxed)
+                && let Err(payload) = catch_unwind(AssertUnwindSafe(|| work(index)))
             {
-                failures.lock().expect("pushing does not panic").push((at, payload));
+                failures.lock().expect("pushing does not panic").push((index, payload));
             }
         }
     });
     let failures = failures.into_inner().expect("pushing does not panic");
-    if let Some((_, payload)) = failures.into_iter().min_by_key(|(at, _)| *at) {
+    if let Some((_, payload)) = failures.into_iter().min_by_key(|(index, _)| *index) {
         resume_unwind(payload);
     }
 }
@@ -248,7 +254,7 @@ mod tests {
     fn each_item_is_visited_once() {
         for threads in [0, 1, 2, 8] {
             let mut items = vec![0; 100];
-            for_each("test", threads, &mut items, &|at, item| *item += at + 1);
+            for_each("test", threads, &mut items, &|index, item| *item += index + 1);
             assert_eq!(items, Vec::from_iter(1..=100));
         }
     }
@@ -256,9 +262,9 @@ mod tests {
     #[test]
     fn results_and_turns_keep_their_order() {
         for threads in [1, 2, 3, 8] {
-            assert!(map("test", threads, 1_000, &|at| at * 2).eq((0..2_000).step_by(2)));
+            assert!(map("test", threads, 1_000, &|index| index * 2).eq((0..2_000).step_by(2)));
             let mut items = vec![Vec::new(); 5];
-            in_turns("test", threads, &mut items, 50, &|turn, item| item.push(turn));
+            round_robin("test", threads, &mut items, 50, &|turn, item| item.push(turn));
             assert_eq!(items, vec![Vec::from_iter(0..50); 5]);
         }
     }
@@ -266,9 +272,9 @@ mod tests {
     #[test]
     fn the_first_item_that_is_abandoned_gives_the_reason() {
         for threads in [1, 2, 8] {
-            let work = |at: usize, _| {
-                if at >= 30 {
-                    abandon(at.to_string());
+            let work = |index: usize, _| {
+                if index >= 30 {
+                    abandon(index.to_string());
                 }
             };
             let result = Interrupt::default().run(|| for_each("test", threads, 0..64, &work));
@@ -279,8 +285,8 @@ mod tests {
     #[test]
     fn an_interrupt_ends_work_in_the_pool() {
         let (caller, is_late) = (thread::current().id(), Arc::new(AtomicBool::new(false)));
-        let seen = Arc::clone(&is_late);
-        let interrupt = Interrupt::when(move || seen.load(Relaxed).then(|| "late".to_string()));
+        let flag = Arc::clone(&is_late);
+        let interrupt = Interrupt::when(move || flag.load(Relaxed).then(|| "late".to_string()));
         let endless_in_the_pool = || {
             while thread::current().id() != caller {
                 is_late.store(true, Relaxed);

@@ -28,26 +28,26 @@ pub(crate) enum Shape {
 
 impl Shape {
     /// Parses single-line `Debug` output.
-    pub(crate) fn read(text: &str) -> Shape {
+    pub(crate) fn parse(text: &str) -> Shape {
         let text = text.trim();
         let atom = || Shape::Atom(text.to_string());
-        Printed::of(text).map_or_else(atom, |printed| printed.read(printed.whole(), 0))
+        Scanner::new(text).map_or_else(atom, |scanner| scanner.parse(scanner.whole(), 0))
     }
 
     /// Parses `Debug` output, and drops newtype names that repeat the field's name: `term: Term(2)`
     /// becomes `term: 2`, and likewise `last_term: Term(2)`. Other names are kept, because they may
     /// be variants.
-    pub(crate) fn clear(text: &str) -> Shape {
-        Shape::read(text).cleared()
+    pub(crate) fn parse_simplified(text: &str) -> Shape {
+        Shape::parse(text).simplified()
     }
 
-    fn cleared(self) -> Shape {
-        let all = |items: Vec<Shape>| items.into_iter().map(Shape::cleared).collect();
+    fn simplified(self) -> Shape {
+        let all = |items: Vec<Shape>| items.into_iter().map(Shape::simplified).collect();
         match self {
             Shape::Atom(text) => Shape::Atom(text),
             Shape::Struct { name, fields } => {
                 let fields = fields.into_iter().map(|(field, value)| {
-                    let value = value.cleared().without_name_repeating(&field);
+                    let value = value.simplified().without_name_repeating(&field);
                     (field, value)
                 });
                 Shape::Struct { name, fields: fields.collect() }
@@ -56,8 +56,9 @@ impl Shape {
             Shape::List(items) => Shape::List(all(items)),
             Shape::Set(items) => Shape::Set(all(items)),
             Shape::Map(entries) => {
-                let cleared = |(key, value): (Shape, Shape)| (key.cleared(), value.cleared());
-                Shape::Map(entries.into_iter().map(cleared).collect())
+                let simplified =
+                    |(key, value): (Shape, Shape)| (key.simplified(), value.simplified());
+                Shape::Map(entries.into_iter().map(simplified).collect())
             }
         }
     }
@@ -75,49 +76,50 @@ impl Shape {
         }
     }
 
-    /// Returns a copy in which each collection has only its last `most` items, after a count of the
+    /// Returns a copy in which each collection has only its last `max` items, after a count of the
     /// others.
-    pub(crate) fn abridged(&self, most: usize) -> Shape {
-        let all = |items: &[Shape]| items.iter().map(|it| it.abridged(most)).collect::<Vec<_>>();
+    pub(crate) fn abridged(&self, max: usize) -> Shape {
+        let all = |items: &[Shape]| items.iter().map(|it| it.abridged(max)).collect::<Vec<_>>();
         let count =
             |omitted: usize| (omitted > 0).then(|| Shape::Atom(format!("… {omitted} more")));
         let last = |items: &[Shape]| {
-            let omitted = items.len().saturating_sub(most);
+            let omitted = items.len().saturating_sub(max);
             count(omitted).into_iter().chain(all(&items[omitted..])).collect()
         };
         match self {
             Shape::Atom(_) => self.clone(),
             Shape::Struct { name, fields } => {
-                let fields = fields.iter().map(|(field, it)| (field.clone(), it.abridged(most)));
+                let fields = fields.iter().map(|(field, it)| (field.clone(), it.abridged(max)));
                 Shape::Struct { name: name.clone(), fields: fields.collect() }
             }
             Shape::Tuple { name, items } => Shape::Tuple { name: name.clone(), items: all(items) },
             Shape::List(items) => Shape::List(last(items)),
             Shape::Set(items) => Shape::Set(last(items)),
             Shape::Map(entries) => {
-                let omitted = entries.len().saturating_sub(most);
+                let omitted = entries.len().saturating_sub(max);
                 let first = count(omitted).map(|count| (count, Shape::Atom("…".to_string())));
-                let rest = entries[omitted..].iter().map(|(k, v)| (k.clone(), v.abridged(most)));
+                let rest = entries[omitted..].iter().map(|(k, v)| (k.clone(), v.abridged(max)));
                 Shape::Map(first.into_iter().chain(rest).collect())
             }
         }
     }
 
     /// Formats with fewer spaces: `Vote{term:2, for:n1}`.
-    fn tight(&self) -> String {
+    fn compact(&self) -> String {
         match self {
             Shape::Struct { name, fields } => {
                 let fields = fields.iter().map(|(field, value)| match field.as_str() {
                     ".." => "..".to_string(),
-                    _ => format!("{field}:{}", value.tight()),
+                    _ => format!("{field}:{}", value.compact()),
                 });
                 format!("{name}{{{}}}", joined(fields))
             }
             Shape::Map(entries) => {
-                let entries = entries.iter().map(|(k, v)| format!("{}:{}", k.tight(), v.tight()));
+                let entries =
+                    entries.iter().map(|(k, v)| format!("{}:{}", k.compact(), v.compact()));
                 format!("{{{}}}", joined(entries))
             }
-            other => other.with(&Shape::tight),
+            other => other.format_with(&Shape::compact),
         }
     }
 
@@ -127,7 +129,7 @@ impl Shape {
             Shape::Struct { name, fields } => {
                 format!("{name}({})", joined(fields.iter().map(|(_, value)| value.positional())))
             }
-            other => other.with(&Shape::positional),
+            other => other.format_with(&Shape::positional),
         }
     }
 
@@ -143,7 +145,7 @@ impl Shape {
             (Shape::Tuple { name, items }, 0) if !items.is_empty() => format!("{name}(…)"),
             (Shape::List(items), 0) if !items.is_empty() => "[…]".to_string(),
             (Shape::Set(_) | Shape::Map(_), 0) if self.to_string() != "{}" => "{…}".to_string(),
-            (_, depth) => self.with(&|part| part.to_depth(depth.saturating_sub(1))),
+            (_, depth) => self.format_with(&|part| part.to_depth(depth.saturating_sub(1))),
         }
     }
 
@@ -167,7 +169,7 @@ impl Shape {
     }
 
     /// Formats the top level, using `part` for the children.
-    fn with(&self, part: &dyn Fn(&Shape) -> String) -> String {
+    fn format_with(&self, part: &dyn Fn(&Shape) -> String) -> String {
         match self {
             Shape::Atom(text) => text.clone(),
             Shape::Struct { name, fields } => {
@@ -191,7 +193,7 @@ impl Shape {
 /// Formats like the original output.
 impl fmt::Display for Shape {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.with(&|part| part.to_string()))
+        f.write_str(&self.format_with(&|part| part.to_string()))
     }
 }
 
@@ -200,22 +202,22 @@ fn joined(parts: impl Iterator<Item = String>) -> String {
 }
 
 /// Returns the `Debug` output of `value` without redundant newtype names.
-pub(crate) fn clear(value: &impl fmt::Debug) -> String {
-    Shape::clear(&format!("{value:?}")).to_string()
+pub(crate) fn simplified_debug(value: &impl fmt::Debug) -> String {
+    Shape::parse_simplified(&format!("{value:?}")).to_string()
 }
 
 /// Shortens a printed value to `width` columns, and returns whether it is still complete. The
 /// variant's name is kept longest.
 pub(super) fn shortened(text: &str, width: usize) -> (String, bool) {
     let fits = |text: &str| text.chars().count() <= width;
-    let shape = Shape::clear(text);
+    let shape = Shape::parse_simplified(text);
     let plain = shape.to_string();
     if fits(&plain) {
         return (plain, true);
     }
-    let tight = shape.tight();
-    if fits(&tight) {
-        return (tight, true);
+    let compact = shape.compact();
+    if fits(&compact) {
+        return (compact, true);
     }
     let positional = shape.positional();
     if fits(&positional) {
@@ -243,128 +245,129 @@ pub(super) fn folded(text: &str, width: usize) -> String {
 }
 
 /// A bracket, comma or colon outside of quotes.
-struct Mark {
+struct Delimiter {
     /// The byte offset in the text.
-    at: usize,
-    mark: u8,
+    offset: usize,
+    byte: u8,
     /// For an opening bracket, the index of the closing mark. Otherwise the mark's own index.
-    ends: usize,
+    close: usize,
 }
 
 /// A text and its marks in order, so that it is scanned once however deeply it is nested.
-struct Printed<'a> {
+struct Scanner<'a> {
     text: &'a str,
-    marks: Vec<Mark>,
+    delims: Vec<Delimiter>,
 }
 
 /// A trimmed range of the text, and the range of its marks.
 #[derive(Clone, Copy)]
-struct TextPart {
+struct TextRange {
     from: usize,
     to: usize,
-    marks: (usize, usize),
+    delims: (usize, usize),
 }
 
-impl<'a> Printed<'a> {
+impl<'a> Scanner<'a> {
     /// Returns `None` if brackets or quotes are unbalanced.
-    fn of(text: &'a str) -> Option<Self> {
+    fn new(text: &'a str) -> Option<Self> {
         let bytes = text.as_bytes();
-        let mut marks: Vec<Mark> = Vec::new();
+        let mut delims: Vec<Delimiter> = Vec::new();
         let mut open = Vec::new();
-        let mut at = 0;
-        while let Some(&mark) = bytes.get(at) {
-            let this = marks.len();
-            match mark {
-                b'"' => at += quoted(&bytes[at..])?,
-                b'\'' => at += quoted_character(&text[at..]),
+        let mut offset = 0;
+        while let Some(&delim) = bytes.get(offset) {
+            let index = delims.len();
+            match delim {
+                b'"' => offset += string_end(&bytes[offset..])?,
+                b'\'' => offset += char_literal_end(&text[offset..]),
                 b'(' | b'[' | b'{' => {
-                    open.push(this);
-                    marks.push(Mark { at, mark, ends: this });
+                    open.push(index);
+                    delims.push(Delimiter { offset, byte: delim, close: index });
                 }
                 b')' | b']' | b'}' => {
-                    let opened = &mut marks[open.pop()?];
-                    if !matches!((opened.mark, mark), (b'(', b')') | (b'[', b']') | (b'{', b'}')) {
+                    let opened = &mut delims[open.pop()?];
+                    if !matches!((opened.byte, delim), (b'(', b')') | (b'[', b']') | (b'{', b'}')) {
                         return None;
                     }
-                    opened.ends = this;
-                    marks.push(Mark { at, mark, ends: this });
+                    opened.close = index;
+                    delims.push(Delimiter { offset, byte: delim, close: index });
                 }
-                b',' | b':' => marks.push(Mark { at, mark, ends: this }),
+                b',' | b':' => delims.push(Delimiter { offset, byte: delim, close: index }),
                 _ => {}
             }
-            at += 1;
+            offset += 1;
         }
-        open.is_empty().then_some(Printed { text, marks })
+        open.is_empty().then_some(Scanner { text, delims })
     }
 
-    fn whole(&self) -> TextPart {
-        self.part(0, self.text.len(), (0, self.marks.len()))
+    fn whole(&self) -> TextRange {
+        self.part(0, self.text.len(), (0, self.delims.len()))
     }
 
-    fn part(&self, from: usize, to: usize, marks: (usize, usize)) -> TextPart {
+    fn part(&self, from: usize, to: usize, delims: (usize, usize)) -> TextRange {
         let (mut from, mut to) = (from, to);
-        let is_space = |at: usize| self.text.as_bytes()[at].is_ascii_whitespace();
+        let is_space = |offset: usize| self.text.as_bytes()[offset].is_ascii_whitespace();
         while from < to && is_space(from) {
             from += 1;
         }
         while from < to && is_space(to - 1) {
             to -= 1;
         }
-        TextPart { from, to, marks }
+        TextRange { from, to, delims }
     }
 
-    fn text(&self, part: TextPart) -> &'a str {
+    fn text(&self, part: TextRange) -> &'a str {
         &self.text[part.from..part.to]
     }
 
     /// Returns the marks of `part` that are outside all brackets, with their indexes.
-    fn outermost(&self, part: TextPart) -> impl Iterator<Item = (usize, &Mark)> {
-        let (mut next, end) = part.marks;
+    fn outermost(&self, part: TextRange) -> impl Iterator<Item = (usize, &Delimiter)> {
+        let (mut next, end) = part.delims;
         std::iter::from_fn(move || {
-            let this = next;
-            (this < end).then(|| {
-                next = self.marks[this].ends + 1;
-                (this, &self.marks[this])
+            let index = next;
+            (index < end).then(|| {
+                next = self.delims[index].close + 1;
+                (index, &self.delims[index])
             })
         })
     }
 
-    fn read(&self, part: TextPart, depth: usize) -> Shape {
-        let understood = if depth < MAX_DEPTH { self.composite(part, depth) } else { None };
-        understood.unwrap_or_else(|| Shape::Atom(self.text(part).to_string()))
+    fn parse(&self, part: TextRange, depth: usize) -> Shape {
+        let parsed = if depth < MAX_DEPTH { self.composite(part, depth) } else { None };
+        parsed.unwrap_or_else(|| Shape::Atom(self.text(part).to_string()))
     }
 
     /// Parses `part` if it consists of an optional name and one bracketed list.
-    fn composite(&self, part: TextPart, depth: usize) -> Option<Shape> {
-        let (opens, open) = self.outermost(part).find(|(_, mark)| b"([{".contains(&mark.mark))?;
-        let close = self.marks[open.ends].at;
-        let name = self.text[part.from..open.at].trim_end();
+    fn composite(&self, part: TextRange, depth: usize) -> Option<Shape> {
+        let (open_index, open) =
+            self.outermost(part).find(|(_, delim)| b"([{".contains(&delim.byte))?;
+        let close = self.delims[open.close].offset;
+        let name = self.text[part.from..open.offset].trim_end();
         if close + 1 != part.to || !is_name(name) {
             return None;
         }
-        let parts = self.split(self.part(open.at + 1, close, (opens + 1, open.ends)));
-        let read = |part: TextPart| self.read(part, depth + 1);
-        let all = |parts: Vec<TextPart>| parts.into_iter().map(read).collect();
+        let parts = self.split(self.part(open.offset + 1, close, (open_index + 1, open.close)));
+        let parse = |part: TextRange| self.parse(part, depth + 1);
+        let all = |parts: Vec<TextRange>| parts.into_iter().map(parse).collect();
         let name = name.to_string();
-        match open.mark {
+        match open.byte {
             b'(' => Some(Shape::Tuple { name, items: all(parts) }),
             b'[' if name.is_empty() => Some(Shape::List(all(parts))),
             b'{' if name.is_empty() => {
                 let pairs: Option<Vec<_>> = parts.iter().map(|part| self.pair(*part)).collect();
                 Some(match pairs {
                     Some(pairs) if !pairs.is_empty() => Shape::Map(
-                        pairs.into_iter().map(|(key, value)| (read(key), read(value))).collect(),
+                        pairs.into_iter().map(|(key, value)| (parse(key), parse(value))).collect(),
                     ),
                     _ => Shape::Set(all(parts)),
                 })
             }
             b'{' => {
-                let field = |part: TextPart| match self.text(part) {
+                let field = |part: TextRange| match self.text(part) {
                     ".." => Some(("..".to_string(), Shape::Atom("..".to_string()))),
                     _ => {
                         let (field, value) = self.pair(part)?;
                         let field = self.text(field);
-                        is_name(field).then(|| (field.to_string(), read(value)))
+                        is_name(field).then(|| (field.to_string(), parse(value)))
                     }
                 };
                 let fields = parts.into_iter().map(field).collect::<Option<_>>()?;
@@ -375,37 +378,38 @@ impl<'a> Printed<'a> {
     }
 
     /// Splits at top-level commas, and drops an empty last part.
-    fn split(&self, part: TextPart) -> Vec<TextPart> {
+    fn split(&self, part: TextRange) -> Vec<TextRange> {
         let mut parts = Vec::new();
-        let (mut begun, mut first) = (part.from, part.marks.0);
-        for (number, comma) in self.outermost(part).filter(|(_, mark)| mark.mark == b',') {
-            parts.push(self.part(begun, comma.at, (first, number)));
-            (begun, first) = (comma.at + 1, number + 1);
+        let (mut start, mut first) = (part.from, part.delims.0);
+        for (number, comma) in self.outermost(part).filter(|(_, delim)| delim.byte == b',') {
+            parts.push(self.part(start, comma.offset, (first, number)));
+            (start, first) = (comma.offset + 1, number + 1);
         }
-        if begun < part.to {
-            let last = self.part(begun, part.to, (first, part.marks.1));
+        if start < part.to {
+            let last = self.part(start, part.to, (first, part.delims.1));
             parts.extend((last.from < last.to).then_some(last));
         }
         parts
     }
 
     /// Splits at the first top-level `: `.
-    fn pair(&self, part: TextPart) -> Option<(TextPart, TextPart)> {
-        let is_colon =
-            |mark: &Mark| mark.mark == b':' && self.text[mark.at + 1..part.to].starts_with(' ');
-        let (number, colon) = self.outermost(part).find(|(_, mark)| is_colon(mark))?;
-        let before = self.part(part.from, colon.at, (part.marks.0, number));
-        Some((before, self.part(colon.at + 1, part.to, (number + 1, part.marks.1))))
+    fn pair(&self, part: TextRange) -> Option<(TextRange, TextRange)> {
+        let is_colon = |delim: &Delimiter| {
+            delim.byte == b':' && self.text[delim.offset + 1..part.to].starts_with(' ')
+        };
+        let (number, colon) = self.outermost(part).find(|(_, delim)| is_colon(delim))?;
+        let before = self.part(part.from, colon.offset, (part.delims.0, number));
+        Some((before, self.part(colon.offset + 1, part.to, (number + 1, part.delims.1))))
     }
 }
 
 /// Returns the contents of a quoted string or character, undoing the escapes of `Debug`.
-pub(super) fn unquoted(printed: &str) -> Option<String> {
-    let quote = printed.chars().next().filter(|it| matches!(it, '"' | '\''))?;
-    let mut rest = printed.strip_prefix(quote)?.strip_suffix(quote)?.chars();
+pub(super) fn unquoted(literal: &str) -> Option<String> {
+    let quote = literal.chars().next().filter(|it| matches!(it, '"' | '\''))?;
+    let mut rest = literal.strip_prefix(quote)?.strip_suffix(quote)?.chars();
     let mut text = String::new();
-    while let Some(letter) = rest.next() {
-        text.push(match letter {
+    while let Some(ch) = rest.next() {
+        text.push(match ch {
             '\\' => match rest.next()? {
                 'n' => '\n',
                 'r' => '\r',
@@ -419,15 +423,15 @@ pub(super) fn unquoted(printed: &str) -> Option<String> {
                 same => same,
             },
             // An unescaped quote means that this is not a single literal.
-            letter if letter == quote => return None,
-            letter => letter,
+            ch if ch == quote => return None,
+            ch => ch,
         });
     }
     Some(text)
 }
 
 /// Returns the offset of the closing quote of a string, if there is one.
-fn quoted(text: &[u8]) -> Option<usize> {
+fn string_end(text: &[u8]) -> Option<usize> {
     let mut escaped = false;
     let end = text[1..].iter().position(|byte| {
         let ends = *byte == b'"' && !escaped;
@@ -438,13 +442,13 @@ fn quoted(text: &[u8]) -> Option<usize> {
 }
 
 /// Returns the offset of the closing quote of a `char` literal, or 0 for a plain apostrophe.
-fn quoted_character(text: &str) -> usize {
+fn char_literal_end(text: &str) -> usize {
     let mut after = text.char_indices().skip(1);
     match (after.next(), after.next()) {
         (Some((_, '\\')), Some(_)) => {
-            after.take(10).find(|(_, c)| *c == '\'').map_or(0, |(at, _)| at)
+            after.take(10).find(|(_, c)| *c == '\'').map_or(0, |(offset, _)| offset)
         }
-        (Some(_), Some((at, '\''))) => at,
+        (Some(_), Some((offset, '\''))) => offset,
         _ => 0,
     }
 }
@@ -470,12 +474,12 @@ mod tests {
             "Node { state: S { map: {}, quote: '\\'' }, .. }",
             "Pair(Wrapped { a: \"\\\"\" }, ())",
         ] {
-            assert_eq!(Shape::read(text).to_string(), text);
+            assert_eq!(Shape::parse(text).to_string(), text);
         }
         assert!(
-            matches!(Shape::read("V { a: 1 }"), Shape::Struct { fields, .. } if fields.len() == 1)
+            matches!(Shape::parse("V { a: 1 }"), Shape::Struct { fields, .. } if fields.len() == 1)
         );
-        assert!(matches!(Shape::read("{n0: 1}"), Shape::Map(entries) if entries.len() == 1));
+        assert!(matches!(Shape::parse("{n0: 1}"), Shape::Map(entries) if entries.len() == 1));
     }
 
     #[test]
@@ -497,7 +501,7 @@ mod tests {
             "[] and more",
             "{\u{1F600}: (}",
         ] {
-            assert_eq!(Shape::read(text), Shape::Atom(text.to_string()), "{text}");
+            assert_eq!(Shape::parse(text), Shape::Atom(text.to_string()), "{text}");
         }
     }
 
@@ -511,12 +515,12 @@ mod tests {
             ("[Entry { term: Term(1) }]", "[Entry { term: 1 }]"),
             ("V { pair: (1,), term: Term(A { b: 1 }) }", "V { pair: (1), term: Term(A { b: 1 }) }"),
         ] {
-            assert_eq!(Shape::clear(text).to_string(), expected);
+            assert_eq!(Shape::parse_simplified(text).to_string(), expected);
         }
     }
 
     #[test]
-    fn what_lies_deepest_is_folded_first() {
+    fn deepest_parts_are_folded_first() {
         let text =
             "Leader { term: 1, followers: [P { next: 1, held: 0 }, P { next: 2, held: 0 }] }";
         for (width, expected) in [
@@ -526,7 +530,7 @@ mod tests {
             (12, "Leader {…}"),
             (7, "Leader…"),
         ] {
-            assert_eq!(Shape::read(text).folded(width), expected);
+            assert_eq!(Shape::parse(text).folded(width), expected);
         }
     }
 
@@ -543,14 +547,14 @@ mod tests {
     }
 
     #[test]
-    fn nesting_without_end_is_an_atom_from_some_depth_on() {
+    fn nesting_beyond_max_depth_is_an_atom() {
         let text = format!("{}1{}", "[".repeat(5_000), "]".repeat(5_000));
-        assert_eq!(Shape::read(&text).to_string(), text);
+        assert_eq!(Shape::parse(&text).to_string(), text);
         for (open, close) in
             [("[", "]"), ("A(", ")"), ("A { a: ", " }"), ("{", ": 1}"), ("{1: ", "}")]
         {
             let text = format!("{}1{}", open.repeat(100_000), close.repeat(100_000));
-            let shape = Shape::read(&text);
+            let shape = Shape::parse(&text);
             assert_eq!(
                 std::iter::successors(Some(&shape), |it| deepest_part(it)).count(),
                 MAX_DEPTH + 1,
@@ -560,7 +564,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_is_shortened_to_what_fits_and_its_name_survives_longest() {
+    fn shortening_keeps_the_variant_name_longest() {
         let text = "RequestVote { term: Term(2), last: Some(1) }";
         for (width, expected, whole) in [
             (60, "RequestVote { term: 2, last: Some(1) }", true),

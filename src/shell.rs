@@ -2,8 +2,10 @@
 
 /// Quotes `text` as one shell word, if necessary: `'my file.json'`.
 pub fn word(text: &str) -> String {
-    let plain = |letter: char| {
-        letter.is_alphanumeric() || "-_.,:+@".contains(letter) || std::path::is_separator(letter)
+    let plain = |envelope: char| {
+        envelope.is_alphanumeric()
+            || "-_.,:+@".contains(envelope)
+            || std::path::is_separator(envelope)
     };
     match !text.is_empty() && text.chars().all(plain) {
         true => text.to_string(),
@@ -24,7 +26,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_are_quoted_where_a_shell_would_read_more_in_them() {
+    fn words_with_shell_metacharacters_are_quoted() {
         for (text, quoted) in [
             ("found/two-leaders.json", "found/two-leaders.json"),
             ("gefunden/zwölf.json", "gefunden/zwölf.json"),

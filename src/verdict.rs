@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::Violation;
-use crate::words::many;
+use crate::words::pluralize;
 
 /// Requested work that a check did not do. Any omission rules out [`Verdict::Holds`].
 ///
@@ -80,16 +80,16 @@ impl fmt::Display for Omission {
                 f,
                 "{} ended at the state constraint without reaching `{goal}` after faults \
                  stopped: relax the constraint for simulation",
-                many(*runs, "run")
+                pluralize(*runs, "run")
             ),
             Omission::FaultNotInjected(why) => {
                 write!(f, "a requested fault cannot be injected: {why}")
             }
             Omission::TruncatedRuns { runs: 1, steps } => {
-                write!(f, "a run was cut short after {}", many(*steps, "step"))
+                write!(f, "a run was cut short after {}", pluralize(*steps, "step"))
             }
             Omission::TruncatedRuns { runs, steps } => {
-                write!(f, "{runs} runs were cut short after {}", many(*steps, "step"))
+                write!(f, "{runs} runs were cut short after {}", pluralize(*steps, "step"))
             }
         }
     }
@@ -173,12 +173,12 @@ impl Verdict {
     }
 
     /// Replaces node ids in the reason with the scenario's node names.
-    pub(crate) fn in_names<P: Protocol>(&self, scenario: &Scenario<P>) -> Verdict {
-        let mut told = self.clone();
-        if let Verdict::Violated { reason, .. } = &mut told {
-            *reason = scenario.in_names(reason);
+    pub(crate) fn with_node_names<P: Protocol>(&self, scenario: &Scenario<P>) -> Verdict {
+        let mut verdict = self.clone();
+        if let Verdict::Violated { reason, .. } = &mut verdict {
+            *reason = scenario.with_node_names(reason);
         }
-        told
+        verdict
     }
 }
 

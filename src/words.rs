@@ -3,8 +3,8 @@
 use std::fmt::Display;
 
 /// Formats a count with its noun: `1 step`, `2 steps`.
-pub(crate) fn many(number: impl Display, one: &str) -> String {
+pub(crate) fn pluralize(number: impl Display, noun: &str) -> String {
     let number = number.to_string();
     let s = if number == "1" { "" } else { "s" };
-    format!("{number} {one}{s}")
+    format!("{number} {noun}{s}")
 }

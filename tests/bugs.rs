@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, BugInfo, Request};
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
@@ -22,7 +22,7 @@ use super::each::with_each;
 use super::{BUGS as PAGE, catalog, deep, thorough};
 
 /// If a bug is found within this many runs, the earlier runs are repeated too.
-fn first_few() -> u64 {
+fn max_repeated_runs() -> u64 {
     match (deep(), thorough()) {
         (true, _) => 100,
         (false, true) => 20,
@@ -31,7 +31,7 @@ fn first_few() -> u64 {
 }
 
 /// Failing runs with more steps are not shrunk.
-fn long() -> usize {
+fn max_shrunk_steps() -> usize {
     match (deep(), thorough()) {
         (true, _) => usize::MAX,
         (false, true) => 250,
@@ -121,13 +121,13 @@ fn with_each_bug(cost: fn(&Row) -> usize, check: impl Fn(&dyn AnyModel, &BugInfo
 fn exploration_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     let limits = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
     let report = model
-        .explore(&request(bug.explored.0, Some(bug.name)), &limits, &mut Undisturbed)
+        .explore(&request(bug.explored.0, Some(bug.name)), &limits, &mut NoObserver)
         .expect("it is listed");
     let found = report.counterexamples.iter().find(|found| found.invariant == bug.invariant);
     let found = found.unwrap_or_else(|| panic!("{}: {}", bug.name, report.verdict));
-    let reported = (&found.invariant[..], found.steps, found.minimality.in_words(), report.states);
+    let actual = (&found.invariant[..], found.steps, found.minimality.in_words(), report.states);
     let (shortest, minimality) = (row.shortest, &row.minimality[..]);
-    assert_eq!(reported, (&row.invariant[..], shortest, minimality, row.states), "{}", bug.name);
+    assert_eq!(actual, (&row.invariant[..], shortest, minimality, row.states), "{}", bug.name);
     assert!(report.marks.contains_key(bug.name), "{}: the buggy line did not run", bug.name);
 }
 
@@ -135,22 +135,22 @@ fn exploration_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
 /// length.
 fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     let Some(row) = &row.simulated else {
-        let why = model.why_only_explored(bug.name);
+        let reason = model.why_only_explored(bug.name);
         return assert!(
-            why.is_some_and(|why| PAGE.contains(why)),
+            reason.is_some_and(|reason| PAGE.contains(reason)),
             "{}: the page says why",
             bug.name
         );
     };
-    let before = if row.runs <= first_few() { row.runs - 1 } else { 0 };
+    let before = if row.runs <= max_repeated_runs() { row.runs - 1 } else { 0 };
     let campaign = Campaign {
         first: row.runs - 1 - before,
         only: Some(bug.invariant.to_string()),
         ..Campaign::new(before + 1, 1)
     };
-    let effort = (row.found <= long()).then(Effort::default);
+    let effort = (row.found <= max_shrunk_steps()).then(Effort::default);
     let report = model
-        .simulate(&request(bug.simulated.0, Some(bug.name)), &campaign, effort, &mut Undisturbed)
+        .simulate(&request(bug.simulated.0, Some(bug.name)), &campaign, effort, &mut NoObserver)
         .expect("it is listed");
     let failure = report.failure.unwrap_or_else(|| panic!("{}: {}", bug.name, report.verdict));
     assert_eq!(
@@ -159,8 +159,8 @@ fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
         "{}",
         bug.name
     );
-    let broken = matches!(&report.verdict, Verdict::Violated { invariant, .. } if *invariant == bug.invariant);
-    assert!(broken, "{}: {}", bug.name, report.verdict);
+    let is_violated = matches!(&report.verdict, Verdict::Violated { invariant, .. } if *invariant == bug.invariant);
+    assert!(is_violated, "{}: {}", bug.name, report.verdict);
     let (line_ran_in, _) = report.marks.get(bug.name).copied().unwrap_or_default();
     match before + 1 == row.runs {
         true => assert_eq!(line_ran_in, row.line_ran_in, "{}", bug.name),
@@ -180,7 +180,7 @@ fn equivalent_deviations_make_no_difference() {
                 let given = settings.iter().map(|(name, value)| ((*name).to_string(), *value));
                 let request = Request { parameters: given.collect(), ..request(it.scenario, None) };
                 let limits = Limits::default();
-                let explored = model.explore(&request, &limits, &mut Undisturbed).expect("listed");
+                let explored = model.explore(&request, &limits, &mut NoObserver).expect("listed");
                 assert!(explored.verdict.holds(), "{}: {}", it.name, explored.verdict);
                 (explored.states, explored.transitions)
             };
@@ -197,11 +197,11 @@ fn equivalent_deviations_make_no_difference() {
 #[test]
 fn the_page_has_exactly_one_row_for_each_bug() {
     let catalog = catalog();
-    let of = |model: &dyn AnyModel| {
+    let bugs_of = |model: &dyn AnyModel| {
         let named = |bug: &BugInfo| (model.name().to_string(), bug.name.to_string());
         model.bugs().iter().map(named).collect::<Vec<_>>()
     };
-    let mut bugs: Vec<(String, String)> = catalog.models().flat_map(of).collect();
+    let mut bugs: Vec<(String, String)> = catalog.models().flat_map(bugs_of).collect();
     bugs.sort();
     assert_eq!(page().into_keys().collect::<Vec<_>>(), bugs);
 }

@@ -6,7 +6,7 @@ mod example;
 
 use example::{Bug, CasPaxos, crash, random, reads, retry};
 use splitbrain::invariants::{CasRegister, Linearizable};
-use splitbrain::{ClientId, Held, Invariant, NodeId, Observed};
+use splitbrain::{ClientId, Invariant, InvariantResult, NodeId, Observed};
 
 const SOURCE: &str = include_str!("../examples/caspaxos.rs");
 const PAGE: &str = include_str!("../docs/linearizable-protocols.md");
@@ -36,7 +36,7 @@ fn both_engines_catch_each_bug() {
 
 type ByAttempt = Linearizable<CasRegister<u8>, ClientId>;
 
-fn observe_attempts(monitor: &mut ByAttempt, observed: &Observed<'_, CasPaxos>) -> Held {
+fn observe_attempts(monitor: &mut ByAttempt, observed: &Observed<'_, CasPaxos>) -> InvariantResult {
     match observed {
         Observed::Input { input, .. } => monitor.invoke(input.client, input.operation),
         Observed::Event { event, .. } => monitor.respond(event.request.client, event.output)?,
@@ -47,7 +47,7 @@ fn observe_attempts(monitor: &mut ByAttempt, observed: &Observed<'_, CasPaxos>) 
 
 #[test]
 fn a_monitor_without_request_numbers_misjudges_retries() {
-    let explore = |bug, observe: fn(&mut ByAttempt, &Observed<'_, CasPaxos>) -> Held| {
+    let explore = |bug, observe: fn(&mut ByAttempt, &Observed<'_, CasPaxos>) -> InvariantResult| {
         let invariant =
             Invariant::history("by-attempt", "By attempt.", ByAttempt::default(), observe);
         let mut scenario = retry(bug);

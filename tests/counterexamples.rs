@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use splitbrain::catalog::Catalog;
 use splitbrain::counterexample::read;
 use splitbrain::report::ReplayOutcome;
-use splitbrain::shrink::Standing;
+use splitbrain::shrink::FixStatus;
 
 use super::{COUNTEREXAMPLES as FOLDER, catalog, thorough};
 
@@ -21,45 +21,45 @@ fn files() -> Vec<(PathBuf, String)> {
 }
 
 fn names(catalog: &Catalog) -> BTreeSet<String> {
-    let of = |model: &dyn splitbrain::catalog::AnyModel| {
+    let files_of = |model: &dyn splitbrain::catalog::AnyModel| {
         let names = model.bugs().iter().map(|bug| format!("{}-{}.json", model.name(), bug.name));
         names.collect::<Vec<_>>()
     };
-    catalog.models().flat_map(of).collect()
+    catalog.models().flat_map(files_of).collect()
 }
 
 #[test]
 fn there_is_exactly_one_for_each_bug() {
     let file_name = |path: &Path| path.file_name().map(|name| name.to_string_lossy().into_owned());
-    let there: BTreeSet<String> = files().iter().filter_map(|(path, _)| file_name(path)).collect();
-    assert_eq!(there, names(&catalog()));
+    let actual: BTreeSet<String> = files().iter().filter_map(|(path, _)| file_name(path)).collect();
+    assert_eq!(actual, names(&catalog()));
 }
 
 #[test]
 fn each_reproduces_with_its_bug_and_not_without_it() {
     let catalog = catalog();
     for (index, (path, text)) in files().into_iter().enumerate() {
-        let place = path.display().to_string();
-        let model = catalog.model_of(&text, &place).expect("a model of the catalog");
-        let recorded = model.replay(&text, &place, false).expect("a valid file");
+        let source = path.display().to_string();
+        let model = catalog.model_of(&text, &source).expect("a model of the catalog");
+        let recorded = model.replay(&text, &source, false).expect("a valid file");
         let as_recorded =
             matches!(recorded.outcome, ReplayOutcome::Breaks { as_recorded: true, .. });
-        assert!(as_recorded, "{place}: {:?}", recorded.outcome);
+        assert!(as_recorded, "{source}: {:?}", recorded.outcome);
         // A replay without the bug may search the whole scenario again.
         if index > 0 && !thorough() {
             continue;
         }
-        let fixed = model.replay(&text, &place, true).expect("a valid file");
-        let still_breaks = matches!(fixed.outcome, ReplayOutcome::Breaks { .. });
-        assert!(!still_breaks, "{place}: {:?}", fixed.outcome);
-        let parted = matches!(fixed.outcome, ReplayOutcome::WentAnotherWay { .. });
+        let fixed = model.replay(&text, &source, true).expect("a valid file");
+        let still_violates = matches!(fixed.outcome, ReplayOutcome::Breaks { .. });
+        assert!(!still_violates, "{source}: {:?}", fixed.outcome);
+        let diverged = matches!(fixed.outcome, ReplayOutcome::WentAnotherWay { .. });
         let conclusive = match fixed.standing {
-            Some(Standing::Fixed { .. } | Standing::FixedAsDrawn { .. }) => true,
-            Some(Standing::StillBreaks { .. } | Standing::Stale) => false,
-            None => !parted || fixed.of_run,
+            Some(FixStatus::Fixed { .. } | FixStatus::FixedAsDrawn { .. }) => true,
+            Some(FixStatus::StillBreaks { .. } | FixStatus::Stale) => false,
+            None => !diverged || fixed.of_run,
         };
-        assert!(conclusive, "{place}: {:?}", fixed.standing);
-        assert_eq!(fixed.bug, None, "{place}");
+        assert!(conclusive, "{source}: {:?}", fixed.standing);
+        assert_eq!(fixed.bug, None, "{source}");
     }
 }
 
@@ -67,9 +67,9 @@ fn each_reproduces_with_its_bug_and_not_without_it() {
 fn loading_and_saving_one_again_gives_the_same_bytes() {
     let catalog = catalog();
     for (path, text) in files() {
-        let place = path.display().to_string();
-        let model = catalog.model_of(&text, &place).expect("a model of the catalog");
-        let again = model.saved_again(&text, &place).expect("a valid file");
-        assert_eq!(again, text, "{place}");
+        let source = path.display().to_string();
+        let model = catalog.model_of(&text, &source).expect("a model of the catalog");
+        let again = model.saved_again(&text, &source).expect("a valid file");
+        assert_eq!(again, text, "{source}");
     }
 }

@@ -1,7 +1,7 @@
 //! The same seed gives the same bytes, on any number of threads and in any build or version.
 
 use splitbrain::catalog::{AnyModel, Request};
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, Sampler};
@@ -14,7 +14,7 @@ fn request(scenario: &str, bug: Option<&str>) -> Request {
 /// Returns the full report of a simulation as JSON.
 fn simulated(model: &dyn AnyModel, request: &Request, campaign: &Campaign) -> serde_json::Value {
     let effort = Effort { tries: 100, states: 500, runs: 0 };
-    let report = model.simulate(request, campaign, Some(effort), &mut Undisturbed);
+    let report = model.simulate(request, campaign, Some(effort), &mut NoObserver);
     serde_json::to_value(report.expect("it is listed")).expect("serializable")
 }
 
@@ -53,7 +53,7 @@ fn simulation_digests_never_change() {
         let model = catalog.model(name).expect("it is in the catalog");
         let (request, campaign) = (request(scenario, None), Campaign::new(20, 1));
         let (report, _) = model
-            .simulate_with(&request, &campaign, sampler, None, &mut Undisturbed)
+            .simulate_with(&request, &campaign, sampler, None, &mut NoObserver)
             .expect("it is listed");
         found.push((report.digest, report.tally.steps));
     }
@@ -90,7 +90,7 @@ fn exploration_finds_the_same_counterexample_byte_for_byte() {
         let info = model.bugs().iter().find(|info| info.name == bug).expect("it is listed");
         let request = request(info.explored.0, Some(bug));
         let explored = || {
-            let report = model.explore(&request, &Limits::default(), &mut Undisturbed);
+            let report = model.explore(&request, &Limits::default(), &mut NoObserver);
             let report = report.expect("it is listed");
             assert!(!report.counterexamples.is_empty(), "{name} {bug}");
             serde_json::to_string(&report).expect("serializable")

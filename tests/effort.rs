@@ -16,7 +16,7 @@ pub fn thorough() -> bool {
 
 /// Returns the state limit for the slow searches. Scenarios with more states, counting obsolete
 /// messages, are not compared.
-pub fn most_states() -> usize {
+pub fn max_states() -> usize {
     match (deep(), thorough()) {
         (true, _) => 5_000_000,
         (false, true) => 11_000,

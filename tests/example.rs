@@ -9,7 +9,7 @@ use std::process::Command;
 use primary_backup::{Message, PrimaryBackup, scenario};
 use proptest::prelude::*;
 use splitbrain::shrink::Minimality;
-use splitbrain::simulate::{self, Storms};
+use splitbrain::simulate::{self, PlanStrategy};
 use splitbrain::{NodeId, RawNode, Scenario, testing};
 
 use super::REPOSITORY;
@@ -26,10 +26,10 @@ fn assert_fixed(folder: &str, scenarios: &[Scenario<PrimaryBackup>]) {
 }
 
 #[test]
-fn a_backup_says_that_it_has_the_copy() {
+fn a_backup_acknowledges_the_copy() {
     let mut backup = RawNode::new(scenario(false).protocol, NodeId(1), 2);
-    let did = backup.on_message(NodeId(0), Message::Copy(7));
-    assert_eq!(did.sent, [(NodeId(0), Message::Copied(7))]);
+    let output = backup.on_message(NodeId(0), Message::Copy(7));
+    assert_eq!(output.sent, [(NodeId(0), Message::Copied(7))]);
     assert!(backup.state().contains(&7));
 }
 
@@ -53,7 +53,7 @@ fn the_saved_counterexample_reproduces_and_is_fixed() {
 
 proptest! {
     #[test]
-    fn no_fault_plan_violates_it(plan in Storms::of(&scenario(false)), seed: u64) {
+    fn no_fault_plan_violates_it(plan in PlanStrategy::of(&scenario(false)), seed: u64) {
         prop_assert_eq!(simulate::run(&scenario(false), &plan, seed).violation, None);
     }
 }
@@ -92,8 +92,8 @@ fn a_failing_test_explains_the_violation_and_saves_it() {
     assert!(!output.status.success(), "the assertion fails");
 
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    let left = folder.path().join("primary-backup-confirmed-orders-survive.json");
-    let left_at = left.display().to_string();
+    let written = folder.path().join("primary-backup-confirmed-orders-survive.json");
+    let written_path = written.display().to_string();
     let expected = [
         ("the place of the assertion", "tests/example.rs:"),
         ("the bounds", "primary-backup: 2 nodes; "),
@@ -103,16 +103,17 @@ fn a_failing_test_explains_the_violation_and_saves_it() {
         ("the first step in words", "primary: input 1 of c0"),
         ("the second step in words", "backup: timeout ()"),
         ("the diagram", "primary-backup-confirmed-orders-survive.svg"),
-        ("where the file is", &left_at),
+        ("where the file is", &written_path),
         ("how to replay it", "splitbrain::testing::assert_reproduces("),
     ];
-    for (what, part) in expected {
-        assert!(text.contains(part), "{what} is missing (`{part}`) in:\n{text}");
+    for (description, part) in expected {
+        assert!(text.contains(part), "{description} is missing (`{part}`) in:\n{text}");
     }
 
     testing::assert_reproduces(folder.path(), &[scenario(true)]);
-    let kept =
+    let committed =
         Path::new(REPOSITORY).join(SAVED).join("primary-backup-confirmed-orders-survive.json");
-    let [left, kept] = [&left, &kept].map(|path| std::fs::read_to_string(path).expect("a file"));
-    assert_eq!(left, kept, "the file that is kept with the example");
+    let [written, committed] =
+        [&written, &committed].map(|path| std::fs::read_to_string(path).expect("a file"));
+    assert_eq!(written, committed, "the file that is kept with the example");
 }

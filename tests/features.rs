@@ -3,14 +3,14 @@
 
 use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::conformance::Log;
-use splitbrain::engine::{Observer, Progress, Undisturbed};
-use splitbrain::explore::{Fingerprint, Limits, Searched, Symmetry};
+use splitbrain::engine::{NoObserver, Observer, Progress};
+use splitbrain::explore::{Fingerprint, Limits, SearchStats, Symmetry};
 use splitbrain::report::{ExploreReport, ReplayOutcome, SimulateReport};
 use splitbrain::shrink::Effort;
-use splitbrain::simulate::{Books, Campaign, Guidance, Plans, Preset};
+use splitbrain::simulate::{Campaign, CampaignState, Guidance, Plans, Preset};
 
 use super::catalog;
-use super::large::assert_alike_in_every_way;
+use super::large::assert_same_in_every_mode;
 
 fn with_model<T>(name: &str, work: impl FnOnce(&dyn AnyModel) -> T) -> T {
     work(catalog().model(name).expect("it is in the catalog"))
@@ -30,7 +30,7 @@ fn explore_with(limits: &Limits, observer: &mut dyn Observer) -> ExploreReport {
 }
 
 fn explore(limits: Limits) -> ExploreReport {
-    explore_with(&limits, &mut Undisturbed)
+    explore_with(&limits, &mut NoObserver)
 }
 
 /// Simulates the lock service, without shrinking.
@@ -90,28 +90,28 @@ fn a_search_at_its_state_limit_is_inconclusive() {
 fn spilling_checkpoints_and_workers_do_not_change_the_report() {
     let limits = Limits { by_name: Some(usize::MAX), ..Limits::default() };
     let states = explore(limits.clone()).states;
-    assert_alike_in_every_way("raft", states, &limits, &|limits, observer| {
+    assert_same_in_every_mode("raft", states, &limits, &|limits, observer| {
         let report = explore_with(limits, observer);
-        format!("{:?}", ExploreReport { searched: Searched::default(), ..report })
+        format!("{:?}", ExploreReport { searched: SearchStats::default(), ..report })
     });
 }
 
 /// Keeps the last state of a campaign.
-struct Saver(Option<Books>);
+struct Saver(Option<CampaignState>);
 
 impl Observer for Saver {
     fn look(&mut self, _: &Progress<'_>) -> Option<String> {
         None
     }
 
-    fn keep(&mut self, state: &dyn Fn() -> Books, _: bool) {
+    fn keep(&mut self, state: &dyn Fn() -> CampaignState, _: bool) {
         self.0 = Some(state());
     }
 }
 
 #[test]
 fn threads_repetition_and_resuming_do_not_change_the_runs() {
-    let digest = |campaign| simulate(None, campaign, &mut Undisturbed).digest;
+    let digest = |campaign| simulate(None, campaign, &mut NoObserver).digest;
     let campaign = Campaign { threads: 1, ..Campaign::new(12, 1) };
     let expected = digest(campaign.clone());
     assert_eq!(digest(Campaign { threads: 3, ..campaign.clone() }), expected);
@@ -127,7 +127,7 @@ fn threads_repetition_and_resuming_do_not_change_the_runs() {
 fn presets_and_plan_files_choose_the_faults() {
     let crashes = |plans| {
         let campaign = Campaign { plans, ..Campaign::new(4, 1) };
-        simulate(None, campaign, &mut Undisturbed).tally.crashes
+        simulate(None, campaign, &mut NoObserver).tally.crashes
     };
     assert_eq!(crashes(Plans::Preset(Preset::Calm)), 0);
     assert!(crashes(Plans::Preset(Preset::Crashes)) > 0);
@@ -143,18 +143,18 @@ fn presets_and_plan_files_choose_the_faults() {
 #[test]
 fn a_guided_campaign_keeps_a_corpus_and_measures_its_clients() {
     let campaign = Campaign { guided: Some(Guidance::default()), ..Campaign::new(100, 1) };
-    let report = simulate(None, campaign, &mut Undisturbed);
+    let report = simulate(None, campaign, &mut NoObserver);
     assert!(report.guided.is_some_and(|guided| guided.blind == 100 && !guided.corpus.is_empty()));
     assert!(report.measured.is_some());
 }
 
 #[test]
 fn a_simulated_failure_is_shrunk_saved_and_replayed() {
-    let report = simulate(Some("no-fencing"), Campaign::new(100, 1), &mut Undisturbed);
+    let report = simulate(Some("no-fencing"), Campaign::new(100, 1), &mut NoObserver);
     let found = report.failure.and_then(|it| it.counterexample).expect("the bug is found");
     with_model("lock", |lock| {
         let effort = Effort { tries: 100, states: 500, runs: 0 };
-        let shrunk = lock.shrink(&found.file, "found", effort, &mut Undisturbed).expect("a file");
+        let shrunk = lock.shrink(&found.file, "found", effort, &mut NoObserver).expect("a file");
         assert!(shrunk.counterexample.steps < found.steps);
         let replayed = lock.replay(&shrunk.counterexample.file, "shrunk", false).expect("a file");
         assert!(matches!(replayed.outcome, ReplayOutcome::Breaks { as_recorded: true, .. }));
@@ -166,7 +166,7 @@ fn the_log_of_a_run_conforms_and_a_forged_one_does_not() {
     with_model("raft", |raft| {
         let request = elections();
         let (goal, _) = &raft.describe(&request).expect("it is listed").goals[0];
-        let run = raft.run_to(&request, goal, &Limits::default(), &mut Undisturbed).expect("a run");
+        let run = raft.run_to(&request, goal, &Limits::default(), &mut NoObserver).expect("a run");
         let text = raft.to_log(&run, "run").expect("a log");
         let exit_code = |text: String| {
             let log = Log::new("log", text).always("all");
@@ -179,8 +179,8 @@ fn the_log_of_a_run_conforms_and_a_forged_one_does_not() {
 
 #[test]
 fn generated_tests_reach_every_goal() {
-    let covering = with_model("raft", |raft| raft.cover(&[elections()], 2_000, &mut |_, _| None));
-    let covering = covering.expect("tests");
-    assert!(!covering.suite.tests.is_empty() && !covering.goals.is_empty());
-    assert!(covering.goals.iter().all(|(_, reached)| *reached), "{:?}", covering.goals);
+    let generated = with_model("raft", |raft| raft.cover(&[elections()], 2_000, &mut |_, _| None));
+    let generated = generated.expect("tests");
+    assert!(!generated.suite.tests.is_empty() && !generated.goals.is_empty());
+    assert!(generated.goals.iter().all(|(_, reached)| *reached), "{:?}", generated.goals);
 }

@@ -9,20 +9,24 @@ pub fn golden(file: &str, found: &str) {
     let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
     let root = folders.find(|it| it.join("tests/golden.rs").exists()).expect("the repository");
     let path = root.join(file);
-    if std::env::var("GOLDENS").is_ok_and(|what| what == "write") {
+    if std::env::var("GOLDENS").is_ok_and(|mode| mode == "write") {
         std::fs::write(&path, found).expect("the golden is written");
     }
-    let kept = std::fs::read_to_string(&path).unwrap_or_default();
-    if kept == found {
+    let expected = std::fs::read_to_string(&path).unwrap_or_default();
+    if expected == found {
         return;
     }
-    let same = kept.lines().zip(found.lines()).take_while(|(kept, found)| kept == found).count();
+    let same = expected
+        .lines()
+        .zip(found.lines())
+        .take_while(|(expected, found)| expected == found)
+        .count();
     let line = |text: &str| text.lines().nth(same).unwrap_or("(the end)").to_string();
     panic!(
         "{file} differs from line {} on; if that is intended, rerun with GOLDENS=write to \
          update it:\n  expected: {}\n  found:    {}",
         same + 1,
-        line(&kept),
+        line(&expected),
         line(found)
     );
 }

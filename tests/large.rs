@@ -12,23 +12,23 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use splitbrain::catalog::{AnyModel, Engine, Request};
-use splitbrain::engine::{DiskUse, Observer, Progress, Undisturbed};
-use splitbrain::explore::{Exploration, Limits, Peers, Searched, explore};
+use splitbrain::engine::{DiskUse, NoObserver, Observer, Progress};
+use splitbrain::explore::{Exploration, Limits, Peers, SearchStats, explore};
 use splitbrain::report::ExploreReport;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 
 use super::each::with_each;
-use super::{most_states, thorough};
+use super::{max_states, thorough};
 
 /// Threads connected by channels.
 #[derive(Debug)]
-struct Threads {
+struct ChannelPeers {
     me: usize,
     to: Vec<Sender<Vec<u8>>>,
     from: Vec<Mutex<Receiver<Vec<u8>>>>,
 }
 
-impl Peers for Threads {
+impl Peers for ChannelPeers {
     fn me(&self) -> usize {
         self.me
     }
@@ -51,13 +51,14 @@ type Search<'s, T> = &'s (dyn Fn(&Limits, &mut dyn Observer) -> T + Sync);
 
 /// Returns the leader's result in a search by `workers` workers, or that of a plain search if there
 /// are none.
-fn by_workers<T>(
+fn with_workers<T>(
     workers: usize,
     search: Search<'_, T>,
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> T {
-    let mut all: Vec<_> = (0..workers).map(|me| Threads { me, to: vec![], from: vec![] }).collect();
+    let mut all: Vec<_> =
+        (0..workers).map(|me| ChannelPeers { me, to: vec![], from: vec![] }).collect();
     for pair in 0..workers * workers {
         let (sender, receiver) = channel();
         all[pair / workers].to.push(sender);
@@ -67,45 +68,45 @@ fn by_workers<T>(
     thread::scope(|threads| {
         let leader = all.next().unwrap_or_else(|| limits.clone());
         for limits in all {
-            threads.spawn(move || drop(search(&limits, &mut Undisturbed)));
+            threads.spawn(move || drop(search(&limits, &mut NoObserver)));
         }
         search(&leader, observer)
     })
 }
 
 /// Ends a search at its n-th check, and records its use of checkpoints.
-struct Impatient {
-    looks: usize,
+struct Interrupter {
+    polls: usize,
     /// The number of states in each checkpoint from which it resumed.
     resumed: Vec<usize>,
     /// The number of states in the last checkpoint that it read or wrote.
     latest: Option<usize>,
 }
 
-impl Impatient {
-    fn after(looks: usize) -> Impatient {
-        Impatient { looks, resumed: Vec::new(), latest: None }
+impl Interrupter {
+    fn after(polls: usize) -> Interrupter {
+        Interrupter { polls, resumed: Vec::new(), latest: None }
     }
 }
 
-impl Observer for Impatient {
+impl Observer for Interrupter {
     fn look(&mut self, _: &Progress<'_>) -> Option<String> {
-        self.looks = self.looks.saturating_sub(1);
-        (self.looks == 0).then(|| "interrupted".to_string())
+        self.polls = self.polls.saturating_sub(1);
+        (self.polls == 0).then(|| "interrupted".to_string())
     }
 
-    fn stored(&mut self, how: DiskUse, states: usize) {
-        if how == DiskUse::Resumed {
+    fn stored(&mut self, usage: DiskUse, states: usize) {
+        if usage == DiskUse::Resumed {
             self.resumed.push(states);
         }
-        if how != DiskUse::Spilled {
+        if usage != DiskUse::Spilled {
             self.latest = Some(states);
         }
     }
 }
 
 /// Truncates the files, as a kill or a full disk does.
-fn cut_short(folder: &Path, bytes: u64) {
+fn truncate_files(folder: &Path, bytes: u64) {
     for entry in fs::read_dir(folder).expect("a folder") {
         let path = entry.expect("an entry").path();
         if !path.ends_with("search.txt") {
@@ -118,36 +119,36 @@ fn cut_short(folder: &Path, bytes: u64) {
 
 /// Asserts that a search of about `states` states gives its in-memory result on disk, with 1 to 4
 /// workers, and across ten kills, after each of which it resumes in another of these modes.
-pub fn assert_alike_in_every_way(
+pub fn assert_same_in_every_mode(
     name: &str,
     states: usize,
     limits: &Limits,
     search: Search<'_, String>,
 ) {
     let folder = tempfile::tempdir().expect("a folder");
-    let expected = search(limits, &mut Undisturbed);
+    let expected = search(limits, &mut NoObserver);
     let (spill, in_memory) = (Some(folder.path().to_path_buf()), Some(states / 10 + 2));
     let small = Limits { spill, in_memory, ..limits.clone() };
     for workers in (0..=4).filter(|workers| thorough() || workers % 3 == 0) {
-        let found = by_workers(workers, search, &small, &mut Undisturbed);
+        let found = with_workers(workers, search, &small, &mut NoObserver);
         assert_eq!(found, expected, "{name}, {workers} workers");
     }
     assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 0, "no file is left");
     let mut seed = states as u64;
-    let mut draw = |below: u64| {
+    let mut sample = |bound: u64| {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (seed >> 33) % below
+        (seed >> 33) % bound
     };
     let kills = if thorough() { 10 } else { 3 };
     let mut latest = None;
     for left in (0..=kills).rev() {
-        let limits = [limits, &small][draw(2) as usize].clone();
+        let limits = [limits, &small][sample(2) as usize].clone();
         let limits =
-            Limits { checkpoint: small.spill.clone(), threads: 1 + draw(2) as usize, ..limits };
-        let looks = if left == 0 { usize::MAX } else { 2 + draw(32 / kills) as usize };
-        let workers = [0, 0, 0, 2][draw(4) as usize];
-        let mut observer = Impatient::after(looks);
-        let found = by_workers(workers, search, &limits, &mut observer);
+            Limits { checkpoint: small.spill.clone(), threads: 1 + sample(2) as usize, ..limits };
+        let polls = if left == 0 { usize::MAX } else { 2 + sample(32 / kills) as usize };
+        let workers = [0, 0, 0, 2][sample(4) as usize];
+        let mut observer = Interrupter::after(polls);
+        let found = with_workers(workers, search, &limits, &mut observer);
         if left == 0 {
             assert_eq!(found, expected, "{name}, after kills");
             let resumed = &observer.resumed;
@@ -157,20 +158,20 @@ pub fn assert_alike_in_every_way(
         latest = observer.latest;
         // The last search must find the checkpoint of the one before.
         if left > 1 {
-            cut_short(folder.path(), draw(2) * draw(400));
+            truncate_files(folder.path(), sample(2) * sample(400));
         }
     }
 }
 
 /// Returns the comparable part of a report. With symmetry, another state may represent the same
 /// class, and another trace may lead to the same violation.
-fn compared(report: ExploreReport, limits: &Limits) -> String {
+fn comparable(report: ExploreReport, limits: &Limits) -> String {
     if limits.by_name == Some(0) && !report.counterexamples.is_empty() {
-        let sought =
+        let target =
             report.counterexamples.iter().find(|it| Some(&it.invariant) == limits.only.as_ref());
-        return format!("{:?}", sought.map(|it| it.steps));
+        return format!("{:?}", target.map(|it| it.steps));
     }
-    format!("{:?}", ExploreReport { searched: Searched::default(), ..report })
+    format!("{:?}", ExploreReport { searched: SearchStats::default(), ..report })
 }
 
 /// Returns false if the scenario is too large to compare.
@@ -178,18 +179,18 @@ fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits) -> bool {
     let search = |limits: &Limits, observer: &mut dyn Observer| {
         model.explore(request, limits, observer).expect("it is listed")
     };
-    let few = Limits { states: Some(most_states() / 2), ..limits.clone() };
-    let report = search(&few, &mut Undisturbed);
+    let limited = Limits { states: Some(max_states() / 2), ..limits.clone() };
+    let report = search(&limited, &mut NoObserver);
     if report.completed.is_some() || report.verdict.exit_code() == 3 {
         return false;
     }
     for by_name in [Some(usize::MAX), Some(0)] {
         let limits = Limits { by_name, ..limits.clone() };
-        let symmetry = || search(&limits, &mut Undisturbed).searched.symmetry;
+        let symmetry = || search(&limits, &mut NoObserver).searched.symmetry;
         if by_name != Some(0) || matches!(symmetry(), splitbrain::explore::Symmetry::Found { .. }) {
             let name = format!("{} {request:?} {by_name:?}", model.name());
-            assert_alike_in_every_way(&name, report.states, &limits, &|limits, observer| {
-                compared(search(limits, observer), limits)
+            assert_same_in_every_mode(&name, report.states, &limits, &|limits, observer| {
+                comparable(search(limits, observer), limits)
             });
         }
     }
@@ -211,12 +212,12 @@ fn small_scenarios_of_every_model_give_the_same_result_in_every_mode() {
             let limits = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
             compare(model, &Request { scenario, bug: name, ..Request::default() }, &limits)
         });
-        let compared = scenarios.count() + bugs.take(2).count();
+        let comparable = scenarios.count() + bugs.take(2).count();
         // If all are too large, the first levels of one are compared.
         let first = model.first_for(Engine::Explore).expect("a scenario to explore").name;
         let mut depths = (3..=6).rev();
-        let compared = compared > 0 || depths.any(|depth| compare_to_depth(first, Some(depth)));
-        assert!(compared, "no search of {} is small enough to compare", model.name());
+        let comparable = comparable > 0 || depths.any(|depth| compare_to_depth(first, Some(depth)));
+        assert!(comparable, "no search of {} is small enough to compare", model.name());
     });
 }
 
@@ -254,7 +255,7 @@ fn counting(nodes: usize) -> Scenario<Counting> {
     Scenario::new("counting", Counting { reads_stride: false }, nodes)
 }
 
-fn kept_in(folder: &Path) -> Limits {
+fn checkpoint_in(folder: &Path) -> Limits {
     Limits { checkpoint: Some(folder.to_path_buf()), ..Limits::default() }
 }
 
@@ -265,7 +266,7 @@ fn states_that_outgrow_memory_go_to_disk() {
     let limits = Limits { bytes: Some(8 << 20), ..Limits::default() };
     let search = |spill: Option<&Path>| {
         let limits = Limits { spill: spill.map(Path::to_path_buf), ..limits.clone() };
-        explore(&counting(10), &limits, &mut Undisturbed).expect("a valid scenario")
+        explore(&counting(10), &limits, &mut NoObserver).expect("a valid scenario")
     };
     assert!(!search(None).exhausted);
     let Exploration { states, transitions, searched, .. } = search(Some(folder.path()));
@@ -288,21 +289,21 @@ fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 #[test]
 fn every_damaged_byte_is_refused_and_changes_nothing() {
     let folder = tempfile::tempdir().expect("a folder");
-    let search = || explore(&counting(1), &kept_in(folder.path()), &mut Undisturbed);
+    let search = || explore(&counting(1), &checkpoint_in(folder.path()), &mut NoObserver);
     search().expect("a valid scenario");
     let file = folder.path().join("by-name.states");
-    let sound = fs::read(&file).expect("the archive");
+    let intact = fs::read(&file).expect("the archive");
     // An archive that the search would open later, or never, is also verified first.
     let later = folder.path().join("symmetric-0.states");
-    for (file, at) in (0..sound.len()).map(|at| (&file, at)).chain([(&later, 30)]) {
-        let mut bytes = sound.clone();
-        bytes[at] ^= 1 << (at % 8);
+    for (file, offset) in (0..intact.len()).map(|offset| (&file, offset)).chain([(&later, 30)]) {
+        let mut bytes = intact.clone();
+        bytes[offset] ^= 1 << (offset % 8);
         fs::write(file, bytes).expect("written");
         let before = contents(folder.path());
-        let why = search().map(|it| it.states).expect_err(&format!("byte {at}"));
-        assert!(why.contains("is damaged"), "byte {at}: {why}");
-        assert!(contents(folder.path()) == before, "byte {at}");
-        fs::write(file, &sound).expect("written");
+        let error = search().map(|it| it.states).expect_err(&format!("byte {offset}"));
+        assert!(error.contains("is damaged"), "byte {offset}: {error}");
+        assert!(contents(folder.path()) == before, "byte {offset}");
+        fs::write(file, &intact).expect("written");
     }
 }
 
@@ -310,8 +311,8 @@ fn every_damaged_byte_is_refused_and_changes_nothing() {
 fn a_damaged_archive_says_how_to_resume_from_its_last_good_checkpoint() {
     let folder = tempfile::tempdir().expect("a folder");
     let resumed = || {
-        let mut observer = Impatient::after(usize::MAX);
-        let explored = explore(&counting(6), &kept_in(folder.path()), &mut observer)?;
+        let mut observer = Interrupter::after(usize::MAX);
+        let explored = explore(&counting(6), &checkpoint_in(folder.path()), &mut observer)?;
         assert_eq!((explored.states, explored.transitions), (4_096, 18_432));
         Ok::<_, String>(observer.resumed)
     };
@@ -321,14 +322,14 @@ fn a_damaged_archive_says_how_to_resume_from_its_last_good_checkpoint() {
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     fs::write(&file, &bytes).expect("written");
-    let why = resumed().expect_err("it is damaged");
-    let number_after = |words: &str| -> usize {
-        let number = why.split(words).nth(1).and_then(|rest| rest.split(' ').next());
-        number.and_then(|it| it.replace(',', "").parse().ok()).expect(&why)
+    let error = resumed().expect_err("it is damaged");
+    let number_after = |prefix: &str| -> usize {
+        let number = error.split(prefix).nth(1).and_then(|rest| rest.split(' ').next());
+        number.and_then(|it| it.replace(',', "").parse().ok()).expect(&error)
     };
     fs::write(&file, &bytes[..number_after("`truncate -s ")]).expect("written");
     let states = number_after("last good checkpoint (");
-    assert!((1_000..3_000).contains(&states), "{why}");
+    assert!((1_000..3_000).contains(&states), "{error}");
     assert_eq!(resumed(), Ok(vec![states]));
 }
 
@@ -336,9 +337,9 @@ fn a_damaged_archive_says_how_to_resume_from_its_last_good_checkpoint() {
 fn a_checkpoint_that_does_not_fit_in_memory_is_not_loaded() {
     let folder = tempfile::tempdir().expect("a folder");
     let search = |bytes| {
-        let limits = Limits { bytes, ..kept_in(folder.path()) };
+        let limits = Limits { bytes, ..checkpoint_in(folder.path()) };
         let limits = Limits { by_name: Some(usize::MAX), ..limits };
-        explore(&counting(8), &limits, &mut Undisturbed).expect("a valid scenario")
+        explore(&counting(8), &limits, &mut NoObserver).expect("a valid scenario")
     };
     assert!(search(None).exhausted);
     let before = contents(folder.path());
@@ -351,17 +352,17 @@ fn a_checkpoint_that_does_not_fit_in_memory_is_not_loaded() {
 #[test]
 fn the_checkpoint_of_another_search_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
-    let limits = kept_in(folder.path());
+    let limits = checkpoint_in(folder.path());
     let scenario = Scenario::new("counting", Counting { reads_stride: true }, 3);
-    explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
+    explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
     // Bytes that a kill left after the last checkpoint are kept too.
     let archive = File::options().append(true).open(folder.path().join("by-name.states"));
     archive.and_then(|mut it| io::Write::write_all(&mut it, &[1; 5])).expect("written");
-    let refused = |scenario: &Scenario<Counting>, limits: &Limits, said: &str| {
+    let refused = |scenario: &Scenario<Counting>, limits: &Limits, expected: &str| {
         let before = contents(folder.path());
-        let why = explore(scenario, limits, &mut Undisturbed).expect_err(said);
-        assert!(why.contains(said), "{why}");
-        assert!(contents(folder.path()) == before, "{why}");
+        let error = explore(scenario, limits, &mut NoObserver).expect_err(expected);
+        assert!(error.contains(expected), "{error}");
+        assert!(contents(folder.path()) == before, "{error}");
     };
     refused(&counting(3), &limits, "it has `settings of the scenario: ");
     refused(
@@ -388,8 +389,8 @@ fn workers_with_different_searches_are_refused() {
         let me = limits.peers.as_ref().expect("workers").me();
         explore(&counting(2 + me), limits, observer).expect_err("they differ")
     };
-    let why = by_workers(2, &search, &Limits::default(), &mut Undisturbed);
-    assert!(why.starts_with("process 1 runs a different search"), "{why}");
+    let error = with_workers(2, &search, &Limits::default(), &mut NoObserver);
+    assert!(error.starts_with("process 1 runs a different search"), "{error}");
 }
 
 /// The test runs itself in a child process, under the limit.
@@ -409,7 +410,7 @@ fn a_check_in_a_test_is_inconclusive_under_a_resource_limit() {
     // The limit is far above the program's own size, so the search's byte count is what ends it.
     command.args(["-c", &format!(r#"ulimit -d 400000; exec "$0" --exact {name}"#)]);
     command.arg(std::env::current_exe().expect("this program")).env("UNDER_ULIMIT", "1");
-    let ran = command.output().expect("it runs");
-    let [out, err] = [&ran.stdout, &ran.stderr].map(|it| String::from_utf8_lossy(it));
-    assert!(ran.status.success() && out.contains("1 passed"), "{out}{err}");
+    let output = command.output().expect("it runs");
+    let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+    assert!(output.status.success() && out.contains("1 passed"), "{out}{err}");
 }

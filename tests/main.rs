@@ -49,7 +49,7 @@ mod threads;
 #[cfg(thorough)]
 mod transitions;
 
-use effort::{deep, most_states, thorough};
+use effort::{deep, max_states, thorough};
 use splitbrain_models::catalog;
 
 /// The root of the repository.
@@ -59,8 +59,8 @@ const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 const BUGS: &str = include_str!("../docs/bugs.md");
 const COUNTEREXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples");
 
-/// Returns the number of random cases to try: `PROPTEST_CASES` if it is set, or else `usual`. The
+/// Returns the number of random cases to try: `PROPTEST_CASES` if it is set, or else `default`. The
 /// cases are the same in every run, and a larger number starts with the same ones.
-fn cases(usual: u32) -> u32 {
-    std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(usual)
+fn cases(default: u32) -> u32 {
+    std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(default)
 }

@@ -3,13 +3,13 @@
 
 use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine, Request};
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::simulate::Campaign;
 
 use super::each::with_each;
 use super::threads::on_any_threads;
-use super::{catalog, most_states, thorough};
+use super::{catalog, max_states, thorough};
 
 fn requests(model: &dyn AnyModel, engine: Engine) -> Vec<Request> {
     let scenarios = model.scenarios().iter().filter(|info| info.engine == engine);
@@ -24,8 +24,8 @@ fn every_model_has_the_same_states_in_both_searches() {
     with_each(catalog().models(), |model| {
         let requests = requests(model, Engine::Explore);
         assert!(!requests.is_empty(), "{} has something to explore", model.name());
-        let most = if thorough() { usize::MAX } else { 1 };
-        let compared = requests.iter().filter(|request| agrees(model, request)).take(most).count();
+        let max = if thorough() { usize::MAX } else { 1 };
+        let compared = requests.iter().filter(|request| agrees(model, request)).take(max).count();
         assert!(compared > 0 || !thorough(), "{} has one small enough to compare", model.name());
     });
 }
@@ -42,9 +42,9 @@ fn every_model_has_the_same_report_on_any_number_of_threads() {
         });
         let all = requests(model, Engine::Explore).into_iter().chain(bugs);
         for request in all.take(if thorough() { usize::MAX } else { 1 }) {
-            let limits = Limits { states: Some(most_states() / 4), ..Limits::default() };
+            let limits = Limits { states: Some(max_states() / 4), ..Limits::default() };
             on_any_threads(&format!("{} {request:?}", model.name()), &limits, |limits| {
-                model.explore(&request, limits, &mut Undisturbed).expect("it is listed")
+                model.explore(&request, limits, &mut NoObserver).expect("it is listed")
             });
         }
     });
@@ -55,13 +55,13 @@ fn agrees(model: &dyn AnyModel, request: &Request) -> bool {
     let limits = Limits {
         all_invariants: true,
         full: true,
-        states: Some(most_states()),
+        states: Some(max_states()),
         ..Limits::default()
     };
     let explore =
-        |limits: &Limits| model.explore(request, limits, &mut Undisturbed).expect("it is listed");
+        |limits: &Limits| model.explore(request, limits, &mut NoObserver).expect("it is listed");
     let mut ours = explore(&limits);
-    if ours.states >= most_states() {
+    if ours.states >= max_states() {
         assert!(ours.counterexamples.is_empty(), "{}: {}", model.name(), ours.verdict);
         eprintln!("{} {} is too large to compare", model.name(), request.scenario);
         return false;
@@ -106,7 +106,7 @@ fn every_model_holds_in_simulated_runs_with_its_goals_reached() {
 /// Simulates `runs` runs, none of which may fail, and returns the goals that they do not reach.
 fn goals_missing(model: &dyn AnyModel, request: &Request, runs: u64) -> Vec<String> {
     let campaign = Campaign::new(runs, 7);
-    let report = model.simulate(request, &campaign, None, &mut Undisturbed).expect("it is listed");
+    let report = model.simulate(request, &campaign, None, &mut NoObserver).expect("it is listed");
     let name = format!("{} {}", model.name(), request.scenario);
     assert!(report.failure.is_none(), "{name}: {}", report.verdict);
     let missing = report.goals.iter().filter(|(_, runs)| *runs == 0);

@@ -3,25 +3,27 @@
 
 use serde::{Deserialize, Serialize};
 use splitbrain::catalog::{AnyModel, Engine, Request};
-use splitbrain::engine::Undisturbed;
-use splitbrain::explore::{DeadMail, Exploration, Fingerprint, Limits, Searched, explore};
+use splitbrain::engine::NoObserver;
+use splitbrain::explore::{
+    Exploration, Fingerprint, Limits, ObsoleteMessages, SearchStats, explore,
+};
 use splitbrain::report::ExploreReport;
 use splitbrain::{
-    Faults, Goal, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, Units, Verdict, broken,
+    Faults, Goal, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, Units, Verdict, violated,
 };
 
 use super::each::with_each;
-use super::most_states;
+use super::max_states;
 use super::threads::explore_on_any_threads;
 
 fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreReport {
-    let report = model.explore(request, limits, &mut Undisturbed).expect("it is listed");
-    ExploreReport { searched: Searched::default(), ..report }
+    let report = model.explore(request, limits, &mut NoObserver).expect("it is listed");
+    ExploreReport { searched: SearchStats::default(), ..report }
 }
 
 /// Returns what every search must agree on: the verdict, the trace lengths, and the depth of each
 /// goal.
-fn essence(report: &ExploreReport) -> String {
+fn summary(report: &ExploreReport) -> String {
     let found = report.counterexamples.iter();
     let found: Vec<_> = found.map(|one| (&one.invariant, one.steps)).collect();
     format!("{} {found:?} {:?}", report.verdict.exit_code(), report.goals)
@@ -34,11 +36,11 @@ fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
         let mut compared = 0;
         for info in explored {
             let request = Request { scenario: info.name.to_string(), ..Request::default() };
-            let full = Limits { full: true, states: Some(most_states()), ..Limits::default() };
+            let full = Limits { full: true, states: Some(max_states()), ..Limits::default() };
             let plain = Limits { plain: true, ..Limits::default() };
             let name = format!("{} {}", model.name(), info.name);
             let mut packed = report(model, &request, &full);
-            if packed.states >= most_states() {
+            if packed.states >= max_states() {
                 continue;
             }
             // The limit also counts the states of the recovery search.
@@ -46,9 +48,9 @@ fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
                 packed = report(model, &request, &Limits { states: None, ..full });
             }
             assert_eq!(packed, report(model, &request, &plain), "{name}");
-            let smaller = report(model, &request, &Limits::default());
-            assert_eq!(essence(&smaller), essence(&packed), "{name}");
-            assert!(smaller.states <= packed.states, "{name}");
+            let reduced = report(model, &request, &Limits::default());
+            assert_eq!(summary(&reduced), summary(&packed), "{name}");
+            assert!(reduced.states <= packed.states, "{name}");
             compared += 1;
         }
         assert!(compared > 0, "{} has one small enough to compare", model.name());
@@ -65,12 +67,12 @@ fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
                 ..Request::default()
             };
             let only = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
-            let full = Limits { full: true, states: Some(most_states()), ..only.clone() };
+            let full = Limits { full: true, states: Some(max_states()), ..only.clone() };
             let plain = Limits { plain: true, ..only.clone() };
             let packed = report(model, &request, &full);
             let found = |report: &ExploreReport| {
-                let sought = report.counterexamples.iter();
-                sought.filter(|one| one.invariant == bug.invariant).map(|one| one.steps).next()
+                let all = report.counterexamples.iter();
+                all.filter(|one| one.invariant == bug.invariant).map(|one| one.steps).next()
             };
             // Other invariants may have been violated before the search stopped.
             let is_too_large = found(&packed).is_none() && !packed.exhausted;
@@ -78,9 +80,9 @@ fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
                 continue;
             }
             assert_eq!(packed, report(model, &request, &plain), "{}", bug.name);
-            let smaller = report(model, &request, &only);
+            let reduced = report(model, &request, &only);
             assert!(found(&packed).is_some(), "{}", bug.name);
-            assert_eq!(found(&smaller), found(&packed), "{}", bug.name);
+            assert_eq!(found(&reduced), found(&packed), "{}", bug.name);
         }
     });
 }
@@ -141,10 +143,10 @@ fn counters(claim: Claim) -> Scenario<Counter> {
             "three-once",
             "Three is emitted once.",
             false,
-            |reported, observed| match observed {
-                Observed::Event { event: 3, .. } if *reported => broken("three is emitted again"),
+            |emitted, observed| match observed {
+                Observed::Event { event: 3, .. } if *emitted => violated("three is emitted again"),
                 Observed::Event { event: 3, .. } => {
-                    *reported = true;
+                    *emitted = true;
                     Ok(())
                 }
                 _ => Ok(()),
@@ -159,30 +161,31 @@ fn counters(claim: Claim) -> Scenario<Counter> {
 fn a_true_claim_makes_the_space_smaller_and_is_proved() {
     let scenario = counters(Claim::True);
     let full = Limits { full: true, ..Limits::default() };
-    let full = explore(&scenario, &full, &mut Undisturbed).expect("a valid scenario");
-    let smaller =
-        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
-    assert!(full.verdict.holds() && smaller.verdict.holds());
-    assert!(smaller.states < full.states, "{} and {}", smaller.states, full.states);
-    let DeadMail::Forgotten { letters, checks } = smaller.searched.dead_mail else {
-        panic!("{:?}", smaller.searched.dead_mail);
+    let full = explore(&scenario, &full, &mut NoObserver).expect("a valid scenario");
+    let reduced =
+        explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+    assert!(full.verdict.holds() && reduced.verdict.holds());
+    assert!(reduced.states < full.states, "{} and {}", reduced.states, full.states);
+    let ObsoleteMessages::Forgotten { letters: messages, checks } = reduced.searched.dead_mail
+    else {
+        panic!("{:?}", reduced.searched.dead_mail);
     };
-    assert!(letters == 2 && checks > 10, "{letters} letters, {checks} checks");
-    assert_eq!(full.searched.dead_mail, DeadMail::Kept { why: "as requested".to_string() });
+    assert!(messages == 2 && checks > 10, "{messages} letters, {checks} checks");
+    assert_eq!(full.searched.dead_mail, ObsoleteMessages::Kept { why: "as requested".to_string() });
 }
 
 #[test]
 fn a_false_claim_is_refuted_with_its_message_and_state() {
-    for (claim, why) in [
+    for (claim, expected) in [
         (Claim::TooMuch, "n1 does not ignore 2 from n0 in 1, although Protocol::ignores says so"),
         (Claim::NotOverRestarts, "but after `n1: restart` no longer does, in 0"),
     ] {
-        let explored = explore(&counters(claim), &Limits::default(), &mut Undisturbed)
+        let explored = explore(&counters(claim), &Limits::default(), &mut NoObserver)
             .expect("a valid scenario");
-        let Verdict::Inconclusive { why: said, .. } = &explored.verdict else {
+        let Verdict::Inconclusive { why: message, .. } = &explored.verdict else {
             panic!("{claim:?}: {}", explored.verdict);
         };
-        assert!(said.contains(why), "{said}");
+        assert!(message.contains(expected), "{message}");
         assert!(!explored.exhausted);
     }
 }
@@ -190,24 +193,24 @@ fn a_false_claim_is_refuted_with_its_message_and_state() {
 #[test]
 fn a_claim_that_a_bug_makes_false_is_dropped_and_the_full_space_searched() {
     let bug = Scenario { bug: Some("forgets".to_string()), ..counters(Claim::NotOverRestarts) };
-    let explored = explore(&bug, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
+    let explored = explore(&bug, &Limits::default(), &mut NoObserver).expect("a valid scenario");
     let full = Limits { full: true, ..Limits::default() };
-    let full = explore(&bug, &full, &mut Undisturbed).expect("a valid scenario");
-    assert!(matches!(explored.searched.dead_mail, DeadMail::Refuted { .. }));
+    let full = explore(&bug, &full, &mut NoObserver).expect("a valid scenario");
+    assert!(matches!(explored.searched.dead_mail, ObsoleteMessages::Refuted { .. }));
     assert_eq!((explored.states, &explored.verdict), (full.states, &full.verdict));
 }
 
 #[test]
 fn obsolete_messages_are_kept_if_something_else_reads_them() {
-    let quiet = Invariant::quiescent("quiet", "Quiet nodes are quiet.", |_, _| Ok(()));
+    let quiescent = Invariant::quiescent("quiet", "Quiet nodes are quiet.", |_, _| Ok(()));
     for scenario in [
         counters(Claim::True).links(splitbrain::Links::Fifo),
         counters(Claim::True).constraint("little mail", |_, world| world.mail.len() < 9),
-        counters(Claim::True).invariant(quiet),
+        counters(Claim::True).invariant(quiescent),
     ] {
         let explored =
-            explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
-        assert!(matches!(explored.searched.dead_mail, DeadMail::Kept { .. }));
+            explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+        assert!(matches!(explored.searched.dead_mail, ObsoleteMessages::Kept { .. }));
         assert!(explored.verdict.holds(), "{}", explored.verdict);
     }
 }
@@ -244,7 +247,7 @@ impl Protocol for Alone {
 }
 
 /// Describes an exploration, without the details of how it searched.
-fn reported(explored: &Exploration<Alone>) -> String {
+fn describe(explored: &Exploration<Alone>) -> String {
     let (searched, evidence) = Default::default();
     format!("{:#?}", Exploration { searched, evidence, ..explored.clone() })
 }
@@ -266,7 +269,7 @@ fn many(nodes: usize, sends: bool) -> Scenario<Alone> {
         |_, nodes| {
             let counted = nodes.iter().filter(|node| node.state > 0).count();
             match counted > 1 && nodes.iter().any(|node| node.state == 2) {
-                true => broken("one has"),
+                true => violated("one has"),
                 false => Ok(()),
             }
         },
@@ -288,8 +291,8 @@ fn a_wide_state_gets_a_wide_key_and_the_same_result() {
         assert!(bits.contains(&key_bits), "{nodes} nodes: {key_bits} bits");
         let plain = Limits { plain: true, ..limits };
         let plain =
-            explore(&many(nodes, sends), &plain, &mut Undisturbed).expect("a valid scenario");
-        assert_eq!(reported(&explored), reported(&plain), "{nodes} nodes");
+            explore(&many(nodes, sends), &plain, &mut NoObserver).expect("a valid scenario");
+        assert_eq!(describe(&explored), describe(&plain), "{nodes} nodes");
     }
 }
 
@@ -320,46 +323,45 @@ impl Protocol for Drawing {
 fn a_state_too_wide_for_any_key_falls_back_to_the_plain_search_and_reports_it() {
     let scenario = Scenario::new("many", Drawing, 255);
     let limits = Limits { states: Some(4_000), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
-    let why = explored.searched.fallback.clone().expect("the plain search stood in");
-    assert!(why.contains("512 bits"), "{why}");
+    let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+    let error = explored.searched.fallback.clone().expect("the plain search stood in");
+    assert!(error.contains("512 bits"), "{error}");
     let plain = Limits { plain: true, ..limits };
-    let plain = explore(&scenario, &plain, &mut Undisturbed).expect("a valid scenario");
+    let plain = explore(&scenario, &plain, &mut NoObserver).expect("a valid scenario");
     assert_eq!((explored.states, &explored.verdict), (plain.states, &plain.verdict));
 }
 
 #[test]
 fn fingerprints_find_what_exact_keys_find_and_report_the_odds() {
     let limits = Limits { states: Some(6_000), all_invariants: true, ..Limits::default() };
-    let exact = explore(&many(80, false), &limits, &mut Undisturbed).expect("a valid scenario");
+    let exact = explore(&many(80, false), &limits, &mut NoObserver).expect("a valid scenario");
     for fingerprint in [Fingerprint::BITS_64, Fingerprint::BITS_128] {
         let limits = Limits { fingerprint: Some(fingerprint), ..limits.clone() };
-        let printed =
-            explore(&many(80, false), &limits, &mut Undisturbed).expect("a valid scenario");
-        assert_eq!(printed.searched.fingerprint, Some(fingerprint.bits()));
-        assert_eq!(reported(&printed), reported(&exact));
+        let hashed = explore(&many(80, false), &limits, &mut NoObserver).expect("a valid scenario");
+        assert_eq!(hashed.searched.fingerprint, Some(fingerprint.bits()));
+        assert_eq!(describe(&hashed), describe(&exact));
         let alone = Scenario::new("many", Alone { sends: false }, 80);
-        let printed = explore(&alone, &limits, &mut Undisturbed).expect("a valid scenario");
-        let said = format!("{}", printed.verdict);
+        let hashed = explore(&alone, &limits, &mut NoObserver).expect("a valid scenario");
+        let message = format!("{}", hashed.verdict);
         let odds = format!(
             "; states compared by {}-bit fingerprints: the odds that one was missed are at most 1 in ",
             fingerprint.bits()
         );
-        assert!(said.contains(&odds), "{said}");
+        assert!(message.contains(&odds), "{message}");
     }
 }
 
 #[test]
 fn narrow_fingerprints_lose_states_and_report_it() {
     let scenario = Scenario::new("few", Alone { sends: false }, 5);
-    let exact = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
+    let exact = explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
     assert_eq!(exact.states, 4_usize.pow(5));
     for (bits, odds) in [(8, "are high"), (40, "at most 1 in 2.0e6")] {
         let limits = Limits { fingerprint: Some(Fingerprint::narrow(bits)), ..Limits::default() };
-        let printed = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
-        assert_eq!(printed.states < exact.states, bits == 8, "{} states", printed.states);
-        let Verdict::Holds { covered } = &printed.verdict else {
-            panic!("{}", printed.verdict);
+        let hashed = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+        assert_eq!(hashed.states < exact.states, bits == 8, "{} states", hashed.states);
+        let Verdict::Holds { covered } = &hashed.verdict else {
+            panic!("{}", hashed.verdict);
         };
         assert!(covered.contains(odds), "{covered}");
         assert!(!covered.contains("exhaustively"), "{covered}");
@@ -370,15 +372,15 @@ fn narrow_fingerprints_lose_states_and_report_it() {
 fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_uses_none() {
     let scenario = Scenario::new("few", Alone { sends: false }, 5);
     let limits = Limits { fingerprint: Some(Fingerprint::BITS_64), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
+    let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
     assert_eq!(explored.searched.fingerprint, None);
     assert!(explored.verdict.to_string().contains("exhaustively"), "{}", explored.verdict);
     let plain = Limits { plain: true, ..limits };
-    let refused = explore(&scenario, &plain, &mut Undisturbed).expect_err("both at once");
+    let refused = explore(&scenario, &plain, &mut NoObserver).expect_err("both at once");
     assert!(refused.contains("use only one of --reference and --fingerprint"), "{refused}");
 }
 
-/// Searches stop at `most_states()`.
+/// Searches stop at `max_states()`.
 #[test]
 fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
     with_each(splitbrain_models::catalog().models(), |model| {
@@ -386,20 +388,20 @@ fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
         for info in explored {
             let request = Request { scenario: info.name.to_string(), ..Request::default() };
             let name = format!("{} {}", model.name(), info.name);
-            let narrow = Limits { states: Some(most_states()), ..Limits::default() };
+            let narrow = Limits { states: Some(max_states()), ..Limits::default() };
             let exact = report(model, &request, &narrow);
             let wide = Limits { at_least_bits: 256, ..narrow };
             assert_eq!(report(model, &request, &wide), exact, "{name}");
-            let printed = Limits { fingerprint: Some(Fingerprint::BITS_64), ..wide };
-            let printed = report(model, &request, &printed);
+            let hashed = Limits { fingerprint: Some(Fingerprint::BITS_64), ..wide };
+            let hashed = report(model, &request, &hashed);
             // Recovery can only be checked with exact states.
             if !exact.recovers.is_empty() {
-                assert_eq!((printed.verdict.exit_code(), &printed.goals), (3, &exact.goals));
+                assert_eq!((hashed.verdict.exit_code(), &hashed.goals), (3, &exact.goals));
             } else {
-                assert_eq!(essence(&printed), essence(&exact), "{name}");
+                assert_eq!(summary(&hashed), summary(&exact), "{name}");
             }
             assert_eq!(
-                (printed.states, printed.transitions, &printed.counterexamples),
+                (hashed.states, hashed.transitions, &hashed.counterexamples),
                 (exact.states, exact.transitions, &exact.counterexamples),
                 "{name}"
             );
@@ -411,13 +413,12 @@ fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
 fn a_single_node_is_checked_again_once_it_is_quiescent() {
     let scenario = Scenario::new("alone", Alone { sends: true }, 1).invariant(
         Invariant::quiescent("two", "No quiet node has counted to two.", |_, nodes| {
-            if nodes[0].state == 2 { broken("it has") } else { Ok(()) }
+            if nodes[0].state == 2 { violated("it has") } else { Ok(()) }
         }),
     );
-    let packed =
-        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
+    let packed = explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
     let plain = Limits { plain: true, ..Limits::default() };
-    let plain = explore(&scenario, &plain, &mut Undisturbed).expect("a valid scenario");
+    let plain = explore(&scenario, &plain, &mut NoObserver).expect("a valid scenario");
     assert!(matches!(plain.verdict, Verdict::Violated { .. }), "{}", plain.verdict);
     assert_eq!((packed.states, &packed.verdict), (plain.states, &plain.verdict));
 }
@@ -426,11 +427,14 @@ fn a_single_node_is_checked_again_once_it_is_quiescent() {
 fn a_search_ends_at_its_memory_limit() {
     let scenario = Scenario::new("some", Alone { sends: true }, 8);
     let limits = Limits { bytes: Some(8 << 20), ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
-    let Verdict::Inconclusive { why, .. } = &explored.verdict else {
+    let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+    let Verdict::Inconclusive { why: error, .. } = &explored.verdict else {
         panic!("{}", explored.verdict);
     };
-    assert!(why.starts_with("out of memory: the search may take 8 MiB; what varies most"), "{why}");
+    assert!(
+        error.starts_with("out of memory: the search may take 8 MiB; what varies most"),
+        "{error}"
+    );
     assert!(explored.searched.bytes <= 8 << 20, "{} bytes", explored.searched.bytes);
     assert!(explored.completed.is_some_and(|depth| depth > 2), "{:?}", explored.completed);
 }

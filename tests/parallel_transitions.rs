@@ -7,7 +7,7 @@ use std::sync::{Barrier, Mutex};
 use std::thread;
 
 use proptest::prelude::*;
-use splitbrain::engine::{Observer, Progress, Undisturbed};
+use splitbrain::engine::{NoObserver, Observer, Progress};
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Enabled, Fairness, Scenario, StateStorage, Transitions, data};
@@ -53,8 +53,8 @@ impl<const COMPACT: bool> Scrambled<COMPACT> {
         (number, vec![u64::MAX >> 9; number as usize % 4])
     }
 
-    fn may_panic(&self, place: PanicIn, number: u64) {
-        assert!(self.panics != Some((place, number)), "{place:?} at {number}");
+    fn may_panic(&self, site: PanicIn, number: u64) {
+        assert!(self.panics != Some((site, number)), "{site:?} at {number}");
     }
 
     fn scenario(self, has_liveness: bool, depth: Option<u32>) -> Scenario<Self> {
@@ -136,7 +136,7 @@ fn observed<const COMPACT: bool>(
     (explored, recorder.reports)
 }
 
-fn sometimes<S: Strategy>(value: S) -> impl Strategy<Value = Option<S::Value>> {
+fn maybe<S: Strategy>(value: S) -> impl Strategy<Value = Option<S::Value>> {
     proptest::option::weighted(0.3, value)
 }
 
@@ -156,11 +156,11 @@ proptest! {
     fn random_systems_have_the_same_result_and_progress_on_any_number_of_threads(
         (seed, size) in (any::<u64>(), prop_oneof![3 => 200..400_u64, 1 => Just(2_000)]),
         (outside, goal) in (prop_oneof![4..20_u64, Just(u64::MAX)], 0..200_u64),
-        (first, second) in (sometimes(0..200_u64), sometimes(0..200_u64)),
-        (bad_target, panics) in (sometimes(0..200_u64), sometimes((panics(), 0..200_u64))),
+        (first, second) in (maybe(0..200_u64), maybe(0..200_u64)),
+        (bad_target, panics) in (maybe(0..200_u64), maybe((panics(), 0..200_u64))),
         (is_compact, has_liveness, all_invariants) in any::<(bool, bool, bool)>(),
-        (depth, states) in (sometimes(3..9_u32), sometimes(1..400_usize)),
-        (bytes, stops_at) in (sometimes(25_000..80_000_usize), 2..5_usize),
+        (depth, states) in (maybe(3..9_u32), maybe(1..400_usize)),
+        (bytes, stops_at) in (maybe(25_000..80_000_usize), 2..5_usize),
     ) {
         // After a panic in `next`, the packed search takes over, and counts memory differently.
         let bytes = bytes.filter(|_| panics.is_none());
@@ -243,7 +243,7 @@ fn fan(width: u32, kind: FanKind) -> Scenario<Fan> {
 #[test]
 fn a_small_search_stays_on_the_calling_thread() {
     let limits = Limits { threads: 8, ..Limits::default() };
-    let explored = explore(&fan(5_000, FanKind::Recorded), &limits, &mut Undisturbed);
+    let explored = explore(&fan(5_000, FanKind::Recorded), &limits, &mut NoObserver);
     assert_eq!(explored.expect("a valid scenario").states, 5_001);
     let caller = format!("{:?}", thread::current().id());
     assert_eq!(*EXPANDED_ON.lock().expect("no panic"), BTreeSet::from([caller]));
@@ -253,13 +253,13 @@ fn a_small_search_stays_on_the_calling_thread() {
 #[test]
 fn two_threads_expand_states_at_the_same_time() {
     let limits = Limits { threads: 2, force_parallel: true, ..Limits::default() };
-    let explored = explore(&fan(9, FanKind::Meeting), &limits, &mut Undisturbed);
+    let explored = explore(&fan(9, FanKind::Meeting), &limits, &mut NoObserver);
     assert_eq!(explored.expect("a valid scenario").states, 10);
 }
 
 #[test]
 fn impurity_that_only_a_batch_sees_is_not_forgotten() {
     let limits = Limits { threads: 2, force_parallel: true, ..Limits::default() };
-    let explored = explore(&fan(9, FanKind::ImpureOnce), &limits, &mut Undisturbed);
+    let explored = explore(&fan(9, FanKind::ImpureOnce), &limits, &mut NoObserver);
     assert!(explored.expect("a valid scenario").searched.packed, "the other search takes over");
 }

@@ -5,30 +5,30 @@
 mod declared;
 
 use splitbrain::catalog::{AnyModel, Engine, Request};
-use splitbrain::engine::{Observer, Progress, Undisturbed};
+use splitbrain::engine::{NoObserver, Observer, Progress};
 use splitbrain::explore::{Exploration, Limits, Symmetry, explore};
 use splitbrain::report::ExploreReport;
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::{
-    Calm, Goal, Invariant, Node, NodeId, Nodes, Nothing, Observed, Outbox, Protocol, Scenario,
-    Units, Verdict, broken, data,
+    Goal, Invariant, Node, NodeId, Nodes, Nothing, Observed, Outbox, Protocol, RecoveryConfig,
+    Scenario, Units, Verdict, data, violated,
 };
 
 use super::deep;
 use super::each::with_each;
 
 /// Larger scenarios are skipped. Without symmetry, twenty million states take about a minute.
-fn most_states() -> usize {
+fn max_states() -> usize {
     if deep() { 20_000_000 } else { 120_000 }
 }
 
 /// Enables symmetry reduction for searches of any size.
-fn by_all_names() -> Limits {
+fn with_symmetry() -> Limits {
     Limits { by_name: Some(0), ..Limits::default() }
 }
 
 fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreReport {
-    model.explore(request, limits, &mut Undisturbed).expect("it is listed")
+    model.explore(request, limits, &mut NoObserver).expect("it is listed")
 }
 
 /// Returns all counts of a report.
@@ -52,9 +52,9 @@ fn counts(report: &ExploreReport) -> String {
 }
 
 /// Ends a search at the given number of states. [`Limits::states`] would turn symmetry off.
-struct UpTo(usize);
+struct StateLimit(usize);
 
-impl Observer for UpTo {
+impl Observer for StateLimit {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         let is_over = matches!(progress, Progress::Exploring { states, .. } if *states >= self.0);
         is_over.then(|| "too large".to_string())
@@ -67,19 +67,21 @@ fn both_searches(
     request: &Request,
     full: bool,
 ) -> Result<[ExploreReport; 2], &'static str> {
-    let ended = |report: ExploreReport| report.exhausted.then_some(report).ok_or("too large");
-    let limits = Limits { full, ..by_all_names() };
-    let up_to = |states| model.explore(request, &limits, &mut UpTo(states)).expect("it is listed");
-    let most = Limits { states: Some(most_states()), full, ..Limits::default() };
-    let by_name = || ended(report(model, request, &most));
+    let if_exhausted =
+        |report: ExploreReport| report.exhausted.then_some(report).ok_or("too large");
+    let limits = Limits { full, ..with_symmetry() };
+    let up_to =
+        |states| model.explore(request, &limits, &mut StateLimit(states)).expect("it is listed");
+    let limited = Limits { states: Some(max_states()), full, ..Limits::default() };
+    let unreduced = || if_exhausted(report(model, request, &limited));
     // Run first the search that reaches its limit sooner: the one without symmetry if the limit is
     // small.
     if !deep() {
-        return by_name().map(|by_name| [up_to(usize::MAX), by_name]);
+        return unreduced().map(|unreduced| [up_to(usize::MAX), unreduced]);
     }
     match up_to(2).searched.symmetry {
         Symmetry::None { .. } => Err("no symmetry"),
-        _ => Ok([ended(up_to(most_states()))?, by_name()?]),
+        _ => Ok([if_exhausted(up_to(max_states()))?, unreduced()?]),
     }
 }
 
@@ -95,18 +97,18 @@ fn symmetry_reduction_counts_all_states_of_every_model() {
                 let both = both_searches(model, &request, full);
                 let size = both.as_ref().map(|[found, _]| (found.states, &found.searched.symmetry));
                 eprintln!("{name}: {size:?}");
-                let Ok([found, by_name]) = both else { continue };
+                let Ok([found, unreduced]) = both else { continue };
                 assert_eq!(
                     counts(&found),
-                    counts(&by_name),
+                    counts(&unreduced),
                     "{name}: {:?}",
                     found.searched.symmetry
                 );
                 if let Symmetry::Found { states, .. } = found.searched.symmetry {
                     // Swapping clients that have finished their scripts in a prefix changes no
                     // state.
-                    assert!(states <= by_name.states, "{name}");
-                    let gains = (states < by_name.states).then_some(name);
+                    assert!(states <= unreduced.states, "{name}");
+                    let gains = (states < unreduced.states).then_some(name);
                     symmetric.lock().expect("no panic").extend(gains);
                 }
             }
@@ -130,9 +132,9 @@ fn symmetry_reduction_finds_every_bug_with_an_equally_short_trace() {
                 let found = found.filter(|one| one.invariant == bug.invariant);
                 found.map(|one| one.steps).next()
             };
-            let by_name = found(Limits { states: Some(most_states()), ..Limits::default() });
-            if by_name.is_some() {
-                assert_eq!(found(by_all_names()), by_name, "{} {}", model.name(), bug.name);
+            let unreduced = found(Limits { states: Some(max_states()), ..Limits::default() });
+            if unreduced.is_some() {
+                assert_eq!(found(with_symmetry()), unreduced, "{} {}", model.name(), bug.name);
             }
         }
     });
@@ -141,9 +143,9 @@ fn symmetry_reduction_finds_every_bug_with_an_equally_short_trace() {
 /// Bugs whose scenarios fix which server acts, each with a scenario in which any server may: model,
 /// scenario, settings and bugs. The clusters have the same size, since a larger quorum takes more
 /// steps.
-type Anywhere =
+type SymmetricCase =
     (&'static str, &'static str, &'static [(&'static str, u64)], &'static [&'static str]);
-const ANYWHERE: &[Anywhere] = &[
+const SYMMETRIC_CASES: &[SymmetricCase] = &[
     ("raft", "any-rivals", &[], &["no-election-restriction", "truncate-on-any-append"]),
     ("raft", "any-rivals", &[("heartbeats", 1)], &["commit-beyond-match"]),
     (
@@ -180,21 +182,21 @@ fn bugs_have_equally_short_traces_if_any_server_may_act() {
         return;
     }
     let catalog = splitbrain_models::catalog();
-    with_each(ANYWHERE, |(model, scenario, settings, bugs)| {
+    with_each(SYMMETRIC_CASES, |(model, scenario, settings, bugs)| {
         let model = catalog.model(model).expect("it is listed");
         for name in *bugs {
             let bug = model.bug(name).expect("it is listed");
-            let limits = Limits { only: Some(bug.invariant.to_string()), ..by_all_names() };
+            let limits = Limits { only: Some(bug.invariant.to_string()), ..with_symmetry() };
             let search = |scenario: &str, settings: &[(&str, u64)]| {
                 let parameters =
                     settings.iter().map(|(name, it)| (name.to_string(), *it)).collect();
                 let (scenario, bug) = (scenario.to_string(), Some(name.to_string()));
                 report(model, &Request { scenario, bug, parameters, depth: None }, &limits)
             };
-            let (anywhere, own) = (search(scenario, settings), search(bug.explored.0, &[]));
-            assert!(matches!(anywhere.searched.symmetry, Symmetry::Found { .. }), "{name}");
+            let (symmetric, own) = (search(scenario, settings), search(bug.explored.0, &[]));
+            assert!(matches!(symmetric.searched.symmetry, Symmetry::Found { .. }), "{name}");
             let steps = |report: ExploreReport| report.counterexamples.first().expect(name).steps;
-            assert_eq!(steps(anywhere), steps(own), "{name}");
+            assert_eq!(steps(symmetric), steps(own), "{name}");
         }
     });
 }
@@ -317,7 +319,7 @@ impl Protocol for Calls {
 }
 
 fn calls(flaw: Flaw) -> Scenario<Calls> {
-    Scenario::new("calls", Calls(flaw), 3).timer("calls", |()| true, Firing::Times(4))
+    Scenario::new("calls", Calls(flaw), 3).timer("calls", |()| true, TimerBound::Times(4))
 }
 
 /// The names of all nodes.
@@ -326,25 +328,25 @@ fn all_three() -> Vec<String> {
 }
 
 /// Reduces the number of calls.
-fn few(mut scenario: Scenario<Calls>) -> Scenario<Calls> {
-    scenario.timers[0].firing = Firing::Times(2);
+fn fewer_calls(mut scenario: Scenario<Calls>) -> Scenario<Calls> {
+    scenario.timers[0].firing = TimerBound::Times(2);
     scenario
 }
 
 /// Asserts that symmetry reduction does not change the result, and returns the reduced search.
-fn explored_both_ways(name: &str, scenario: &Scenario<Calls>) -> Exploration<Calls> {
-    let explored = |limits| explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario");
-    let by_name = explored(Limits { by_name: Some(usize::MAX), ..Limits::default() });
-    let found = explored(by_all_names());
-    let reported = |explored: &Exploration<Calls>| {
+fn explore_and_compare(name: &str, scenario: &Scenario<Calls>) -> Exploration<Calls> {
+    let explored = |limits| explore(scenario, &limits, &mut NoObserver).expect("a valid scenario");
+    let unreduced = explored(Limits { by_name: Some(usize::MAX), ..Limits::default() });
+    let found = explored(with_symmetry());
+    let report = |explored: &Exploration<Calls>| {
         let found = explored.found.iter();
         let found = found.map(|found| (found.invariant.clone(), found.trace.len()));
         (explored.verdict.exit_code(), found.collect::<Vec<_>>(), explored.goals.clone())
     };
-    assert_eq!(reported(&found), reported(&by_name), "{name}");
-    if by_name.found.is_empty() {
+    assert_eq!(report(&found), report(&unreduced), "{name}");
+    if unreduced.found.is_empty() {
         let counts = |it: &Exploration<Calls>| (it.states, it.transitions, it.levels.clone());
-        assert_eq!(counts(&found), counts(&by_name), "{name}");
+        assert_eq!(counts(&found), counts(&unreduced), "{name}");
     }
     found
 }
@@ -352,24 +354,26 @@ fn explored_both_ways(name: &str, scenario: &Scenario<Calls>) -> Exploration<Cal
 #[test]
 fn asymmetry_is_detected() {
     let plain = calls(Flaw::None);
-    let found = explored_both_ways("all alike", &plain);
+    let found = explore_and_compare("all alike", &plain);
     let Symmetry::Found { interchangeable: nodes, states } = &found.searched.symmetry else {
         panic!("{:?}", found.searched.symmetry)
     };
     assert_eq!(*nodes, [["n0", "n1", "n2"]]);
-    let alike = Limits { alike: all_three(), ..Limits::default() };
-    assert!(explore(&plain, &alike, &mut Undisturbed).expect("a valid scenario").verdict.holds());
-    let unasked = Limits { plain: true, ..alike };
-    let unasked = explore(&plain, &unasked, &mut Undisturbed).expect("a valid scenario").verdict;
-    assert_eq!(unasked.exit_code(), 3, "{unasked}");
-    for (names, why) in [(&["n0", "n7"][..], "no node `n7`"), (&["n1"], "only n1 is named")] {
-        let alike = names.iter().map(|name| name.to_string()).collect();
-        let refused = explore(&plain, &Limits { alike, ..Limits::default() }, &mut Undisturbed);
-        assert!(refused.expect_err("it is invalid").contains(why), "{names:?}");
+    let declared = Limits { alike: all_three(), ..Limits::default() };
+    assert!(explore(&plain, &declared, &mut NoObserver).expect("a valid scenario").verdict.holds());
+    let unchecked = Limits { plain: true, ..declared };
+    let unchecked = explore(&plain, &unchecked, &mut NoObserver).expect("a valid scenario").verdict;
+    assert_eq!(unchecked.exit_code(), 3, "{unchecked}");
+    for (names, expected) in [(&["n0", "n7"][..], "no node `n7`"), (&["n1"], "only n1 is named")] {
+        let declared = names.iter().map(|name| name.to_string()).collect();
+        let refused =
+            explore(&plain, &Limits { alike: declared, ..Limits::default() }, &mut NoObserver);
+        assert!(refused.expect_err("it is invalid").contains(expected), "{names:?}");
     }
     assert!(states * 5 < found.states, "{states} of {}", found.states);
 
-    let listed = explored_both_ways("a list only looks sorted", &few(calls(Flaw::ListLooksSorted)));
+    let listed =
+        explore_and_compare("a list only looks sorted", &fewer_calls(calls(Flaw::ListLooksSorted)));
     let symmetry = listed.searched.symmetry;
     assert!(
         matches!(symmetry, Symmetry::Found { interchangeable, .. } if interchangeable == *nodes)
@@ -381,7 +385,7 @@ fn asymmetry_is_detected() {
         .is_sorted()
     {
         true => Ok(()),
-        false => broken("a higher node follows a lower one"),
+        false => violated("a higher node follows a lower one"),
     };
     let in_order = Invariant::nodes("in-order", "Higher nodes follow higher ones.", in_order);
     let follows_lower = Goal::seen(
@@ -391,12 +395,12 @@ fn asymmetry_is_detected() {
     );
     let watches_n2 =
         Invariant::history("n2-leads", "n2 follows nobody.", (), |(), seen| match seen {
-            Observed::Event { node: NodeId(2), .. } => broken("n2 follows"),
+            Observed::Event { node: NodeId(2), .. } => violated("n2 follows"),
             _ => Ok(()),
         });
     let names_n2 = Invariant::nodes("not-n2", "n1 never follows n2.", |_, nodes: &Nodes<Calls>| {
         match nodes[1].state.follows {
-            Some(NodeId(2)) if nodes[0].state.heard == 2 => broken("n1 follows n2"),
+            Some(NodeId(2)) if nodes[0].state.heard == 2 => violated("n1 follows n2"),
             _ => Ok(()),
         }
     });
@@ -408,50 +412,62 @@ fn asymmetry_is_detected() {
             Ok(())
         });
     let names_n0 = Goal::event("n0-is-followed", "Somebody follows n0.", |it| *it == NodeId(0));
-    let hears_little = |_: &Calls, me: NodeId, node: &Node<Calls>| me.0 > 0 || node.state.heard < 2;
+    let few_calls = |_: &Calls, me: NodeId, node: &Node<Calls>| me.0 > 0 || node.state.heard < 2;
     let n0_follows = |_: &Calls, nodes: &Nodes<Calls>| match nodes[0].state.follows {
-        None => broken("n0 follows nobody"),
+        None => violated("n0 follows nobody"),
         Some(_) => Ok(()),
     };
-    let recovers =
-        Invariant::recovers("n0-follows", "n0 comes to follow.", Calm::default(), n0_follows);
-    for (name, scenario, why) in [
+    let recovers = Invariant::recovers(
+        "n0-follows",
+        "n0 comes to follow.",
+        RecoveryConfig::default(),
+        n0_follows,
+    );
+    for (name, scenario, expected) in [
         ("lowest wins", calls(Flaw::LowestWins), "behave"),
         ("lowest wins late", calls(Flaw::LowestWinsLate), "behave"),
         ("everybody calls n0", calls(Flaw::CallFirst), "behave"),
         ("only n0 defers", calls(Flaw::FirstDefers), "defers"),
-        ("only n0 ignores", few(calls(Flaw::FirstIgnores)), "ignores"),
+        ("only n0 ignores", fewer_calls(calls(Flaw::FirstIgnores)), "ignores"),
         ("an invariant names n2", plain.clone().invariant(names_n2), "`not-n2` is not symmetric"),
         ("a monitor prefers low names", plain.clone().invariant(prefers_low), "the monitors are"),
-        ("a sorted list decides", few(calls(Flaw::ListIsSorted)), "behave"),
-        ("an invariant orders nodes", few(plain.clone()).invariant(in_order), "`in-order`"),
-        ("a monitor names n2", few(plain.clone()).invariant(watches_n2), "the monitors are"),
-        ("a goal orders nodes", few(plain.clone()).goal(follows_lower), "reaches other goals"),
+        ("a sorted list decides", fewer_calls(calls(Flaw::ListIsSorted)), "behave"),
+        ("an invariant orders nodes", fewer_calls(plain.clone()).invariant(in_order), "`in-order`"),
+        (
+            "a monitor names n2",
+            fewer_calls(plain.clone()).invariant(watches_n2),
+            "the monitors are",
+        ),
+        (
+            "a goal orders nodes",
+            fewer_calls(plain.clone()).goal(follows_lower),
+            "reaches other goals",
+        ),
         ("a goal names n0", plain.clone().goal(names_n0), "reaches other goals"),
         (
             "a constraint names n0",
-            few(plain.clone()).node_constraint("n0 hears little", hears_little),
+            fewer_calls(plain.clone()).node_constraint("n0 hears little", few_calls),
             "constraint",
         ),
-        ("recovery names n0", few(plain).invariant(recovers), "depends on the names"),
+        ("recovery names n0", fewer_calls(plain).invariant(recovers), "depends on the names"),
     ] {
-        let explored = explored_both_ways(name, &scenario);
+        let explored = explore_and_compare(name, &scenario);
         let limits = Limits { alike: all_three(), ..Limits::default() };
-        let alike = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
+        let declared = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
         // Elsewhere the scenario or `ignores` names a node, and the nodes themselves are symmetric.
-        let nodes_differ = ["behave", "defers"].contains(&why);
-        match alike.verdict {
+        let nodes_differ = ["behave", "defers"].contains(&expected);
+        match declared.verdict {
             Verdict::Violated { invariant, reason } if invariant == "interchangeable" => {
-                assert!(nodes_differ && reason.contains(why), "{name}: {reason}");
+                assert!(nodes_differ && reason.contains(expected), "{name}: {reason}");
             }
             Verdict::Inconclusive { why: reason, .. } => {
-                assert!(!nodes_differ && reason.contains(why), "{name}: {reason}");
+                assert!(!nodes_differ && reason.contains(expected), "{name}: {reason}");
             }
             other => assert!(!explored.found.is_empty(), "{name}: {other}"),
         }
         match explored.searched.symmetry {
-            Symmetry::None { why: reported } => {
-                assert!(reported.contains(why), "{name}: {reported}")
+            Symmetry::None { why: report } => {
+                assert!(report.contains(expected), "{name}: {report}")
             }
             // Two of the three may still be symmetric.
             Symmetry::Found { interchangeable: nodes, .. } => {
@@ -464,14 +480,14 @@ fn asymmetry_is_detected() {
 
 /// Ends the second search that it observes.
 #[derive(Default)]
-struct OnlyOne {
-    begun: usize,
+struct StopsSecondSearch {
+    started: usize,
 }
 
-impl Observer for OnlyOne {
+impl Observer for StopsSecondSearch {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        self.begun += usize::from(matches!(progress, Progress::Exploring { states: 1, .. }));
-        (self.begun > 1).then(|| "out of time".to_string())
+        self.started += usize::from(matches!(progress, Progress::Exploring { states: 1, .. }));
+        (self.started > 1).then(|| "out of time".to_string())
     }
 }
 
@@ -479,13 +495,13 @@ impl Observer for OnlyOne {
 fn a_violation_found_with_symmetry_is_kept_if_there_is_no_time_to_search_without_it() {
     let all_follow =
         |_: &Calls, nodes: &Nodes<Calls>| match nodes.iter().all(|it| it.state.follows.is_some()) {
-            true => broken("nobody is left"),
+            true => violated("nobody is left"),
             false => Ok(()),
         };
     let scenario =
         calls(Flaw::None).invariant(Invariant::nodes("one-is-left", "One is left.", all_follow));
     let limits = Limits { by_name: Some(1), ..Limits::default() };
-    let mut observer = OnlyOne::default();
+    let mut observer = StopsSecondSearch::default();
     let found = explore(&scenario, &limits, &mut observer).expect("a valid scenario");
-    assert_eq!((observer.begun, found.found.len()), (2, 1), "{}", found.verdict);
+    assert_eq!((observer.started, found.found.len()), (2, 1), "{}", found.verdict);
 }

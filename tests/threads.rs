@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use splitbrain::Protocol;
 use splitbrain::Scenario;
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Exploration, Limits, explore};
 
 /// Runs a search with 1, 2, 3 and 8 threads, which divide even the smallest batches. Asserts that
@@ -25,6 +25,6 @@ pub fn explore_on_any_threads<P: Protocol>(
     limits: &Limits,
 ) -> Exploration<P> {
     on_any_threads(&scenario.name, limits, |limits| {
-        explore(scenario, limits, &mut Undisturbed).expect("a valid scenario")
+        explore(scenario, limits, &mut NoObserver).expect("a valid scenario")
     })
 }

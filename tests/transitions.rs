@@ -31,14 +31,17 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use splitbrain::counterexample::Counterexample;
-use splitbrain::engine::{Observer, Progress, Undisturbed};
-use splitbrain::explain::tell;
-use splitbrain::explore::{Exploration, Limits, Searched, explore, oracle, ways};
+use splitbrain::engine::{NoObserver, Observer, Progress};
+use splitbrain::explain::render;
+use splitbrain::explore::{
+    Exploration, Limits, SearchStats, distinct_counterexamples, explore, oracle,
+};
 use splitbrain::play::Play;
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{
-    Compact, Enabled, NodeId, Protocol, Scenario, SmallSet, StateStorage, Transitions, broken, data,
+    Compact, Enabled, NodeId, Protocol, Scenario, SmallSet, StateStorage, Transitions, data,
+    violated,
 };
 
 use super::threads::explore_on_any_threads;
@@ -47,32 +50,32 @@ const ONE_MANAGER: paxos_commit::PaxosCommit =
     paxos_commit::PaxosCommit { managers: 1, ballots: 2 };
 
 /// Explores the whole space, even after a violation.
-fn whole<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
+fn explore_all<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let limits = Limits { all_invariants: true, ..Limits::default() };
-    explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
+    explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
 }
 
 #[test]
 fn the_jugs_have_16_states_and_4_gallons_take_6_steps() {
     let scenario = die_hard::scenario();
-    assert_eq!(whole(&scenario).states, 16);
+    assert_eq!(explore_all(&scenario).states, 16);
     for checked in [scenario.explore(), scenario.simulate(100, 1)] {
         let found = checked.assert_violates("unsolved");
         assert_eq!(found.steps.len(), 6);
-        let reported = checked.story().expect("a violation").steps_in_words();
-        assert_eq!(reported[0], "  1  fill the big jug — big: 0 → 5");
-        assert_eq!(reported[5], "  6  pour big into small — small: 2 → 3; big: 5 → 4");
+        let report = checked.render().expect("a violation").steps_in_words();
+        assert_eq!(report[0], "  1  fill the big jug — big: 0 → 5");
+        assert_eq!(report[5], "  6  pour big into small — small: 2 → 3; big: 5 → 4");
     }
     die_hard::main();
 }
 
 #[test]
-fn a_transition_system_is_described_and_drawn_without_nodes() {
+fn a_transition_system_is_described_and_rendered_without_nodes() {
     let scenario = die_hard::scenario();
     assert_eq!(scenario.in_words(), ["a transition system"]);
-    let picture = scenario.explore().story().expect("it can be done").to_svg();
+    let svg = scenario.explore().render().expect("it can be done").to_svg();
     let step = "pour big into small <tspan class=\"came\">small: 2 → 3, big: 5 → 4</tspan>";
-    assert!(picture.contains(step), "{picture}");
+    assert!(svg.contains(step), "{svg}");
 }
 
 /// Three paths to four, and one that combines two of them.
@@ -86,37 +89,45 @@ impl Transitions for Ways {
     fn first(&self) -> Vec<u8> {
         vec![0]
     }
-    fn next(&self, at: &u8, enabled: &mut Enabled<'_, Self>) {
-        match at {
-            0 => (1..4).for_each(|way| enabled.add(format!("by {way}"), move |at| *at = way)),
+    fn next(&self, state: &u8, enabled: &mut Enabled<'_, Self>) {
+        match state {
+            0 => (1..4)
+                .for_each(|path| enabled.add(format!("by {path}"), move |state| *state = path)),
             1..4 => {
-                enabled.add("to four", |at| *at = 4);
-                enabled.add("by 3", |at| *at = 3);
+                enabled.add("to four", |state| *state = 4);
+                enabled.add("by 3", |state| *state = 3);
             }
-            _ => enabled.add("start again", |at| *at = 0),
+            _ => enabled.add("start again", |state| *state = 0),
         }
     }
 }
 
 #[test]
-fn an_invariant_of_states_may_say_why_it_does_not_hold() {
-    let below =
-        |_: &Ways, at: &u8| if *at < 3 { Ok(()) } else { broken(format!("it came to {at}")) };
-    let scenario =
-        Scenario::of("ways", Ways).always_held("below-3", "It stays below three.", below);
+fn a_state_invariant_can_report_a_reason() {
+    let below = |_: &Ways, state: &u8| {
+        if *state < 3 { Ok(()) } else { violated(format!("it came to {state}")) }
+    };
+    let scenario = Scenario::of("ways", Ways).always_ok("below-3", "It stays below three.", below);
     assert_eq!(scenario.explore().assert_violates("below-3").reason, "it came to 3");
 }
 
 #[test]
 fn distinct_counterexamples_are_reported_on_request() {
-    let scenario = Scenario::of("ways", Ways).always("not-four", "Not four.", |_, at| *at != 4);
-    assert_eq!(whole(&scenario).found.len(), 1, "a search ends with the first");
-    for (most, expected) in [(9, &["by 1", "by 2", "by 3"][..]), (2, &["by 1", "by 2"])] {
-        let found = ways(&scenario, "not-four", most, &Limits::default(), &mut Undisturbed);
+    let scenario =
+        Scenario::of("ways", Ways).always("not-four", "Not four.", |_, state| *state != 4);
+    assert_eq!(explore_all(&scenario).found.len(), 1, "a search ends with the first");
+    for (max, expected) in [(9, &["by 1", "by 2", "by 3"][..]), (2, &["by 1", "by 2"])] {
+        let found = distinct_counterexamples(
+            &scenario,
+            "not-four",
+            max,
+            &Limits::default(),
+            &mut NoObserver,
+        );
         let found = found.expect("a valid scenario");
-        let first = |trace| tell(&scenario, trace, Some("not-four")).steps[0].label.clone();
-        let reported: Vec<String> = found.iter().map(|found| first(&found.trace)).collect();
-        assert_eq!(reported, expected);
+        let first = |trace| render(&scenario, trace, Some("not-four")).steps[0].label.clone();
+        let report: Vec<String> = found.iter().map(|found| first(&found.trace)).collect();
+        assert_eq!(report, expected);
         assert!(found.iter().all(|found| found.trace.len() == 2));
     }
 }
@@ -139,7 +150,7 @@ fn a_solution_is_saved_and_replays() {
 
 #[test]
 fn paxos_has_as_many_states_as_its_specification() {
-    let explored = whole(&one_value::scenario(2));
+    let explored = explore_all(&one_value::scenario(2));
     assert!(explored.verdict.holds(), "{}", explored.verdict);
     assert_eq!(explored.states, 3_921, "MCPaxosTiny");
     one_value::scenario(2).simulate(20, 1).assert_holds();
@@ -150,13 +161,13 @@ fn paxos_has_as_many_states_as_its_specification() {
 #[test]
 fn smaller_rings_and_commits_hold_and_stateright_counts_the_same() {
     let ring = ewd998::scenario(2);
-    let explored = whole(&ring);
+    let explored = explore_all(&ring);
     assert_eq!((explored.levels[0], explored.states), (32, 6_876));
     assert!(explored.verdict.holds(), "{}", explored.verdict);
     assert_eq!(oracle::count(ring).expect("a valid scenario").states, explored.states);
 
     let commit = paxos_commit::scenario(ONE_MANAGER);
-    let explored = whole(&commit);
+    let explored = explore_all(&commit);
     assert!(explored.verdict.holds(), "{}", explored.verdict);
     assert_eq!(oracle::count(commit).expect("a valid scenario").states, explored.states);
 }
@@ -189,36 +200,36 @@ impl Transitions for Countdown {
 #[test]
 fn deadlocks_can_be_checked_and_an_action_may_have_several_successors() {
     let scenario = Scenario::of("countdown", Countdown(vec![3, 5, 3])).never_deadlocks();
-    let explored = whole(&scenario);
+    let explored = explore_all(&scenario);
     assert_eq!((explored.levels.clone(), explored.states), (vec![2, 3, 1], 6));
     let found = &explored.found[0];
     assert_eq!((found.invariant.as_str(), found.trace.len()), ("no-deadlock", 3));
-    let story = splitbrain::explain::tell(&scenario, &found.trace, None);
-    let reported = [
+    let rendered = splitbrain::explain::render(&scenario, &found.trace, None);
+    let report = [
         "  0  start — state: 3",
         "  1  down (choosing [0]) — state: 3 → 2",
         "  2  down (choosing [1]) — state: 2 → 0",
     ];
-    assert_eq!(story.steps_in_words(), reported);
+    assert_eq!(rendered.steps_in_words(), report);
 }
 
 #[test]
 fn play_searches_on_from_the_initial_state_that_it_shows() {
     let scenario = Scenario::of("countdown", Countdown(vec![5, 3])).never_deadlocks();
-    let page = Play::new(&scenario, &[]);
-    let find = |way: &str| {
+    let play = Play::new(&scenario, &[]);
+    let find = |path: &str| {
         let limits = Limits::default();
-        let found = page.find(way, "no-deadlock", &limits, &mut Undisturbed);
+        let found = play.find(path, "no-deadlock", &limits, &mut NoObserver);
         found.expect("there is a way").way
     };
-    let way = find("");
-    assert_eq!(way.len(), 3, "5, 3, 1, 0: {way:?}");
-    assert_eq!(find(&way[0]), way);
+    let path = find("");
+    assert_eq!(path.len(), 3, "5, 3, 1, 0: {path:?}");
+    assert_eq!(find(&path[0]), path);
 }
 
 #[test]
 fn a_state_whose_actions_all_lead_back_is_one_state() {
-    let explored = whole(&Scenario::of("nine", Countdown(vec![9])).never_deadlocks());
+    let explored = explore_all(&Scenario::of("nine", Countdown(vec![9])).never_deadlocks());
     assert_eq!((explored.states, explored.transitions, explored.found.len()), (1, 1, 0));
 }
 
@@ -244,7 +255,7 @@ impl Transitions for Careless {
 
 /// Compares the dedicated search, the packed search (the only one with coverage), and the plain
 /// search. Then compares the first on several threads.
-fn all_tell_the_same<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
+fn assert_searches_agree<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let all = Limits { all_invariants: true, ..Limits::default() };
     let searches = [
         all.clone(),
@@ -253,14 +264,14 @@ fn all_tell_the_same<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
         Limits { states: Some(5), ..all.clone() },
         Limits { states: Some(5), plain: true, ..all },
     ];
-    let reported = searches.map(|limits| {
-        let explored = explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario");
-        let explored = Exploration { searched: Searched::default(), coverage: None, ..explored };
+    let report = searches.map(|limits| {
+        let explored = explore(scenario, &limits, &mut NoObserver).expect("a valid scenario");
+        let explored = Exploration { searched: SearchStats::default(), coverage: None, ..explored };
         format!("{explored:#?}")
     });
-    assert_eq!(reported[0], reported[1], "packed");
-    assert_eq!(reported[0], reported[2], "plain");
-    assert_eq!(reported[3], reported[4], "of five states");
+    assert_eq!(report[0], report[1], "packed");
+    assert_eq!(report[0], report[2], "plain");
+    assert_eq!(report[3], report[4], "of five states");
     explore_on_any_threads(scenario, &Limits { all_invariants: true, ..Limits::default() })
 }
 
@@ -268,36 +279,38 @@ fn all_tell_the_same<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
 fn the_search_for_transition_systems_agrees_with_the_others() {
     let countdown = || Scenario::of("countdown", Countdown(vec![3, 8, 3])).never_deadlocks();
     let explored = [
-        all_tell_the_same(&die_hard::scenario()).searched,
-        all_tell_the_same(&one_value::scenario(1)).searched,
-        all_tell_the_same(&paxos_commit::scenario(ONE_MANAGER).depth(6)).searched,
-        all_tell_the_same(&countdown()).searched,
-        all_tell_the_same(&countdown().depth(2)).searched,
-        all_tell_the_same(&countdown().node_constraint("above 4", |_, _, it| it.state > 4))
+        assert_searches_agree(&die_hard::scenario()).searched,
+        assert_searches_agree(&one_value::scenario(1)).searched,
+        assert_searches_agree(&paxos_commit::scenario(ONE_MANAGER).depth(6)).searched,
+        assert_searches_agree(&countdown()).searched,
+        assert_searches_agree(&countdown().depth(2)).searched,
+        assert_searches_agree(&countdown().node_constraint("above 4", |_, _, it| it.state > 4))
             .searched,
     ];
     assert!(explored.iter().all(|it| !it.packed && it.fallback.is_none()), "{explored:?}");
-    let fires_once = countdown().timer("down", |_| true, Firing::Times(1));
-    assert!(whole(&fires_once).searched.packed, "it has to count");
+    let fires_once = countdown().timer("down", |_| true, TimerBound::Times(1));
+    assert!(explore_all(&fires_once).searched.packed, "it has to count");
 }
 
 #[test]
 fn an_action_that_panics_is_reported_with_its_trace() {
     // An overflow is found in both profiles.
-    for (looks, steps, why) in [(true, 2, "nothing is left"), (false, 3, "subtract with overflow")]
+    for (asserts, steps, reason) in
+        [(true, 2, "nothing is left"), (false, 3, "subtract with overflow")]
     {
-        let explored = all_tell_the_same(&Scenario::of("careless", Careless { looks }));
+        let explored =
+            assert_searches_agree(&Scenario::of("careless", Careless { looks: asserts }));
         let found = &explored.found[0];
         assert_eq!((found.invariant.as_str(), found.trace.len()), ("no-panic", steps));
-        assert!(found.reason.contains(why), "{}", found.reason);
+        assert!(found.reason.contains(reason), "{}", found.reason);
     }
 }
 
 /// The same protocol once with states and actions, and once with nodes and messages.
 #[test]
-fn a_commit_has_the_same_states_whichever_way_it_is_written() {
-    let states = whole(&paxos_commit::scenario(ONE_MANAGER)).states;
-    assert_eq!(whole(&commit_by_messages::scenario(1)).states, states);
+fn both_formulations_of_commit_have_the_same_states() {
+    let states = explore_all(&paxos_commit::scenario(ONE_MANAGER)).states;
+    assert_eq!(explore_all(&commit_by_messages::scenario(1)).states, states);
 }
 
 /// A system given by a table of initial states, and of each state's actions and successors.
@@ -333,10 +346,10 @@ impl<const COMPACT: bool> Drawn<COMPACT> {
             .goal(splitbrain::Goal::node("two", "Two actions are enabled.", |it| {
                 it.timers.len() == 2
             }))
-            .always("good", "It is never in the bad state.", |drawn, state| *state != drawn.bad)
+            .always("good", "It is never in the bad state.", |system, state| *state != system.bad)
             .sometimes("far", "It comes far.", |_, state| *state > 9)
-            .node_constraint("no further than the last", |drawn, _, it| it.state <= drawn.last);
-        assert!(!all_tell_the_same(&scenario).searched.packed);
+            .node_constraint("no further than the last", |system, _, it| it.state <= system.last);
+        assert!(!assert_searches_agree(&scenario).searched.packed);
     }
 }
 
@@ -358,7 +371,7 @@ proptest! {
         let values = numbers.iter().map(|(number, shift)| Mixed::of(number >> shift));
         let values: BTreeSet<_> = values.collect();
         let scenario = Scenario::of("jumps", Jumps(values.clone()));
-        let explored = whole(&scenario);
+        let explored = explore_all(&scenario);
         assert!(explored.verdict.holds() && !explored.searched.packed, "{}", explored.verdict);
         assert_eq!(explored.states, values.len());
     }
@@ -483,7 +496,7 @@ impl Transitions for Colliding {
 
 #[test]
 fn states_with_the_same_hash_are_distinguished() {
-    assert_eq!(whole(&Scenario::of("colliding", Colliding(0))).states, 256);
+    assert_eq!(explore_all(&Scenario::of("colliding", Colliding(0))).states, 256);
 }
 
 /// An infinite binary tree of numbers. From some number on, `next` is impure.
@@ -515,7 +528,7 @@ fn an_impure_system_is_detected_early_and_late() {
         let scenario = Scenario::of("doubling", Doubling { impure_from }).depth(14);
         for threads in [1, 2, 3, 8] {
             let limits = Limits { threads, force_parallel: true, ..Limits::default() };
-            let explored = explore(&scenario, &limits, &mut Undisturbed);
+            let explored = explore(&scenario, &limits, &mut NoObserver);
             assert_eq!(explored.expect("a valid scenario").found[0].invariant, "deterministic");
         }
     }
@@ -523,18 +536,18 @@ fn an_impure_system_is_detected_early_and_late() {
 
 #[test]
 fn a_memory_limit_or_an_observer_ends_an_infinite_search() {
-    struct Impatient;
-    impl Observer for Impatient {
+    struct StopsEarly;
+    impl Observer for StopsEarly {
         fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
             matches!(progress, Progress::Exploring { states: 999.., .. }).then(|| "enough".into())
         }
     }
     let scenario = Scenario::of("doubling", Doubling { impure_from: u32::MAX });
     let limits = Limits { bytes: Some(1 << 20), ..Limits::default() };
-    let observers: [&mut dyn Observer; 2] = [&mut Undisturbed, &mut Impatient];
-    for (observer, why) in observers.into_iter().zip(["may take 1 MiB", "enough"]) {
+    let observers: [&mut dyn Observer; 2] = [&mut NoObserver, &mut StopsEarly];
+    for (observer, reason) in observers.into_iter().zip(["may take 1 MiB", "enough"]) {
         let explored = explore(&scenario, &limits, observer).expect("a valid scenario");
-        assert!(explored.verdict.to_string().contains(why), "{}", explored.verdict);
+        assert!(explored.verdict.to_string().contains(reason), "{}", explored.verdict);
         assert!((1..=1 << 20).contains(&explored.searched.bytes));
     }
 }

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use splitbrain::settings::Firing;
-use splitbrain::{Faults, Goal, Invariant, NodeId, Nothing, Observed, Scenario, broken, data};
+use splitbrain::settings::TimerBound;
+use splitbrain::{Faults, Goal, Invariant, NodeId, Nothing, Observed, Scenario, data, violated};
 use splitbrain_async::tokio::sync::{Mutex, oneshot};
 use splitbrain_async::tokio::{self, time::timeout};
 use splitbrain_async::{Async, Net, Service};
@@ -135,24 +135,27 @@ async fn backup(net: Net<Tickets>, mut copies: BTreeSet<u8>) {
 pub fn scenario(tickets: Tickets) -> Scenario<Async<Tickets>> {
     Async::scenario("tickets", tickets, 3)
         .names(&["customer", "shop", "backup"])
-        .timer("timeouts", |_| true, Firing::Times(2))
+        .timer("timeouts", |_| true, TimerBound::Times(2))
         .faults(Faults { crashes: 1, restarts: 1, drops: 1, ..Faults::NONE })
         .may_crash([SHOP])
         .invariant(Invariant::history(
             "sold-once",
             "No ticket is sold twice.",
             BTreeSet::new(),
-            once,
+            sold_once,
         ))
         .goal(Goal::event("bought", "The customer gets a ticket.", |event| {
             matches!(event, Event::HasBought(_))
         }))
 }
 
-fn once(sold: &mut BTreeSet<u8>, seen: &Observed<'_, Async<Tickets>>) -> splitbrain::Held {
+fn sold_once(
+    sold: &mut BTreeSet<u8>,
+    seen: &Observed<'_, Async<Tickets>>,
+) -> splitbrain::InvariantResult {
     match seen {
         Observed::Event { event: Event::Sells(ticket), .. } if !sold.insert(*ticket) => {
-            broken(format!("ticket {ticket} is sold again"))
+            violated(format!("ticket {ticket} is sold again"))
         }
         _ => Ok(()),
     }

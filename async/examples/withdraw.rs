@@ -8,7 +8,9 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use splitbrain::engine::Data;
-use splitbrain::{Goal, Held, Invariant, NodeId, Observed, Scenario, To, broken, data};
+use splitbrain::{
+    Goal, Invariant, InvariantResult, NodeId, Observed, Scenario, To, data, violated,
+};
 use splitbrain_async::tokio::{self, sync::Mutex, sync::mpsc};
 use splitbrain_async::{Async, Net, Service};
 
@@ -51,13 +53,13 @@ const BALANCE: u8 = 5;
 
 /// Approves each payment, on another node.
 pub struct Watchman {
-    ask: Box<dyn Fn() + Send + Sync>,
+    request: Box<dyn Fn() + Send + Sync>,
     answers: Mutex<mpsc::UnboundedReceiver<()>>,
 }
 
 impl Watchman {
     pub async fn agrees(&self) {
-        (self.ask)();
+        (self.request)();
         self.answers.lock().await.recv().await;
     }
 }
@@ -81,14 +83,14 @@ impl<W: Withdraw> Service for Bank<W> {
             }
         }
         let account = Arc::new(Mutex::new(BALANCE));
-        let (agreed, answers) = mpsc::unbounded_channel();
-        let asks = net.clone();
-        let ask = Box::new(move || asks.send(WATCHMAN, ()));
-        let watchman = Arc::new(Watchman { ask, answers: Mutex::new(answers) });
+        let (approvals, answers) = mpsc::unbounded_channel();
+        let request_net = net.clone();
+        let request = Box::new(move || request_net.send(WATCHMAN, ()));
+        let watchman = Arc::new(Watchman { request, answers: Mutex::new(answers) });
         loop {
             tokio::select! {
                 (_, ()) = net.recv() => {
-                    let _ = agreed.send(());
+                    let _ = approvals.send(());
                 }
                 coins = net.input() => {
                     let (net, account, watchman) = (net.clone(), account.clone(), watchman.clone());
@@ -110,16 +112,24 @@ pub fn scenario<W: Withdraw>(_: W) -> Scenario<Async<Bank<W>>> {
         .names(&["bank", "watchman"])
         .client([(bank, 4)])
         .client([(bank, 4)])
-        .invariant(Invariant::history("has-it", "The bank pays out what it has.", 0, no_more))
+        .invariant(Invariant::history(
+            "has-it",
+            "The bank pays out what it has.",
+            0,
+            within_balance,
+        ))
         .goal(Goal::event("pays", "A customer is paid.", |_| true))
 }
 
-fn no_more<W: Withdraw>(paid: &mut u8, seen: &Observed<'_, Async<Bank<W>>>) -> Held {
+fn within_balance<W: Withdraw>(
+    paid: &mut u8,
+    seen: &Observed<'_, Async<Bank<W>>>,
+) -> InvariantResult {
     if let Observed::Event { event: coins, .. } = seen {
         *paid += *coins;
     }
     match *paid > BALANCE {
-        true => broken(format!("{paid} coins are paid out of {BALANCE}")),
+        true => violated(format!("{paid} coins are paid out of {BALANCE}")),
         false => Ok(()),
     }
 }

@@ -13,11 +13,11 @@ use std::time::Duration;
 
 use crate::parker::Parker;
 use crate::shared::{NodeGuard, Shared};
-use crate::tasks::{Place, keep, locked};
-use crate::{isolate, places, watch};
+use crate::tasks::{SourceLocation, locked, store_waker};
+use crate::{isolate, locations, watchdog};
 
 /// A function's output or panic, and the file and line of that panic.
-type Finished<T> = (std::thread::Result<T>, Option<(String, u32)>);
+type ThreadResult<T> = (std::thread::Result<T>, Option<(String, u32)>);
 
 /// Connects the thread of a blocking function with its task.
 #[derive(Default)]
@@ -48,23 +48,23 @@ impl Gate {
 pub(crate) struct Blocking<T> {
     node: Arc<Shared>,
     gate: Arc<Gate>,
-    finished: Receiver<Finished<T>>,
+    finished: Receiver<ThreadResult<T>>,
 }
 
 impl<T: Send + 'static> Blocking<T> {
     /// Starts the function. The caller must [`wait`](Blocking::wait) next.
     pub(crate) fn start(node: &Arc<Shared>, function: impl FnOnce() -> T + Send + 'static) -> Self {
-        let (gate, (finish, finished)) = (Arc::<Gate>::default(), channel());
-        let (own_node, own_gate) = (node.clone(), gate.clone());
+        let (gate, (result_tx, finished)) = (Arc::<Gate>::default(), channel());
+        let (thread_node, thread_gate) = (node.clone(), gate.clone());
         let run = move || {
             isolate::silence_panics();
-            let _node = NodeGuard::enter(&own_node);
+            let _node = NodeGuard::enter(&thread_node);
             if let Some(parker) = Parker::current() {
-                own_gate.parker.get_or_init(|| parker);
+                thread_gate.parker.get_or_init(|| parker);
             }
             let result = catch_unwind(AssertUnwindSafe(function));
             // The node may have been dropped.
-            drop(finish.send((result, isolate::panicked_at())));
+            drop(result_tx.send((result, isolate::panicked_at())));
         };
         if let Err(error) = std::thread::Builder::new().spawn(run) {
             panic!("the check cannot start another thread for `spawn_blocking`: {error}");
@@ -78,8 +78,8 @@ impl<T: Send + 'static> Blocking<T> {
     /// When the function panics, or does neither within the watchdog's limit.
     pub(crate) fn wait(&self) -> Option<T> {
         // This thread is not stuck, so the check can fail without ending the program.
-        watch::idle();
-        let limit = watch::seconds();
+        watchdog::idle();
+        let limit = watchdog::seconds();
         let (mut interval, mut waited) = (Duration::from_micros(20), Duration::ZERO);
         loop {
             if let Ok((result, panicked_at)) = self.finished.recv_timeout(interval) {
@@ -96,21 +96,24 @@ impl<T: Send + 'static> Blocking<T> {
                 resume_unwind(Box::new(format!(
                     "its blocking function has not returned for {limit} s. In a check it can wait \
                      for a task only in tokio's `blocking_*` functions. Set {} to change the limit",
-                    watch::SETTING
+                    watchdog::LIMIT_ENV_VAR
                 )));
             }
         }
     }
 
-    /// Waits until the parked function, which was spawned at `at`, has been woken.
-    pub(crate) fn woken(&self, at: Place) -> impl Future<Output = ()> + Send + use<T> {
+    /// Waits until the parked function, which was spawned at `location`, has been woken.
+    pub(crate) fn woken(
+        &self,
+        location: SourceLocation,
+    ) -> impl Future<Output = ()> + Send + use<T> {
         let gate = self.gate.clone();
         poll_fn(move |context| {
             if gate.is_woken() {
                 return Poll::Ready(());
             }
-            keep(&mut locked(&gate.task), context.waker());
-            places::attribute(at);
+            store_waker(&mut locked(&gate.task), context.waker());
+            locations::record_origin(location);
             Poll::Pending
         })
     }

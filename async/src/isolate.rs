@@ -43,11 +43,11 @@ pub(crate) fn silence_panics() {
 }
 
 fn on_new_thread(work: &mut (dyn FnMut() + Send)) {
-    let marked = || {
+    let thread_main = || {
         silence_panics();
         work();
     };
-    if let Err(panic) = std::thread::scope(|scope| scope.spawn(marked).join()) {
+    if let Err(panic) = std::thread::scope(|scope| scope.spawn(thread_main).join()) {
         // A new panic, so that this thread's hook decides whether to print it.
         match panic.downcast::<String>() {
             Ok(message) => panic!("{message}"),

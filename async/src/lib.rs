@@ -15,7 +15,7 @@
 //! ```
 //! use std::sync::{Arc, atomic::{AtomicU8, Ordering::Relaxed}};
 //!
-//! use splitbrain::{Invariant, NodeId, Nothing, To, broken, data};
+//! use splitbrain::{Invariant, NodeId, Nothing, To, violated, data};
 //! use splitbrain_async::{Async, Net, Service, tokio};
 //!
 //! #[data(Copy, Saved)]
@@ -53,7 +53,7 @@
 //!     .invariant(Invariant::history("adds", "No sum is repeated.", 0, |last: &mut u8, seen| {
 //!         let splitbrain::Observed::Event { event, .. } = seen else { return Ok(()) };
 //!         match std::mem::replace(last, **event) == **event {
-//!             true => broken(format!("{event} is emitted twice")),
+//!             true => violated(format!("{event} is emitted twice")),
 //!             false => Ok(()),
 //!         }
 //!     }));
@@ -65,15 +65,15 @@
 
 mod blocking;
 mod budget;
-mod departures;
+mod deviations;
 mod isolate;
-mod live;
+mod locations;
 mod merge;
 mod parker;
-mod places;
 mod process;
 mod protocol;
 mod real;
+mod running;
 mod runtime;
 mod saves;
 mod schedule;
@@ -82,11 +82,11 @@ mod shared;
 mod sleeps;
 mod tasks;
 pub mod tokio;
-mod watch;
+mod watchdog;
 
 #[doc(hidden)]
 pub use ::tokio as its;
-pub use merge::Alike;
+pub use merge::MergeTable;
 pub use process::Process;
 pub use protocol::{Async, Ends};
 pub use real::{Real, Serving, serve};
@@ -96,3 +96,7 @@ pub use service::{Net, Service};
 pub fn random() -> u64 {
     shared::current_node().map_or_else(tokio::random, |node| node.random())
 }
+
+// Former names.
+#[doc(hidden)]
+pub use self::MergeTable as Alike;

@@ -14,8 +14,8 @@ use std::sync::{Arc, Mutex};
 
 use splitbrain::engine::Choices;
 
-use crate::live::{Effects, Stimulus};
 use crate::process::{Process, Signature};
+use crate::running::{Effects, Stimulus};
 use crate::service::Service;
 use crate::tasks::locked;
 
@@ -80,7 +80,7 @@ struct Class<S: Service> {
 }
 
 /// A history that only a trial has reached joins its class while that has fewer members than this.
-const MEMBERS: usize = 8;
+const MAX_MEMBERS: usize = 8;
 
 /// The probes, and the classes that they define.
 struct Table<S: Service> {
@@ -93,22 +93,22 @@ struct Table<S: Service> {
 
 /// The histories that a search merges. There are none unless
 /// [`Async::merge`](crate::Async::merge) was called.
-pub struct Alike<S: Service>(Option<Arc<Mutex<Table<S>>>>);
+pub struct MergeTable<S: Service>(Option<Arc<Mutex<Table<S>>>>);
 
-impl<S: Service> Alike<S> {
-    pub(crate) fn enabled() -> Alike<S> {
+impl<S: Service> MergeTable<S> {
+    pub(crate) fn enabled() -> MergeTable<S> {
         let (probes, learned, classes) = (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
-        Alike(Some(Arc::new(Mutex::new(Table { probes, learned, classes }))))
+        MergeTable(Some(Arc::new(Mutex::new(Table { probes, learned, classes }))))
     }
 
     /// Returns the number of probes, if merging is on.
-    pub(crate) fn probes(&self) -> Option<usize> {
+    pub(crate) fn probe_count(&self) -> Option<usize> {
         let table = locked(self.0.as_ref()?);
         Some(table.probes.values().map(Vec::len).sum())
     }
 
     /// Adds the learned probes. Returns whether any was new, if merging is on.
-    pub(crate) fn learns(&self) -> Option<bool> {
+    pub(crate) fn refine(&self) -> Option<bool> {
         let table = &mut *locked(self.0.as_ref()?);
         let mut is_new = false;
         for (signature, probe) in std::mem::take(&mut table.learned) {
@@ -170,7 +170,7 @@ impl<S: Service> Alike<S> {
             if let (Some(from), Some(to)) = (&process.class, &after.class) {
                 self.compare(from, &step, &outcome, &(effects, to.clone()));
             }
-            self.add_member(&after, MEMBERS, &mut trials);
+            self.add_member(&after, MAX_MEMBERS, &mut trials);
         }
     }
 
@@ -190,18 +190,18 @@ impl<S: Service> Alike<S> {
     }
 
     /// Learns a probe that splits the class `from`, if `step` had two different outcomes there.
-    fn compare(&self, from: &ClassKey<S>, step: &Step<S>, one: &Outcome<S>, other: &Outcome<S>) {
-        if one == other {
+    fn compare(&self, from: &ClassKey<S>, step: &Step<S>, left: &Outcome<S>, right: &Outcome<S>) {
+        if left == right {
             return;
         }
         let Some(table) = &self.0 else { return };
         let table = &mut *locked(table);
         let mut probe = vec![step.clone()];
-        if one.0 == other.0 && one.1.signature == other.1.signature {
-            let mut pairs = one.1.responses.iter().zip(&other.1.responses);
-            let differs = pairs.position(|(one, other)| one != other);
-            let further = table.probes.get(&one.1.signature).zip(differs);
-            probe.extend(further.map_or(Vec::new(), |(probes, at)| probes[at].clone()));
+        if left.0 == right.0 && left.1.signature == right.1.signature {
+            let mut pairs = left.1.responses.iter().zip(&right.1.responses);
+            let mismatch = pairs.position(|(left, right)| left != right);
+            let suffix = table.probes.get(&left.1.signature).zip(mismatch);
+            probe.extend(suffix.map_or(Vec::new(), |(probes, index)| probes[index].clone()));
         }
         table.learned.insert((from.signature.clone(), probe));
     }
@@ -222,54 +222,54 @@ fn responses<S: Service>(process: &Process<S>, probe: &[Step<S>]) -> Vec<Respons
 
 /// Applies a step to a process. Returns `None` if the step is not enabled.
 fn response<S: Service>(process: &mut Process<S>, step: &Step<S>) -> Option<Response<S>> {
-    let (stimulus, taken) = step;
-    if !process.takes(stimulus) {
+    let (stimulus, recorded) = step;
+    if !process.accepts(stimulus) {
         return None;
     }
-    let mut choices = Choices::again(taken.clone());
+    let mut choices = Choices::again(recorded.clone());
     let event = catch_unwind(AssertUnwindSafe(|| process.step(stimulus.clone(), &mut choices)));
     Some(event.ok().map(|event| (event.2.clone(), process.signature())))
 }
 
-impl<S: Service> Clone for Alike<S> {
+impl<S: Service> Clone for MergeTable<S> {
     fn clone(&self) -> Self {
-        Alike(self.0.clone())
+        MergeTable(self.0.clone())
     }
 }
 
-impl<S: Service> Default for Alike<S> {
+impl<S: Service> Default for MergeTable<S> {
     fn default() -> Self {
-        Alike(None)
+        MergeTable(None)
     }
 }
 
-impl<S: Service> fmt::Debug for Alike<S> {
+impl<S: Service> fmt::Debug for MergeTable<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if self.0.is_some() { "merged" } else { "apart" })
     }
 }
 
-impl<S: Service> PartialEq for Alike<S> {
+impl<S: Service> PartialEq for MergeTable<S> {
     fn eq(&self, other: &Self) -> bool {
         self.0.is_some() == other.0.is_some()
     }
 }
 
-impl<S: Service> Eq for Alike<S> {}
+impl<S: Service> Eq for MergeTable<S> {}
 
-impl<S: Service> PartialOrd for Alike<S> {
+impl<S: Service> PartialOrd for MergeTable<S> {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl<S: Service> Ord for Alike<S> {
+impl<S: Service> Ord for MergeTable<S> {
     fn cmp(&self, other: &Self) -> Ordering {
         self.0.is_some().cmp(&other.0.is_some())
     }
 }
 
-impl<S: Service> Hash for Alike<S> {
+impl<S: Service> Hash for MergeTable<S> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.0.is_some().hash(hasher);
     }

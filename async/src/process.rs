@@ -10,35 +10,35 @@ use std::time::Duration;
 use splitbrain::NodeId;
 use splitbrain::engine::Choices;
 
-use crate::departures::Departure;
+use crate::deviations::Deviation;
 use crate::isolate::isolated;
-use crate::live::{Effects, Live, Start, Stimulus, TimerChanges};
 use crate::merge::ClassKey;
+use crate::running::{Effects, RunningProcess, Start, Stimulus, TimerChanges};
 use crate::saves::{self, Withheld};
-use crate::schedule::{Repeat, Script};
+use crate::schedule::{Retry, Script};
 use crate::service::Service;
 use crate::sleeps::{RESUME, Timer};
-use crate::tasks::{Tasks, locked};
+use crate::tasks::{Executor, locked};
 
 /// A step in the history of a process: its stimulus, its decisions and its effects.
-pub(crate) type Event<S> = (Stimulus<S>, Script, Effects<S>);
+pub(crate) type HistoryEntry<S> = (Stimulus<S>, Script, Effects<S>);
 
 /// The state of a node that runs an async service.
 pub struct Process<S: Service> {
     pub(crate) start: Arc<Start<S>>,
     /// Its first step, and all later ones.
     first: Arc<(Script, Effects<S>)>,
-    pub(crate) events: Vec<Arc<Event<S>>>,
+    pub(crate) events: Vec<Arc<HistoryEntry<S>>>,
     pub(crate) summary: Summary<S>,
     /// The rest of its last step, while that waits for a `save`.
-    pub(crate) withheld: Option<Arc<Withheld<S>>>,
+    pub(crate) pending_save: Option<Arc<Withheld<S>>>,
     /// Its class, if histories are merged.
     pub(crate) class: Option<Arc<ClassKey<S>>>,
     /// How timers changed in its last step.
     pub(crate) timers: TimerChanges,
     /// How its last step departed from the default schedule. `None` if the step had other choices.
-    pub(crate) departures: Option<Vec<Departure>>,
-    live: Mutex<Option<Live<S>>>,
+    pub(crate) deviations: Option<Vec<Deviation>>,
+    running: Mutex<Option<RunningProcess<S>>>,
 }
 
 /// The part of a process that the engines can observe without taking a step.
@@ -68,40 +68,39 @@ pub(crate) struct Summary<S: Service> {
 
 impl<S: Service> Summary<S> {
     /// Returns the state after a step that started with `disk`.
-    fn after(disk: &Arc<S::Memory>, effects: &Effects<S>, tasks: &mut Tasks) -> Summary<S> {
-        let (is_stuck, is_paused, listens) =
-            (tasks.are_stuck(), tasks.are_paused(), tasks.listen());
+    fn after(disk: &Arc<S::Memory>, effects: &Effects<S>, tasks: &mut Executor) -> Summary<S> {
+        let (is_stuck, is_paused, accepts) = (tasks.is_stuck(), tasks.is_paused(), tasks.accepts());
         let inner = tasks.shared.inner();
         let (disk, unsaved) = saves::disks(disk, &effects.outputs, inner.schedule.is_v1());
         Summary {
             disk,
             unsaved,
-            listens,
+            listens: accepts,
             is_stuck,
-            has_ended: tasks.have_ended(),
-            is_cut_off: tasks.are_cut_off(),
-            randoms: inner.randoms,
+            has_ended: tasks.has_ended(),
+            is_cut_off: tasks.is_cut_off(),
+            randoms: inner.random_count,
             remaining: inner.schedule.remaining(is_paused),
         }
     }
 }
 
 /// Takes a step from the state that `restore` returns, as often as its decisions require.
-fn decide<S: Service>(
-    restore: &mut dyn FnMut() -> Live<S>,
+fn run_step<S: Service>(
+    restore: &mut dyn FnMut() -> RunningProcess<S>,
     stimulus: Option<&Stimulus<S>>,
     choices: &mut Choices,
-) -> (Live<S>, Script, Effects<S>, TimerChanges) {
+) -> (RunningProcess<S>, Script, Effects<S>, TimerChanges) {
     let mut script = Script::new();
     loop {
-        let mut live = restore();
-        match live.step(stimulus, script, choices) {
-            Ok((script, effects, timers)) => return (live, script, effects, timers),
-            Err(Repeat::Preempted(with)) => script = with,
-            Err(Repeat::OutsideRuntime(script)) => {
-                let mut live = restore();
-                live.tasks.enters_runtime = false;
-                let _ = live.step(stimulus, script, &mut Choices::default());
+        let mut running = restore();
+        match running.step(stimulus, script, choices) {
+            Ok((script, effects, timers)) => return (running, script, effects, timers),
+            Err(Retry::Preempted(preempted)) => script = preempted,
+            Err(Retry::OutsideRuntime(script)) => {
+                let mut running = restore();
+                running.tasks.enters_runtime = false;
+                let _ = running.step(stimulus, script, &mut Choices::default());
                 panic!("a task uses the real tokio runtime, which does not run in a check");
             }
         }
@@ -111,41 +110,45 @@ fn decide<S: Service>(
 impl<S: Service> Process<S> {
     /// Returns the contents of its disk.
     pub fn disk(&self) -> &S::Memory {
-        self.withheld.as_ref().map_or(&self.summary.disk, |withheld| &withheld.disk)
+        self.pending_save.as_ref().map_or(&self.summary.disk, |pending_save| &pending_save.disk)
     }
 
     /// Returns whether its tasks wait for each other, so that no event can wake any of them.
     pub fn is_stuck(&self) -> bool {
-        self.summary.is_stuck && self.withheld.is_none()
+        self.summary.is_stuck && self.pending_save.is_none()
     }
 
     /// Returns whether its service has returned.
     pub fn has_ended(&self) -> bool {
-        self.summary.has_ended && self.withheld.is_none()
+        self.summary.has_ended && self.pending_save.is_none()
     }
 
-    pub(crate) fn takes_messages(&self) -> bool {
-        self.summary.listens[0] && self.withheld.is_none()
+    pub(crate) fn accepts_messages(&self) -> bool {
+        self.summary.listens[0] && self.pending_save.is_none()
     }
 
-    pub(crate) fn takes_inputs(&self) -> bool {
-        self.summary.listens[1] && self.withheld.is_none()
+    pub(crate) fn accepts_inputs(&self) -> bool {
+        self.summary.listens[1] && self.pending_save.is_none()
     }
 
     pub(crate) fn start(start: Arc<Start<S>>, choices: &mut Choices) -> Self {
         isolated(|| {
-            let (mut live, script, effects, timers) =
-                decide(&mut || Live::new(&start), None, choices);
+            let (mut running, script, effects, timers) =
+                run_step(&mut || RunningProcess::new(&start), None, choices);
             Process {
-                summary: Summary::after(&Arc::new(start.memory.clone()), &effects, &mut live.tasks),
+                summary: Summary::after(
+                    &Arc::new(start.memory.clone()),
+                    &effects,
+                    &mut running.tasks,
+                ),
                 start,
                 first: Arc::new((script, effects)),
                 events: Vec::new(),
-                withheld: None,
+                pending_save: None,
                 class: None,
                 timers,
-                departures: Some(live.departures()),
-                live: Mutex::new(Some(live)),
+                deviations: Some(running.deviations()),
+                running: Mutex::new(Some(running)),
             }
         })
     }
@@ -156,18 +159,22 @@ impl<S: Service> Process<S> {
     }
 
     /// Takes a step, and returns it as the history keeps it.
-    pub(crate) fn step(&mut self, stimulus: Stimulus<S>, choices: &mut Choices) -> Arc<Event<S>> {
+    pub(crate) fn step(
+        &mut self,
+        stimulus: Stimulus<S>,
+        choices: &mut Choices,
+    ) -> Arc<HistoryEntry<S>> {
         isolated(|| {
             let mut restore = || {
-                let live = locked(&self.live).take();
-                live.unwrap_or_else(|| self.replay().unwrap_or_else(|why| panic!("{why}")))
+                let running = locked(&self.running).take();
+                running.unwrap_or_else(|| self.replay().unwrap_or_else(|error| panic!("{error}")))
             };
-            let (mut live, script, effects, timers) =
-                decide(&mut restore, Some(&stimulus), choices);
-            self.summary = Summary::after(&self.summary.disk, &effects, &mut live.tasks);
+            let (mut running, script, effects, timers) =
+                run_step(&mut restore, Some(&stimulus), choices);
+            self.summary = Summary::after(&self.summary.disk, &effects, &mut running.tasks);
             self.timers = timers;
-            self.departures = Some(live.departures());
-            *locked(&self.live) = Some(live);
+            self.deviations = Some(running.deviations());
+            *locked(&self.running) = Some(running);
             let event = Arc::new((stimulus, script, effects));
             self.events.push(event.clone());
             event
@@ -175,10 +182,10 @@ impl<S: Service> Process<S> {
     }
 
     /// Returns whether `stimulus` can reach it now.
-    pub(crate) fn takes(&self, stimulus: &Stimulus<S>) -> bool {
+    pub(crate) fn accepts(&self, stimulus: &Stimulus<S>) -> bool {
         match stimulus {
-            Stimulus::Message(..) => self.takes_messages(),
-            Stimulus::Input(_) => self.takes_inputs(),
+            Stimulus::Message(..) => self.accepts_messages(),
+            Stimulus::Input(_) => self.accepts_inputs(),
             Stimulus::Timer(id) => self.next_timers(None).iter().any(|timer| timer.id == *id),
         }
     }
@@ -193,50 +200,61 @@ impl<S: Service> Process<S> {
     pub(crate) fn snapshot(&self) -> Process<S> {
         let Process { start, first, events, summary, class, .. } = self;
         let (start, first, events) = (start.clone(), first.clone(), events.clone());
-        let (summary, class, live) = (summary.clone(), class.clone(), Mutex::new(None));
-        let (timers, departures) = (Vec::new(), None);
-        Process { start, first, events, summary, withheld: None, class, timers, departures, live }
-    }
-
-    /// Calls `look` with its tasks, unless they cannot be restored.
-    fn with_tasks<T>(&self, look: impl FnOnce(&Tasks) -> T) -> Option<T> {
-        let mut live = locked(&self.live);
-        if live.is_none() {
-            *live = isolated(|| self.replay().ok());
+        let (summary, class, running) = (summary.clone(), class.clone(), Mutex::new(None));
+        let (timers, deviations) = (Vec::new(), None);
+        Process {
+            start,
+            first,
+            events,
+            summary,
+            pending_save: None,
+            class,
+            timers,
+            deviations,
+            running,
         }
-        live.as_ref().map(|live| look(&live.tasks))
     }
 
-    /// Returns the timers that can fire next. `moment` is the time of a simulation.
-    pub(crate) fn next_timers(&self, moment: Option<Duration>) -> Vec<Timer> {
-        self.with_tasks(|tasks| tasks.timers(moment)).unwrap_or_default()
+    /// Calls `f` with its tasks, unless they cannot be restored.
+    fn with_tasks<T>(&self, f: impl FnOnce(&Executor) -> T) -> Option<T> {
+        let mut running = locked(&self.running);
+        if running.is_none() {
+            *running = isolated(|| self.replay().ok());
+        }
+        running.as_ref().map(|running| f(&running.tasks))
+    }
+
+    /// Returns the timers that can fire next. `sim_time` is the time of a simulation.
+    pub(crate) fn next_timers(&self, sim_time: Option<Duration>) -> Vec<Timer> {
+        self.with_tasks(|tasks| tasks.timers(sim_time)).unwrap_or_default()
     }
 
     /// Replays its history. Returns an error message if the service behaves differently.
-    fn replay(&self) -> Result<Live<S>, String> {
-        let mut live = Live::new(&self.start);
+    fn replay(&self) -> Result<RunningProcess<S>, String> {
+        let mut running = RunningProcess::new(&self.start);
         let later = self.events.iter().map(|event| (Some(&event.0), &event.1, &event.2));
-        for (stimulus, script, was) in
+        for (stimulus, script, expected) in
             [(None, &self.first.0, &self.first.1)].into_iter().chain(later)
         {
-            let Ok((_, effects, _)) = live.step(stimulus, script.clone(), &mut Choices::default())
+            let Ok((_, effects, _)) =
+                running.step(stimulus, script.clone(), &mut Choices::default())
             else {
                 // The default choices preempt no poll.
                 return Err("a task uses the real tokio runtime only when it is replayed".into());
             };
-            if effects != *was {
+            if effects != *expected {
                 return Err(format!(
                     "when the same happened to a process again, it did something else: first \
-                     {was:?}, then {effects:?}. It may use real time, random numbers, threads, \
+                     {expected:?}, then {effects:?}. It may use real time, random numbers, threads, \
                      or the order of a `HashMap`"
                 ));
             }
         }
-        Ok(live)
+        Ok(running)
     }
 
     fn try_waits(&self) -> Result<Vec<(String, String)>, String> {
-        isolated(|| self.replay().map(|live| live.tasks.waits()))
+        isolated(|| self.replay().map(|running| running.tasks.waits()))
     }
 
     /// Returns the name of each task and where it waits. This replays the whole history.
@@ -245,24 +263,24 @@ impl<S: Service> Process<S> {
     }
 
     /// Describes where its tasks wait, or why that is unknown.
-    pub(crate) fn waits_in_words(&self) -> String {
+    pub(crate) fn describe_waits(&self) -> String {
         match self.try_waits() {
             Ok(waits) => {
                 let waits = waits.into_iter().map(|(task, at)| format!("{task} waits for {at}"));
                 waits.collect::<Vec<_>>().join("; ")
             }
-            Err(why) => why,
+            Err(error) => error,
         }
     }
 
     /// Describes the step in which the timer `id` fires, or says why tokio has no such step.
     pub(crate) fn describe(&self, id: u16) -> Option<String> {
-        if self.withheld.is_some() {
+        if self.pending_save.is_some() {
             return (id == RESUME).then(|| "the save completes".to_string());
         }
         self.with_tasks(|tasks| match id {
-            RESUME if tasks.are_cut_off() => Some("its tasks keep running".to_string()),
-            RESUME => tasks.are_paused().then(|| "its tasks continue".to_string()),
+            RESUME if tasks.is_cut_off() => Some("its tasks keep running".to_string()),
+            RESUME => tasks.is_paused().then(|| "its tasks continue".to_string()),
             _ => tasks.shared.inner().sleeps.describe(id),
         })?
     }
@@ -276,11 +294,11 @@ impl<S: Service> Process<S> {
 impl<S: Service> Clone for Process<S> {
     fn clone(&self) -> Self {
         // Usually it is the copy that takes the next step.
-        let live = Mutex::new(locked(&self.live).take());
+        let running = Mutex::new(locked(&self.running).take());
         Process {
-            live,
-            withheld: self.withheld.clone(),
-            departures: self.departures.clone(),
+            running,
+            pending_save: self.pending_save.clone(),
+            deviations: self.deviations.clone(),
             ..self.snapshot()
         }
     }
@@ -288,9 +306,9 @@ impl<S: Service> Clone for Process<S> {
 
 impl<S: Service> PartialEq for Process<S> {
     fn eq(&self, other: &Self) -> bool {
-        self.withheld == other.withheld
+        self.pending_save == other.pending_save
             && match (&self.class, &other.class) {
-                (Some(one), Some(other)) => one == other,
+                (Some(this), Some(other)) => this == other,
                 _ => self.history() == other.history(),
             }
     }
@@ -306,8 +324,8 @@ impl<S: Service> PartialOrd for Process<S> {
 
 impl<S: Service> Ord for Process<S> {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        self.withheld.cmp(&other.withheld).then_with(|| match (&self.class, &other.class) {
-            (Some(one), Some(other)) => one.cmp(other),
+        self.pending_save.cmp(&other.pending_save).then_with(|| match (&self.class, &other.class) {
+            (Some(this), Some(other)) => this.cmp(other),
             _ => self.history().cmp(&other.history()),
         })
     }
@@ -315,7 +333,7 @@ impl<S: Service> Ord for Process<S> {
 
 impl<S: Service> Hash for Process<S> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.withheld.hash(hasher);
+        self.pending_save.hash(hasher);
         match &self.class {
             Some(class) => class.hash(hasher),
             None => self.history().hash(hasher),
@@ -325,9 +343,9 @@ impl<S: Service> Hash for Process<S> {
 
 /// A text that prints itself without quotes.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Plain(String);
+struct Unquoted(String);
 
-impl Debug for Plain {
+impl Debug for Unquoted {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
@@ -335,8 +353,8 @@ impl Debug for Plain {
 
 impl<S: Service> Debug for Process<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let waits: BTreeMap<Plain, Plain> =
-            self.waits().into_iter().map(|(task, at)| (Plain(task), Plain(at))).collect();
+        let waits: BTreeMap<Unquoted, Unquoted> =
+            self.waits().into_iter().map(|(task, at)| (Unquoted(task), Unquoted(at))).collect();
         let mut fields = f.debug_struct("Process");
         fields.field("disk", self.disk()).field("tasks", &waits);
         fields.finish()

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
-use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, broken};
+use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, violated};
 
-use crate::departures::{self, Departure};
-use crate::live::{Start, Stimulus};
-use crate::merge::Alike;
+use crate::deviations::{self, Deviation};
+use crate::merge::MergeTable;
 use crate::process::Process;
+use crate::running::{Start, Stimulus};
 use crate::saves::{self, Withheld};
 use crate::schedule::{Bounds, CHOICES_PER_STEP, DELAY_POINTS};
 use crate::service::{Output, Service};
 use crate::sleeps::{RESUME, WORK, span, up_to};
-use crate::tasks::{LONGEST_PAUSE, SPINS};
-use crate::watch;
+use crate::tasks::{MAX_PAUSE, MAX_SPIN_POLLS};
+use crate::watchdog;
 
 /// What searches and simulations both assume.
 const ASSUMPTIONS: &str = "that tasks do not run in parallel, that a poll takes no time, and that \
@@ -54,7 +54,7 @@ pub struct Async<S: Service> {
     /// ready, which tokio does only after 128 operations in one poll. Code that awaits the
     /// operation cannot see the difference. Code that polls it once and moves on can, such as
     /// `receiver.recv().now_or_never()`. Turn this off for such code.
-    #[serde(default = "on", skip_serializing_if = "is_on")]
+    #[serde(default = "default_true", skip_serializing_if = "is_true")]
     pub preempt_ready_awaits: bool,
     /// Whether a step may stop before a `save` that other outputs follow, so that a crash can come
     /// there. The default is `true`. Turn it off for fewer states if no node crashes.
@@ -63,14 +63,14 @@ pub struct Async<S: Service> {
     #[serde(default)]
     scheduler: Scheduler,
     #[serde(skip)]
-    alike: Alike<S>,
+    alike: MergeTable<S>,
 }
 
-fn on() -> bool {
+fn default_true() -> bool {
     true
 }
 
-fn is_on(setting: &bool) -> bool {
+fn is_true(setting: &bool) -> bool {
     *setting
 }
 
@@ -99,8 +99,8 @@ impl<S: Service> Async<S> {
     /// When the environment variable `SPLITBRAIN_POLL_SECONDS` is set and is not a number.
     pub fn new(service: S) -> Async<S> {
         // Later, a bad setting would look like a panic of the service.
-        watch::seconds();
-        let (scheduler, alike) = (Scheduler::V2, Alike::default());
+        watchdog::seconds();
+        let (scheduler, merge_table) = (Scheduler::V2, MergeTable::default());
         Async {
             service,
             orders: 0,
@@ -109,7 +109,7 @@ impl<S: Service> Async<S> {
             preempt_ready_awaits: true,
             crash_points: true,
             scheduler,
-            alike,
+            alike: merge_table,
         }
     }
 
@@ -123,7 +123,7 @@ impl<S: Service> Async<S> {
             "tasks-go-on",
             "The tasks of a node do not deadlock.",
             |_, _, node: &Node<Async<S>>| match node.up && node.state.is_stuck() {
-                true => broken(node.state.waits_in_words()),
+                true => violated(node.state.describe_waits()),
                 false => Ok(()),
             },
         ))
@@ -135,7 +135,7 @@ impl<S: Service> Async<S> {
     /// Every counterexample is still real. A pass is not a proof: it assumes that nodes which have
     /// behaved the same so far will keep doing so, and the verdict says that.
     pub fn merge(&mut self) {
-        self.alike = Alike::enabled();
+        self.alike = MergeTable::enabled();
     }
 
     fn bounds(&self) -> Bounds {
@@ -149,13 +149,13 @@ impl<S: Service> Async<S> {
         }
     }
 
-    fn launch(&self, randoms: u64, memory: S::Memory, out: &mut Outbox<Self>) -> Process<S> {
+    fn launch(&self, random_count: u64, memory: S::Memory, out: &mut Outbox<Self>) -> Process<S> {
         let start = Arc::new(Start {
             service: self.service.clone(),
             me: out.me(),
             nodes: out.cluster() as u8,
             bounds: self.bounds(),
-            randoms,
+            randoms: random_count,
             memory,
         });
         let mut process = Process::start(start.clone(), out.choices());
@@ -165,10 +165,10 @@ impl<S: Service> Async<S> {
     }
 
     fn handle(&self, process: &mut Process<S>, stimulus: Stimulus<S>, out: &mut Outbox<Self>) {
-        if let Some(withheld) = process.withheld.take() {
-            release(&withheld.outputs, out);
+        if let Some(pending) = process.pending_save.take() {
+            flush_outputs(&pending.outputs, out);
             out.cancel_timer(Ends(RESUME));
-            for timer in process.next_timers(moment(out)) {
+            for timer in process.next_timers(sim_time(out)) {
                 out.set_timer(Ends(timer.id), timer.delay);
             }
             // The engines offer nothing else here, but a `RawNode` may be given anything.
@@ -178,7 +178,7 @@ impl<S: Service> Async<S> {
         }
         // Continuing might never end. The timer only says that the node is not quiescent.
         if process.summary.is_cut_off && stimulus == Stimulus::Timer(RESUME) {
-            return out.set_timer(Ends(RESUME), span(LONGEST_PAUSE));
+            return out.set_timer(Ends(RESUME), span(MAX_PAUSE));
         }
         let (disk, before) = (process.summary.disk.clone(), process.class.is_some());
         let before = before.then(|| process.snapshot());
@@ -205,33 +205,34 @@ impl<S: Service> Async<S> {
             }
         }
         let outputs = &process.last_effects().outputs;
-        let stops = if self.crash_points { saves::stops(disk, outputs) } else { Vec::new() };
+        let stops = if self.crash_points { saves::stop_points(disk, outputs) } else { Vec::new() };
         let stop = if stops.is_empty() { 0 } else { out.choose(stops.len() as u32 + 1) as usize };
         let Some(&(index, disk)) = stop.checked_sub(1).map(|stop| &stops[stop]) else {
-            return release(outputs, out);
+            return flush_outputs(outputs, out);
         };
-        release(&outputs[..index], out);
-        let withheld = Withheld { disk: disk.clone(), outputs: outputs[index..].to_vec() };
-        process.withheld = Some(Arc::new(withheld));
-        process.departures.iter_mut().for_each(|all| all.push(Departure::SlowSave));
+        flush_outputs(&outputs[..index], out);
+        let pending = Withheld { disk: disk.clone(), outputs: outputs[index..].to_vec() };
+        process.pending_save = Some(Arc::new(pending));
+        process.deviations.iter_mut().for_each(|all| all.push(Deviation::SlowSave));
         // A random crash must have a chance to hit the save, so the first saves of a node are slow.
         // None outlasts a timer.
         let steps = u32::try_from(process.events.len()).unwrap_or(u32::MAX).max(1);
-        let mut lasts = up_to((Duration::from_millis(500) / steps).max(Duration::from_millis(5)));
-        for timer in process.next_timers(moment(out)) {
+        let mut save_delay =
+            up_to((Duration::from_millis(500) / steps).max(Duration::from_millis(5)));
+        for timer in process.next_timers(sim_time(out)) {
             out.cancel_timer(Ends(timer.id));
-            lasts.most = lasts.most.min(timer.delay.most);
+            save_delay.most = save_delay.most.min(timer.delay.most);
         }
-        lasts.least = lasts.least.min(lasts.most);
-        out.set_timer(Ends(RESUME), lasts);
+        save_delay.least = save_delay.least.min(save_delay.most);
+        out.set_timer(Ends(RESUME), save_delay);
     }
 }
 
-fn moment<S: Service>(out: &mut Outbox<Async<S>>) -> Option<Duration> {
+fn sim_time<S: Service>(out: &mut Outbox<Async<S>>) -> Option<Duration> {
     out.choices().moment().map(|at| Duration::from_micros(at.as_micros()))
 }
 
-fn release<S: Service>(outputs: &[Output<S>], out: &mut Outbox<Async<S>>) {
+fn flush_outputs<S: Service>(outputs: &[Output<S>], out: &mut Outbox<Async<S>>) {
     for output in outputs {
         match output {
             Output::Send(to, message) => out.send(*to, message.clone()),
@@ -242,28 +243,31 @@ fn release<S: Service>(outputs: &[Output<S>], out: &mut Outbox<Async<S>>) {
 }
 
 /// Returns the bounds of a search, in words.
-fn in_words(Bounds { orders, delays, preemptions, .. }: Bounds, crash_points: bool) -> String {
-    let at_most = |n, what| format!("at most {n} {what}{}", if n == 1 { "" } else { "s" });
+fn describe_bounds(
+    Bounds { orders, delays, preemptions, .. }: Bounds,
+    crash_points: bool,
+) -> String {
+    let at_most = |n, noun| format!("at most {n} {noun}{}", if n == 1 { "" } else { "s" });
     let mut parts = vec!["one order of tasks and `select!` branches".to_string()];
     if orders > 0 {
-        let departures = at_most(orders, "departure");
-        parts[0] += &format!(", with {departures} in the first {CHOICES_PER_STEP} picks of a step");
+        let deviations = at_most(orders, "departure");
+        parts[0] += &format!(", with {deviations} in the first {CHOICES_PER_STEP} picks of a step");
         parts.push("each poll of a `select!` starts at the same branch".to_string());
         parts.push("a task that yields lets a newly runnable one go first".to_string());
     }
-    let places = "at yields, empty sleeps, `spawn_blocking` and simultaneous timers";
+    let points = "at yields, empty sleeps, `spawn_blocking` and simultaneous timers";
     parts.push(match delays {
-        0 => format!("no delays {places}"),
+        0 => format!("no delays {points}"),
         n => format!(
-            "{} per node {places}, among the first {DELAY_POINTS} after an event",
+            "{} per node {points}, among the first {DELAY_POINTS} after an event",
             at_most(n, "delay")
         ),
     });
-    let places = "at an await that is ready or by an event while a task can run";
+    let points = "at an await that is ready or by an event while a task can run";
     parts.push(match preemptions {
-        0 => format!("no preemption {places}"),
+        0 => format!("no preemption {points}"),
         n => format!(
-            "{} per node {places}, in the first {CHOICES_PER_STEP} polls of a step",
+            "{} per node {points}, in the first {CHOICES_PER_STEP} polls of a step",
             at_most(n, "preemption")
         ),
     });
@@ -271,7 +275,7 @@ fn in_words(Bounds { orders, delays, preemptions, .. }: Bounds, crash_points: bo
         parts.push("no message while no task awaits one or has ever peeked for one".to_string());
     }
     parts.push(format!(
-        "at most {SPINS} polls between two events, after which a node is not quiescent"
+        "at most {MAX_SPIN_POLLS} polls between two events, after which a node is not quiescent"
     ));
     parts.extend((!crash_points).then(|| "no crash before a save that outputs follow".to_string()));
     parts.push("no timer fires late".to_string());
@@ -293,17 +297,18 @@ impl<S: Service> Protocol for Async<S> {
     }
 
     fn restart(&self, crashed: &Process<S>, out: &mut Outbox<Self>) -> Process<S> {
-        let unsaved = if crashed.withheld.is_some() { &[] } else { &crashed.summary.unsaved[..] };
+        let unsaved =
+            if crashed.pending_save.is_some() { &[] } else { &crashed.summary.unsaved[..] };
         let lost = if unsaved.is_empty() { 0 } else { out.choose(unsaved.len() as u32 + 1) };
         let disk = lost.checked_sub(1).map_or(crashed.disk(), |lost| &unsaved[lost as usize]);
         let before = out.choices().taken();
         let memory = self.service.after_crash(disk, out);
         let has_chosen = out.choices().taken() != before;
         let mut process = self.launch(crashed.summary.randoms, memory, out);
-        match &mut process.departures {
+        match &mut process.deviations {
             // Only their numbers can describe the choices of `after_crash`.
-            departures if has_chosen => *departures = None,
-            Some(departures) if lost > 0 => departures.insert(0, Departure::LostSave),
+            deviations if has_chosen => *deviations = None,
+            Some(deviations) if lost > 0 => deviations.insert(0, Deviation::LostSave),
             _ => {}
         }
         process
@@ -328,16 +333,16 @@ impl<S: Service> Protocol for Async<S> {
     }
 
     fn accepts(&self, _: NodeId, process: &Process<S>, _: &S::Input) -> bool {
-        process.takes_inputs()
+        process.accepts_inputs()
     }
 
     /// A message stays in flight until a task awaits one or has peeked for one, or the node pauses.
     fn defers(&self, _: NodeId, process: &Process<S>, _: NodeId, _: &S::Message) -> bool {
-        !process.takes_messages()
+        !process.accepts_messages()
     }
 
     fn describe_choices(&self, process: &Process<S>) -> Option<String> {
-        process.departures.as_deref().map(departures::in_words)
+        process.deviations.as_deref().map(deviations::describe)
     }
 
     fn is_work(&self, Ends(id): &Ends) -> bool {
@@ -349,15 +354,15 @@ impl<S: Service> Protocol for Async<S> {
     }
 
     fn leaves_out(&self) -> Option<String> {
-        let merged = self.alike.probes().map_or(String::new(), |n| {
+        let merged = self.alike.probe_count().map_or(String::new(), |n| {
             format!("; assuming that nodes with the same responses to {n} probes are equivalent")
         });
-        Some(in_words(self.bounds(), self.crash_points) + &merged)
+        Some(describe_bounds(self.bounds(), self.crash_points) + &merged)
     }
 
     fn assumes(&self) -> Option<String> {
-        let unpreempted = "; and that no task is preempted at an await that is ready";
-        Some(ASSUMPTIONS.to_string() + if self.preempt_ready_awaits { "" } else { unpreempted })
+        let no_preemption = "; and that no task is preempted at an await that is ready";
+        Some(ASSUMPTIONS.to_string() + if self.preempt_ready_awaits { "" } else { no_preemption })
     }
 
     fn scheduled_like(&self, saved: &Self) -> Option<Self> {
@@ -365,12 +370,13 @@ impl<S: Service> Protocol for Async<S> {
             return Some(self.clone());
         }
         // What merging has learned holds only for the scheduler that it was learned with.
-        let alike = self.alike.probes().map_or_else(Alike::default, |_| Alike::enabled());
-        Some(Async { service: self.service.clone(), alike, ..saved.clone() })
+        let merge_table =
+            self.alike.probe_count().map_or_else(MergeTable::default, |_| MergeTable::enabled());
+        Some(Async { service: self.service.clone(), alike: merge_table, ..saved.clone() })
     }
 
     fn learns(&self) -> Option<bool> {
-        self.alike.learns()
+        self.alike.refine()
     }
 
     fn action_at(&self, process: &Process<S>, Ends(id): &Ends) -> Option<String> {

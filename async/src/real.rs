@@ -169,7 +169,7 @@ where
     S: Service<Message: Serialize + DeserializeOwned>,
 {
     let inputs: Arc<OnceLock<Inputs<Real<S>>>> = Arc::default();
-    let (starts, started) = sync_channel(1);
+    let (start_tx, started) = sync_channel(1);
     let (sink, mut receiver) = (inputs.clone(), None);
     let node = driver.start(move |notice| match notice {
         Notice::Start { service, me, nodes, memory } => {
@@ -180,14 +180,14 @@ where
                 let _ = sink.get().map(|node| node.put(output));
             };
             let net = Net::new(me, nodes, Sink::Forward(Box::new(forward)));
-            // `runs` is dropped when the node ends, for whatever reason.
-            let (runs, stopped) = oneshot::channel::<Nothing>();
-            receiver = Some((net.clone(), runs));
+            // `alive` is dropped when the node ends, for whatever reason.
+            let (alive, stopped) = oneshot::channel::<Nothing>();
+            receiver = Some((net.clone(), alive));
             // `serve` may have returned already.
-            let _ = starts.send((service, net, memory, stopped));
+            let _ = start_tx.send((service, net, memory, stopped));
         }
         Notice::Message(from, message) => {
-            receiver.iter().for_each(|(net, _)| net.put_message(from, message.clone()));
+            receiver.iter().for_each(|(net, _)| net.push_message(from, message.clone()));
         }
         Notice::Event(event) => events(event),
     })?;
@@ -207,7 +207,7 @@ where
 impl<S: Service> Serving<S> {
     /// Sends a client request to the service, which receives it with [`Net::input`].
     pub fn input(&self, input: S::Input) {
-        self.net.put_input(input);
+        self.net.push_input(input);
     }
 
     /// Waits until the service returns, and stops the node.
@@ -216,8 +216,8 @@ impl<S: Service> Serving<S> {
     /// The service panicked, or the node had stopped, for example because a save failed.
     pub async fn ended(self) -> io::Result<()> {
         let Serving { mut service, node, .. } = self;
-        let served = service.join_next().await;
+        let result = service.join_next().await;
         node.stop()?;
-        served.map_or(Ok(()), |served| served.map_err(io::Error::other))
+        result.map_or(Ok(()), |result| result.map_err(io::Error::other))
     }
 }

@@ -21,16 +21,16 @@ thread_local! {
 }
 
 /// A step spawned a task on the real runtime, or needed its timers, I/O or threads.
-pub(crate) struct Used;
+pub(crate) struct RuntimeUsed;
 
 /// Calls `step` inside the context of a runtime. The thread must not be in one already.
-pub(crate) fn entered<T>(step: impl FnOnce() -> T) -> Result<T, Used> {
+pub(crate) fn enter<T>(step: impl FnOnce() -> T) -> Result<T, RuntimeUsed> {
     budget::prepare();
     let runtime = UNUSED.take().unwrap_or_else(build);
     let step = unconstrained(async { catch_unwind(AssertUnwindSafe(step)) });
     let result = runtime.handle().block_on(step);
     if runtime.metrics().num_alive_tasks() > 0 || result.as_ref().is_err_and(needed_a_driver) {
-        return Err(Used);
+        return Err(RuntimeUsed);
     }
     UNUSED.set(Some(runtime));
     Ok(result.unwrap_or_else(|panic| resume_unwind(panic)))

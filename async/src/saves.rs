@@ -36,7 +36,7 @@ fn tail<S: Service>(outputs: &[Output<S>]) -> usize {
 }
 
 /// Returns the indexes at which a step that started with `disk` may stop, with the disk there.
-pub(crate) fn stops<'a, S: Service>(
+pub(crate) fn stop_points<'a, S: Service>(
     disk: &'a S::Memory,
     outputs: &'a [Output<S>],
 ) -> Vec<(usize, &'a S::Memory)> {
@@ -56,8 +56,9 @@ pub(crate) fn disks<S: Service>(
     let Some(last) = last else { return (disk.clone(), Vec::new()) };
     let (tail, mut others) = (tail(outputs), Vec::<Arc<S::Memory>>::new());
     // The first version lost all of these saves or none, and only after another output.
-    let most = if is_v1 { usize::from(tail > 0) } else { usize::MAX };
-    for (_, before) in crash_points(&**disk, outputs).filter(|(index, _)| *index >= tail).take(most)
+    let limit = if is_v1 { usize::from(tail > 0) } else { usize::MAX };
+    for (_, before) in
+        crash_points(&**disk, outputs).filter(|(index, _)| *index >= tail).take(limit)
     {
         if *before != *last && others.iter().all(|other| **other != *before) {
             others.push(Arc::new(before.clone()));

@@ -9,7 +9,7 @@ use splitbrain::Span;
 use splitbrain::engine::Choices;
 
 use crate::budget;
-use crate::departures::{Departure, LISTED};
+use crate::deviations::{Deviation, MAX_LISTED};
 
 /// A search varies this many picks of a task or a branch in a step, and preempts this many polls.
 pub(crate) const CHOICES_PER_STEP: u32 = 64;
@@ -18,11 +18,11 @@ pub(crate) const DELAY_POINTS: u32 = 8;
 
 /// A disturbed step of a simulation is disturbed at one opportunity in one of these. The large ones
 /// let a long step get far before that happens.
-const RARITIES: [u64; 8] = [1, 2, 2, 4, 8, 16, 64, 512];
+const PERTURBATION_ODDS: [u64; 8] = [1, 2, 2, 4, 8, 16, 64, 512];
 
 /// The most that the timers of a simulated node are late. tokio rounds a deadline up to a whole
 /// millisecond, and its thread may sleep for another.
-const MOST_LATENESS: Duration = Duration::from_millis(2);
+const MAX_LATENESS: Duration = Duration::from_millis(2);
 
 /// The scheduling fields of [`Async`](crate::Async).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
@@ -40,7 +40,7 @@ pub(crate) struct Bounds {
 pub(crate) type Script = Vec<u64>;
 
 /// Why a step must be repeated from the previous state, and the script to start with.
-pub(crate) enum Repeat {
+pub(crate) enum Retry {
     /// A poll that has already run should have been preempted.
     Preempted(Script),
     /// A task used the real runtime. Outside its context, tokio reports where.
@@ -48,10 +48,10 @@ pub(crate) enum Repeat {
 }
 
 /// The budget of one poll.
-pub(crate) struct Turn {
+pub(crate) struct PollBudget {
     pub(crate) budget: u8,
     /// The index in the script of the operation to preempt, if the engine is asked after the poll.
-    pub(crate) open: Option<usize>,
+    pub(crate) undecided: Option<usize>,
 }
 
 /// The decisions of one node.
@@ -60,12 +60,12 @@ pub(crate) struct Schedule {
     /// The engine's choices, lent for the current step.
     pub(crate) choices: Choices,
     /// The first departures of the current step from the default schedule.
-    pub(crate) departures: Vec<Departure>,
+    pub(crate) deviations: Vec<Deviation>,
     script: Script,
-    answered: usize,
+    cursor: usize,
     bounds: Bounds,
     /// What remains of the bounds: `orders` in this step, the others until the node crashes.
-    left: Bounds,
+    remaining: Bounds,
     picks: u32,
     polls: u32,
     delay_points: u32,
@@ -73,7 +73,7 @@ pub(crate) struct Schedule {
     /// The state of the generator for decisions that are too frequent to record one by one.
     noise: u64,
     /// The step is disturbed at one opportunity in this many. It is 0 in a search.
-    rarity: u64,
+    perturbation_odds: u64,
     /// How late every timer of the node fires. Its first step decides that. It is zero in a search.
     lateness: Option<Duration>,
 }
@@ -88,7 +88,7 @@ pub(crate) fn mix(value: u64) -> u64 {
 
 impl Schedule {
     pub(crate) fn new(bounds: Bounds) -> Schedule {
-        Schedule { bounds, left: bounds, ..Schedule::default() }
+        Schedule { bounds, remaining: bounds, ..Schedule::default() }
     }
 
     pub(crate) fn is_v1(&self) -> bool {
@@ -97,19 +97,20 @@ impl Schedule {
 
     /// Starts a step whose first answers are `script`. The engine gives the rest.
     pub(crate) fn begin(&mut self, script: Script, is_event: bool) {
-        (self.script, self.answered) = (script, 0);
-        (self.left.orders, self.picks, self.polls) = (self.bounds.orders, 0, 0);
-        (self.empty_sleeps_wait, self.noise, self.rarity) = (None, 0, 0);
-        self.departures.clear();
+        (self.script, self.cursor) = (script, 0);
+        (self.remaining.orders, self.picks, self.polls) = (self.bounds.orders, 0, 0);
+        (self.empty_sleeps_wait, self.noise, self.perturbation_odds) = (None, 0, 0);
+        self.deviations.clear();
         if is_event {
             self.delay_points = 0;
         }
         // Half of the simulated steps are disturbed, each at a rate of its own.
         if !self.is_v1() && self.sample(2) == 1 {
             let seed = u64::from(self.sample(1 << 12));
-            (self.noise, self.rarity) = (mix(seed + 1), RARITIES[seed as usize % RARITIES.len()]);
+            (self.noise, self.perturbation_odds) =
+                (mix(seed + 1), PERTURBATION_ODDS[seed as usize % PERTURBATION_ODDS.len()]);
         }
-        let micros = mix(self.noise) % MOST_LATENESS.as_micros() as u64;
+        let micros = mix(self.noise) % MAX_LATENESS.as_micros() as u64;
         self.lateness.get_or_insert(Duration::from_micros(micros));
     }
 
@@ -122,44 +123,49 @@ impl Schedule {
     /// Ends the step, and returns the script that repeats it.
     pub(crate) fn end(&mut self) -> Script {
         let mut script = std::mem::take(&mut self.script);
-        script.truncate(script.iter().rposition(|answer| *answer > 0).map_or(0, |last| last + 1));
-        self.answered = 0;
+        script
+            .truncate(script.iter().rposition(|decision| *decision > 0).map_or(0, |last| last + 1));
+        self.cursor = 0;
         script
     }
 
     /// Returns what decides which alternatives a search has in the next step.
     pub(crate) fn remaining(&self, is_paused: bool) -> [u32; 3] {
-        [self.left.delays, self.left.preemptions, if is_paused { self.delay_points } else { 0 }]
+        [
+            self.remaining.delays,
+            self.remaining.preemptions,
+            if is_paused { self.delay_points } else { 0 },
+        ]
     }
 
     /// Records a departure for the trace.
-    pub(crate) fn note(&mut self, departure: Departure) {
-        if self.departures.len() <= LISTED {
-            self.departures.push(departure);
+    pub(crate) fn record(&mut self, deviation: Deviation) {
+        if self.deviations.len() <= MAX_LISTED {
+            self.deviations.push(deviation);
         }
     }
 
-    fn answer(&mut self, ask: impl FnOnce(&mut Choices) -> u64) -> u64 {
-        if self.answered == self.script.len() {
-            self.script.push(ask(&mut self.choices));
+    fn decide(&mut self, choose: impl FnOnce(&mut Choices) -> u64) -> u64 {
+        if self.cursor == self.script.len() {
+            self.script.push(choose(&mut self.choices));
         }
-        self.answered += 1;
-        self.script[self.answered - 1]
+        self.cursor += 1;
+        self.script[self.cursor - 1]
     }
 
     /// Takes one of `n` alternatives. A search takes the first.
     pub(crate) fn sample(&mut self, n: u32) -> u32 {
-        self.answer(|choices| choices.sample(n).into()).min(u64::from(n - 1)) as u32
+        self.decide(|choices| choices.sample(n).into()).min(u64::from(n - 1)) as u32
     }
 
     /// Takes one of `n` alternatives. All but the first count against `bound`.
     fn bounded(&mut self, n: u32, bound: fn(&mut Bounds) -> &mut u32) -> u32 {
-        if *bound(&mut self.left) == 0 {
+        if *bound(&mut self.remaining) == 0 {
             return self.sample(n);
         }
-        let taken = self.answer(|choices| choices.choose(n).into()).min(u64::from(n - 1)) as u32;
-        *bound(&mut self.left) -= u32::from(taken > 0);
-        taken
+        let choice = self.decide(|choices| choices.choose(n).into()).min(u64::from(n - 1)) as u32;
+        *bound(&mut self.remaining) -= u32::from(choice > 0);
+        choice
     }
 
     fn noise(&mut self, n: u64) -> u64 {
@@ -167,8 +173,8 @@ impl Schedule {
         mix(self.noise) % n
     }
 
-    fn disturbs(&mut self) -> bool {
-        self.rarity > 0 && self.noise(self.rarity) == 0
+    fn should_perturb(&mut self) -> bool {
+        self.perturbation_odds > 0 && self.noise(self.perturbation_odds) == 0
     }
 
     /// Returns whether this is a simulation. It is wrong once in 2^32 times.
@@ -177,7 +183,7 @@ impl Schedule {
     }
 
     /// Returns the time of a simulation. Only the lengths of timers may depend on it.
-    pub(crate) fn moment(&self) -> Option<Duration> {
+    pub(crate) fn sim_time(&self) -> Option<Duration> {
         self.choices.moment().map(|at| Duration::from_micros(at.as_micros()))
     }
 
@@ -185,10 +191,10 @@ impl Schedule {
     /// search has no true time, and gets zero.
     pub(crate) fn time_after(&mut self, known: Duration, exact: Option<Duration>) -> Duration {
         // The engine records the distance from its own time, so `known` is shifted by the rest.
-        let since = self.moment().zip(exact).map(|(now, exact)| now.saturating_sub(exact));
+        let since = self.sim_time().zip(exact).map(|(now, exact)| now.saturating_sub(exact));
         let known = Span::micros((known + since.unwrap_or_default()).as_micros() as u64);
-        let passed = |choices: &mut Choices| choices.time(known).as_micros() - known.as_micros();
-        Duration::from_micros(self.answer(passed))
+        let elapsed = |choices: &mut Choices| choices.time(known).as_micros() - known.as_micros();
+        Duration::from_micros(self.decide(elapsed))
     }
 
     fn pick(&mut self, n: u32) -> Option<u32> {
@@ -196,19 +202,20 @@ impl Schedule {
             return Some(0);
         }
         self.picks = self.picks.saturating_add(1);
-        let asks = self.picks <= CHOICES_PER_STEP || self.is_v1();
-        asks.then(|| self.bounded(n, |left| &mut left.orders))
+        let is_recorded = self.picks <= CHOICES_PER_STEP || self.is_v1();
+        is_recorded.then(|| self.bounded(n, |remaining| &mut remaining.orders))
     }
 
     /// Picks the next of `n` runnable tasks. If the last of them has just yielded, only a
     /// simulation picks it: in a search, a loop of yields would repeat that for every departure.
     pub(crate) fn task(&mut self, n: u32, last_yielded: bool) -> u32 {
         let n = n - u32::from(last_yielded);
-        if last_yielded && self.disturbs() && self.noise(2) == 0 {
+        if last_yielded && self.should_perturb() && self.noise(2) == 0 {
             return n;
         }
-        self.pick(n)
-            .unwrap_or_else(|| if self.rarity > 0 { self.noise(n.into()) as u32 } else { 0 })
+        self.pick(n).unwrap_or_else(|| {
+            if self.perturbation_odds > 0 { self.noise(n.into()) as u32 } else { 0 }
+        })
     }
 
     /// Picks the branch of a `select!` to poll first. In a long step the pick is pseudorandom even
@@ -216,14 +223,14 @@ impl Schedule {
     pub(crate) fn branch(&mut self, n: u32) -> u32 {
         let first = self.pick(n).unwrap_or_else(|| self.noise(n.into()) as u32);
         if first > 0 {
-            self.note(Departure::Branch(first));
+            self.record(Deviation::Branch(first));
         }
         first
     }
 
     /// Picks the branch to poll first when a `select!` is polled again. A search keeps `first`: a
     /// new choice at each poll would multiply its states.
-    pub(crate) fn branch_again(&mut self, first: u32, n: u32) -> u32 {
+    pub(crate) fn repoll_branch(&mut self, first: u32, n: u32) -> u32 {
         if n < 2 || self.is_v1() {
             return first;
         }
@@ -231,7 +238,7 @@ impl Schedule {
         let is_recorded = self.picks <= CHOICES_PER_STEP;
         let shift = if is_recorded { self.sample(n) } else { self.noise(n.into()) as u32 };
         if shift > 0 {
-            self.note(Departure::Branch((first + shift) % n));
+            self.record(Deviation::Branch((first + shift) % n));
         }
         (first + shift) % n
     }
@@ -243,14 +250,14 @@ impl Schedule {
             0
         } else if self.delay_points < DELAY_POINTS {
             self.delay_points += 1;
-            self.bounded(kinds + 1, |left| &mut left.delays)
-        } else if self.disturbs() {
+            self.bounded(kinds + 1, |remaining| &mut remaining.delays)
+        } else if self.should_perturb() {
             1 + self.noise(kinds.into()) as u32
         } else {
             0
         };
         if kind > 0 {
-            self.note(Departure::Delay);
+            self.record(Deviation::Delay);
         }
         kind
     }
@@ -263,45 +270,49 @@ impl Schedule {
     }
 
     fn may_preempt(&self) -> bool {
-        self.left.preemptions > 0 && self.polls < CHOICES_PER_STEP
+        self.remaining.preemptions > 0 && self.polls < CHOICES_PER_STEP
     }
 
     /// Decides whether the step ends before the next poll, so that an event can come first.
-    pub(crate) fn interrupts(&mut self) -> bool {
-        let is_chosen = self.may_preempt() && self.bounded(2, |left| &mut left.preemptions) > 0;
-        is_chosen || self.disturbs() && self.noise(3) == 0
+    pub(crate) fn should_interrupt(&mut self) -> bool {
+        let is_chosen =
+            self.may_preempt() && self.bounded(2, |remaining| &mut remaining.preemptions) > 0;
+        is_chosen || self.should_perturb() && self.noise(3) == 0
     }
 
     /// Decides the budget of the next poll.
-    pub(crate) fn turn(&mut self) -> Turn {
+    pub(crate) fn poll_budget(&mut self) -> PollBudget {
         let may_preempt = self.may_preempt();
         self.polls = self.polls.saturating_add(1);
         if self.bounds.has_full_budget {
-            return Turn { budget: budget::FULL, open: None };
+            return PollBudget { budget: budget::FULL, undecided: None };
         }
-        let mut open = None;
+        let mut undecided = None;
         if may_preempt {
-            open = (self.answered == self.script.len()).then_some(self.answered);
-            if let Some(budget) = self.answer(|_| 0).checked_sub(1) {
-                self.left.preemptions -= 1;
-                return Turn { budget: budget.min(budget::FULL.into()) as u8, open: None };
+            undecided = (self.cursor == self.script.len()).then_some(self.cursor);
+            if let Some(budget) = self.decide(|_| 0).checked_sub(1) {
+                self.remaining.preemptions -= 1;
+                return PollBudget {
+                    budget: budget.min(budget::FULL.into()) as u8,
+                    undecided: None,
+                };
             }
         }
-        if self.disturbs() {
+        if self.should_perturb() {
             // Mostly small, because most polls complete few operations.
-            let below = [2, 2, 4, 8, budget::FULL][self.noise(5) as usize];
-            return Turn { budget: self.noise(below.into()) as u8, open: None };
+            let bound = [2, 2, 4, 8, budget::FULL][self.noise(5) as usize];
+            return PollBudget { budget: self.noise(bound.into()) as u8, undecided: None };
         }
-        Turn { budget: budget::FULL, open }
+        PollBudget { budget: budget::FULL, undecided }
     }
 
     /// Asks at which of its `operations` a poll should have been preempted. Their number is not
-    /// known before the poll. `index` is [`Turn::open`].
-    pub(crate) fn review(&mut self, index: usize, operations: u8) -> Result<(), Repeat> {
+    /// known before the poll. `index` is [`PollBudget::undecided`].
+    pub(crate) fn choose_preemption(&mut self, index: usize, operations: u8) -> Result<(), Retry> {
         let at = if operations == 0 { 0 } else { self.choices.choose(u32::from(operations) + 1) };
         if at == 0 {
             return Ok(());
         }
-        Err(Repeat::Preempted(self.script[..index].iter().copied().chain([at.into()]).collect()))
+        Err(Retry::Preempted(self.script[..index].iter().copied().chain([at.into()]).collect()))
     }
 }

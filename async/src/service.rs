@@ -161,12 +161,12 @@ impl<S: Service> Net<S> {
         self.output(Output::Save(memory));
     }
 
-    pub(crate) fn put_message(&self, from: NodeId, message: S::Message) {
-        self.0.messages.put((from, message));
+    pub(crate) fn push_message(&self, from: NodeId, message: S::Message) {
+        self.0.messages.push((from, message));
     }
 
-    pub(crate) fn put_input(&self, input: S::Input) {
-        self.0.inputs.put(input);
+    pub(crate) fn push_input(&self, input: S::Input) {
+        self.0.inputs.push(input);
     }
 }
 
@@ -182,9 +182,9 @@ impl<T> Inbox<T> {
         Inbox { kind, waiting: Mutex::default() }
     }
 
-    fn put(&self, it: T) {
+    fn push(&self, item: T) {
         let (inbox, wakers) = &mut *locked(&self.waiting);
-        inbox.push_back(it);
+        inbox.push_back(item);
         wakers.drain(..).for_each(Waker::wake);
     }
 
@@ -201,7 +201,7 @@ impl<T> Inbox<T> {
             wakers.retain(|waker| !waker.will_wake(context.waker()));
             wakers.push(context.waker().clone());
             if waiter.is_none() {
-                waiter = current_node().map(|node| Waiter::begin(node, self.kind));
+                waiter = current_node().map(|node| Waiter::new(node, self.kind));
             }
             Poll::Pending
         })
@@ -218,11 +218,11 @@ struct Waiter {
 }
 
 impl Waiter {
-    fn begin(node: Arc<Shared>, kind: usize) -> Waiter {
+    fn new(node: Arc<Shared>, kind: usize) -> Waiter {
         let since = {
             let inner = &mut *node.inner();
-            inner.listens[kind] += 1;
-            inner.has_listened[kind] = true;
+            inner.waiters[kind] += 1;
+            inner.has_waited[kind] = true;
             inner.sleeps.now().step
         };
         Waiter { node, kind, since }
@@ -232,7 +232,7 @@ impl Waiter {
 impl Drop for Waiter {
     fn drop(&mut self) {
         let inner = &mut *self.node.inner();
-        inner.listens[self.kind] -= 1;
+        inner.waiters[self.kind] -= 1;
         inner.has_peeked[self.kind] |= self.since == inner.sleeps.now().step;
     }
 }

@@ -7,8 +7,8 @@ use std::task::{Wake, Waker};
 
 use crate::blocking::Gate;
 use crate::schedule::{Bounds, Schedule, mix};
-use crate::sleeps::{Moment, Sleeps};
-use crate::tasks::{Origin, Work, locked};
+use crate::sleeps::{Sleeps, StepTime};
+use crate::tasks::{Origin, TaskFuture, locked};
 
 thread_local! {
     /// The node whose tasks run on this thread.
@@ -37,13 +37,13 @@ impl Drop for NodeGuard {
 
 /// The state of a node that its tasks use.
 pub(crate) struct Shared {
-    pub(crate) woken: Arc<Woken>,
+    pub(crate) woken: Arc<WakeQueue>,
     inner: Mutex<Inner>,
 }
 
 /// The tasks that were woken and are not queued yet.
 #[derive(Default)]
-pub(crate) struct Woken {
+pub(crate) struct WakeQueue {
     pub(crate) tasks: Mutex<Vec<usize>>,
     /// Whether something outside the node woke one.
     pub(crate) from_outside: AtomicBool,
@@ -54,14 +54,14 @@ pub(crate) struct Inner {
     pub(crate) schedule: Schedule,
     pub(crate) sleeps: Sleeps,
     /// The last step that read the clock. No time passes within a step.
-    read_in: u64,
+    clock_read_step: u64,
     /// How many random numbers the node has taken, so that none comes twice.
-    pub(crate) randoms: u64,
-    pub(crate) spawned: Vec<(Work, Origin)>,
+    pub(crate) random_count: u64,
+    pub(crate) spawned: Vec<(TaskFuture, Origin)>,
     /// How many tasks wait for a message, and for an input.
-    pub(crate) listens: [usize; 2],
+    pub(crate) waiters: [usize; 2],
     /// Whether a task has ever asked for a message, and for an input.
-    pub(crate) has_listened: [bool; 2],
+    pub(crate) has_waited: [bool; 2],
     /// Whether a task has asked for a message, and for an input, and given up within the same step.
     pub(crate) has_peeked: [bool; 2],
     /// Whether the current poll has called `yield_now`.
@@ -73,8 +73,8 @@ pub(crate) struct Inner {
 }
 
 impl Shared {
-    pub(crate) fn new(bounds: Bounds, randoms: u64) -> Shared {
-        let inner = Inner { schedule: Schedule::new(bounds), randoms, ..Inner::default() };
+    pub(crate) fn new(bounds: Bounds, random_count: u64) -> Shared {
+        let inner = Inner { schedule: Schedule::new(bounds), random_count, ..Inner::default() };
         Shared { woken: Arc::default(), inner: Mutex::new(inner) }
     }
 
@@ -82,20 +82,20 @@ impl Shared {
         locked(&self.inner)
     }
 
-    pub(crate) fn spawn(&self, work: Work, origin: Origin) {
-        self.inner().spawned.push((work, origin));
+    pub(crate) fn spawn(&self, future: TaskFuture, origin: Origin) {
+        self.inner().spawned.push((future, origin));
     }
 
     /// Reads the clock. A simulation knows the exact time, and its trace records it.
-    pub(crate) fn time(&self) -> Moment {
-        let Inner { schedule, sleeps, read_in, .. } = &mut *self.inner();
+    pub(crate) fn time(&self) -> StepTime {
+        let Inner { schedule, sleeps, clock_read_step, .. } = &mut *self.inner();
         let known = sleeps.now();
-        if std::mem::replace(read_in, known.step) != known.step {
-            let by = schedule.time_after(known.clock, schedule.moment());
-            sleeps.advance(by);
+        if std::mem::replace(clock_read_step, known.step) != known.step {
+            let elapsed = schedule.time_after(known.clock, schedule.sim_time());
+            sleeps.advance(elapsed);
             // Old traces record times relative to deadlines without this correction.
             if !schedule.is_v1() {
-                sleeps.advance_started(by);
+                sleeps.advance_started(elapsed);
             }
         }
         sleeps.now()
@@ -104,15 +104,15 @@ impl Shared {
     /// Returns the next random number of the node. A search gets one sequence without repeats.
     pub(crate) fn random(&self) -> u64 {
         let inner = &mut *self.inner();
-        inner.randoms += 1;
-        mix(u64::from(inner.schedule.sample(u32::MAX)) << 32 ^ inner.randoms)
+        inner.random_count += 1;
+        mix(u64::from(inner.schedule.sample(u32::MAX)) << 32 ^ inner.random_count)
     }
 }
 
 /// The waker of a task.
 pub(crate) struct TaskWaker {
     pub(crate) task: usize,
-    pub(crate) woken: Arc<Woken>,
+    pub(crate) woken: Arc<WakeQueue>,
 }
 
 impl Wake for TaskWaker {
@@ -121,10 +121,10 @@ impl Wake for TaskWaker {
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        let own = CURRENT.try_with(|node| {
+        let is_same_node = CURRENT.try_with(|node| {
             node.borrow().as_ref().is_some_and(|node| Arc::ptr_eq(&node.woken, &self.woken))
         });
-        if !own.unwrap_or(false) {
+        if !is_same_node.unwrap_or(false) {
             self.woken.from_outside.store(true, Ordering::Relaxed);
         }
         locked(&self.woken.tasks).push(self.task);

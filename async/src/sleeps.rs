@@ -11,8 +11,8 @@ use std::time::Duration;
 use splitbrain::Span;
 use splitbrain::settings::Delay;
 
-use crate::places::short;
-use crate::tasks::{Place, keep};
+use crate::locations::short_location;
+use crate::tasks::{SourceLocation, store_waker};
 
 /// The resolution of tokio's timer.
 pub(crate) const TICK: Duration = Duration::from_millis(1);
@@ -26,7 +26,7 @@ pub(crate) const RESUME: u16 = u16::MAX;
 
 /// A step of a node, with its time.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Moment {
+pub(crate) struct StepTime {
     pub(crate) step: u64,
     /// The node's clock: a lower bound of the time, which is exact once the step has read it.
     pub(crate) clock: Duration,
@@ -40,7 +40,7 @@ pub(crate) enum Deadline {
     /// This long after the current step.
     After(Duration),
     /// At this time of the node's clock, which was computed from a reading at that moment.
-    At(Duration, Moment),
+    At(Duration, StepTime),
     /// When a blocking function returns: at any time, and within this long in a simulation.
     Work(Duration),
 }
@@ -49,7 +49,7 @@ pub(crate) enum Deadline {
 #[derive(Default)]
 pub(crate) struct Sleeps {
     sleeps: Vec<Option<Sleep>>,
-    now: Moment,
+    now: StepTime,
     started: u64,
 }
 
@@ -58,55 +58,56 @@ enum State {
     Timed,
     Endless,
     Working,
-    Over,
+    Elapsed,
 }
 
 struct Sleep {
     state: State,
-    /// The deadline is `ends` on the node's clock, computed from the step `from`.
-    from: Moment,
-    ends: Duration,
+    /// The deadline is `expires_at` on the node's clock, computed from the step `from`.
+    from: StepTime,
+    expires_at: Duration,
     /// The step that started it, and the time that was left then.
-    set: u64,
+    start_step: u64,
     length: Duration,
     /// Later steps, each with the most time that can be left from then on.
-    left: Vec<(u64, Duration)>,
+    remaining: Vec<(u64, Duration)>,
     /// When it fires, in the time of a simulation.
     fires_at: Option<Duration>,
-    number: u64,
+    sequence: u64,
     waker: Option<Waker>,
-    of: (&'static str, Place),
+    origin: (&'static str, SourceLocation),
 }
 
 impl Sleep {
     /// Returns the time from the step `from` to the deadline.
     fn offset(&self) -> Duration {
-        self.ends.saturating_sub(self.from.clock)
+        self.expires_at.saturating_sub(self.from.clock)
     }
 
-    /// Returns the most time that can be left at `moment`, if anything is known.
-    fn left_at(&self, moment: Moment) -> Option<Duration> {
-        if moment.step <= self.from.step {
-            return (moment.step == self.from.step).then(|| self.offset());
+    /// Returns the most time that can be left at `time`, if anything is known.
+    fn remaining_at(&self, time: StepTime) -> Option<Duration> {
+        if time.step <= self.from.step {
+            return (time.step == self.from.step).then(|| self.offset());
         }
-        if moment.step < self.set {
-            return Some(self.offset().min(self.ends.saturating_sub(moment.clock)));
+        if time.step < self.start_step {
+            return Some(self.offset().min(self.expires_at.saturating_sub(time.clock)));
         }
-        let known = self.left.partition_point(|(step, _)| *step <= moment.step);
-        Some(self.left[..known].last().map_or(self.length, |(_, left)| *left))
+        let known = self.remaining.partition_point(|(step, _)| *step <= time.step);
+        Some(self.remaining[..known].last().map_or(self.length, |(_, remaining)| *remaining))
     }
 
     /// Returns whether this sleep is sure to end first. Of equal deadlines the older one does.
     fn precedes(&self, other: &Sleep) -> bool {
-        let is_first = |left| {
-            (left, self.from.step, self.number) < (other.offset(), other.from.step, other.number)
+        let is_first = |remaining| {
+            (remaining, self.from.step, self.sequence)
+                < (other.offset(), other.from.step, other.sequence)
         };
-        self.state == State::Timed && self.left_at(other.from).is_some_and(is_first)
+        self.state == State::Timed && self.remaining_at(other.from).is_some_and(is_first)
     }
 
     fn name(&self) -> String {
-        let (what, at) = self.of;
-        format!("the {what} at {}", short(at.file(), at.line()))
+        let (kind, at) = self.origin;
+        format!("the {kind} at {}", short_location(at.file(), at.line()))
     }
 }
 
@@ -114,7 +115,7 @@ impl Sleep {
 pub(crate) struct Timer {
     pub(crate) id: u16,
     /// Distinguishes it from earlier timers with the same id.
-    pub(crate) number: u64,
+    pub(crate) sequence: u64,
     /// Its length when it was started.
     pub(crate) length: Duration,
     /// The time that a simulation waits for it from now.
@@ -125,9 +126,9 @@ pub(crate) fn span(duration: Duration) -> Span {
     Span::micros(duration.as_micros() as u64)
 }
 
-/// Returns a delay of any positive length up to `most`.
-pub(crate) fn up_to(most: Duration) -> Delay {
-    Delay { least: Span::micros(1).min(span(most)), most: span(most) }
+/// Returns a delay of any positive length up to `max`.
+pub(crate) fn up_to(max: Duration) -> Delay {
+    Delay { least: Span::micros(1).min(span(max)), most: span(max) }
 }
 
 impl Sleeps {
@@ -139,83 +140,86 @@ impl Sleeps {
         }
     }
 
-    pub(crate) fn now(&self) -> Moment {
+    pub(crate) fn now(&self) -> StepTime {
         self.now
     }
 
-    /// Corrects the time of the current step, which is later by `by`.
-    pub(crate) fn advance(&mut self, by: Duration) {
-        self.now.clock += by;
+    /// Corrects the time of the current step, which is later by `elapsed`.
+    pub(crate) fn advance(&mut self, elapsed: Duration) {
+        self.now.clock += elapsed;
     }
 
     /// Does the same for the sleeps that this step has started so far.
-    pub(crate) fn advance_started(&mut self, by: Duration) {
-        for sleep in self.sleeps.iter_mut().flatten().filter(|sleep| sleep.set == self.now.step) {
-            sleep.from.clock += by;
-            sleep.ends += by;
+    pub(crate) fn advance_started(&mut self, elapsed: Duration) {
+        for sleep in
+            self.sleeps.iter_mut().flatten().filter(|sleep| sleep.start_step == self.now.step)
+        {
+            sleep.from.clock += elapsed;
+            sleep.expires_at += elapsed;
         }
     }
 
-    /// Starts a sleep, or restarts the one at `place`, and returns its place. `moment` is the time
+    /// Starts a sleep, or restarts the one at `slot`, and returns its place. `sim_time` is the time
     /// of a simulation, plus the lateness of the node's timers.
     pub(crate) fn start(
         &mut self,
-        place: Option<usize>,
+        slot: Option<usize>,
         deadline: Deadline,
-        moment: Option<Duration>,
-        of: (&'static str, Place),
+        sim_time: Option<Duration>,
+        origin: (&'static str, SourceLocation),
     ) -> usize {
         let free = || self.sleeps.iter().position(Option::is_none);
-        let place = place.or_else(free).unwrap_or(self.sleeps.len());
-        assert!(place < usize::from(RESUME - WORK), "a node has at most 32,767 sleeps at a time");
-        if place == self.sleeps.len() {
+        let slot = slot.or_else(free).unwrap_or(self.sleeps.len());
+        assert!(slot < usize::from(RESUME - WORK), "a node has at most 32,767 sleeps at a time");
+        if slot == self.sleeps.len() {
             self.sleeps.push(None);
         }
         let now = self.now;
         let (length, from) = match deadline {
             Deadline::After(length) | Deadline::Work(length) => (length, now),
             // An instant from before a crash, or from another node, may name a later step.
-            Deadline::At(ends, from) => {
-                (ends.saturating_sub(now.clock), if from.step < now.step { from } else { now })
-            }
+            Deadline::At(expires_at, from) => (
+                expires_at.saturating_sub(now.clock),
+                if from.step < now.step { from } else { now },
+            ),
         };
         let length = length.min(FOREVER);
         self.started += 1;
-        self.sleeps[place] = Some(Sleep {
+        self.sleeps[slot] = Some(Sleep {
             state: match deadline {
                 Deadline::Work(_) => State::Working,
                 _ if length == FOREVER => State::Endless,
                 _ => State::Timed,
             },
             from,
-            ends: now.clock + length,
-            set: now.step,
+            expires_at: now.clock + length,
+            start_step: now.step,
             length,
-            left: Vec::new(),
-            fires_at: moment.map(|moment| moment + length),
-            number: self.started,
-            waker: self.sleeps[place].take().and_then(|earlier| earlier.waker),
-            of,
+            remaining: Vec::new(),
+            fires_at: sim_time.map(|sim_time| sim_time + length),
+            sequence: self.started,
+            waker: self.sleeps[slot].take().and_then(|earlier| earlier.waker),
+            origin,
         });
-        place
+        slot
     }
 
     /// Returns whether the sleep has ended. If not, `waker` is woken when it does.
-    pub(crate) fn poll(&mut self, place: usize, waker: &Waker) -> bool {
-        let sleep = self.sleeps[place].as_mut().expect("a sleep keeps its place until dropped");
-        if sleep.state != State::Over {
-            keep(&mut sleep.waker, waker);
+    pub(crate) fn poll(&mut self, slot: usize, waker: &Waker) -> bool {
+        let sleep = self.sleeps[slot].as_mut().expect("a sleep keeps its place until dropped");
+        if sleep.state != State::Elapsed {
+            store_waker(&mut sleep.waker, waker);
         }
-        sleep.state == State::Over
+        sleep.state == State::Elapsed
     }
 
-    pub(crate) fn has_ended(&self, place: usize) -> bool {
-        self.sleeps[place].as_ref().is_some_and(|sleep| sleep.state == State::Over)
+    pub(crate) fn has_ended(&self, slot: usize) -> bool {
+        self.sleeps[slot].as_ref().is_some_and(|sleep| sleep.state == State::Elapsed)
     }
 
     /// Removes a sleep. The caller drops its waker once nothing is locked.
-    pub(crate) fn remove(&mut self, place: usize) -> Option<Waker> {
-        self.sleeps[place].take().and_then(|sleep| sleep.waker)
+    pub(crate) fn remove(&mut self, slot: usize) -> Option<Waker> {
+        self.sleeps[slot].take().and_then(|sleep| sleep.waker)
     }
 
     /// Takes the wakers of all sleeps.
@@ -229,28 +233,33 @@ impl Sleeps {
         let sleep = self.sleeps.get_mut(usize::from(id & !WORK)).and_then(Option::as_mut);
         let sleep = sleep.expect("only a timer that is set fires");
         let waker = sleep.waker.take();
-        if std::mem::replace(&mut sleep.state, State::Over) == State::Working {
+        if std::mem::replace(&mut sleep.state, State::Elapsed) == State::Working {
             return (waker, false);
         }
-        let (from, ends, passed) = (sleep.from, sleep.ends, sleep.offset());
-        self.now = Moment { clock: self.now.clock.max(ends), epoch: from.epoch, ..self.now };
+        let (from, expires_at, elapsed) = (sleep.from, sleep.expires_at, sleep.offset());
+        self.now =
+            StepTime { clock: self.now.clock.max(expires_at), epoch: from.epoch, ..self.now };
         let mut is_tied = false;
         for other in self.sleeps.iter_mut().flatten().filter(|it| it.state == State::Timed) {
-            is_tied |= other.from.epoch == from.epoch && other.ends.abs_diff(ends) < TICK;
-            let left = other.left_at(from).map(|left| left.saturating_sub(passed));
-            if let Some(left) = left.filter(|left| Some(*left) < other.left_at(self.now)) {
-                other.left.push((self.now.step, left));
+            is_tied |=
+                other.from.epoch == from.epoch && other.expires_at.abs_diff(expires_at) < TICK;
+            let remaining =
+                other.remaining_at(from).map(|remaining| remaining.saturating_sub(elapsed));
+            if let Some(remaining) =
+                remaining.filter(|remaining| Some(*remaining) < other.remaining_at(self.now))
+            {
+                other.remaining.push((self.now.step, remaining));
             }
         }
         (waker, is_tied)
     }
 
     /// Returns whether any sleep is still going to end.
-    pub(crate) fn are_set(&self) -> bool {
+    pub(crate) fn any_pending(&self) -> bool {
         self.sleeps.iter().flatten().any(|it| matches!(it.state, State::Timed | State::Working))
     }
 
-    fn before(&self, sleep: &Sleep) -> Option<&Sleep> {
+    fn predecessor(&self, sleep: &Sleep) -> Option<&Sleep> {
         self.sleeps.iter().flatten().find(|other| other.precedes(sleep))
     }
 
@@ -261,7 +270,7 @@ impl Sleeps {
         match (sleep.state, id & WORK != 0) {
             (State::Working, true) => Some(format!("{name} returns")),
             (State::Endless, false) => Some(format!("on tokio, {name} never ends")),
-            (State::Timed, false) => Some(match self.before(sleep) {
+            (State::Timed, false) => Some(match self.predecessor(sleep) {
                 Some(other) => format!("on tokio, {name} cannot end before {}", other.name()),
                 None => format!("{name} ends"),
             }),
@@ -269,22 +278,22 @@ impl Sleeps {
         }
     }
 
-    /// Returns the timers that can fire next, by place. `moment` is the time of a simulation.
-    pub(crate) fn timers(&self, moment: Option<Duration>) -> impl Iterator<Item = Timer> {
-        (0..).zip(&self.sleeps).filter_map(move |(place, sleep)| {
+    /// Returns the timers that can fire next, by place. `sim_time` is the time of a simulation.
+    pub(crate) fn timers(&self, sim_time: Option<Duration>) -> impl Iterator<Item = Timer> {
+        (0..).zip(&self.sleeps).filter_map(move |(slot, sleep)| {
             let sleep = sleep.as_ref()?;
             let (id, delay) = match sleep.state {
-                State::Working => (place | WORK, up_to(sleep.length)),
-                State::Timed if self.before(sleep).is_none() => {
-                    let left = match sleep.fires_at.zip(moment) {
-                        Some((fires_at, moment)) => fires_at.saturating_sub(moment),
-                        None => sleep.ends.saturating_sub(self.now.clock),
+                State::Working => (slot | WORK, up_to(sleep.length)),
+                State::Timed if self.predecessor(sleep).is_none() => {
+                    let remaining = match sleep.fires_at.zip(sim_time) {
+                        Some((fires_at, sim_time)) => fires_at.saturating_sub(sim_time),
+                        None => sleep.expires_at.saturating_sub(self.now.clock),
                     };
-                    (place, span(left).into())
+                    (slot, span(remaining).into())
                 }
-                State::Timed | State::Endless | State::Over => return None,
+                State::Timed | State::Endless | State::Elapsed => return None,
             };
-            Some(Timer { id, number: sleep.number, length: sleep.length, delay })
+            Some(Timer { id, sequence: sleep.sequence, length: sleep.length, delay })
         })
     }
 }

@@ -12,47 +12,47 @@ use std::time::Duration;
 
 use tokio::task::coop::has_budget_remaining;
 
-use crate::departures::Departure;
+use crate::deviations::Deviation;
 use crate::isolate::panicked_at;
-use crate::places::{self, short};
-use crate::schedule::{Bounds, Repeat, Script};
+use crate::locations::{self, short_location};
+use crate::schedule::{Bounds, Retry, Script};
 use crate::shared::{NodeGuard, Shared, TaskWaker};
 use crate::sleeps::{RESUME, TICK, Timer, span, up_to};
-use crate::{budget, runtime, watch};
+use crate::{budget, runtime, watchdog};
 
 /// The future of a task.
-pub(crate) type Work = Pin<Box<dyn Future<Output = ()> + Send>>;
+pub(crate) type TaskFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
 /// A line of the source.
-pub(crate) type Place = &'static Location<'static>;
+pub(crate) type SourceLocation = &'static Location<'static>;
 
 /// Where a task was spawned, and the type of its future.
 #[derive(Clone, Copy)]
 pub(crate) struct Origin {
-    pub(crate) at: Place,
-    pub(crate) of: &'static str,
+    pub(crate) location: SourceLocation,
+    pub(crate) type_name: &'static str,
 }
 
 /// After this many polls in one step, a simulation lets time pass.
-const SLICE: u32 = 1_000;
+const POLLS_PER_SLICE: u32 = 1_000;
 /// After this many, a search continues the tasks only at the next event.
-pub(crate) const SPINS: u32 = 10_000;
+pub(crate) const MAX_SPIN_POLLS: u32 = 10_000;
 /// The longest pause of a node whose tasks spin.
-pub(crate) const LONGEST_PAUSE: Duration = Duration::from_millis(128);
+pub(crate) const MAX_PAUSE: Duration = Duration::from_millis(128);
 /// A poll that spends tokio's whole budget counts as this many for those two limits.
-const FULL_POLL: u32 = 64;
+const FULL_POLL_WEIGHT: u32 = 64;
 /// After this many polls in a node that no event can reach, the tasks are reported as endless.
-const ENDLESS: u32 = 100_000;
+const LIVELOCK_POLLS: u32 = 100_000;
 
 /// Locks a mutex even if it is poisoned. A panic ends the whole run anyway.
-pub(crate) fn locked<T>(it: &Mutex<T>) -> MutexGuard<'_, T> {
-    it.lock().unwrap_or_else(PoisonError::into_inner)
+pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Stores a waker, without cloning it if it is stored already.
-pub(crate) fn keep(kept: &mut Option<Waker>, waker: &Waker) {
-    match kept {
-        Some(kept) => kept.clone_from(waker),
-        None => *kept = Some(waker.clone()),
+pub(crate) fn store_waker(slot: &mut Option<Waker>, waker: &Waker) {
+    match slot {
+        Some(slot) => slot.clone_from(waker),
+        None => *slot = Some(waker.clone()),
     }
 }
 
@@ -79,29 +79,29 @@ enum Pause {
 
 /// A task that has not ended.
 struct Task {
-    work: Work,
+    future: TaskFuture,
     origin: Origin,
-    wakes: Arc<TaskWaker>,
+    task_waker: Arc<TaskWaker>,
     waker: Waker,
     is_queued: bool,
 }
 
 impl Task {
     /// Returns whether it waits for something that can wake it, unlike `std::future::pending`.
-    fn waits(&mut self, number: usize, shared: &Shared) -> bool {
+    fn is_waiting(&mut self, id: usize, shared: &Shared) -> bool {
         // The task and its waker hold one count each, and so does its abort handle, which `run`
         // lacks. Other counts belong to what it waits for.
-        let own = if number == 0 { 2 } else { 3 };
-        if Arc::strong_count(&self.wakes) <= own {
+        let own_refs = if id == 0 { 2 } else { 3 };
+        if Arc::strong_count(&self.task_waker) <= own_refs {
             return false;
         }
         // Or to what it no longer waits for, which will not ask for a new waker.
-        self.wakes = Arc::new(TaskWaker { task: number, woken: self.wakes.woken.clone() });
-        self.waker = Waker::from(self.wakes.clone());
-        let _ = self.work.as_mut().poll(&mut Context::from_waker(&self.waker));
+        self.task_waker = Arc::new(TaskWaker { task: id, woken: self.task_waker.woken.clone() });
+        self.waker = Waker::from(self.task_waker.clone());
+        let _ = self.future.as_mut().poll(&mut Context::from_waker(&self.waker));
         let endless_sleeps = shared.inner().sleeps.take_wakers();
         drop(endless_sleeps);
-        Arc::strong_count(&self.wakes) > own
+        Arc::strong_count(&self.task_waker) > own_refs
     }
 }
 
@@ -109,7 +109,7 @@ impl Task {
 ///
 /// Any runnable task may run next. By default they run as `round`, `next`, `deferred`, each in the
 /// order of their numbers, because some of tokio's channels wake tasks in a random order.
-pub(crate) struct Tasks {
+pub(crate) struct Executor {
     pub(crate) shared: Arc<Shared>,
     /// By number. The first is `run`, and a new task takes the lowest free number.
     tasks: Vec<Option<Task>>,
@@ -126,32 +126,42 @@ pub(crate) struct Tasks {
     pub(crate) enters_runtime: bool,
 }
 
-impl Tasks {
+impl Executor {
     /// Creates the tasks of a node that has not run yet.
-    pub(crate) fn new(bounds: Bounds, randoms: u64, run: Work) -> Tasks {
-        let shared = Arc::new(Shared::new(bounds, randoms));
-        shared.spawn(run, Origin { at: Location::caller(), of: "" });
+    pub(crate) fn new(bounds: Bounds, random_count: u64, run: TaskFuture) -> Executor {
+        let shared = Arc::new(Shared::new(bounds, random_count));
+        shared.spawn(run, Origin { location: Location::caller(), type_name: "" });
         let (tasks, round, next, deferred) = Default::default();
         let (pause, resumed, is_v1) = (None, 0, bounds.is_v1);
-        Tasks { shared, tasks, round, next, deferred, pause, resumed, is_v1, enters_runtime: true }
+        Executor {
+            shared,
+            tasks,
+            round,
+            next,
+            deferred,
+            pause,
+            resumed,
+            is_v1,
+            enters_runtime: true,
+        }
     }
 
     /// Takes a step whose first decisions are `script`, and returns all of its decisions.
-    pub(crate) fn step(&mut self, cause: Cause<'_>, script: Script) -> Result<Script, Repeat> {
+    pub(crate) fn step(&mut self, cause: Cause<'_>, script: Script) -> Result<Script, Retry> {
         let _node = NodeGuard::enter(&self.shared);
-        let _watched = watch::begin();
+        let _watchdog = watchdog::begin();
         let result = match self.enters_runtime {
-            true => runtime::entered(|| self.advance(cause, script)),
+            true => runtime::enter(|| self.advance(cause, script)),
             false => Ok(self.advance(cause, script)),
         };
         let script = self.shared.inner().schedule.end();
         match result {
             Ok(advanced) => advanced.map(|()| script),
-            Err(runtime::Used) => Err(Repeat::OutsideRuntime(script)),
+            Err(runtime::RuntimeUsed) => Err(Retry::OutsideRuntime(script)),
         }
     }
 
-    fn advance(&mut self, cause: Cause<'_>, script: Script) -> Result<(), Repeat> {
+    fn advance(&mut self, cause: Cause<'_>, script: Script) -> Result<(), Retry> {
         assert!(
             !self.shared.woken.from_outside.load(Ordering::Relaxed),
             "a task was woken from outside of its node: by a thread, a real clock, or something \
@@ -196,12 +206,12 @@ impl Tasks {
     }
 
     /// Polls tasks until all of them wait, or until the node pauses.
-    fn run(&mut self, is_event: bool) -> Result<Option<Pause>, Repeat> {
-        let (mut polls, mut load, mut slice, mut yielded) = (0, 0, SLICE, None);
+    fn run(&mut self, is_event: bool) -> Result<Option<Pause>, Retry> {
+        let (mut polls, mut load, mut slice, mut yielded) = (0, 0, POLLS_PER_SLICE, None);
         loop {
             self.shared.inner().parked.iter().for_each(|gate| gate.forward_wake_up());
-            self.adopt();
-            self.queue(|number| Some(number) == yielded);
+            self.register_spawned();
+            self.queue(|id| Some(id) == yielded);
             if self.round.is_empty() {
                 std::mem::swap(&mut self.round, &mut self.next);
             }
@@ -211,23 +221,23 @@ impl Tasks {
             }
             let pick = {
                 let inner = &mut *self.shared.inner();
-                let is_reachable = || inner.has_listened != [false; 2] || inner.sleeps.are_set();
+                let is_reachable = || inner.has_waited != [false; 2] || inner.sleeps.any_pending();
                 if load >= slice && !self.is_v1 && is_reachable() {
-                    if slice == SLICE && inner.schedule.is_simulated() {
-                        let length = LONGEST_PAUSE.min(TICK * (1 << self.resumed.min(16)));
+                    if slice == POLLS_PER_SLICE && inner.schedule.is_simulated() {
+                        let length = MAX_PAUSE.min(TICK * (1 << self.resumed.min(16)));
                         return Ok(Some(Pause::Spinning(length)));
                     }
-                    if load >= SPINS {
+                    if load >= MAX_SPIN_POLLS {
                         return Ok(Some(Pause::UntilEvent));
                     }
-                    slice = SPINS;
+                    slice = MAX_SPIN_POLLS;
                 }
                 if self.round.is_empty() && inner.schedule.delay(1) > 0 {
                     return Ok(Some(Pause::Brief));
                 }
                 // A node that resumes polls at least one task.
-                if (is_event || polls > 0) && inner.schedule.interrupts() {
-                    inner.schedule.note(Departure::Pause);
+                if (is_event || polls > 0) && inner.schedule.should_interrupt() {
+                    inner.schedule.record(Deviation::Pause);
                     return Ok(Some(Pause::Preempted));
                 }
                 let last_yielded = yielded.is_some() && self.deferred.last() == yielded.as_ref();
@@ -235,26 +245,26 @@ impl Tasks {
                     as usize
             };
             assert!(
-                polls < ENDLESS,
-                "its tasks were polled {ENDLESS} times in one step, and do not come to rest; there \
+                polls < LIVELOCK_POLLS,
+                "its tasks were polled {LIVELOCK_POLLS} times in one step, and do not come to rest; there \
                  are {}",
                 self.names().join(", ")
             );
-            let number = self.take(pick);
-            if let (1.., Some(Some(task))) = (pick, self.tasks.get(number)) {
-                self.shared.inner().schedule.note(Departure::Order(number, task.origin));
+            let id = self.take(pick);
+            if let (1.., Some(Some(task))) = (pick, self.tasks.get(id)) {
+                self.shared.inner().schedule.record(Deviation::Order(id, task.origin));
             }
-            let (has_yielded, weight) = self.poll(number)?;
-            (polls, load, yielded) = (polls + 1, load + weight, has_yielded.then_some(number));
-            if number == 0 && self.tasks[0].is_none() {
+            let (has_yielded, weight) = self.poll(id)?;
+            (polls, load, yielded) = (polls + 1, load + weight, has_yielded.then_some(id));
+            if id == 0 && self.tasks[0].is_none() {
                 self.end();
                 return Ok(None);
             }
         }
     }
 
-    /// Queues the tasks that were woken: in `deferred` if `defers` says so, or else in `next`.
-    fn queue(&mut self, defers: impl Fn(usize) -> bool) {
+    /// Queues the tasks that were woken: in `deferred` if `should_defer` says so, or else in `next`.
+    fn queue(&mut self, should_defer: impl Fn(usize) -> bool) {
         let woken = &mut *locked(&self.shared.woken.tasks);
         if self.is_v1 {
             // Its picks count the current round alone, including tasks that have ended.
@@ -265,13 +275,13 @@ impl Tasks {
             }
             return;
         }
-        for number in woken.drain(..) {
-            if let Some(Some(task)) = self.tasks.get_mut(number)
+        for id in woken.drain(..) {
+            if let Some(Some(task)) = self.tasks.get_mut(id)
                 && !std::mem::replace(&mut task.is_queued, true)
             {
-                match defers(number) {
-                    true => self.deferred.push(number),
-                    false => self.next.insert(self.next.partition_point(|it| *it < number), number),
+                match should_defer(id) {
+                    true => self.deferred.push(id),
+                    false => self.next.insert(self.next.partition_point(|it| *it < id), id),
                 }
             }
         }
@@ -297,42 +307,46 @@ impl Tasks {
     }
 
     /// Polls a task. Returns whether it yielded, and as how many polls that counts.
-    fn poll(&mut self, number: usize) -> Result<(bool, u32), Repeat> {
-        let Some(Some(task)) = self.tasks.get_mut(number) else { return Ok((false, 1)) };
+    fn poll(&mut self, id: usize) -> Result<(bool, u32), Retry> {
+        let Some(Some(task)) = self.tasks.get_mut(id) else { return Ok((false, 1)) };
         task.is_queued = false;
         let origin = task.origin;
-        watch::polls((number > 0).then_some(origin.at));
-        let turn = self.shared.inner().schedule.turn();
+        watchdog::polls((id > 0).then_some(origin.location));
+        let poll_budget = self.shared.inner().schedule.poll_budget();
         let mut context = Context::from_waker(&task.waker);
         let mut poll = || {
-            let is_ready = task.work.as_mut().poll(&mut context).is_ready();
+            let is_ready = task.future.as_mut().poll(&mut context).is_ready();
             let is_spent = !has_budget_remaining();
-            (is_ready, is_spent, turn.open.map(|index| (index, turn.budget - budget::drain())))
+            (
+                is_ready,
+                is_spent,
+                poll_budget.undecided.map(|index| (index, poll_budget.budget - budget::drain())),
+            )
         };
         let polled = catch_unwind(AssertUnwindSafe(|| match self.is_v1 {
             true => poll(),
-            false => budget::with(turn.budget, &task.waker, &mut poll),
+            false => budget::with(poll_budget.budget, &task.waker, &mut poll),
         }));
-        let (is_ready, is_spent, open) =
-            polled.unwrap_or_else(|panic| name_panic(panic, &name(number, origin)));
+        let (is_ready, is_spent, undecided) =
+            polled.unwrap_or_else(|panic| resume_with_context(panic, &name(id, origin)));
         if is_ready {
-            self.tasks[number] = None;
+            self.tasks[id] = None;
         }
         let inner = &mut *self.shared.inner();
-        if let Some((index, operations)) = open {
-            inner.schedule.review(index, operations)?;
+        if let Some((index, operations)) = undecided {
+            inner.schedule.choose_preemption(index, operations)?;
         }
-        if is_spent && turn.budget < budget::FULL {
-            inner.schedule.note(Departure::Preemption(number, origin));
+        if is_spent && poll_budget.budget < budget::FULL {
+            inner.schedule.record(Deviation::Preemption(id, origin));
         }
         let has_yielded = std::mem::take(&mut inner.has_yielded) || is_spent;
-        let is_full = is_spent && turn.budget == budget::FULL;
-        Ok((has_yielded && !is_ready, if is_full { FULL_POLL } else { 1 }))
+        let is_full = is_spent && poll_budget.budget == budget::FULL;
+        Ok((has_yielded && !is_ready, if is_full { FULL_POLL_WEIGHT } else { 1 }))
     }
 
     /// Drops all tasks, because `run` has returned.
     fn end(&mut self) {
-        self.adopt();
+        self.register_spawned();
         self.tasks.clear();
         for queue in [&mut self.round, &mut self.next, &mut self.deferred] {
             queue.clear();
@@ -343,96 +357,98 @@ impl Tasks {
     }
 
     /// Gives the newly spawned tasks their numbers, and wakes them.
-    fn adopt(&mut self) {
+    fn register_spawned(&mut self) {
         let spawned = std::mem::take(&mut self.shared.inner().spawned);
-        for (work, origin) in spawned {
-            let free = self.tasks.iter().skip(1).position(Option::is_none).map(|place| place + 1);
-            let number = free.unwrap_or(self.tasks.len());
-            if number == self.tasks.len() {
+        for (future, origin) in spawned {
+            let free = self.tasks.iter().skip(1).position(Option::is_none).map(|index| index + 1);
+            let id = free.unwrap_or(self.tasks.len());
+            if id == self.tasks.len() {
                 self.tasks.push(None);
             }
-            let wakes = Arc::new(TaskWaker { task: number, woken: self.shared.woken.clone() });
-            let waker = Waker::from(wakes.clone());
+            let task_waker = Arc::new(TaskWaker { task: id, woken: self.shared.woken.clone() });
+            let waker = Waker::from(task_waker.clone());
             waker.wake_by_ref();
-            self.tasks[number] = Some(Task { work, origin, wakes, waker, is_queued: false });
+            self.tasks[id] = Some(Task { future, origin, task_waker, waker, is_queued: false });
         }
     }
 
-    pub(crate) fn have_ended(&self) -> bool {
+    pub(crate) fn has_ended(&self) -> bool {
         self.tasks.iter().all(Option::is_none)
     }
 
-    pub(crate) fn are_paused(&self) -> bool {
+    pub(crate) fn is_paused(&self) -> bool {
         self.pause.is_some()
     }
 
-    /// Returns whether a search has cut its tasks off after [`SPINS`] polls.
-    pub(crate) fn are_cut_off(&self) -> bool {
+    /// Returns whether a search has cut its tasks off after [`MAX_SPIN_POLLS`] polls.
+    pub(crate) fn is_cut_off(&self) -> bool {
         matches!(self.pause, Some(Pause::UntilEvent))
     }
 
     /// Returns whether a message, and an input, can reach the node now.
-    pub(crate) fn listen(&self) -> [bool; 2] {
+    pub(crate) fn accepts(&self) -> [bool; 2] {
         let inner = self.shared.inner();
         // A task may find something in an inbox without having waited there: if it is about to run,
         // or if it only ever peeks.
         let [messages, inputs] = [0, 1].map(|kind| {
-            let peeks = inner.has_peeked[kind] && !self.is_v1 && !self.have_ended();
-            inner.listens[kind] > 0 || peeks || self.are_paused() && inner.has_listened[kind]
+            let peeks = inner.has_peeked[kind] && !self.is_v1 && !self.has_ended();
+            inner.waiters[kind] > 0 || peeks || self.is_paused() && inner.has_waited[kind]
         });
         [messages || matches!(self.pause, Some(Pause::Preempted)), inputs]
     }
 
-    /// Returns the timers that can fire next. `moment` is the time of a simulation.
-    pub(crate) fn timers(&self, moment: Option<Duration>) -> Vec<Timer> {
+    /// Returns the timers that can fire next. `sim_time` is the time of a simulation.
+    pub(crate) fn timers(&self, sim_time: Option<Duration>) -> Vec<Timer> {
         let inner = self.shared.inner();
         let resume = match self.pause {
             Some(Pause::Brief | Pause::Preempted) => Some((TICK, up_to(TICK))),
             Some(Pause::Spinning(length)) => Some((length, span(length).into())),
-            Some(Pause::UntilEvent) => Some((LONGEST_PAUSE, span(LONGEST_PAUSE).into())),
+            Some(Pause::UntilEvent) => Some((MAX_PAUSE, span(MAX_PAUSE).into())),
             None => None,
         };
-        let number = inner.sleeps.now().step;
-        let resume = resume.map(|(length, delay)| Timer { id: RESUME, number, length, delay });
-        inner.sleeps.timers(moment).chain(resume).collect()
+        let sequence = inner.sleeps.now().step;
+        let resume = resume.map(|(length, delay)| Timer { id: RESUME, sequence, length, delay });
+        inner.sleeps.timers(sim_time).chain(resume).collect()
     }
 
     /// Returns whether some task waits to be woken, and no event can wake any.
-    pub(crate) fn are_stuck(&mut self) -> bool {
+    pub(crate) fn is_stuck(&mut self) -> bool {
         let is_reachable = {
             let inner = self.shared.inner();
-            inner.listens != [0; 2] || inner.sleeps.are_set()
+            inner.waiters != [0; 2] || inner.sleeps.any_pending()
         };
-        if is_reachable || self.are_paused() {
+        if is_reachable || self.is_paused() {
             return false;
         }
         let _node = NodeGuard::enter(&self.shared);
         let mut tasks = self.tasks.iter_mut().enumerate();
-        tasks.any(|(number, task)| task.as_mut().is_some_and(|it| it.waits(number, &self.shared)))
+        tasks.any(|(id, task)| task.as_mut().is_some_and(|it| it.is_waiting(id, &self.shared)))
     }
 
     fn names(&self) -> Vec<String> {
         let tasks = self.tasks.iter().enumerate();
-        tasks.filter_map(|(number, task)| Some(name(number, task.as_ref()?.origin))).collect()
+        tasks.filter_map(|(id, task)| Some(name(id, task.as_ref()?.origin))).collect()
     }
 
     /// Returns the name of each task and where it waits. This polls the tasks, so it consumes them.
     pub(crate) fn waits(mut self) -> Vec<(String, String)> {
         let _node = NodeGuard::enter(&self.shared);
         let tasks = self.tasks.iter_mut().enumerate();
-        let tasks = tasks.filter_map(|(number, task)| {
-            let Task { work, origin, wakes, is_queued, .. } = task.as_mut()?;
+        let tasks = tasks.filter_map(|(id, task)| {
+            let Task { future, origin, task_waker, is_queued, .. } = task.as_mut()?;
             let waits = match is_queued {
                 true => "its turn".to_string(),
-                false => places::waits(wakes, |context| work.as_mut().poll(context)),
+                false => {
+                    locations::await_locations(task_waker, |context| future.as_mut().poll(context))
+                }
             };
-            Some((name(number, *origin), waits))
+            Some((name(id, *origin), waits))
         });
         tasks.collect()
     }
 }
 
-impl Drop for Tasks {
+impl Drop for Executor {
     /// A destructor may spawn or send. That belongs to this node, too, and has no effect.
     fn drop(&mut self) {
         let _node = NodeGuard::enter(&self.shared);
@@ -446,23 +462,26 @@ impl Drop for Tasks {
 }
 
 /// Names a task by the function of its future, even a wrapped one, or else by where it was spawned.
-pub(crate) fn name(number: usize, origin: Origin) -> String {
-    let future = origin.of.trim_end_matches('>');
+pub(crate) fn name(id: usize, origin: Origin) -> String {
+    let future = origin.type_name.trim_end_matches('>');
     let function = future.strip_suffix("::{{closure}}").and_then(|path| path.rsplit("::").next());
     let is_name = |name: &&str| name.chars().all(|c| c.is_alphanumeric() || c == '_');
-    match (number, function.filter(is_name)) {
+    match (id, function.filter(is_name)) {
         (0, _) => "run".to_string(),
-        (_, Some(function)) => format!("{function} task {number}"),
-        (_, None) => format!("task {number} of {}", short(origin.at.file(), origin.at.line())),
+        (_, Some(function)) => format!("{function} task {id}"),
+        (_, None) => format!(
+            "task {id} of {}",
+            short_location(origin.location.file(), origin.location.line())
+        ),
     }
 }
 
 /// Resumes a panic, with the name of its task and its line in the message.
-fn name_panic(panic: Box<dyn Any + Send>, task: &str) -> ! {
+fn resume_with_context(panic: Box<dyn Any + Send>, task: &str) -> ! {
     let message = panic.downcast_ref::<&str>().copied();
     let message = message.or_else(|| panic.downcast_ref::<String>().map(String::as_str));
-    let at =
-        panicked_at().map_or(String::new(), |(file, line)| format!(" at {}", short(&file, line)));
+    let at = panicked_at()
+        .map_or(String::new(), |(file, line)| format!(" at {}", short_location(&file, line)));
     match message {
         Some(message) => resume_unwind(Box::new(format!("{task}{at}: {message}"))),
         None => resume_unwind(panic),

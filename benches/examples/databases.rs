@@ -10,7 +10,7 @@ const TESTS: &str = "cargo test --features databases --test databases`";
 fn main() -> Result<(), Box<dyn Error>> {
     env::set_current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))?;
     let catalog = splitbrain_databases::catalog();
-    for (page, command, more) in [
+    for (page, command, extra_flag) in [
         (
             "docs/databases/bugs.md",
             "splitbrain bugs --markdown docs/databases/bugs.md --save counterexamples/databases",
@@ -22,9 +22,9 @@ fn main() -> Result<(), Box<dyn Error>> {
             Some("--deep"),
         ),
     ] {
-        let (words, version) = (command.split(' ').chain(more), env!("CARGO_PKG_VERSION"));
+        let (args, version) = (command.split(' ').chain(extra_flag), env!("CARGO_PKG_VERSION"));
         let (out, err) = (&mut io::stdout(), &mut io::stderr());
-        if splitbrain_cli::answer("splitbrain", version, &catalog, words, out, err) != 0 {
+        if splitbrain_cli::run_with_args("splitbrain", version, &catalog, args, out, err) != 0 {
             return Err(format!("`{command}` failed").into());
         }
         // The page names the commands that generate and test it, which differ for these models.

@@ -1,94 +1,95 @@
 //! The `bench` command, which compares engines.
 
 use serde_json::{Value, json};
-use splitbrain_cli::inside::{Bench, Page, Problem, Session, exit};
+use splitbrain_cli::inside::{Bench, CliError, Page, Session, exit};
 
 use crate::engines::Engine;
 use crate::measure::Outcome;
 use crate::print;
 use crate::rows::{self, Row};
-use crate::works::{self, WORKS, Work};
+use crate::works::{self, WORKLOADS, Workload};
 
 /// Measures every engine on each selected workload.
-pub(crate) fn bench(session: &mut Session<'_>, options: &Bench) -> Result<u8, Problem> {
-    if let Some([work, engine]) = options.row.as_deref() {
-        let row = rows::here(works::work(work).map_err(Problem)?, engine).map_err(Problem)?;
-        session.say(&format!("{}\n", serde_json::to_string(&row)?))?;
+pub(crate) fn bench(session: &mut Session<'_>, options: &Bench) -> Result<u8, CliError> {
+    if let Some([workload, engine]) = options.row.as_deref() {
+        let row = rows::measure_in_process(works::work(workload).map_err(CliError)?, engine)
+            .map_err(CliError)?;
+        session.print(&format!("{}\n", serde_json::to_string(&row)?))?;
         return Ok(exit::HOLDS);
     }
-    let chosen = works::chosen(&options.works, options.short, options.long).map_err(Problem)?;
+    let selected = works::select(&options.works, options.short, options.long).map_err(CliError)?;
     if options.list {
         return list(
             session,
-            if options.works.is_empty() { WORKS.iter().collect() } else { chosen },
+            if options.works.is_empty() { WORKLOADS.iter().collect() } else { selected },
         );
     }
-    if chosen.is_empty() {
+    if selected.is_empty() {
         let message =
             "no size of this workload is selected; pass --long, or name a size from --list";
-        return Err(Problem(message.to_string()));
+        return Err(CliError(message.to_string()));
     }
-    table(session, options, &chosen, rows::apart)
+    table(session, options, &selected, rows::measure_in_subprocess)
 }
 
 /// Measures every row and prints the table. The exit code reports whether the counts agree.
 fn table(
     session: &mut Session<'_>,
     options: &Bench,
-    chosen: &[&Work],
-    measure: impl Fn(&Work, Engine) -> Row,
-) -> Result<u8, Problem> {
-    let mut done = Vec::new();
-    for work in chosen {
-        let rows = rows_of(session, options, work, &measure);
-        let differences = rows::differences(work, &rows);
+    selected: &[&Workload],
+    measure: impl Fn(&Workload, Engine) -> Row,
+) -> Result<u8, CliError> {
+    let mut results = Vec::new();
+    for workload in selected {
+        let rows = measure_rows(session, options, workload, &measure);
+        let differences = rows::differences(workload, &rows);
         if !session.json {
             let mut page = Page::new(session.colour);
-            print::work(&mut page, work, &rows, &differences);
-            session.say(&page.done())?;
+            print::workload(&mut page, workload, &rows, &differences);
+            session.print(&page.finish())?;
         }
-        done.push((work, rows, differences));
+        results.push((workload, rows, differences));
     }
     if !session.json {
         let mut page = Page::new(session.colour);
         print::legend(&mut page);
-        session.say(&page.done())?;
+        session.print(&page.finish())?;
     }
-    let code = done.iter().map(|(_, rows, differences)| code_of(rows, differences));
-    let code = code.fold(exit::HOLDS, exit::graver);
+    let code = results.iter().map(|(_, rows, differences)| exit_code(rows, differences));
+    let code = code.fold(exit::HOLDS, exit::most_severe);
     if session.json {
-        let works: Vec<Value> = done
+        let workloads: Vec<Value> = results
             .iter()
-            .map(|(work, rows, differences)| in_json(work, rows, differences))
+            .map(|(workload, rows, differences)| to_json(workload, rows, differences))
             .collect::<Result<_, _>>()?;
-        session.say_json(&json!({ "works": works, "exit_code": code }))?;
+        session.print_json(&json!({ "works": workloads, "exit_code": code }))?;
     }
     Ok(code)
 }
 
 /// Measures the rows of one workload, and reports progress as each starts.
-fn rows_of(
+fn measure_rows(
     session: &mut Session<'_>,
     options: &Bench,
-    work: &Work,
-    measure: impl Fn(&Work, Engine) -> Row,
+    workload: &Workload,
+    measure: impl Fn(&Workload, Engine) -> Row,
 ) -> Vec<Row> {
-    let engines = work.engines(options.long, options.only_ours);
+    let engines = workload.engines(options.long, options.only_ours);
     let mut runs = vec![Vec::new(); engines.len()];
     // The engines take turns, so that a change in the machine's load affects all of them.
     for _ in 0..options.repeat {
         for (&engine, runs) in engines.iter().zip(&mut runs) {
             if session.progress {
-                session.remark(&format!("{}: running {}", work.name, engine.name()));
+                session.eprintln(&format!("{}: running {}", workload.name, engine.name()));
             }
-            runs.push(measure(work, engine));
+            runs.push(measure(workload, engine));
         }
     }
     runs.into_iter().map(rows::median).collect()
 }
 
 /// Returns the exit code: violated if counts differ, inconclusive if a row failed.
-fn code_of(rows: &[Row], differences: &[String]) -> u8 {
+fn exit_code(rows: &[Row], differences: &[String]) -> u8 {
     let failed = rows.iter().any(|row| matches!(row.outcome, Outcome::Failed { .. }));
     match (differences.is_empty(), failed) {
         (false, _) => exit::VIOLATED,
@@ -97,28 +98,28 @@ fn code_of(rows: &[Row], differences: &[String]) -> u8 {
     }
 }
 
-fn in_json(work: &Work, rows: &[Row], differences: &[String]) -> Result<Value, Problem> {
+fn to_json(workload: &Workload, rows: &[Row], differences: &[String]) -> Result<Value, CliError> {
     let rows = rows.iter().map(|row| {
         let mut value = serde_json::to_value(row)?;
-        value["slower"] = json!(rows::slower(row, rows));
+        value["slower"] = json!(rows::relative_time(row, rows));
         value["scaling"] = json!(rows::scaling(row, rows));
         Ok(value)
     });
     Ok(json!({
-        "work": work.name, "kind": work.kind, "about": work.about, "published": work.counts,
-        "rows": rows.collect::<Result<Vec<Value>, Problem>>()?, "differences": differences,
+        "work": workload.name, "kind": workload.kind, "about": workload.about, "published": workload.counts,
+        "rows": rows.collect::<Result<Vec<Value>, CliError>>()?, "differences": differences,
     }))
 }
 
-fn list(session: &mut Session<'_>, chosen: Vec<&Work>) -> Result<u8, Problem> {
+fn list(session: &mut Session<'_>, selected: Vec<&Workload>) -> Result<u8, CliError> {
     if session.json {
-        let works: Result<Vec<Value>, Problem> =
-            chosen.into_iter().map(|work| in_json(work, &[], &[])).collect();
-        session.say_json(&json!({ "works": works? }))?;
+        let workloads: Result<Vec<Value>, CliError> =
+            selected.into_iter().map(|workload| to_json(workload, &[], &[])).collect();
+        session.print_json(&json!({ "works": workloads? }))?;
     } else {
         let mut page = Page::new(session.colour);
-        print::list(&mut page, &chosen);
-        session.say(&page.done())?;
+        print::list(&mut page, &selected);
+        session.print(&page.finish())?;
     }
     Ok(exit::HOLDS)
 }
@@ -137,13 +138,13 @@ mod tests {
         let row = |outcome| Row::new(Engine::Spin, outcome);
         let unavailable = [row(Outcome::Unavailable { why: why() })];
         let failed = [row(Outcome::Failed { why: why() })];
-        assert_eq!(code_of(&unavailable, &[]), exit::HOLDS);
-        assert_eq!(code_of(&failed, &[]), exit::INCONCLUSIVE);
-        assert_eq!(code_of(&failed, &[why()]), exit::VIOLATED);
+        assert_eq!(exit_code(&unavailable, &[]), exit::HOLDS);
+        assert_eq!(exit_code(&failed, &[]), exit::INCONCLUSIVE);
+        assert_eq!(exit_code(&failed, &[why()]), exit::VIOLATED);
     }
 
     /// Runs the command on a workload in this process, and returns its output and exit code.
-    fn run_bench(work: &Work, json: bool) -> (String, u8) {
+    fn run_bench(workload: &Workload, json: bool) -> (String, u8) {
         let options = Bench {
             works: Vec::new(),
             short: true,
@@ -157,16 +158,17 @@ mod tests {
         let catalog = splitbrain_models::catalog();
         let (mut out, mut err) = (Vec::new(), Vec::new());
         let mut session = Session::new("splitbrain", "0", &catalog, &common, &mut out, &mut err);
-        let measure = |work: &Work, engine| Row::new(engine, search(work.subject, engine));
-        let code = table(&mut session, &options, &[work], measure).expect("a table");
+        let measure =
+            |workload: &Workload, engine| Row::new(engine, search(workload.subject, engine));
+        let code = table(&mut session, &options, &[workload], measure).expect("a table");
         (String::from_utf8(out).expect("text"), code)
     }
 
     #[test]
     fn counts_that_differ_from_the_published_ones_fail_the_command() {
-        let right = works::work("register-whole-2x2").expect("a work").clone();
-        let counts = right.counts.expect("they are known");
-        let (text, code) = run_bench(&right, false);
+        let correct = works::work("register-whole-2x2").expect("a work").clone();
+        let counts = correct.counts.expect("they are known");
+        let (text, code) = run_bench(&correct, false);
         assert_eq!(code, exit::HOLDS, "{text}");
         assert!(!text.contains("state spaces differ"), "{text}");
         for wrong in [
@@ -174,11 +176,11 @@ mod tests {
             Counts { transitions: counts.transitions - 1, ..counts },
             Counts { depth: Some(3), ..counts },
         ] {
-            let work = Work { counts: Some(wrong), ..right.clone() };
-            let (text, code) = run_bench(&work, false);
+            let workload = Workload { counts: Some(wrong), ..correct.clone() };
+            let (text, code) = run_bench(&workload, false);
             assert_eq!(code, exit::VIOLATED, "{text}");
             assert!(text.contains("splitbrain counts 544 states, 874 transitions"), "{text}");
-            let (json, code) = run_bench(&work, true);
+            let (json, code) = run_bench(&workload, true);
             assert_eq!(code, exit::VIOLATED, "{json}");
             assert!(json.contains("\"exit_code\": 1"), "{json}");
         }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use splitbrain::InvariantKind;
 use splitbrain::catalog::{Model, Request, build};
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::oracle::Oracle;
 use splitbrain::explore::{Exploration, Limits};
 use splitbrain::report::ExploreReport;
@@ -11,7 +11,7 @@ use splitbrain::{Protocol, Scenario};
 use splitbrain_models::lock::LockModel;
 use splitbrain_models::raft::RaftModel;
 
-use super::measure::{Counts, Outcome, measured};
+use super::measure::{Counts, Outcome, measure};
 use super::rivals::{self, Order};
 use super::work::{paxos, register, two_phase};
 use super::works::Subject;
@@ -116,102 +116,105 @@ impl Engine {
 
     /// Returns whether the engine is part of splitbrain.
     pub fn is_ours(self) -> bool {
-        matches!(self.alone(), Engine::Splitbrain | Engine::Symmetry | Engine::Plain)
+        matches!(self.sequential(), Engine::Splitbrain | Engine::Symmetry | Engine::Plain)
     }
 
     /// Returns the same engine with one thread and one process.
-    pub fn alone(self) -> Engine {
+    pub fn sequential(self) -> Engine {
         match self {
             Engine::TwoThreads | Engine::TwoProcesses => Engine::Splitbrain,
             Engine::SymmetryTwoThreads => Engine::Symmetry,
             Engine::StaterightBfsTwoThreads => Engine::StaterightBfs,
             Engine::StaterightDfsTwoThreads => Engine::StaterightDfs,
-            alone => alone,
+            sequential => sequential,
         }
     }
 
     /// Returns the number of threads that one search of the engine uses.
     pub fn threads(self) -> usize {
-        if self.alone() == self || self == Engine::TwoProcesses { 1 } else { 2 }
+        if self.sequential() == self || self == Engine::TwoProcesses { 1 } else { 2 }
     }
 }
 
 /// Runs an engine on a workload in this process.
 pub fn search(subject: Subject, engine: Engine) -> Outcome {
-    let is_stateright = matches!(engine.alone(), Engine::StaterightBfs | Engine::StaterightDfs);
+    let is_stateright =
+        matches!(engine.sequential(), Engine::StaterightBfs | Engine::StaterightDfs);
     match subject {
         Subject::TwoPhase { resources } if engine == Engine::Spin => {
             rivals::spin::search(resources)
         }
         Subject::TwoPhase { resources } if is_stateright => {
-            rival(engine, rivals::two_phase::model(resources))
+            search_stateright(engine, rivals::two_phase::model(resources))
         }
-        Subject::TwoPhase { resources } => ours(engine, two_phase::scenario(resources)),
+        Subject::TwoPhase { resources } => search_scenario(engine, two_phase::scenario(resources)),
         Subject::Paxos { clients, .. } if is_stateright => {
-            rival(engine, rivals::paxos::model(clients))
+            search_stateright(engine, rivals::paxos::model(clients))
         }
         Subject::Paxos { clients, .. } if engine == Engine::StaterightStyle => {
-            rival(engine, rivals::paxos::in_its_own_style(clients))
+            search_stateright(engine, rivals::paxos::idiomatic_model(clients))
         }
-        Subject::Paxos { clients, history } => ours(engine, paxos::scenario(clients, history)),
+        Subject::Paxos { clients, history } => {
+            search_scenario(engine, paxos::scenario(clients, history))
+        }
         Subject::Register { clients, servers, .. } if is_stateright => {
-            rival(engine, rivals::register::model(clients, servers))
+            search_stateright(engine, rivals::register::model(clients, servers))
         }
         Subject::Register { clients, servers, history } => {
-            ours(engine, register::scenario(clients, servers, history))
+            search_scenario(engine, register::scenario(clients, servers, history))
         }
-        Subject::Gallery(model) => measured(|| of_gallery(engine, model)),
-        Subject::Raft(scenario) => of_catalog(engine, &RaftModel, scenario, &[]),
+        Subject::Gallery(model) => measure(|| search_gallery(engine, model)),
+        Subject::Raft(scenario) => search_catalog(engine, &RaftModel, scenario, &[]),
         Subject::RaftWith { scenario, settings } => {
-            of_catalog(engine, &RaftModel, scenario, settings)
+            search_catalog(engine, &RaftModel, scenario, settings)
         }
-        Subject::Lock(scenario) => of_catalog(engine, &LockModel, scenario, &[]),
+        Subject::Lock(scenario) => search_catalog(engine, &LockModel, scenario, &[]),
     }
 }
 
-fn of_catalog<M: Model>(
+fn search_catalog<M: Model>(
     engine: Engine,
     model: &M,
     scenario: &str,
     settings: &[(&str, u64)],
 ) -> Outcome {
-    let given = settings.iter().map(|(name, value)| (name.to_string(), *value)).collect();
-    match build(model, scenario, None, &given) {
+    let parameters = settings.iter().map(|(name, value)| (name.to_string(), *value)).collect();
+    match build(model, scenario, None, &parameters) {
         Ok(mut scenario) => {
             // Measure only the search, without the liveness checks that follow it.
             scenario.invariants.retain(|invariant| {
                 !matches!(invariant.kind(), InvariantKind::Converges | InvariantKind::Recovers)
             });
-            ours(engine, scenario)
+            search_scenario(engine, scenario)
         }
         Err(error) => Outcome::Failed { why: error.to_string() },
     }
 }
 
 /// Measures a search of a splitbrain scenario.
-fn ours<P: Protocol>(engine: Engine, scenario: Scenario<P>) -> Outcome {
-    measured(|| match engine.alone() {
+fn search_scenario<P: Protocol>(engine: Engine, scenario: Scenario<P>) -> Outcome {
+    measure(|| match engine.sequential() {
         Engine::Splitbrain | Engine::Symmetry => counts_of(&explore(&scenario, engine)?),
         Engine::Plain => counts_of(&explore_reference(&scenario)?),
         Engine::AdapterBfs => rivals::count(Oracle::new(scenario)?, Order::BreadthFirst),
         Engine::AdapterDfs => rivals::count(Oracle::new(scenario)?, Order::DepthFirst),
-        _ => Err(has_no_model(engine)),
+        _ => Err(no_model_error(engine)),
     })
 }
 
-fn has_no_model(engine: Engine) -> String {
+fn no_model_error(engine: Engine) -> String {
     format!("this workload has no model for {}", engine.name())
 }
 
 /// Explores the scenario `large` of a transition system in the gallery.
-fn of_gallery(engine: Engine, model: &str) -> Result<Counts, String> {
-    if engine.alone() != Engine::Splitbrain {
-        return Err(has_no_model(engine));
+fn search_gallery(engine: Engine, model: &str) -> Result<Counts, String> {
+    if engine.sequential() != Engine::Splitbrain {
+        return Err(no_model_error(engine));
     }
     let request = Request { scenario: "large".to_string(), ..Request::default() };
     let catalog = splitbrain_gallery::catalog();
     let model = catalog.model(model).map_err(|error| error.to_string())?;
-    let report = model.explore(&request, &limits(engine), &mut Undisturbed);
+    let report = model.explore(&request, &limits(engine), &mut NoObserver);
     let ExploreReport { verdict, states, transitions, depth, .. } =
         report.map_err(|error| error.to_string())?;
     if !verdict.holds() {
@@ -221,34 +224,34 @@ fn of_gallery(engine: Engine, model: &str) -> Result<Counts, String> {
 }
 
 /// Measures a search of a native Stateright model.
-fn rival<M: rivals::Searched>(engine: Engine, model: M) -> Outcome {
-    let depth_first = engine.alone() == Engine::StaterightDfs;
+fn search_stateright<M: rivals::Checkable>(engine: Engine, model: M) -> Outcome {
+    let depth_first = engine.sequential() == Engine::StaterightDfs;
     let order = if depth_first { Order::DepthFirst } else { Order::BreadthFirst };
-    measured(|| rivals::count_on_threads(model, order, engine.threads()))
+    measure(|| rivals::count_on_threads(model, order, engine.threads()))
 }
 
 /// Returns the limits that give the same state space as the other checkers. Obsolete messages are
 /// kept, and only [`Engine::Symmetry`] uses symmetry reduction.
 fn limits(engine: Engine) -> Limits {
-    let by_name = (engine.alone() != Engine::Symmetry).then_some(usize::MAX);
+    let by_name = (engine.sequential() != Engine::Symmetry).then_some(usize::MAX);
     Limits { full: true, threads: engine.threads(), by_name, ..Limits::default() }
 }
 
 fn explore<P: Protocol>(scenario: &Scenario<P>, engine: Engine) -> Result<Exploration<P>, String> {
-    splitbrain::explore::explore(scenario, &limits(engine), &mut Undisturbed)
+    splitbrain::explore::explore(scenario, &limits(engine), &mut NoObserver)
 }
 
 fn explore_reference<P: Protocol>(scenario: &Scenario<P>) -> Result<Exploration<P>, String> {
-    splitbrain::explore::reference::explore(scenario, &Limits::default(), &mut Undisturbed)
+    splitbrain::explore::reference::explore(scenario, &Limits::default(), &mut NoObserver)
 }
 
-fn counts_of<P: Protocol>(explored: &Exploration<P>) -> Result<Counts, String> {
-    if explored.verdict.exit_code() != 0 {
-        return Err(format!("the exploration's verdict is {:?}", explored.verdict));
+fn counts_of<P: Protocol>(exploration: &Exploration<P>) -> Result<Counts, String> {
+    if exploration.verdict.exit_code() != 0 {
+        return Err(format!("the exploration's verdict is {:?}", exploration.verdict));
     }
     Ok(Counts {
-        states: explored.states as u64,
-        transitions: explored.transitions,
-        depth: Some(explored.depth()),
+        states: exploration.states as u64,
+        transitions: exploration.transitions,
+        depth: Some(exploration.depth()),
     })
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use clap::builder::PossibleValuesParser;
-use splitbrain_cli::inside::{Problem, Session, exit};
+use splitbrain_cli::inside::{CliError, Session, exit};
 
 /// A group of files that are generated together.
 struct Golden {
@@ -91,44 +91,47 @@ pub(crate) fn names() -> PossibleValuesParser {
 }
 
 /// Regenerates the named groups, or all of them. Stops at the first failure.
-pub(crate) fn write(session: &mut Session<'_>, names: &[String]) -> Result<u8, Problem> {
+pub(crate) fn write(session: &mut Session<'_>, names: &[String]) -> Result<u8, CliError> {
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     std::env::set_current_dir(&repository)
-        .map_err(|error| Problem(format!("cannot enter {}: {error}", repository.display())))?;
-    let named = |golden: &&Golden| names.is_empty() || names.iter().any(|name| name == golden.name);
-    for golden in GOLDENS.iter().filter(named) {
+        .map_err(|error| CliError(format!("cannot enter {}: {error}", repository.display())))?;
+    let is_selected =
+        |golden: &&Golden| names.is_empty() || names.iter().any(|name| name == golden.name);
+    for golden in GOLDENS.iter().filter(is_selected) {
         for command in golden.commands {
-            session.remark(command);
-            perform(session, command)
-                .map_err(|why| Problem(format!("`{command}` failed: {why}")))?;
+            session.eprintln(command);
+            run_command(session, command)
+                .map_err(|why| CliError(format!("`{command}` failed: {why}")))?;
         }
-        session.say(&format!("{}: wrote {}\n", golden.name, golden.files))?;
+        session.print(&format!("{}: wrote {}\n", golden.name, golden.files))?;
     }
     Ok(exit::HOLDS)
 }
 
-fn perform(session: &Session<'_>, command: &str) -> Result<(), String> {
-    let words = command.split(' ');
+fn run_command(session: &Session<'_>, command: &str) -> Result<(), String> {
+    let args = command.split(' ');
     if command.starts_with("splitbrain ") {
         let (mut out, mut err) = (Vec::new(), Vec::new());
         let (version, catalog) = (session.version, session.catalog);
         let code =
-            splitbrain_cli::answer("splitbrain", version, catalog, words, &mut out, &mut err);
+            splitbrain_cli::run_with_args("splitbrain", version, catalog, args, &mut out, &mut err);
         return match code {
             exit::HOLDS => Ok(()),
             _ => Err(String::from_utf8_lossy(&[out, err].concat()).into_owned()),
         };
     }
-    let ran = Command::new(splitbrain_cli::benchmarks::cargo())
-        .args(words.skip(1))
+    let output = Command::new(splitbrain_cli::benchmarks::cargo())
+        .args(args.skip(1))
         .env("GOLDENS", "write")
         // Some of the tests that write files are compiled only in thorough mode.
         .env("THOROUGH", "1")
         .stdin(Stdio::null())
         .output()
         .map_err(|error| format!("cannot start cargo: {error}"))?;
-    match ran.status.success() {
+    match output.status.success() {
         true => Ok(()),
-        false => Err(String::from_utf8_lossy(&[ran.stderr, ran.stdout].concat()).into_owned()),
+        false => {
+            Err(String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned())
+        }
     }
 }

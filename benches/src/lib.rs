@@ -67,18 +67,18 @@ enum Command {
 
 /// Runs the command line of this process.
 pub fn run() -> ExitCode {
-    ExitCode::from(answer(&CommandLine::parse(), &mut io::stdout(), &mut io::stderr()))
+    ExitCode::from(execute(&CommandLine::parse(), &mut io::stdout(), &mut io::stderr()))
 }
 
 /// Runs a command line and returns its exit code, which has the same meaning as for `splitbrain`.
-pub fn answer(line: &CommandLine, out: &mut dyn Write, err: &mut dyn Write) -> u8 {
+pub fn execute(line: &CommandLine, out: &mut dyn Write, err: &mut dyn Write) -> u8 {
     let catalog = splitbrain_models::catalog();
     let version = env!("CARGO_PKG_VERSION");
     let mut session = Session::new("splitbrain", version, &catalog, &line.common, out, err);
-    session.carry_out(line.common.verbose, |session| match &line.command {
+    session.run(line.common.verbose, |session| match &line.command {
         Command::Bench(options) => bench::bench(session, options),
         Command::Speed { named, once } => {
-            session.say(&if *once { speed::once(named) } else { speed::table(named, 5) })?;
+            session.print(&if *once { speed::once(named) } else { speed::table(named, 5) })?;
             Ok(exit::HOLDS)
         }
         Command::Goldens { names } => goldens::write(session, names),

@@ -53,7 +53,7 @@ pub enum Outcome {
 
 /// The processes whose CPU time is measured.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Whose {
+pub(super) enum Scope {
     /// This process.
     Own,
     /// The child processes that this process has waited for.
@@ -61,29 +61,29 @@ pub(super) enum Whose {
 }
 
 /// CPU time ticks per second, on all common Linux systems.
-const TICKS: f64 = 100.0;
+const TICKS_PER_SECOND: f64 = 100.0;
 /// The shortest CPU time that is precise enough, in seconds. One tick is then 1%.
 const MIN_CPU_SECONDS: f64 = 1.0;
 
 /// A measurement in progress.
 pub(super) struct Meter {
     clock: Stopwatch,
-    whose: Whose,
-    processor: Option<f64>,
+    scope: Scope,
+    cpu_time: Option<f64>,
     resident: Option<u64>,
 }
 
 impl Meter {
-    pub(super) fn start(whose: Whose) -> Meter {
+    pub(super) fn start(scope: Scope) -> Meter {
         let resident = memory("VmRSS:");
-        Meter { clock: Stopwatch::start(), whose, processor: processor(whose), resident }
+        Meter { clock: Stopwatch::start(), scope, cpu_time: cpu_time(scope), resident }
     }
 
     /// Returns the CPU seconds and the wall-clock seconds since the start. Wall-clock time replaces
     /// a CPU time below [`MIN_CPU_SECONDS`].
     pub(super) fn seconds(&self) -> (f64, f64) {
         let clock = self.clock.seconds();
-        let spent = processor(self.whose).zip(self.processor).map(|(now, then)| now - then);
+        let spent = cpu_time(self.scope).zip(self.cpu_time).map(|(now, then)| now - then);
         (spent.filter(|spent| *spent >= MIN_CPU_SECONDS).unwrap_or(clock), clock)
     }
 
@@ -94,8 +94,8 @@ impl Meter {
 }
 
 /// Runs a search in this process and measures it.
-pub(super) fn measured(search: impl FnOnce() -> Result<Counts, String>) -> Outcome {
-    let meter = Meter::start(Whose::Own);
+pub(super) fn measure(search: impl FnOnce() -> Result<Counts, String>) -> Outcome {
+    let meter = Meter::start(Scope::Own);
     match search() {
         Ok(counts) => {
             let ((seconds, clock), bytes) = (meter.seconds(), meter.bytes());
@@ -106,22 +106,22 @@ pub(super) fn measured(search: impl FnOnce() -> Result<Counts, String>) -> Outco
 }
 
 /// Returns the CPU time so far in seconds, if the system reports it.
-fn processor(whose: Whose) -> Option<f64> {
+fn cpu_time(scope: Scope) -> Option<f64> {
     let text = std::fs::read_to_string("/proc/self/stat").ok()?;
-    processor_in(&text, whose)
+    parse_cpu_time(&text, scope)
 }
 
 /// Parses the user plus system CPU time from a line of `/proc/self/stat`.
-fn processor_in(text: &str, whose: Whose) -> Option<f64> {
+fn parse_cpu_time(text: &str, scope: Scope) -> Option<f64> {
     // The second field is the program's name in parentheses, which may contain spaces.
     let (_, after_name) = text.rsplit_once(')')?;
-    let first = match whose {
-        Whose::Own => 11,
-        Whose::Children => 13,
+    let first = match scope {
+        Scope::Own => 11,
+        Scope::Children => 13,
     };
     let ticks = after_name.split_whitespace().skip(first).take(2);
     let ticks: Vec<f64> = ticks.filter_map(|field| field.parse().ok()).collect();
-    (ticks.len() == 2).then(|| ticks.iter().sum::<f64>() / TICKS)
+    (ticks.len() == 2).then(|| ticks.iter().sum::<f64>() / TICKS_PER_SECOND)
 }
 
 /// Reads a size from `/proc/self/status`, and converts it from kilobytes to bytes.
@@ -141,9 +141,9 @@ mod tests {
         let fields = "S 1 2 3 4 5 6 7 8 9 10 250 50 700 7 20 0";
         for name in ["bench", "a b", "x) y"] {
             let text = format!("42 ({name}) {fields}");
-            assert_eq!(processor_in(&text, Whose::Own), Some(3.0), "{name}");
-            assert_eq!(processor_in(&text, Whose::Children), Some(7.07), "{name}");
+            assert_eq!(parse_cpu_time(&text, Scope::Own), Some(3.0), "{name}");
+            assert_eq!(parse_cpu_time(&text, Scope::Children), Some(7.07), "{name}");
         }
-        assert_eq!(processor_in("42 (bench) S 1", Whose::Own), None);
+        assert_eq!(parse_cpu_time("42 (bench) S 1", Scope::Own), None);
     }
 }

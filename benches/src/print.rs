@@ -1,16 +1,16 @@
 //! Prints the results of `bench`.
 
-use splitbrain_cli::inside::{Mood, Page, count};
+use splitbrain_cli::inside::{Page, Tone, count};
 
 use crate::measure::{Measured, Outcome};
-use crate::rows::{Row, Scaling, in_words, scaling, slower};
-use crate::works::{Size, Work};
+use crate::rows::{Row, Scaling, format_counts, relative_time, scaling};
+use crate::works::{Size, Workload};
 
 /// Prints the table of one workload: each engine's counts, rates, memory per state and time
 /// relative to splitbrain's explorer. Any differences in the counts follow.
-pub(crate) fn work(page: &mut Page, work: &Work, rows: &[Row], differences: &[String]) {
+pub(crate) fn workload(page: &mut Page, workload: &Workload, rows: &[Row], differences: &[String]) {
     page.gap();
-    page.headline(Mood::Plain, &format!("{}: {}", work.name, work.about));
+    page.headline(Tone::Plain, &format!("{}: {}", workload.name, workload.about));
     page.line(&columns([
         "engine",
         "states",
@@ -23,25 +23,25 @@ pub(crate) fn work(page: &mut Page, work: &Work, rows: &[Row], differences: &[St
     ]));
     for row in rows {
         match &row.outcome {
-            Outcome::Measured(measured) => page.line(&figures(row, measured, rows)),
+            Outcome::Measured(measured) => page.line(&format_row(row, measured, rows)),
             Outcome::Unavailable { why } | Outcome::Failed { why } => {
-                page.row_of(27, row.engine.name(), why);
+                page.row_with_width(27, row.engine.name(), why);
             }
         }
     }
     for row in rows {
         if let Some(scaling) = scaling(row, rows) {
-            page.row_of(27, row.engine.name(), &in_parallel(row, scaling));
+            page.row_with_width(27, row.engine.name(), &format_scaling(row, scaling));
         }
     }
     for difference in differences {
-        page.headline(Mood::Bad, difference);
+        page.headline(Tone::Bad, difference);
     }
     page.gap();
 }
 
 /// Describes the speedup of a row, its serial share and the time of each parallel phase.
-fn in_parallel(row: &Row, Scaling { speedup, serial_share }: Scaling) -> String {
+fn format_scaling(row: &Row, Scaling { speedup, serial_share }: Scaling) -> String {
     let mut text = format!("speedup {speedup:.2}");
     if let Some(share) = serial_share {
         let phases = row.phases.iter().map(|(phase, it)| format!("{phase} {:.0}", it * 1e3));
@@ -51,12 +51,12 @@ fn in_parallel(row: &Row, Scaling { speedup, serial_share }: Scaling) -> String 
     text
 }
 
-fn figures(row: &Row, measured: &Measured, rows: &[Row]) -> String {
+fn format_row(row: &Row, measured: &Measured, rows: &[Row]) -> String {
     let counts = measured.counts;
     let seconds = row.seconds().unwrap_or(measured.seconds);
     let rate = |number: u64| count((number as f64 / seconds.max(0.000_001)) as u64);
     let bytes = measured.bytes.map(|bytes| count(bytes / counts.states.max(1)));
-    let time = slower(row, rows).map(times);
+    let time = relative_time(row, rows).map(format_ratio);
     columns([
         row.engine.name(),
         &count(counts.states),
@@ -93,7 +93,7 @@ pub(crate) fn legend(page: &mut Page) {
 }
 
 /// Formats a ratio, with two decimals if it is small.
-fn times(ratio: f64) -> String {
+fn format_ratio(ratio: f64) -> String {
     match ratio {
         ..0.95 => format!("{ratio:.2}×"),
         _ => format!("{ratio:.1}×"),
@@ -109,22 +109,22 @@ fn columns(cells: [&str; 8]) -> String {
 }
 
 /// Prints the list of workloads, with their published counts.
-pub(crate) fn list(page: &mut Page, works: &[&Work]) {
-    for work in works {
+pub(crate) fn list(page: &mut Page, workloads: &[&Workload]) {
+    for workload in workloads {
         page.gap();
-        page.headline(Mood::Plain, work.name);
-        page.row("about", work.about);
-        let counts = work.counts.map(in_words);
+        page.headline(Tone::Plain, workload.name);
+        page.row("about", workload.about);
+        let counts = workload.counts.map(format_counts);
         page.row("expected", counts.as_deref().unwrap_or("the same for every engine"));
-        let engines = work.engines(true, false).into_iter();
-        let names = engines.map(|engine| match work.slow_engines.contains(&engine) {
+        let engines = workload.engines(true, false).into_iter();
+        let names = engines.map(|engine| match workload.slow_engines.contains(&engine) {
             true => format!("{} (with --long)", engine.name()),
             false => engine.name().to_string(),
         });
         page.list("engines", &names.collect::<Vec<_>>(), " · ");
         page.row(
             "selected",
-            match work.size {
+            match workload.size {
                 Size::Short => "with --short",
                 Size::Full => "",
                 Size::Long => "with --long",

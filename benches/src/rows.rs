@@ -9,7 +9,7 @@ use splitbrain_cli::inside::count;
 use super::engines::{Engine, search};
 use super::measure::{Counts, Measured, Outcome};
 use super::phases::{ParallelPhases, timed};
-use super::works::Work;
+use super::works::Workload;
 
 /// The result of one engine on one workload.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -42,7 +42,11 @@ impl Row {
     /// it least, and wall-clock time for several threads.
     pub fn seconds(&self) -> Option<f64> {
         let measured = self.measured()?;
-        Some(if self.engine.alone() != self.engine { measured.clock } else { measured.seconds })
+        Some(if self.engine.sequential() != self.engine {
+            measured.clock
+        } else {
+            measured.seconds
+        })
     }
 }
 
@@ -50,8 +54,8 @@ impl Row {
 ///
 /// # Errors
 /// If the engine is unknown. The message lists the valid names.
-pub fn here(work: &Work, engine: &str) -> Result<Row, String> {
-    let found = Engine::ALL.into_iter().find(|one| one.id() == engine);
+pub fn measure_in_process(work: &Workload, engine: &str) -> Result<Row, String> {
+    let found = Engine::ALL.into_iter().find(|known| known.id() == engine);
     let engine = found.ok_or_else(|| {
         let ids: Vec<&str> = Engine::ALL.into_iter().map(Engine::id).collect();
         format!("there is no engine `{engine}`; choose one of: {}", ids.join(", "))
@@ -65,7 +69,7 @@ pub fn here(work: &Work, engine: &str) -> Result<Row, String> {
 }
 
 /// Measures a row once, in a new process.
-pub fn apart(work: &Work, engine: Engine) -> Row {
+pub fn measure_in_subprocess(work: &Workload, engine: Engine) -> Row {
     let row = start(work, engine).and_then(|process| {
         if engine != Engine::TwoProcesses {
             return finish(process);
@@ -90,15 +94,18 @@ pub fn median(mut runs: Vec<Row>) -> Row {
     }
     let counts: Vec<Counts> = runs.iter().filter_map(|run| Some(run.measured()?.counts)).collect();
     if let Some(&other) = counts.iter().find(|other| **other != counts[0]) {
-        let why =
-            format!("one run counted {}, and another {}", in_words(counts[0]), in_words(other));
+        let why = format!(
+            "one run counted {}, and another {}",
+            format_counts(counts[0]),
+            format_counts(other)
+        );
         return Row::new(runs[0].engine, Outcome::Failed { why });
     }
     runs.sort_by(|one, other| one.seconds().partial_cmp(&other.seconds()).expect("times"));
     runs.swap_remove((runs.len() - 1) / 2)
 }
 
-fn start(work: &Work, engine: Engine) -> Result<Child, String> {
+fn start(work: &Workload, engine: Engine) -> Result<Child, String> {
     let process = std::env::current_exe().and_then(|program| {
         Command::new(program)
             .args(["bench", "--row", work.name, engine.id()])
@@ -111,56 +118,56 @@ fn start(work: &Work, engine: Engine) -> Result<Child, String> {
 }
 
 fn finish(process: Child) -> Result<Row, String> {
-    let ran =
+    let output =
         process.wait_with_output().map_err(|error| format!("its process is lost: {error}"))?;
-    let stdout = String::from_utf8_lossy(&ran.stdout);
+    let stdout = String::from_utf8_lossy(&output.stdout);
     match serde_json::from_str::<Row>(stdout.trim()) {
         Ok(row) => Ok(row),
         Err(_) => {
-            let stderr = String::from_utf8_lossy(&ran.stderr);
+            let stderr = String::from_utf8_lossy(&output.stderr);
             let last = stderr.lines().last().unwrap_or("no error output");
-            Err(format!("its process ended with {}: {last}", ran.status))
+            Err(format!("its process ended with {}: {last}", output.status))
         }
     }
 }
 
 /// Returns a message for each row whose counts differ from the published ones. If none are
 /// published, the first engine that completed is the reference.
-pub fn differences(work: &Work, rows: &[Row]) -> Vec<String> {
+pub fn differences(work: &Workload, rows: &[Row]) -> Vec<String> {
     let measured = || rows.iter().filter_map(|row| Some((row.engine, row.measured()?.counts)));
     let published = work.counts.map(|counts| (counts, "the published count".to_string()));
     let first = measured().next().map(|(engine, counts)| (counts, engine.name().to_string()));
-    let Some((right, whose)) = published.or(first) else { return Vec::new() };
+    let Some((expected, source)) = published.or(first) else { return Vec::new() };
     let differs = |counts: &Counts| {
-        let depths = counts.depth.zip(right.depth);
-        (counts.states, counts.transitions) != (right.states, right.transitions)
+        let depths = counts.depth.zip(expected.depth);
+        (counts.states, counts.transitions) != (expected.states, expected.transitions)
             || depths.is_some_and(|(one, other)| one != other)
     };
     measured()
         .filter(|(_, counts)| differs(counts))
         .map(|(engine, counts)| {
             format!(
-                "{}: {} counts {}, but expected {} (from {whose}): the state spaces differ",
+                "{}: {} counts {}, but expected {} (from {source}): the state spaces differ",
                 work.name,
                 engine.name(),
-                in_words(counts),
-                in_words(right)
+                format_counts(counts),
+                format_counts(expected)
             )
         })
         .collect()
 }
 
 /// Formats counts for a message.
-pub(crate) fn in_words(counts: Counts) -> String {
+pub(crate) fn format_counts(counts: Counts) -> String {
     let depth = counts.depth.map(|depth| format!(", depth {depth}")).unwrap_or_default();
     format!("{} states, {} transitions{depth}", count(counts.states), count(counts.transitions))
 }
 
 /// Returns a row's time relative to splitbrain's explorer on one thread. For a row with several
 /// threads, both times are wall-clock times.
-pub fn slower(row: &Row, rows: &[Row]) -> Option<f64> {
+pub fn relative_time(row: &Row, rows: &[Row]) -> Option<f64> {
     let ours = rows.iter().find(|row| row.engine == Engine::Splitbrain)?.measured()?;
-    let ours = if row.engine.alone() != row.engine { ours.clock } else { ours.seconds };
+    let ours = if row.engine.sequential() != row.engine { ours.clock } else { ours.seconds };
     Some(row.seconds()? / ours.max(f64::EPSILON))
 }
 
@@ -175,10 +182,14 @@ pub struct Scaling {
 
 /// Returns how a row scales, if it uses several threads or processes.
 pub fn scaling(row: &Row, rows: &[Row]) -> Option<Scaling> {
-    let alone = rows.iter().find(|it| it.engine == row.engine.alone() && it.engine != row.engine);
-    let (alone, clock) = (alone?.measured()?.clock, row.measured()?.clock);
+    let sequential =
+        rows.iter().find(|it| it.engine == row.engine.sequential() && it.engine != row.engine);
+    let (sequential, clock) = (sequential?.measured()?.clock, row.measured()?.clock);
     let serial = (!row.phases.is_empty()).then(|| clock - row.phases.values().sum::<f64>());
-    Some(Scaling { speedup: alone / clock, serial_share: serial.map(|serial| serial / alone) })
+    Some(Scaling {
+        speedup: sequential / clock,
+        serial_share: serial.map(|serial| serial / sequential),
+    })
 }
 
 #[cfg(test)]
@@ -195,14 +206,14 @@ mod tests {
     #[test]
     fn a_count_that_differs_from_the_published_one_is_reported() {
         let paxos = work("paxos-2").expect("a work");
-        let right = row(Engine::Splitbrain, 16_668, Some(20));
-        let blind = row(Engine::StaterightDfs, 16_668, None);
-        assert_eq!(differences(paxos, &[right.clone(), blind]), [""; 0]);
+        let expected = row(Engine::Splitbrain, 16_668, Some(20));
+        let without_depth = row(Engine::StaterightDfs, 16_668, None);
+        assert_eq!(differences(paxos, &[expected.clone(), without_depth]), [""; 0]);
         for wrong in [
             row(Engine::StaterightBfs, 16_667, Some(20)),
             row(Engine::StaterightBfs, 16_668, Some(19)),
         ] {
-            let found = differences(paxos, &[right.clone(), wrong]);
+            let found = differences(paxos, &[expected.clone(), wrong]);
             assert_eq!(found.len(), 1, "{found:?}");
             assert!(found[0].starts_with("paxos-2: Stateright BFS counts 16,66"), "{found:?}");
         }
@@ -229,8 +240,8 @@ mod tests {
     #[test]
     fn ratios_are_to_our_own_explorer() {
         let rows = [row(Engine::Splitbrain, 1, None), row(Engine::Spin, 1, None)];
-        assert_eq!(slower(&rows[1], &rows), Some(1.0));
-        assert_eq!(slower(&rows[1], &rows[1..]), None);
+        assert_eq!(relative_time(&rows[1], &rows), Some(1.0));
+        assert_eq!(relative_time(&rows[1], &rows[1..]), None);
     }
 
     #[test]
@@ -239,7 +250,7 @@ mod tests {
         let Outcome::Measured(measured) = &mut two.outcome else { unreachable!("it is one") };
         (measured.seconds, measured.clock) = (2.4, 1.5);
         assert_eq!((one.seconds(), two.seconds()), (Some(2.0), Some(1.5)));
-        assert_eq!(slower(&two, &[one, two.clone()]), Some(0.5));
+        assert_eq!(relative_time(&two, &[one, two.clone()]), Some(0.5));
     }
 
     #[test]

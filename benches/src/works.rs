@@ -56,7 +56,7 @@ pub enum Size {
 
 /// A workload, and the engines that are measured on it.
 #[derive(Clone, Debug)]
-pub struct Work {
+pub struct Workload {
     /// The name, such as `paxos-3`.
     pub name: &'static str,
     /// The name that all sizes of this workload share, such as `paxos`.
@@ -138,8 +138,8 @@ const ADAPTED: &[Engine] = &[Engine::Splitbrain, Engine::Plain, Engine::AdapterB
 const DEPTH_FIRST: &[Engine] = &[Engine::StaterightDfs];
 
 /// Every workload, in table order.
-pub const WORKS: &[Work] = &[
-    Work {
+pub const WORKLOADS: &[Workload] = &[
+    Workload {
         name: "paxos-2",
         kind: "paxos",
         about: "Paxos with 2 clients and 3 servers, the whole history in each state",
@@ -149,7 +149,7 @@ pub const WORKS: &[Work] = &[
         engines: PAXOS,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "paxos-3",
         kind: "paxos",
         about: "Paxos with 3 clients and 3 servers, the whole history in each state",
@@ -159,7 +159,7 @@ pub const WORKS: &[Work] = &[
         engines: PAXOS_LARGE,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "paxos-4",
         kind: "paxos",
         about: "Paxos with 4 clients and 3 servers, the whole history in each state",
@@ -169,7 +169,7 @@ pub const WORKS: &[Work] = &[
         engines: OURS,
         slow_engines: DEPTH_FIRST,
     },
-    Work {
+    Workload {
         name: "paxos-7",
         kind: "paxos",
         about: "Paxos with 7 clients and 3 servers, the whole history in each state",
@@ -179,7 +179,7 @@ pub const WORKS: &[Work] = &[
         engines: OURS,
         slow_engines: DEPTH_FIRST,
     },
-    Work {
+    Workload {
         name: "paxos-canonical-2",
         kind: "paxos-canonical",
         about: "Paxos with 2 clients and 3 servers, the canonical history in each state",
@@ -189,7 +189,7 @@ pub const WORKS: &[Work] = &[
         engines: ADAPTED,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "paxos-canonical-3",
         kind: "paxos-canonical",
         about: "Paxos with 3 clients and 3 servers, the canonical history in each state",
@@ -199,7 +199,7 @@ pub const WORKS: &[Work] = &[
         engines: ADAPTED,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "two-phase-5",
         kind: "two-phase",
         about: "two-phase commit with 5 resource managers, messages as a set",
@@ -209,7 +209,7 @@ pub const WORKS: &[Work] = &[
         engines: NATIVE_AND_SPIN,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "two-phase-7",
         kind: "two-phase",
         about: "two-phase commit with 7 resource managers, messages as a set",
@@ -219,7 +219,7 @@ pub const WORKS: &[Work] = &[
         engines: NATIVE_AND_SPIN,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "two-phase-8",
         kind: "two-phase",
         about: "two-phase commit with 8 resource managers, messages as a set",
@@ -229,7 +229,7 @@ pub const WORKS: &[Work] = &[
         engines: LARGE_AND_SPIN,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "two-phase-9",
         kind: "two-phase",
         about: "two-phase commit with 9 resource managers, messages as a set",
@@ -246,7 +246,7 @@ pub const WORKS: &[Work] = &[
         ],
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "register-2x2",
         kind: "register",
         about: "a register of 2 clients and 2 servers, the canonical history in each state",
@@ -256,7 +256,7 @@ pub const WORKS: &[Work] = &[
         engines: ADAPTED,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "register-2x3",
         kind: "register",
         about: "a register of 2 clients and 3 servers, the canonical history in each state",
@@ -266,7 +266,7 @@ pub const WORKS: &[Work] = &[
         engines: OURS,
         slow_engines: &[Engine::AdapterDfs],
     },
-    Work {
+    Workload {
         name: "register-whole-2x2",
         kind: "register-whole",
         about: "a register of 2 clients and 2 servers, the whole history in each state",
@@ -276,7 +276,7 @@ pub const WORKS: &[Work] = &[
         engines: NATIVE,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "register-whole-2x3",
         kind: "register-whole",
         about: "a register of 2 clients and 3 servers, the whole history in each state",
@@ -286,7 +286,7 @@ pub const WORKS: &[Work] = &[
         engines: OURS,
         slow_engines: DEPTH_FIRST,
     },
-    Work {
+    Workload {
         name: "raft-election",
         kind: "raft",
         about: "the catalog's Raft, scenario `election`",
@@ -296,7 +296,7 @@ pub const WORKS: &[Work] = &[
         engines: ADAPTED,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "raft-crash",
         kind: "raft",
         about: "the catalog's Raft, scenario `crash`",
@@ -306,7 +306,7 @@ pub const WORKS: &[Work] = &[
         engines: ADAPTED,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "raft-deep",
         kind: "raft",
         about: "the catalog's Raft, scenario `deep`",
@@ -316,7 +316,7 @@ pub const WORKS: &[Work] = &[
         engines: ADAPTED_LARGE,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "raft-deep-crash",
         kind: "raft",
         about: "the catalog's Raft, scenario `deep-crash`",
@@ -326,7 +326,7 @@ pub const WORKS: &[Work] = &[
         engines: OURS,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "raft-once",
         kind: "raft",
         about: "the catalog's Raft, scenario `deep-crash`, each message at most once",
@@ -336,7 +336,7 @@ pub const WORKS: &[Work] = &[
         engines: OURS,
         slow_engines: &[Engine::AdapterBfs],
     },
-    Work {
+    Workload {
         name: "raft-large",
         kind: "raft",
         about: "the catalog's Raft, scenario `deep-crash` with 5 crashes, each message at most once",
@@ -349,7 +349,7 @@ pub const WORKS: &[Work] = &[
         engines: OURS,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "lock-crash",
         kind: "lock",
         about: "the catalog's lock service, scenario `crash`",
@@ -359,7 +359,7 @@ pub const WORKS: &[Work] = &[
         engines: ADAPTED,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "lock-deep",
         kind: "lock",
         about: "the catalog's lock service, scenario `deep`",
@@ -369,7 +369,7 @@ pub const WORKS: &[Work] = &[
         engines: ADAPTED_LARGE,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "commit-point",
         kind: "gallery",
         about: "the gallery's commit point of MongoDB, a transition system",
@@ -379,7 +379,7 @@ pub const WORKS: &[Work] = &[
         engines: THREADS,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "paxos-commit",
         kind: "gallery",
         about: "the gallery's Paxos Commit, a transition system",
@@ -389,7 +389,7 @@ pub const WORKS: &[Work] = &[
         engines: THREADS,
         slow_engines: &[],
     },
-    Work {
+    Workload {
         name: "snapshot-store",
         kind: "gallery",
         about: "the gallery's snapshot-isolated store, a transition system",
@@ -405,8 +405,8 @@ pub const WORKS: &[Work] = &[
 ///
 /// # Errors
 /// If there is none. The message lists the valid names.
-pub fn work(name: &str) -> Result<&'static Work, String> {
-    WORKS.iter().find(|work| work.name == name).ok_or_else(|| unknown(name))
+pub fn work(name: &str) -> Result<&'static Workload, String> {
+    WORKLOADS.iter().find(|work| work.name == name).ok_or_else(|| unknown_workload(name))
 }
 
 /// Returns the workloads with the given names or kinds, in table order, or all workloads if `words`
@@ -414,24 +414,27 @@ pub fn work(name: &str) -> Result<&'static Work, String> {
 ///
 /// # Errors
 /// If a word is neither a name nor a kind. The message lists the valid ones.
-pub fn chosen(words: &[String], short: bool, long: bool) -> Result<Vec<&'static Work>, String> {
-    if let Some(word) = words.iter().find(|word| !WORKS.iter().any(|work| work.is(word))) {
-        return Err(unknown(word));
+pub fn select(words: &[String], short: bool, long: bool) -> Result<Vec<&'static Workload>, String> {
+    if let Some(word) = words.iter().find(|word| !WORKLOADS.iter().any(|work| work.matches(word))) {
+        return Err(unknown_workload(word));
     }
-    let named = |work: &Work| words.iter().any(|word| work.name == *word);
-    let sized = |work: &Work| match work.size {
+    let name_matches = |work: &Workload| words.iter().any(|word| work.name == *word);
+    let size_matches = |work: &Workload| match work.size {
         Size::Short => short,
         Size::Full => !short,
         Size::Long => long,
     };
-    let meant = |work: &Work| words.is_empty() || words.iter().any(|word| work.kind == *word);
-    let selected = WORKS.iter().filter(|work| named(work) || sized(work) && meant(work));
+    let kind_matches =
+        |work: &Workload| words.is_empty() || words.iter().any(|word| work.kind == *word);
+    let selected = WORKLOADS
+        .iter()
+        .filter(|work| name_matches(work) || size_matches(work) && kind_matches(work));
     Ok(selected.collect())
 }
 
-impl Work {
+impl Workload {
     /// Returns whether `word` is the workload's name or kind.
-    fn is(&self, word: &str) -> bool {
+    fn matches(&self, word: &str) -> bool {
         self.name == word || self.kind == word
     }
 
@@ -445,10 +448,10 @@ impl Work {
     }
 }
 
-fn unknown(word: &str) -> String {
-    let mut kinds: Vec<&str> = WORKS.iter().map(|work| work.kind).collect();
+fn unknown_workload(word: &str) -> String {
+    let mut kinds: Vec<&str> = WORKLOADS.iter().map(|work| work.kind).collect();
     kinds.dedup();
-    let names: Vec<&str> = WORKS.iter().map(|work| work.name).collect();
+    let names: Vec<&str> = WORKLOADS.iter().map(|work| work.name).collect();
     format!(
         "there is no workload `{word}`; choose a kind ({}) or one of: {}",
         kinds.join(", "),
@@ -471,19 +474,23 @@ mod tests {
             ("register-whole", false, true, "register-whole-2x3"),
             ("register-whole-2x3", false, false, "register-whole-2x3"),
         ] {
-            let asked: Vec<String> = words.split(' ').map(str::to_string).collect();
-            let found = chosen(&asked, short, long).expect("known words");
+            let requested: Vec<String> = words.split(' ').map(str::to_string).collect();
+            let found = select(&requested, short, long).expect("known words");
             let names: Vec<&str> = found.iter().map(|work| work.name).collect();
             assert_eq!(names.join(" "), expected, "{words} {short} {long}");
         }
-        assert!(chosen(&["paxo".to_string()], false, false).is_err());
+        assert!(select(&["paxo".to_string()], false, false).is_err());
     }
 
     #[test]
     fn names_are_unique_and_differ_from_kinds() {
-        for (at, work) in WORKS.iter().enumerate() {
-            assert!(WORKS[..at].iter().all(|other| other.name != work.name), "{}", work.name);
-            assert!(WORKS.iter().all(|other| other.kind != work.name), "{}", work.name);
+        for (index, work) in WORKLOADS.iter().enumerate() {
+            assert!(
+                WORKLOADS[..index].iter().all(|other| other.name != work.name),
+                "{}",
+                work.name
+            );
+            assert!(WORKLOADS.iter().all(|other| other.kind != work.name), "{}", work.name);
             assert!(work.engines.contains(&Engine::Splitbrain), "{}", work.name);
         }
     }

@@ -34,7 +34,7 @@ macro_rules! answers {
 
 /// Returns the grader's feedback on an answer.
 fn feedback(exercise: impl AnyModel) -> String {
-    grade(&exercise).sentence()
+    grade(&exercise).description()
 }
 
 /// Asserts that the feedback on an answer contains `expected`.
@@ -283,8 +283,8 @@ answers! { Raft:
     OwnTerm {
         fn votes(mine: &[u8], candidate: &[u8]) -> bool { is_up_to_date(mine, candidate) }
         fn commits(log: &[u8], copies: &[usize], term: u8) -> usize {
-            let last = (0..log.len()).rev().find(|&at| log[at] == term && copies[at] >= 2);
-            last.map_or(0, |at| at + 1)
+            let last = (0..log.len()).rev().find(|&index| log[index] == term && copies[index] >= 2);
+            last.map_or(0, |index| index + 1)
         }
     }
     OrHeldByAll {
@@ -330,7 +330,7 @@ fn many_values() {
     assert_feedback(lesson_5::exercise::<OrHeldByAll>(), "Correct");
     // Figure 8.
     let figure_8 = grade(&lesson_5::exercise::<CountsCopies>());
-    assert_eq!(figure_8.report.counterexamples[0].steps, 8, "{}", figure_8.sentence());
+    assert_eq!(figure_8.report.counterexamples[0].steps, 8, "{}", figure_8.description());
     assert_feedback(lesson_5::exercise::<TheLongerLog>(), "that was committed");
     assert_feedback(lesson_5::exercise::<TheLaterEnd>(), "that was committed");
     assert_feedback(
@@ -349,7 +349,7 @@ answers! { Changes:
     WhatMeets {
         fn may_follow(now: &Members, next: &Members, heard: bool) -> bool {
             // Two majorities must overlap if together they outnumber the servers.
-            let majority = |of: &Members| of.len() / 2 + 1;
+            let majority = |item: &Members| item.len() / 2 + 1;
             let both: BTreeSet<_> = now.union(next).collect();
             heard && majority(now) + majority(next) > both.len()
         }
@@ -401,7 +401,7 @@ answers! { Counter:
     OneNumberEach {
         fn like(known: &mut Known, me: usize) { own(known, me) }
         fn merge(known: &mut Known, copy: &Known) {
-            (0..3).for_each(|of| known[of] = known[of].max(copy[of]));
+            (0..3).for_each(|item| known[item] = known[item].max(copy[item]));
         }
         fn total(known: &Known) -> u8 { sum(known) }
     }
@@ -412,7 +412,7 @@ answers! { Counter:
     }
     AddsCopies {
         fn like(known: &mut Known, me: usize) { own(known, me) }
-        fn merge(known: &mut Known, copy: &Known) { (0..3).for_each(|of| known[of] += copy[of]) }
+        fn merge(known: &mut Known, copy: &Known) { (0..3).for_each(|item| known[item] += copy[item]) }
         fn total(known: &Known) -> u8 { sum(known) }
     }
     TakesTheLarger {
@@ -516,7 +516,7 @@ fn views() {
     assert_feedback(lesson_9::exercise::<OwnedOnceSent>(), "bug: A coin may stay in flight");
     assert_feedback(lesson_9::exercise::<OwnedByNobody>(), "from (3, 0) to (2, 0)");
     assert_feedback(lesson_9::exercise::<StartsWrong>(), "not an initial state");
-    assert!(!grade(&lesson_9::exercise::<NothingMoves>()).is_right());
+    assert!(!grade(&lesson_9::exercise::<NothingMoves>()).is_correct());
 }
 
 #[test]
@@ -526,12 +526,12 @@ fn the_table_is_json() {
     let table: Json = serde_json::from_str(&table(&grades)).expect("JSON");
     assert_eq!((&table[0]["solved"], &table[0]["steps"]), (&true.into(), &0.into()));
     assert_eq!((&table[1]["solved"], &table[1]["exercise"]), (&false.into(), &"lesson_3".into()));
-    assert_eq!(table[1]["says"], grades[1].sentence());
+    assert_eq!(table[1]["says"], grades[1].description());
 }
 
 #[test]
 fn every_exercise_is_unsolved_at_first() {
     let catalog = exercises::all();
-    let solved = catalog.models().map(grade).filter(|grade| grade.is_right());
+    let solved = catalog.models().map(grade).filter(|grade| grade.is_correct());
     assert_eq!(solved.map(|grade| grade.exercise).collect::<Vec<_>>(), [""; 0]);
 }

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use clap::Parser;
 use golden::golden;
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::{Protocol, Scenario};
 use splitbrain_workshop::engines::{Engine, search};
@@ -15,27 +15,27 @@ use splitbrain_workshop::measure::Outcome;
 use splitbrain_workshop::rows::{Row, differences};
 use splitbrain_workshop::work::served::History;
 use splitbrain_workshop::work::{paxos, register, two_phase};
-use splitbrain_workshop::works::{Size, Subject, WORKS};
-use splitbrain_workshop::{CommandLine, answer};
+use splitbrain_workshop::works::{Size, Subject, WORKLOADS};
+use splitbrain_workshop::{CommandLine, execute};
 
 /// Returns the states, transitions and depth of a scenario, which must hold and reach its goals.
-fn explored<P: Protocol>(scenario: &Scenario<P>) -> (usize, u64, u32) {
-    let found: Exploration<P> =
-        explore(scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
-    assert_eq!(found.verdict.exit_code(), 0, "{:?}", found.verdict);
-    (found.states, found.transitions, found.depth())
+fn explore_counts<P: Protocol>(scenario: &Scenario<P>) -> (usize, u64, u32) {
+    let exploration: Exploration<P> =
+        explore(scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+    assert_eq!(exploration.verdict.exit_code(), 0, "{:?}", exploration.verdict);
+    (exploration.states, exploration.transitions, exploration.depth())
 }
 
 #[test]
 fn two_phase_commit_has_the_counts_of_its_specification() {
     // TLC reports 1,146 and depth 11, because it counts the initial state in both.
-    assert_eq!(explored(&two_phase::scenario(3)), (288, 1_145, 10));
-    assert_eq!(explored(&two_phase::scenario(5)), (8_832, 58_145, 16));
+    assert_eq!(explore_counts(&two_phase::scenario(3)), (288, 1_145, 10));
+    assert_eq!(explore_counts(&two_phase::scenario(5)), (8_832, 58_145, 16));
 }
 
 /// Computes the states and transitions of two-phase commit. Each resource manager has 4 possible
 /// states before the decision, 2 after a commit, and 6 after an abort.
-fn by_formula(resources: u32) -> (u64, u64) {
+fn expected_counts(resources: u32) -> (u64, u64) {
     let n = u64::from(resources);
     let (before, committed, aborted) =
         (4_u64.pow(resources), 2_u64.pow(resources), 6_u64.pow(resources));
@@ -48,10 +48,10 @@ fn by_formula(resources: u32) -> (u64, u64) {
 
 #[test]
 fn two_phase_commit_has_the_counts_that_a_formula_gives() {
-    for work in WORKS {
+    for work in WORKLOADS {
         if let Subject::TwoPhase { resources } = work.subject {
             let counts = work.counts.expect("they are published");
-            let (states, transitions) = by_formula(u32::from(resources));
+            let (states, transitions) = expected_counts(u32::from(resources));
             assert_eq!((counts.states, counts.transitions), (states, transitions), "{}", work.name);
         }
     }
@@ -59,20 +59,20 @@ fn two_phase_commit_has_the_counts_that_a_formula_gives() {
 
 #[test]
 fn paxos_has_the_counts_of_stateright() {
-    assert_eq!(explored(&paxos::scenario(2, History::Whole)), (16_668, 32_970, 20));
+    assert_eq!(explore_counts(&paxos::scenario(2, History::Whole)), (16_668, 32_970, 20));
     // With two clients, the canonical history distinguishes the same states as the whole one.
-    assert_eq!(explored(&paxos::scenario(2, History::Canonical)), (16_668, 32_970, 20));
+    assert_eq!(explore_counts(&paxos::scenario(2, History::Canonical)), (16_668, 32_970, 20));
 }
 
 #[test]
 fn the_register_has_the_counts_of_stateright() {
-    assert_eq!(explored(&register::scenario(2, 2, History::Whole)), (544, 874, 24));
-    assert_eq!(explored(&register::scenario(2, 2, History::Canonical)), (465, 808, 24));
+    assert_eq!(explore_counts(&register::scenario(2, 2, History::Whole)), (544, 874, 24));
+    assert_eq!(explore_counts(&register::scenario(2, 2, History::Canonical)), (465, 808, 24));
 }
 
 #[test]
 fn every_engine_counts_the_same_in_the_small_sizes() {
-    for work in WORKS.iter().filter(|work| work.size == Size::Short) {
+    for work in WORKLOADS.iter().filter(|work| work.size == Size::Short) {
         // These are too slow in a debug build, and `bench` checks them itself.
         if matches!(work.subject, Subject::Raft(_) | Subject::TwoPhase { resources: 7 }) {
             continue;
@@ -95,7 +95,7 @@ fn every_engine_counts_the_same_in_the_small_sizes() {
 #[test]
 fn spin_counts_the_same_where_it_is_installed() {
     let engine = Engine::Spin;
-    let work = WORKS.iter().find(|work| work.name == "two-phase-5").expect("a work");
+    let work = WORKLOADS.iter().find(|work| work.name == "two-phase-5").expect("a work");
     let row = Row::new(engine, search(work.subject, engine));
     match &row.outcome {
         Outcome::Measured(_) => assert_eq!(differences(work, &[row]), [""; 0]),
@@ -110,9 +110,9 @@ fn the_command_measures_each_row_in_its_own_process() {
         let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain-workshop"));
         command.args(arguments.split(' ')).env_remove("RUST_LOG").output().expect("it runs")
     };
-    let ran = bench("bench two-phase-5 --only-ours --repeat 2 --json");
-    assert_eq!(ran.status.code(), Some(0), "{ran:?}");
-    let value: serde_json::Value = serde_json::from_slice(&ran.stdout).expect("one document");
+    let output = bench("bench two-phase-5 --only-ours --repeat 2 --json");
+    assert_eq!(output.status.code(), Some(0), "{output:?}");
+    let value: serde_json::Value = serde_json::from_slice(&output.stdout).expect("one document");
     for (pointer, expected) in [
         ("/works/0/work", "two-phase-5".into()),
         ("/works/0/rows/0/engine", "splitbrain".into()),
@@ -123,22 +123,22 @@ fn the_command_measures_each_row_in_its_own_process() {
     ] {
         assert_eq!(value.pointer(pointer), Some(&expected), "{pointer}: {value}");
     }
-    let ran = bench("bench --row paxos-2 splitbrain-2");
-    let row: Row = serde_json::from_slice(&ran.stdout).expect("a row");
+    let output = bench("bench --row paxos-2 splitbrain-2");
+    let row: Row = serde_json::from_slice(&output.stdout).expect("a row");
     assert_eq!(row.engine, Engine::TwoThreads);
     assert_eq!(row.seconds(), row.measured().map(|measured| measured.clock));
-    let ran = bench("bench register-2x2 --no-progress");
-    let text = String::from_utf8_lossy(&ran.stdout);
-    assert_eq!((ran.status.code(), ran.stderr.len()), (Some(0), 0), "{text}");
+    let output = bench("bench register-2x2 --no-progress");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert_eq!((output.status.code(), output.stderr.len()), (Some(0), 0), "{text}");
     assert!(text.contains("Stateright BFS, adapter"), "{text}");
     assert!(text.contains("CPU time; wall-clock time"), "{text}");
 }
 
 /// Runs a command line, and returns its standard output, standard error and exit code.
 fn run_command(arguments: &str) -> (String, String, u8) {
-    let words = ["workshop"].into_iter().chain(arguments.split(' '));
+    let args = ["workshop"].into_iter().chain(arguments.split(' '));
     let (mut out, mut err) = (Vec::new(), Vec::new());
-    let code = answer(&CommandLine::parse_from(words), &mut out, &mut err);
+    let code = execute(&CommandLine::parse_from(args), &mut out, &mut err);
     let text = |bytes| String::from_utf8(bytes).expect("text");
     (text(out), text(err), code)
 }

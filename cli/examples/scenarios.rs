@@ -6,7 +6,7 @@
 use std::process::ExitCode;
 
 use splitbrain::{
-    Faults, Held, Invariant, Node, NodeId, Nothing, Outbox, Protocol, Scenario, data,
+    Faults, Invariant, InvariantResult, Node, NodeId, Nothing, Outbox, Protocol, Scenario, data,
 };
 
 fn main() -> ExitCode {
@@ -44,7 +44,7 @@ impl Protocol for Counter {
     }
 }
 
-fn at_most_once(_: &Counter, _: NodeId, node: &Node<Counter>) -> Held {
+fn at_most_once(_: &Counter, _: NodeId, node: &Node<Counter>) -> InvariantResult {
     match node.state {
         0..=2 => Ok(()),
         count => Err(format!("two increments were counted {count} times").into()),

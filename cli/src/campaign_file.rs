@@ -10,10 +10,10 @@ use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::counterexample::{FileError, read, what_is_wrong, write_whole};
 use splitbrain::exact;
 use splitbrain::report::SimulateReport;
-use splitbrain::simulate::{Books, Campaign, Plans, Sampler, Until};
+use splitbrain::simulate::{Campaign, CampaignState, Plans, Sampler, Until};
 
-use crate::print::of;
-use crate::session::Problem;
+use crate::print::quantity;
+use crate::session::CliError;
 use crate::shard::Shard;
 
 /// The value of the `format` field.
@@ -34,15 +34,15 @@ struct File {
     /// The wall-clock time so far.
     elapsed_millis: u64,
     #[serde(rename = "books")]
-    results: Books,
+    results: CampaignState,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    part: Option<Part>,
+    part: Option<ShardInfo>,
 }
 
 /// The fields that only a shard's file has.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Part {
+struct ShardInfo {
     shard: Shard,
     /// Detects damage in transit between machines, which would otherwise go into the report.
     checksum: u32,
@@ -51,7 +51,7 @@ struct Part {
 }
 
 impl File {
-    fn checksum(&self, shard: Shard, digests: &str) -> Result<u32, Problem> {
+    fn checksum(&self, shard: Shard, digests: &str) -> Result<u32, CliError> {
         let mut sum = crc32fast::Hasher::new();
         sum.update(&serde_json::to_vec(&(&self.campaign, self.until, &self.results, shard))?);
         sum.update(digests.as_bytes());
@@ -62,7 +62,7 @@ impl File {
 /// The results of a shard.
 pub(crate) struct ShardResults {
     pub(crate) shard: Shard,
-    pub(crate) results: Books,
+    pub(crate) results: CampaignState,
     /// The fingerprint of each run.
     pub(crate) digests: Vec<u64>,
     pub(crate) elapsed: Duration,
@@ -93,7 +93,7 @@ impl CampaignFile {
         (model, request): (&dyn AnyModel, &Request),
         (campaign, sampler): (&Campaign, Sampler),
         for_time: Option<Duration>,
-    ) -> Result<CampaignFile, Problem> {
+    ) -> Result<CampaignFile, CliError> {
         let until = match campaign.until {
             Until::Runs => Amount::Runs(campaign.runs),
             Until::Lasted(time) => Amount::VirtualMicros(time.as_micros()),
@@ -105,8 +105,8 @@ impl CampaignFile {
             Sampler::Paced => identity["sampler"] = json!("paced"),
             _ => {}
         }
-        let plain = Request { parameters: BTreeMap::new(), ..request.clone() };
-        let defaults = model.describe(&plain)?.parameters;
+        let default_request = Request { parameters: BTreeMap::new(), ..request.clone() };
+        let defaults = model.describe(&default_request)?.parameters;
         Ok(CampaignFile { path: path.to_path_buf(), campaign: identity, defaults, until })
     }
 
@@ -119,7 +119,7 @@ impl CampaignFile {
         (model, request): (&dyn AnyModel, &Request),
         (campaign, sampler): (&Campaign, Sampler),
         for_time: Option<Duration>,
-    ) -> Result<(CampaignFile, Option<Found>), Problem> {
+    ) -> Result<(CampaignFile, Option<SavedCampaign>), CliError> {
         let campaign_file =
             CampaignFile::new(path, (model, request), (campaign, sampler), for_time)?;
         let text = match read(path) {
@@ -131,42 +131,44 @@ impl CampaignFile {
             }
             Err(error) => return Err(error.into()),
         };
-        let file = campaign_file.understood(&text)?;
-        if let Some(Part { shard, .. }) = file.part {
-            return Err(Problem(format!(
+        let file = campaign_file.parse(&text)?;
+        if let Some(ShardInfo { shard, .. }) = file.part {
+            return Err(CliError(format!(
                 "{} is shard {shard} of a campaign; resume it with --shard {shard}, or read it with --merge",
                 path.display()
             )));
         }
         let system = System(file.campaign["system"].clone());
-        let since = system.since(&System(campaign_file.campaign["system"].clone()), model.name());
+        let changes =
+            system.changes_since(&System(campaign_file.campaign["system"].clone()), model.name());
         let elapsed = Duration::from_millis(file.elapsed_millis);
-        Ok((campaign_file, Some(Found { results: file.results, elapsed, system, since })))
+        Ok((campaign_file, Some(SavedCampaign { results: file.results, elapsed, system, changes })))
     }
 
     /// Parses the text of a shard's file.
     ///
     /// # Errors
     /// The file is damaged, or is not a shard of this campaign.
-    pub(crate) fn read_shard(&self, text: &str, model: &str) -> Result<ShardResults, Problem> {
-        let (mut file, place) = (self.understood(text)?, self.path.display());
-        let Some(Part { shard, checksum, digests }) = file.part.take() else {
-            return Err(Problem(format!(
-                "{place} is a whole campaign, not a shard; name another file"
+    pub(crate) fn read_shard(&self, text: &str, model: &str) -> Result<ShardResults, CliError> {
+        let (mut file, path) = (self.parse(text)?, self.path.display());
+        let Some(ShardInfo { shard, checksum, digests }) = file.part.take() else {
+            return Err(CliError(format!(
+                "{path} is a whole campaign, not a shard; name another file"
             )));
         };
-        let refuse =
-            |why: &str| Problem(format!("{place}: {why}; delete it and run its shard again"));
+        let invalid =
+            |reason: &str| CliError(format!("{path}: {reason}; delete it and run its shard again"));
         if checksum != file.checksum(shard, &digests)? {
-            return Err(refuse("the file is damaged: its checksum is wrong"));
+            return Err(invalid("the file is damaged: its checksum is wrong"));
         }
         let system = |campaign: &Value| System(campaign["system"].clone());
-        if let Some(since) = system(&file.campaign).since(&system(&self.campaign), model) {
-            return Err(refuse(&since));
+        if let Some(changes) = system(&file.campaign).changes_since(&system(&self.campaign), model)
+        {
+            return Err(invalid(&changes));
         }
         let number = |digits| u64::from_str_radix(str::from_utf8(digits).ok()?, 16).ok();
         let digests: Option<_> = digests.as_bytes().chunks(16).map(number).collect();
-        let digests = digests.ok_or_else(|| refuse("its fingerprints are not hexadecimal"))?;
+        let digests = digests.ok_or_else(|| invalid("its fingerprints are not hexadecimal"))?;
         let elapsed = Duration::from_millis(file.elapsed_millis);
         Ok(ShardResults { shard, results: file.results, digests, elapsed })
     }
@@ -175,7 +177,7 @@ impl CampaignFile {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub(crate) fn write(&self, results: Books, elapsed: Duration) -> Result<(), Problem> {
+    pub(crate) fn write(&self, results: CampaignState, elapsed: Duration) -> Result<(), CliError> {
         self.save(&self.file(results, elapsed))
     }
 
@@ -183,17 +185,17 @@ impl CampaignFile {
     pub(crate) fn write_shard(
         &self,
         shard: Shard,
-        results: Books,
+        results: CampaignState,
         digests: &[u64],
         elapsed: Duration,
-    ) -> Result<(), Problem> {
+    ) -> Result<(), CliError> {
         let file = self.file(results, elapsed);
         let digests: String = digests.iter().map(|digest| format!("{digest:016x}")).collect();
         let checksum = file.checksum(shard, &digests)?;
-        self.save(&File { part: Some(Part { shard, checksum, digests }), ..file })
+        self.save(&File { part: Some(ShardInfo { shard, checksum, digests }), ..file })
     }
 
-    fn file(&self, results: Books, elapsed: Duration) -> File {
+    fn file(&self, results: CampaignState, elapsed: Duration) -> File {
         File {
             format: FORMAT.to_string(),
             version: VERSION,
@@ -205,32 +207,32 @@ impl CampaignFile {
         }
     }
 
-    fn save(&self, file: &File) -> Result<(), Problem> {
+    fn save(&self, file: &File) -> Result<(), CliError> {
         let text = serde_json::to_string_pretty(file)?;
         Ok(write_whole(&self.path, &format!("{text}\n"))?)
     }
 
     /// Returns the error for a file that the engine cannot resume from.
-    pub(crate) fn invalid(&self, why: &str) -> Problem {
-        Problem(format!("{}: {why}; {}", self.path.display(), START_OVER))
+    pub(crate) fn invalid(&self, reason: &str) -> CliError {
+        CliError(format!("{}: {reason}; {}", self.path.display(), START_OVER))
     }
 
-    fn understood(&self, text: &str) -> Result<File, Problem> {
-        let place = self.path.display();
+    fn parse(&self, text: &str) -> Result<File, CliError> {
+        let path = self.path.display();
         let value: Value = serde_json::from_str(text).map_err(|error| self.malformed(&error))?;
         match (value["format"].as_str(), value["version"].as_u64()) {
             (Some(FORMAT), Some(version)) if version == u64::from(VERSION) => {}
             (Some(FORMAT), version) => {
                 let found = version.map_or("none".to_string(), |version| version.to_string());
-                return Err(Problem(format!(
-                    "{place} has format version {found}, and this program reads version \
+                return Err(CliError(format!(
+                    "{path} has format version {found}, and this program reads version \
                      {VERSION}; {START_OVER}"
                 )));
             }
             (format, _) => {
                 let found = format.unwrap_or("nothing");
-                return Err(Problem(format!(
-                    "{place} is not a campaign file: its field `format` says {found}, expected `{FORMAT}`; \
+                return Err(CliError(format!(
+                    "{path} is not a campaign file: its field `format` says {found}, expected `{FORMAT}`; \
                      name a file that --campaign wrote, or a new one"
                 )));
             }
@@ -240,75 +242,75 @@ impl CampaignFile {
         if !file.campaign.is_object() {
             return Err(self.invalid("its field `campaign` is not an object"));
         }
-        let mut there = file.campaign.clone();
-        // Changed invariants and goals are handled by `System::since`.
-        there["system"] = self.campaign["system"].clone();
+        let mut saved = file.campaign.clone();
+        // Changed invariants and goals are handled by `System::changes_since`.
+        saved["system"] = self.campaign["system"].clone();
         // Files outlive releases. The engine detects changed runs by repeating some of them.
-        there["splitbrain"] = self.campaign["splitbrain"].clone();
+        saved["splitbrain"] = self.campaign["splitbrain"].clone();
         // Earlier releases made only timed runs, without saying so.
-        if there["sampler"].is_null()
+        if saved["sampler"].is_null()
             && file.results.paced().is_none()
             && self.campaign["sampler"] == "timed"
         {
-            there["sampler"] = json!("timed");
+            saved["sampler"] = json!("timed");
         }
-        if there["sampler"] != self.campaign["sampler"] {
-            let flag = there["sampler"].as_str().map(|name| format!("with --sampler {name}"));
+        if saved["sampler"] != self.campaign["sampler"] {
+            let flag = saved["sampler"].as_str().map(|name| format!("with --sampler {name}"));
             let flag = flag.as_deref().unwrap_or("without --sampler");
-            return Err(Problem(format!(
-                "{place} was made {flag}; do the same, or name another file"
+            return Err(CliError(format!(
+                "{path} was made {flag}; do the same, or name another file"
             )));
         }
         // A parameter that the model gained later has its default value.
-        if let Some(parameters) = there["parameters"].as_object_mut() {
+        if let Some(parameters) = saved["parameters"].as_object_mut() {
             for (name, value) in &self.defaults {
                 parameters.entry(name).or_insert_with(|| json!(value));
             }
         }
-        if let Some((what, there, asked)) = difference("", &there, &self.campaign) {
-            return Err(Problem(format!(
-                "{place} belongs to another campaign: its `{what}` is {there}, not {asked}; use the \
+        if let Some((what, saved, requested)) = difference("", &saved, &self.campaign) {
+            return Err(CliError(format!(
+                "{path} belongs to another campaign: its `{what}` is {saved}, not {requested}; use the \
                  same settings, or name another file"
             )));
         }
         let enough = match (file.until, self.until) {
-            (Amount::Runs(there), Amount::Runs(asked))
-            | (Amount::VirtualMicros(there), Amount::VirtualMicros(asked))
-            | (Amount::ForMillis(there), Amount::ForMillis(asked)) => asked >= there,
+            (Amount::Runs(saved), Amount::Runs(requested))
+            | (Amount::VirtualMicros(saved), Amount::VirtualMicros(requested))
+            | (Amount::ForMillis(saved), Amount::ForMillis(requested)) => requested >= saved,
             (_, _) => false,
         };
         // Another number of runs would move the range of every shard.
-        let (fits, advice) = match file.part {
+        let (compatible, advice) = match file.part {
             Some(_) => (file.until == self.until, "the same"),
             None => (enough, "as much or more"),
         };
-        if !fits {
-            return Err(Problem(format!(
-                "{place} holds a campaign {}, not one {}; request {advice}, or name \
+        if !compatible {
+            return Err(CliError(format!(
+                "{path} holds a campaign {}, not one {}; request {advice}, or name \
                  another file",
-                file.until.in_words(),
-                self.until.in_words()
+                file.until.describe(),
+                self.until.describe()
             )));
         }
         Ok(file)
     }
 
-    fn malformed(&self, error: &serde_json::Error) -> Problem {
-        let (place, line, column) = (self.path.display(), error.line(), error.column());
+    fn malformed(&self, error: &serde_json::Error) -> CliError {
+        let (path, line, column) = (self.path.display(), error.line(), error.column());
         let what = what_is_wrong(error);
-        Problem(format!("{place}, line {line}, column {column}: {what}; {START_OVER}"))
+        CliError(format!("{path}, line {line}, column {column}: {what}; {START_OVER}"))
     }
 }
 
 /// The contents of an existing campaign file.
-pub(crate) struct Found {
-    pub(crate) results: Books,
+pub(crate) struct SavedCampaign {
+    pub(crate) results: CampaignState,
     /// The wall-clock time so far.
     pub(crate) elapsed: Duration,
     /// What the recorded runs checked.
     pub(crate) system: System,
     /// How the scenario's checks have changed since then. If they have, the campaign cannot resume.
-    pub(crate) since: Option<String>,
+    pub(crate) changes: Option<String>,
 }
 
 /// The bounds, invariants and goals of a campaign's scenario.
@@ -316,21 +318,21 @@ pub(crate) struct System(Value);
 
 impl System {
     /// Returns `report` with the bounds, invariants and goals that the file recorded.
-    pub(crate) fn of(&self, mut report: SimulateReport) -> SimulateReport {
+    pub(crate) fn apply_to(&self, mut report: SimulateReport) -> SimulateReport {
         let system = &mut report.system;
-        let known = |field: &str| self.0[field].clone();
+        let saved = |field: &str| self.0[field].clone();
         // Keep the current values if the file has none.
-        system.bounds = from_value(known("bounds")).unwrap_or(std::mem::take(&mut system.bounds));
+        system.bounds = from_value(saved("bounds")).unwrap_or(std::mem::take(&mut system.bounds));
         system.invariants =
-            from_value(known("invariants")).unwrap_or(std::mem::take(&mut system.invariants));
-        system.goals = from_value(known("goals")).unwrap_or(std::mem::take(&mut system.goals));
+            from_value(saved("invariants")).unwrap_or(std::mem::take(&mut system.invariants));
+        system.goals = from_value(saved("goals")).unwrap_or(std::mem::take(&mut system.goals));
         report
     }
 
     /// Describes the invariants and goals that were added or removed since the file was written.
-    fn since(&self, today: &System, model: &str) -> Option<String> {
-        let (then, today) = (self.names(), today.names());
-        let printed = |names: Vec<String>, change: &str| match names.as_slice() {
+    fn changes_since(&self, current: &System, model: &str) -> Option<String> {
+        let (saved, current) = (self.names(), current.names());
+        let describe = |names: Vec<String>, change: &str| match names.as_slice() {
             [] => None,
             [one] => Some(format!("{one} was {change} {model} since the file was written")),
             several => Some(format!(
@@ -338,18 +340,18 @@ impl System {
                 several.join(", ")
             )),
         };
-        let only = |these: &[String], others: &[String]| -> Vec<String> {
+        let difference = |these: &[String], others: &[String]| -> Vec<String> {
             these.iter().filter(|name| !others.contains(name)).cloned().collect()
         };
-        printed(only(&today, &then), "added to")
-            .or_else(|| printed(only(&then, &today), "removed from"))
+        describe(difference(&current, &saved), "added to")
+            .or_else(|| describe(difference(&saved, &current), "removed from"))
     }
 
     /// Returns the names of the invariants and goals. Descriptions are ignored, as they may be
     /// reworded.
     fn names(&self) -> Vec<String> {
         let lists = ["invariants", "goals"].iter().filter_map(|field| self.0[field].as_array());
-        let names = lists.flatten().filter_map(|one| one[0].as_str());
+        let names = lists.flatten().filter_map(|entry| entry[0].as_str());
         names.map(|name| format!("`{name}`")).collect()
     }
 }
@@ -358,9 +360,9 @@ impl System {
 const START_OVER: &str = "fix it, or delete it to start over";
 
 impl Amount {
-    fn in_words(self) -> String {
+    fn describe(self) -> String {
         match self {
-            Amount::Runs(runs) => format!("of {} (--runs)", of(runs, "run")),
+            Amount::Runs(runs) => format!("of {} (--runs)", quantity(runs, "run")),
             Amount::VirtualMicros(micros) => {
                 format!("of {} s in virtual time (--virtual-time)", micros / 1_000_000)
             }
@@ -379,7 +381,7 @@ fn identity(
     model: &dyn AnyModel,
     request: &Request,
     campaign: &Campaign,
-) -> Result<Value, Problem> {
+) -> Result<Value, CliError> {
     let plans = match &campaign.plans {
         Plans::Drawn => Value::Null,
         Plans::Preset(preset) => json!({ "preset": preset.name() }),
@@ -404,38 +406,39 @@ fn identity(
 }
 
 /// Returns the path of the first difference between two values, and what each has there.
-fn difference(name: &str, one: &Value, other: &Value) -> Option<(String, String, String)> {
+fn difference(name: &str, left: &Value, right: &Value) -> Option<(String, String, String)> {
     // Older files store large numbers as numbers rather than strings.
-    if one == other || one.as_u64().is_some_and(|number| exact::json(number) == *other) {
+    if left == right || left.as_u64().is_some_and(|number| exact::json(number) == *right) {
         return None;
     }
-    let below = |field: &str| match name {
+    let child_path = |field: &str| match name {
         "" => field.to_string(),
         _ => format!("{name}.{field}"),
     };
-    match (one, other) {
+    match (left, right) {
         (Value::Object(fields), Value::Object(others)) => {
             let names = fields.keys().chain(others.keys());
             let part = |field: &String| {
-                let (one, other) = (fields.get(field), others.get(field));
-                let (one, other) = (one.unwrap_or(&Value::Null), other.unwrap_or(&Value::Null));
-                difference(&below(field), one, other)
+                let (left, right) = (fields.get(field), others.get(field));
+                let (left, right) = (left.unwrap_or(&Value::Null), right.unwrap_or(&Value::Null));
+                difference(&child_path(field), left, right)
             };
             names.into_iter().find_map(part)
         }
         (Value::Array(items), Value::Array(others)) if items.len() == others.len() => {
             let pairs = items.iter().zip(others).enumerate();
-            let mut pairs =
-                pairs.map(|(at, (one, other))| difference(&below(&at.to_string()), one, other));
+            let mut pairs = pairs.map(|(index, (left, right))| {
+                difference(&child_path(&index.to_string()), left, right)
+            });
             pairs.find_map(|found| found)
         }
         (_, _) => {
-            let printed = |value: &Value| match value {
+            let describe = |value: &Value| match value {
                 Value::Null => "nothing".to_string(),
                 Value::String(text) => format!("`{text}`"),
-                other => other.to_string(),
+                right => right.to_string(),
             };
-            Some((name.to_string(), printed(one), printed(other)))
+            Some((name.to_string(), describe(left), describe(right)))
         }
     }
 }

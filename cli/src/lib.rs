@@ -54,11 +54,15 @@ use session::Session;
 #[doc(hidden)]
 pub mod inside {
     pub use crate::arguments::{Bench, Common};
-    pub use crate::print::{Mood, Page, count};
+    pub use crate::print::{Page, Tone, count};
     pub use crate::progress::Stopwatch;
     #[cfg(feature = "dev-tools")]
-    pub use crate::progress::processor;
-    pub use crate::session::{Problem, Session, exit};
+    pub use crate::progress::cpu_time;
+    pub use crate::session::{CliError, Session, exit};
+
+    // Former names.
+    #[doc(hidden)]
+    pub use self::{CliError as Problem, Tone as Mood, cpu_time as processor};
 }
 
 /// Runs a command line for these scenarios, on the arguments of this process.
@@ -97,7 +101,7 @@ pub fn run(catalog: Catalog) -> ExitCode {
 /// If a model's parameter has the name of a flag.
 pub fn run_as(name: &'static str, version: &'static str, catalog: Catalog) -> ExitCode {
     let (mut out, mut err) = (io::stdout(), io::stderr());
-    ExitCode::from(answer(name, version, &catalog, std::env::args_os(), &mut out, &mut err))
+    ExitCode::from(run_with_args(name, version, &catalog, std::env::args_os(), &mut out, &mut err))
 }
 
 /// Runs one command and returns its exit code. The first argument is the program's name.
@@ -107,7 +111,7 @@ pub fn run_as(name: &'static str, version: &'static str, catalog: Catalog) -> Ex
 ///
 /// # Panics
 /// If a model's parameter has the name of a flag.
-pub fn answer(
+pub fn run_with_args(
     name: &'static str,
     version: &'static str,
     catalog: &Catalog,
@@ -117,13 +121,17 @@ pub fn answer(
 ) -> u8 {
     let arguments: Vec<OsString> = arguments.into_iter().map(Into::into).collect();
     let command = arguments::command(name, version, catalog);
-    let asked = match arguments::parse(command, &arguments, catalog) {
-        Ok(asked) => asked,
-        Err(refused) => return refused.print(out, err),
+    let invocation = match arguments::parse(command, &arguments, catalog) {
+        Ok(invocation) => invocation,
+        Err(error) => return error.print(out, err),
     };
-    let mut session = Session::new(name, version, catalog, &asked.common, out, err);
-    session.carry_out(asked.common.verbose, |session| commands::perform(session, &asked))
+    let mut session = Session::new(name, version, catalog, &invocation.common, out, err);
+    session.run(invocation.common.verbose, |session| commands::dispatch(session, &invocation))
 }
+
+// Former names.
+#[doc(hidden)]
+pub use self::run_with_args as answer;
 
 #[cfg(test)]
 mod tests {
@@ -138,8 +146,8 @@ mod tests {
             ("completions bash", "completions", cfg!(feature = "completions")),
         ] {
             let (mut out, mut err) = (Vec::new(), Vec::new());
-            let words = ["toy"].into_iter().chain(line.split(' '));
-            let code = answer("toy", "1", &Catalog::new(), words, &mut out, &mut err);
+            let args = ["toy"].into_iter().chain(line.split(' '));
+            let code = run_with_args("toy", "1", &Catalog::new(), args, &mut out, &mut err);
             let err = String::from_utf8_lossy(&err);
             assert_eq!(
                 err.contains(&format!("the feature `{feature}`")),

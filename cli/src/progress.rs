@@ -9,15 +9,15 @@ use std::time::Duration;
 use indicatif::{ProgressBar, ProgressStyle};
 use splitbrain::engine::{DiskUse, Interrupt, Observer, Progress};
 use splitbrain::explore::estimate;
-use splitbrain::simulate::Books;
+use splitbrain::simulate::CampaignState;
 use splitbrain::testing::Cutoff;
 use splitbrain::testing::memory::{allowed, cores, resident};
 
 use crate::arguments::ResourceLimits;
 use crate::campaign_file::CampaignFile;
-use crate::print::measures::lasted as time_lasted;
-use crate::print::{bytes_in_words, count, of, roughly, tries_of};
-use crate::session::{Problem, to_stderr};
+use crate::print::metrics::format_virtual_time as time_lasted;
+use crate::print::{count, format_bytes, format_estimate, format_tries, quantity};
+use crate::session::{CliError, to_stderr};
 
 #[expect(clippy::disallowed_types, reason = "the one clock: limits and progress, never a verdict")]
 type Clock = std::time::Instant;
@@ -43,12 +43,12 @@ pub(crate) fn interrupted() -> bool {
 #[cfg(feature = "signals")]
 fn handle_signals() {
     /// The exit code that shells report for a process killed by Ctrl-C.
-    const ENDED_BY_INTERRUPT: i32 = 130;
+    const SIGINT_EXIT_CODE: i32 = 130;
     static ONCE: std::sync::Once = std::sync::Once::new();
     ONCE.call_once(|| {
         let installed = ctrlc::set_handler(|| {
             if INTERRUPTED.swap(true, Ordering::Relaxed) {
-                std::process::exit(ENDED_BY_INTERRUPT);
+                std::process::exit(SIGINT_EXIT_CODE);
             }
             to_stderr("stopping with the results so far; press Ctrl-C again to exit at once");
         });
@@ -75,7 +75,7 @@ impl Stopwatch {
 
 /// Returns the CPU time of this thread, in seconds.
 #[cfg(feature = "dev-tools")]
-pub fn processor() -> f64 {
+pub fn cpu_time() -> f64 {
     let spent = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
     spent.tv_sec as f64 + spent.tv_nsec as f64 / 1e9
 }
@@ -86,7 +86,7 @@ struct Budget {
     time: Option<Duration>,
     memory: Option<u64>,
     /// Whether the memory limit is the default rather than the user's.
-    by_default: bool,
+    is_default: bool,
 }
 
 impl Budget {
@@ -95,12 +95,12 @@ impl Budget {
             return Some("interrupted by Ctrl-C or SIGTERM".to_string());
         }
         if let Some(time) = self.time.filter(|time| elapsed >= *time) {
-            return Some(format!("out of time (--time {})", time_in_words(time)));
+            return Some(format!("out of time (--time {})", format_duration(time)));
         }
         let limit = self.memory?;
         resident().filter(|resident| *resident >= limit).map(|_| {
-            let limit = bytes_in_words(limit);
-            match self.by_default {
+            let limit = format_bytes(limit);
+            match self.is_default {
                 true => format!("out of memory (--memory {limit}, by default)"),
                 false => format!("out of memory (--memory {limit})"),
             }
@@ -109,9 +109,9 @@ impl Budget {
 }
 
 /// The observer of one engine run.
-pub(crate) struct Watch {
-    began: Clock,
-    looked: Option<Clock>,
+pub(crate) struct Watcher {
+    start: Clock,
+    last_poll: Option<Clock>,
     budget: Budget,
     cutoff: Arc<Cutoff>,
     /// The invariant whose recovery is being checked, and the states of that search if the next
@@ -120,11 +120,11 @@ pub(crate) struct Watch {
     display: Display,
     /// The duration requested with `--for`, and the time spent before resuming.
     enough: Option<Duration>,
-    before: Duration,
+    prior_elapsed: Duration,
     results: Option<OpenCampaign>,
     /// The time of the last checkpoint, and the maximum interval between checkpoints.
-    saved: Clock,
-    checkpoint_every: Duration,
+    last_checkpoint: Clock,
+    checkpoint_interval: Duration,
     /// The number of states read from a checkpoint.
     resumed: usize,
     /// The number of threads for shrinking and for confirming a fix.
@@ -134,22 +134,22 @@ pub(crate) struct Watch {
 /// The campaign file, the time of its last write, and the error if that failed.
 struct OpenCampaign {
     campaign_file: CampaignFile,
-    written: Option<Clock>,
-    problem: Option<Problem>,
+    last_write: Option<Clock>,
+    error: Option<CliError>,
 }
 
 /// How progress is shown.
 enum Display {
-    Nothing,
+    Hidden,
     #[cfg(feature = "progress-bar")]
-    Live(ProgressBar),
+    Spinner(ProgressBar),
     Lines {
         title: String,
         last: Clock,
     },
 }
 
-impl Watch {
+impl Watcher {
     /// Creates an observer whose progress is labelled `title`.
     ///
     /// # Errors
@@ -157,10 +157,10 @@ impl Watch {
     pub(crate) fn new(
         title: &str,
         resources: &ResourceLimits,
-        shown: bool,
-    ) -> Result<Watch, Problem> {
+        show_progress: bool,
+    ) -> Result<Watcher, CliError> {
         if resources.memory.is_some() && resident().is_none() {
-            return Err(Problem(
+            return Err(CliError(
                 "--memory is not supported here, because there is no /proc/self/status to read; \
                  bound the search with --states instead"
                     .to_string(),
@@ -169,45 +169,45 @@ impl Watch {
         #[cfg(feature = "signals")]
         handle_signals();
         let now = Clock::now();
-        let display = match shown {
-            false => Display::Nothing,
+        let display = match show_progress {
+            false => Display::Hidden,
             #[cfg(feature = "progress-bar")]
             true if std::io::IsTerminal::is_terminal(&std::io::stderr()) => {
-                Display::Live(live_line(title))
+                Display::Spinner(spinner(title))
             }
             true => Display::Lines { title: title.to_string(), last: now },
         };
         let (time, memory) = (resources.time, memory_limit(resources));
-        let budget = Budget { time, memory, by_default: resources.memory.is_none() };
+        let budget = Budget { time, memory, is_default: resources.memory.is_none() };
         // Inside runs and monitors, memory is checked only for growth. A limit that is exceeded
         // from the start stops the work at its first progress report.
-        let room = memory.filter(|limit| resident().is_some_and(|taken| taken < *limit));
-        let inside = Budget { memory: room, ..budget };
-        Ok(Watch {
-            began: now,
-            looked: None,
+        let growth_limit = memory.filter(|limit| resident().is_some_and(|used| used < *limit));
+        let inner_budget = Budget { memory: growth_limit, ..budget };
+        Ok(Watcher {
+            start: now,
+            last_poll: None,
             budget,
-            cutoff: Cutoff::new(move || inside.limit(now.elapsed())),
+            cutoff: Cutoff::new(move || inner_budget.limit(now.elapsed())),
             recovery: (String::new(), None),
             display,
             enough: None,
-            before: Duration::ZERO,
+            prior_elapsed: Duration::ZERO,
             results: None,
-            saved: now,
-            checkpoint_every: Duration::MAX,
+            last_checkpoint: now,
+            checkpoint_interval: Duration::MAX,
             resumed: 0,
             threads: cores(),
         })
     }
 
-    /// Lets a campaign run for `time`, including the time `before` that it has already spent.
-    pub(crate) fn run_for(&mut self, time: Option<Duration>, before: Duration) {
-        (self.enough, self.before) = (time, before);
+    /// Lets a campaign run for `time`, including the time `prior_elapsed` that it has already spent.
+    pub(crate) fn run_for(&mut self, time: Option<Duration>, prior_elapsed: Duration) {
+        (self.enough, self.prior_elapsed) = (time, prior_elapsed);
     }
 
     /// Requests a checkpoint at least every `span`.
-    pub(crate) fn wants_checkpoints_every(&mut self, span: Duration) {
-        self.checkpoint_every = span;
+    pub(crate) fn set_checkpoint_interval(&mut self, span: Duration) {
+        self.checkpoint_interval = span;
     }
 
     /// Returns whether the search resumed from a checkpoint.
@@ -217,85 +217,95 @@ impl Watch {
 
     /// Saves the campaign's progress to this file.
     pub(crate) fn save_to(&mut self, campaign_file: CampaignFile) {
-        self.results = Some(OpenCampaign { campaign_file, written: None, problem: None });
+        self.results = Some(OpenCampaign { campaign_file, last_write: None, error: None });
     }
 
     /// Takes back the campaign file, with the error if writing it failed.
-    pub(crate) fn take_campaign_file(&mut self) -> Option<(CampaignFile, Option<Problem>)> {
-        self.results.take().map(|open| (open.campaign_file, open.problem))
+    pub(crate) fn take_campaign_file(&mut self) -> Option<(CampaignFile, Option<CliError>)> {
+        self.results.take().map(|open| (open.campaign_file, open.error))
     }
 
-    /// Like [`Observer::look`], for a history check that has done `number` of `thing`.
+    /// Like [`Observer::look`], for a history check that has done `number` of `unit`.
     #[cfg(feature = "histories")]
-    pub(crate) fn report_count(&mut self, number: u64, thing: &str) -> Option<String> {
-        self.look_with(|elapsed| {
+    pub(crate) fn report_count(&mut self, number: u64, unit: &str) -> Option<String> {
+        self.poll(|elapsed| {
             let rate = number as f64 / elapsed.as_secs_f64().max(0.001);
             let seconds = elapsed.as_secs();
-            format!("{}, {}/s, {seconds} s", of(number, thing), count(rate as u64))
+            format!("{}, {}/s, {seconds} s", quantity(number, unit), count(rate as u64))
         })
     }
 
-    /// Like [`Observer::look`], for work that has done `done` of `all`.
-    pub(crate) fn counts(&mut self, done: usize, all: usize, thing: &str) -> Option<String> {
-        self.look_with(|elapsed| {
-            format!("{} of {}, {} s", count(done as u64), of(all as u64, thing), elapsed.as_secs())
+    /// Like [`Observer::look`], for work that has done `done` of `total`.
+    pub(crate) fn report_progress(
+        &mut self,
+        done: usize,
+        total: usize,
+        unit: &str,
+    ) -> Option<String> {
+        self.poll(|elapsed| {
+            format!(
+                "{} of {}, {} s",
+                count(done as u64),
+                quantity(total as u64, unit),
+                elapsed.as_secs()
+            )
         })
     }
 
     /// Shows progress and returns the limit that was reached, if any. Calls are rate-limited.
-    fn look_with(&mut self, words: impl FnOnce(Duration) -> String) -> Option<String> {
+    fn poll(&mut self, text: impl FnOnce(Duration) -> String) -> Option<String> {
         let now = Clock::now();
-        if self.looked.is_some_and(|last| now.duration_since(last) < POLL_INTERVAL) {
+        if self.last_poll.is_some_and(|last| now.duration_since(last) < POLL_INTERVAL) {
             return None;
         }
-        self.looked = Some(now);
-        let elapsed = now.duration_since(self.began);
-        self.show(|| words(elapsed), now);
+        self.last_poll = Some(now);
+        let elapsed = now.duration_since(self.start);
+        self.show(|| text(elapsed), now);
         self.budget.limit(elapsed)
     }
 
-    fn show(&mut self, words: impl FnOnce() -> String, now: Clock) {
+    fn show(&mut self, text: impl FnOnce() -> String, now: Clock) {
         match &mut self.display {
-            Display::Nothing => {}
+            Display::Hidden => {}
             #[cfg(feature = "progress-bar")]
-            Display::Live(line) => line.set_message(words()),
+            Display::Spinner(line) => line.set_message(text()),
             Display::Lines { title, last } => {
                 if now.duration_since(*last) >= LINE_INTERVAL {
                     *last = now;
-                    to_stderr(&format!("{title}: {}", words()));
+                    to_stderr(&format!("{title}: {}", text()));
                 }
             }
         }
     }
 }
 
-impl Observer for Watch {
+impl Observer for Watcher {
     fn threads(&self) -> usize {
         self.threads
     }
 
     /// Shows a violation at once, because shrinking it may take a while.
-    fn found(&mut self, what: &str) {
+    fn found(&mut self, violation: &str) {
         match &mut self.display {
-            Display::Nothing => {}
+            Display::Hidden => {}
             #[cfg(feature = "progress-bar")]
-            Display::Live(line) => {
-                line.set_prefix(format!("{}: {what}", line.prefix()));
+            Display::Spinner(line) => {
+                line.set_prefix(format!("{}: {violation}", line.prefix()));
                 line.set_message("shrinking");
             }
-            Display::Lines { title, .. } => *title = format!("{title}: {what}"),
+            Display::Lines { title, .. } => *title = format!("{title}: {violation}"),
         }
     }
 
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        if self.results.as_ref().is_some_and(|open| open.problem.is_some()) {
+        if self.results.as_ref().is_some_and(|open| open.error.is_some()) {
             return Some("the campaign file cannot be written (--campaign)".to_string());
         }
-        let (before, resumed) = (self.before, self.resumed);
+        let (prior_elapsed, resumed) = (self.prior_elapsed, self.resumed);
         let (invariant, states) = std::mem::take(&mut self.recovery);
-        let stop = self.look_with(|elapsed| match states {
-            Some(states) => recovery_in_words(&invariant, states, before + elapsed),
-            None => in_words(progress, before + elapsed, resumed),
+        let stop = self.poll(|elapsed| match states {
+            Some(states) => format_recovery(&invariant, states, prior_elapsed + elapsed),
+            None => format_progress(progress, prior_elapsed + elapsed, resumed),
         });
         self.recovery.0 = invariant;
         stop
@@ -311,57 +321,57 @@ impl Observer for Watch {
     }
 
     fn wants_checkpoint(&mut self, level_ended: bool) -> bool {
-        let age = self.saved.elapsed();
-        age >= self.checkpoint_every || level_ended && age >= CHECKPOINT_INTERVAL
+        let age = self.last_checkpoint.elapsed();
+        age >= self.checkpoint_interval || level_ended && age >= CHECKPOINT_INTERVAL
     }
 
-    fn stored(&mut self, how: DiskUse, states: usize) {
-        let many = of(states as u64, "stored state");
-        let news = match how {
+    fn stored(&mut self, usage: DiskUse, states: usize) {
+        let amount = quantity(states as u64, "stored state");
+        let message = match usage {
             DiskUse::Spilled => {
-                format!("memory is full at {many}; continuing on disk, which is slower")
+                format!("memory is full at {amount}; continuing on disk, which is slower")
             }
             DiskUse::Resumed => {
-                (self.resumed, self.saved) = (states, Clock::now());
-                format!("resuming from a checkpoint with {many}")
+                (self.resumed, self.last_checkpoint) = (states, Clock::now());
+                format!("resuming from a checkpoint with {amount}")
             }
-            DiskUse::Saved => return self.saved = Clock::now(),
+            DiskUse::Saved => return self.last_checkpoint = Clock::now(),
         };
         match &self.display {
-            Display::Nothing => {}
+            Display::Hidden => {}
             #[cfg(feature = "progress-bar")]
-            Display::Live(line) => line.println(format!("{}: {news}", line.prefix())),
-            Display::Lines { title, .. } => to_stderr(&format!("{title}: {news}")),
+            Display::Spinner(line) => line.println(format!("{}: {message}", line.prefix())),
+            Display::Lines { title, .. } => to_stderr(&format!("{title}: {message}")),
         }
     }
 
     fn enough(&mut self) -> bool {
-        self.enough.is_none_or(|time| self.before + self.began.elapsed() >= time)
+        self.enough.is_none_or(|time| self.prior_elapsed + self.start.elapsed() >= time)
     }
 
-    fn keep(&mut self, results: &dyn Fn() -> Books, last: bool) {
+    fn keep(&mut self, results: &dyn Fn() -> CampaignState, last: bool) {
         let Some(open) = &mut self.results else { return };
         let now = Clock::now();
-        let due = open.written.is_none_or(|last| now.duration_since(last) >= CAMPAIGN_INTERVAL);
+        let due = open.last_write.is_none_or(|last| now.duration_since(last) >= CAMPAIGN_INTERVAL);
         if due || last {
-            let elapsed = self.before + now.duration_since(self.began);
-            open.written = Some(now);
-            open.problem = open.campaign_file.write(results(), elapsed).err();
+            let elapsed = self.prior_elapsed + now.duration_since(self.start);
+            open.last_write = Some(now);
+            open.error = open.campaign_file.write(results(), elapsed).err();
         }
     }
 }
 
-impl Drop for Watch {
+impl Drop for Watcher {
     fn drop(&mut self) {
         #[cfg(feature = "progress-bar")]
-        if let Display::Live(line) = &self.display {
+        if let Display::Spinner(line) = &self.display {
             line.finish_and_clear();
         }
     }
 }
 
 #[cfg(feature = "progress-bar")]
-fn live_line(title: &str) -> ProgressBar {
+fn spinner(title: &str) -> ProgressBar {
     let style = ProgressStyle::with_template("{spinner} {prefix}: {wide_msg}");
     let line = ProgressBar::new_spinner().with_prefix(title.to_string());
     line.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
@@ -376,44 +386,51 @@ pub(crate) fn memory_limit(resources: &ResourceLimits) -> Option<u64> {
 
 /// Formats an estimate of a search's final size and remaining time at `rate` states per second.
 /// Returns an empty string if there is no estimate, or the search has passed it.
-fn guess(states: usize, levels: &[usize], deepest: Option<u32>, rate: u64) -> String {
+fn format_remaining(states: usize, levels: &[usize], max_depth: Option<u32>, rate: u64) -> String {
     // The last level is still growing. Each other level ends where the next begins.
     let ends = levels.get(1..).unwrap_or_default();
-    match estimate(ends, deepest).filter(|guessed| *guessed > states as u64) {
-        Some(guessed) => {
-            let more = match (guessed - states as u64).checked_div(rate) {
+    match estimate(ends, max_depth).filter(|total| *total > states as u64) {
+        Some(total) => {
+            let more = match (total - states as u64).checked_div(rate) {
                 None => String::new(),
                 Some(seconds @ ..100) => format!(" and {} s more", seconds + 1),
                 Some(seconds @ ..6_000) => format!(" and {} min more", seconds.div_ceil(60)),
                 Some(seconds) => format!(" and {} h more", count(seconds.div_ceil(3_600))),
             };
-            format!(", perhaps {} in all{more}", roughly(guessed))
+            format!(", perhaps {} in all{more}", format_estimate(total))
         }
         None => String::new(),
     }
 }
 
-fn recovery_in_words(invariant: &str, states: usize, elapsed: Duration) -> String {
-    let memory = resident().map_or(String::new(), |bytes| format!(", {}", bytes_in_words(bytes)));
-    let (states, seconds) = (of(states as u64, "state"), elapsed.as_secs());
+fn format_recovery(invariant: &str, states: usize, elapsed: Duration) -> String {
+    let memory = resident().map_or(String::new(), |bytes| format!(", {}", format_bytes(bytes)));
+    let (states, seconds) = (quantity(states as u64, "state"), elapsed.as_secs());
     format!("search done; checking recovery (`{invariant}`), {states}{memory}, {seconds} s")
 }
 
 /// Formats a progress report. The `resumed` states came from a checkpoint and do not count for the
 /// rate.
-fn in_words(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -> String {
+fn format_progress(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -> String {
     let per_second = |number: u64| (number as f64 / elapsed.as_secs_f64().max(0.001)) as u64;
     let rate = |number: u64| count(per_second(number));
     let found = |states: usize| states.checked_sub(resumed).unwrap_or(states) as u64;
-    let memory = resident().map(|bytes| format!(", {}", bytes_in_words(bytes)));
+    let memory = resident().map(|bytes| format!(", {}", format_bytes(bytes)));
     let memory = memory.unwrap_or_default();
     let seconds = elapsed.as_secs();
     match *progress {
-        Progress::Exploring { states, transitions, depth, frontier, levels, deepest } => format!(
+        Progress::Exploring {
+            states,
+            transitions,
+            depth,
+            frontier,
+            levels,
+            deepest: max_depth,
+        } => format!(
             "{}{}, {}, depth {depth}, {} queued, {}/s{memory}, {seconds} s",
-            of(states as u64, "state"),
-            guess(states, levels, deepest, per_second(found(states))),
-            of(transitions, "transition"),
+            quantity(states as u64, "state"),
+            format_remaining(states, levels, max_depth, per_second(found(states))),
+            quantity(transitions, "transition"),
             count(frontier as u64),
             rate(found(states))
         ),
@@ -421,8 +438,8 @@ fn in_words(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -> Strin
             runs,
             of,
             steps,
-            lasted,
-            of_time,
+            lasted: virtual_time,
+            of_time: target_time,
             reached,
             goals,
             failures,
@@ -431,30 +448,30 @@ fn in_words(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -> Strin
         } => {
             let s = if faults == 1 { "" } else { "s" };
             let of = of.map_or(String::new(), |of| format!(" of {}", count(of)));
-            let of_time = of_time
+            let target_time = target_time
                 .map_or(String::new(), |time| format!(" of {}", time_lasted(time.as_micros())));
             let failed = match failures {
                 0 => String::new(),
                 failures => format!(", {} failed", count(failures)),
             };
             format!(
-                "{}{of} runs{failed}, {} steps/s, {}{of_time} of virtual time, {reached} of {goals} \
+                "{}{of} runs{failed}, {} steps/s, {}{target_time} of virtual time, {reached} of {goals} \
                  goals, {faults} kind{s} of fault, {} runs/s{memory}, {seconds} s",
                 count(runs),
                 rate(steps),
-                time_lasted(lasted.as_micros()),
+                time_lasted(virtual_time.as_micros()),
                 rate(runs)
             )
         }
         Progress::Shrinking { tries, steps } => {
-            let (tries, steps) = (tries_of(tries), of(steps as u64, "step"));
+            let (tries, steps) = (format_tries(tries), quantity(steps as u64, "step"));
             format!("shrinking, {tries}, down to {steps}, {seconds} s")
         }
     }
 }
 
 /// Formats a duration as the value of a flag.
-fn time_in_words(time: Duration) -> String {
+fn format_duration(time: Duration) -> String {
     match (time.as_millis(), time.as_secs()) {
         (millis, _) if millis % 1_000 > 0 => format!("{millis}ms"),
         (_, seconds) if seconds % 3_600 == 0 => format!("{}h", seconds / 3_600),
@@ -474,7 +491,7 @@ mod tests {
             0, 1, 4, 16, 59, 212, 731, 2_366, 7_223, 20_846, 57_104, 149_276, 372_581, 883_637,
             1_977_293, 4_143_185, 8_070_095, 14_505_806,
         ];
-        let parts = |levels: &[usize], states| {
+        let render = |levels: &[usize], states| {
             let progress = Progress::Exploring {
                 states,
                 transitions: 2_000_000,
@@ -483,24 +500,25 @@ mod tests {
                 levels,
                 deepest: None,
             };
-            in_words(&progress, Duration::from_secs(10), 0)
+            format_progress(&progress, Duration::from_secs(10), 0)
         };
-        let (early, late) = (parts(&levels[..11], 60_000), parts(&levels, 14_600_000));
+        let (early, late) = (render(&levels[..11], 60_000), render(&levels, 14_600_000));
         assert!(early.starts_with("60,000 states, 2,000,000 transitions, depth 9, "), "{early}");
         assert!(late.starts_with("14,600,000 states, perhaps 130 M in all and "), "{late}");
         assert!(late.contains(" and 80 s more, 2,000,000 transitions"), "{late}");
         assert!(late.contains(" 1,000 queued, 1,460,000/s"), "{late}");
         // An estimate that has been passed is not shown.
-        assert!(!parts(&levels, 900_000_000).contains("perhaps"));
-        assert!(!parts(&[], 0).contains("perhaps"));
+        assert!(!render(&levels, 900_000_000).contains("perhaps"));
+        assert!(!render(&[], 0).contains("perhaps"));
     }
 
     #[cfg(feature = "progress-bar")]
     #[test]
     fn the_recovery_search_is_shown_as_a_phase_of_its_own() {
-        let mut watch = Watch::new("raft", &ResourceLimits::default(), false).expect("no limits");
+        let mut watcher =
+            Watcher::new("raft", &ResourceLimits::default(), false).expect("no limits");
         let line = ProgressBar::hidden();
-        watch.display = Display::Live(line.clone());
+        watcher.display = Display::Spinner(line.clone());
         let progress = Progress::Exploring {
             states: 9_000,
             transitions: 0,
@@ -509,42 +527,42 @@ mod tests {
             levels: &[0],
             deepest: None,
         };
-        watch.recovering("has-leader", 1_234);
-        watch.look(&progress);
+        watcher.recovering("has-leader", 1_234);
+        watcher.look(&progress);
         let shown = line.message();
         assert!(
             shown.starts_with("search done; checking recovery (`has-leader`), 1,234 states"),
             "{shown}"
         );
-        watch.looked = None;
-        watch.look(&progress);
+        watcher.last_poll = None;
+        watcher.look(&progress);
         assert!(line.message().starts_with("9,000 states"), "{}", line.message());
     }
 
     #[test]
     fn progress_of_a_campaign_shows_its_target() {
         let hour = splitbrain::Span::seconds(3_600);
-        let parts = |of, of_time, failures| {
+        let render = |of, target_time, failures| {
             let progress = Progress::Simulating {
                 runs: 1_234,
                 of,
                 steps: 50_000,
                 lasted: hour,
-                of_time,
+                of_time: target_time,
                 reached: 2,
                 goals: 3,
                 failures,
                 faults: 7,
                 shown: None,
             };
-            in_words(&progress, Duration::from_secs(10), 0)
+            format_progress(&progress, Duration::from_secs(10), 0)
         };
-        let by_runs = parts(Some(5_000), None, 0);
-        let words = "1,234 of 5,000 runs, 5,000 steps/s, 1 h 0 min of virtual time, 2 of 3 goals, 7 kinds of \
+        let by_runs = render(Some(5_000), None, 0);
+        let text = "1,234 of 5,000 runs, 5,000 steps/s, 1 h 0 min of virtual time, 2 of 3 goals, 7 kinds of \
              fault, 123";
-        assert!(by_runs.starts_with(words), "{by_runs}");
-        let by_time = parts(None, Some(hour * 2), 7);
-        let words = "1,234 runs, 7 failed, 5,000 steps/s, 1 h 0 min of 2 h 0 min of virtual time";
-        assert!(by_time.starts_with(words), "{by_time}");
+        assert!(by_runs.starts_with(text), "{by_runs}");
+        let by_time = render(None, Some(hour * 2), 7);
+        let text = "1,234 runs, 7 failed, 5,000 steps/s, 1 h 0 min of 2 h 0 min of virtual time";
+        assert!(by_time.starts_with(text), "{by_time}");
     }
 }

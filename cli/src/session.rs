@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use splitbrain::Verdict;
-use splitbrain::catalog::{AnyModel, Catalog, Error, Misfit};
+use splitbrain::catalog::{AnyModel, Catalog, Error, RequestError};
 use splitbrain::counterexample::{FileError, write_to_first_free};
 use splitbrain::report::CounterexampleReport;
 
-use crate::arguments::{Common, Saving};
+use crate::arguments::{Common, SaveFlags};
 use crate::print::Style;
-use crate::print::numbers::with_texts;
+use crate::print::numbers::add_string_copies;
 
 /// Exit codes.
 pub mod exit {
@@ -21,22 +21,26 @@ pub mod exit {
     /// An invariant is violated.
     pub const VIOLATED: u8 = 1;
     /// The command line is invalid, or a file cannot be read, written or parsed.
-    pub const MISTAKEN: u8 = 2;
+    pub const ERROR: u8 = 2;
     /// No violation was found, but the check is incomplete or did not find the enabled bug.
     pub const INCONCLUSIVE: u8 = 3;
     /// No violation was found, but the check tested nothing of interest.
     pub const VACUOUS: u8 = 4;
 
     /// Returns the more severe code. The order is error, violated, inconclusive, vacuous, holds.
-    pub fn graver(one: u8, other: u8) -> u8 {
-        let order = [HOLDS, VACUOUS, INCONCLUSIVE, VIOLATED, MISTAKEN];
-        let grave = |code: u8| order.iter().position(|known| *known == code);
-        if grave(one) >= grave(other) { one } else { other }
+    pub fn most_severe(a: u8, b: u8) -> u8 {
+        let order = [HOLDS, VACUOUS, INCONCLUSIVE, VIOLATED, ERROR];
+        let severity = |code: u8| order.iter().position(|known| *known == code);
+        if severity(a) >= severity(b) { a } else { b }
     }
+
+    // Former names.
+    #[doc(hidden)]
+    pub use self::{ERROR as MISTAKEN, most_severe as graver};
 }
 
 /// Returns the exit code of a verdict. A check that misses an enabled bug is inconclusive.
-pub(crate) fn code_of(verdict: &Verdict, bug: Option<&str>) -> u8 {
+pub(crate) fn verdict_code(verdict: &Verdict, bug: Option<&str>) -> u8 {
     match (verdict.exit_code(), bug) {
         (exit::HOLDS, Some(_)) => exit::INCONCLUSIVE,
         (code, _) => code,
@@ -45,40 +49,40 @@ pub(crate) fn code_of(verdict: &Verdict, bug: Option<&str>) -> u8 {
 
 /// An error message that says why a command failed and what to do about it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Problem(pub String);
+pub struct CliError(pub String);
 
-impl Problem {
+impl CliError {
     /// Returns the error for a command or flag that this build omits.
     #[allow(dead_code, reason = "unused if every feature is enabled")]
-    pub(crate) fn needs_feature(what: &str, feature: &str) -> Problem {
-        Problem(format!(
-            "this program was built without `{what}`; enable the feature `{feature}` of \
+    pub(crate) fn needs_feature(name: &str, feature: &str) -> CliError {
+        CliError(format!(
+            "this program was built without `{name}`; enable the feature `{feature}` of \
              splitbrain-cli (--features {feature})"
         ))
     }
 }
 
-impl From<Error> for Problem {
-    fn from(error: Error) -> Problem {
-        Problem(error.to_string())
+impl From<Error> for CliError {
+    fn from(error: Error) -> CliError {
+        CliError(error.to_string())
     }
 }
 
-impl From<Misfit> for Problem {
-    fn from(misfit: Misfit) -> Problem {
-        Problem(misfit.to_string())
+impl From<RequestError> for CliError {
+    fn from(error: RequestError) -> CliError {
+        CliError(error.to_string())
     }
 }
 
-impl From<FileError> for Problem {
-    fn from(error: FileError) -> Problem {
-        Problem(error.to_string())
+impl From<FileError> for CliError {
+    fn from(error: FileError) -> CliError {
+        CliError(error.to_string())
     }
 }
 
-impl From<serde_json::Error> for Problem {
-    fn from(error: serde_json::Error) -> Problem {
-        Problem(format!("the report cannot be written as JSON: {error}; try without --json"))
+impl From<serde_json::Error> for CliError {
+    fn from(error: serde_json::Error) -> CliError {
+        CliError(format!("the report cannot be written as JSON: {error}; try without --json"))
     }
 }
 
@@ -117,10 +121,11 @@ impl<'a> Session<'a> {
         out: &'a mut dyn Write,
         err: &'a mut dyn Write,
     ) -> Session<'a> {
-        let says = |name: &str, value: &str| std::env::var_os(name).is_some_and(|is| is == value);
+        let env_is =
+            |name: &str, value: &str| std::env::var_os(name).is_some_and(|actual| actual == value);
         let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
-            || says("CLICOLOR", "0")
-            || says("TERM", "dumb");
+            || env_is("CLICOLOR", "0")
+            || env_is("TERM", "dumb");
         let terminal = std::io::stdout().is_terminal();
         let colour = terminal && !plain && !common.json;
         let progress = !common.json && !common.no_progress;
@@ -147,22 +152,22 @@ impl<'a> Session<'a> {
     }
 
     /// Runs `work`, prints its error or panic if there is one, and returns the exit code.
-    pub fn carry_out(
+    pub fn run(
         &mut self,
         verbose: u8,
-        work: impl FnOnce(&mut Session<'a>) -> Result<u8, Problem>,
+        work: impl FnOnce(&mut Session<'a>) -> Result<u8, CliError>,
     ) -> u8 {
-        match log_to_stderr(verbose).and_then(|()| guarded(|| work(self))) {
+        match log_to_stderr(verbose).and_then(|()| catch_panic(|| work(self))) {
             Ok(code) => code,
-            Err(problem) => {
-                self.print_error(&problem);
-                exit::MISTAKEN
+            Err(error) => {
+                self.print_error(&error);
+                exit::ERROR
             }
         }
     }
 
     /// Writes `text` to standard output. A closed pipe is not an error.
-    pub fn say(&mut self, text: &str) -> Result<(), Problem> {
+    pub fn print(&mut self, text: &str) -> Result<(), CliError> {
         let written = self.out.write_all(text.as_bytes()).and_then(|()| self.out.flush());
         match written {
             Ok(()) => Ok(()),
@@ -170,70 +175,70 @@ impl<'a> Session<'a> {
                 self.closed = true;
                 Ok(())
             }
-            Err(error) => Err(Problem(format!("cannot write to standard output: {error}"))),
+            Err(error) => Err(CliError(format!("cannot write to standard output: {error}"))),
         }
     }
 
     /// Prints a value as JSON.
-    pub fn say_json(&mut self, value: &Value) -> Result<(), Problem> {
+    pub fn print_json(&mut self, value: &Value) -> Result<(), CliError> {
         let mut value = value.clone();
-        with_texts(&mut value);
-        self.say(&format!("{}\n", serde_json::to_string_pretty(&value)?))
+        add_string_copies(&mut value);
+        self.print(&format!("{}\n", serde_json::to_string_pretty(&value)?))
     }
 
     /// Prints an error, also as JSON if that was requested.
-    fn print_error(&mut self, problem: &Problem) {
+    fn print_error(&mut self, error: &CliError) {
         if self.json {
-            let value = serde_json::json!({ "error": problem.0, "exit_code": exit::MISTAKEN });
+            let value = serde_json::json!({ "error": error.0, "exit_code": exit::ERROR });
             // If this fails, the message below still goes to standard error.
-            let _ = self.say_json(&value);
+            let _ = self.print_json(&value);
         }
-        self.remark(&format!("error: {}", problem.0));
+        self.eprintln(&format!("error: {}", error.0));
     }
 
     /// Writes a line to standard error, ignoring write errors.
-    pub fn remark(&mut self, text: &str) {
+    pub fn eprintln(&mut self, text: &str) {
         let _ = writeln!(self.err, "{text}");
     }
 
     /// Saves a counterexample unless `--no-save` was given, and returns its path.
     pub(crate) fn save(
         &mut self,
-        saving: &Saving,
+        flags: &SaveFlags,
         name: &str,
         counterexample: &CounterexampleReport,
-    ) -> Result<Option<String>, Problem> {
-        if saving.no_save {
+    ) -> Result<Option<String>, CliError> {
+        if flags.no_save {
             return Ok(None);
         }
-        self.save_beside(&saving.save, name, "json", file_of(counterexample)?).map(Some)
+        self.save_unique(&flags.save, name, "json", file_text(counterexample)?).map(Some)
     }
 
     /// Saves `text` as `name`, or under the next free number if that file holds something else, and
     /// returns the path. No file is replaced: it does not record every setting that led to it.
-    pub(crate) fn save_beside(
+    pub(crate) fn save_unique(
         &mut self,
-        folder: &str,
+        dir: &str,
         name: &str,
         extension: &str,
         text: &str,
-    ) -> Result<String, Problem> {
+    ) -> Result<String, CliError> {
         let names = (1_u64..).map(|number| match number {
             1 => format!("{name}.{extension}"),
             _ => format!("{name}-{number}.{extension}"),
         });
-        let paths = names.map(|name| Path::new(folder).join(name));
+        let paths = names.map(|name| Path::new(dir).join(name));
         let path = write_to_first_free(paths.filter(|path| !self.saved.contains(path)), text)?;
-        let printed = path.display().to_string();
+        let display = path.display().to_string();
         self.saved.push(path);
-        Ok(printed)
+        Ok(display)
     }
 }
 
 /// Returns the text of a counterexample's file, or the reason why it cannot be saved.
-pub(crate) fn file_of(counterexample: &CounterexampleReport) -> Result<&str, Problem> {
+pub(crate) fn file_text(counterexample: &CounterexampleReport) -> Result<&str, CliError> {
     match counterexample.file.as_str() {
-        "" => Err(Problem(counterexample.hint.clone().unwrap_or_default())),
+        "" => Err(CliError(counterexample.hint.clone().unwrap_or_default())),
         text => Ok(text),
     }
 }
@@ -244,47 +249,47 @@ pub(crate) fn to_stderr(text: &str) {
 }
 
 #[cfg(not(feature = "logging"))]
-fn log_to_stderr(verbose: u8) -> Result<(), Problem> {
-    if verbose == 0 { Ok(()) } else { Err(Problem::needs_feature("--verbose", "logging")) }
+fn log_to_stderr(verbose: u8) -> Result<(), CliError> {
+    if verbose == 0 { Ok(()) } else { Err(CliError::needs_feature("--verbose", "logging")) }
 }
 
 /// Logs to standard error if `--verbose` or RUST_LOG asks for it.
 #[cfg(feature = "logging")]
-fn log_to_stderr(verbose: u8) -> Result<(), Problem> {
+fn log_to_stderr(verbose: u8) -> Result<(), CliError> {
     use tracing_subscriber::filter::{LevelFilter, Targets};
     use tracing_subscriber::layer::SubscriberExt;
     use tracing_subscriber::util::SubscriberInitExt;
 
     let targets = match (std::env::var("RUST_LOG"), verbose) {
         (Err(_), 0) => return Ok(()),
-        (Ok(asked), 0) => asked.parse::<Targets>().map_err(|error| {
-            Problem(format!(
-                "RUST_LOG is `{asked}`, which is not a valid filter ({error}); write a level or \
+        (Ok(filter), 0) => filter.parse::<Targets>().map_err(|error| {
+            CliError(format!(
+                "RUST_LOG is `{filter}`, which is not a valid filter ({error}); write a level or \
                  target=level, such as splitbrain=debug"
             ))
         })?,
         (_, 1) => Targets::new().with_default(LevelFilter::DEBUG),
         (_, _) => Targets::new().with_default(LevelFilter::TRACE),
     };
-    let lines = tracing_subscriber::fmt::layer().without_time().with_writer(std::io::stderr);
+    let layer = tracing_subscriber::fmt::layer().without_time().with_writer(std::io::stderr);
     // Otherwise it would report on standard error that standard error cannot be written.
-    let lines = lines.log_internal_errors(false);
+    let layer = layer.log_internal_errors(false);
     // The caller may have installed a subscriber already, which then stays in place.
-    let _ = tracing_subscriber::registry().with(lines).with(targets).try_init();
+    let _ = tracing_subscriber::registry().with(layer).with(targets).try_init();
     Ok(())
 }
 
 /// Turns a panic into an error. Panics in handlers do not get here: the engines report them.
-fn guarded(work: impl FnOnce() -> Result<u8, Problem>) -> Result<u8, Problem> {
-    let usual = std::panic::take_hook();
+fn catch_panic(work: impl FnOnce() -> Result<u8, CliError>) -> Result<u8, CliError> {
+    let previous_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(|info| tracing::error!("{info}")));
-    let done = catch_unwind(AssertUnwindSafe(work));
-    std::panic::set_hook(usual);
-    done.unwrap_or_else(|panic| {
+    let result = catch_unwind(AssertUnwindSafe(work));
+    std::panic::set_hook(previous_hook);
+    result.unwrap_or_else(|panic| {
         let reason = panic.downcast_ref::<String>().map(String::as_str);
         let reason =
             reason.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no reason");
-        Err(Problem(format!(
+        Err(CliError(format!(
             "the program or the model panicked: {reason}; this is a bug in one of them, and \
              `--verbose` shows where"
         )))
@@ -293,15 +298,15 @@ fn guarded(work: impl FnOnce() -> Result<u8, Problem>) -> Result<u8, Problem> {
 
 #[cfg(test)]
 mod tests {
-    use super::exit::graver;
+    use super::exit::most_severe;
 
     #[test]
     fn violated_outweighs_inconclusive_outweighs_vacuous_outweighs_holds() {
-        for (one, other, graver_of_them) in
+        for (a, b, expected) in
             [(0, 0, 0), (0, 4, 4), (4, 3, 3), (3, 1, 1), (1, 2, 2), (1, 4, 1), (0, 1, 1)]
         {
-            assert_eq!(graver(one, other), graver_of_them, "{one} and {other}");
-            assert_eq!(graver(other, one), graver_of_them, "{other} and {one}");
+            assert_eq!(most_severe(a, b), expected, "{a} and {b}");
+            assert_eq!(most_severe(b, a), expected, "{b} and {a}");
         }
     }
 }

@@ -17,11 +17,15 @@ pub(crate) struct Shard {
 impl Shard {
     /// Returns this shard's runs. Shards are consecutive ranges whose lengths differ by at most
     /// one.
-    pub(crate) fn part_of(self, whole: &Campaign) -> Campaign {
+    pub(crate) fn part_of(self, campaign: &Campaign) -> Campaign {
         let end =
-            |number| (u128::from(whole.runs) * u128::from(number) / u128::from(self.of)) as u64;
-        let before = end(self.number - 1);
-        Campaign { first: whole.first + before, runs: end(self.number) - before, ..whole.clone() }
+            |number| (u128::from(campaign.runs) * u128::from(number) / u128::from(self.of)) as u64;
+        let start = end(self.number - 1);
+        Campaign {
+            first: campaign.first + start,
+            runs: end(self.number) - start,
+            ..campaign.clone()
+        }
     }
 }
 
@@ -29,8 +33,10 @@ impl FromStr for Shard {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Shard, Self::Err> {
-        match text.split_once('/').map(|(number, of)| (number.parse(), of.parse())) {
-            Some((Ok(number), Ok(of))) if (1..=of).contains(&number) => Ok(Shard { number, of }),
+        match text.split_once('/').map(|(number, total)| (number.parse(), total.parse())) {
+            Some((Ok(number), Ok(total))) if (1..=total).contains(&number) => {
+                Ok(Shard { number, of: total })
+            }
             _ => Err("write K/N, such as 3/40: K counts from 1 to N, and N is 65535 at most"),
         }
     }

@@ -19,7 +19,7 @@ pub(crate) fn run_argument(number: u64) -> String {
 }
 
 /// Parses a wall-clock duration: `500ms`, `60s`, `5m`, `2h`. A bare number means seconds.
-pub(crate) fn span(text: &str) -> Result<Duration, String> {
+pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     const UNITS: &[(&str, u64)] =
         &[("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("", 1_000)];
     let millis = with_unit(text, UNITS)
@@ -28,7 +28,7 @@ pub(crate) fn span(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses a long duration: `90s`, `10m`, `2h`, `30d`.
-pub(crate) fn long_span(text: &str) -> Result<Duration, String> {
+pub(crate) fn long_duration(text: &str) -> Result<Duration, String> {
     const UNITS: &[(&str, u64)] = &[("s", 1), ("m", 60), ("h", 3_600), ("d", 86_400)];
     let seconds = with_unit(text, UNITS)
         .filter(|seconds| seconds.checked_mul(1_000_000).is_some())
@@ -59,7 +59,7 @@ pub(crate) fn seed(text: &str) -> Result<u64, String> {
 /// Parses the width of a fingerprint: `64` or `128`.
 pub(crate) fn fingerprint(text: &str) -> Result<Fingerprint, String> {
     let bits = text.parse().map_err(|_| "write 64 or 128".to_string())?;
-    Fingerprint::of(bits).map_err(|why| format!("{why}; write 64 or 128"))
+    Fingerprint::of(bits).map_err(|error| format!("{error}; write 64 or 128"))
 }
 
 /// Parses the name of a fault plan preset.
@@ -73,8 +73,8 @@ fn with_unit(text: &str, units: &[(&str, u64)]) -> Option<u64> {
     let digits = text.chars().take_while(char::is_ascii_digit).count();
     let (number, unit) = text.split_at(digits);
     let number: u64 = number.parse().ok().filter(|&number| number > 0)?;
-    let (_, worth) = units.iter().find(|(name, _)| *name == unit)?;
-    number.checked_mul(*worth)
+    let (_, scale) = units.iter().find(|(name, _)| *name == unit)?;
+    number.checked_mul(*scale)
 }
 
 #[cfg(test)]
@@ -84,20 +84,20 @@ mod tests {
     #[test]
     fn spans_have_a_unit_or_count_seconds() {
         for (text, millis) in [("500ms", 500), ("60s", 60_000), ("5m", 300_000), ("7", 7_000)] {
-            assert_eq!(span(text), Ok(Duration::from_millis(millis)), "{text}");
+            assert_eq!(duration(text), Ok(Duration::from_millis(millis)), "{text}");
         }
         for text in ["", "s", "0s", "-1s", "1.5s", "1d", "99999999999999999h"] {
-            assert!(span(text).is_err(), "{text}");
+            assert!(duration(text).is_err(), "{text}");
         }
     }
 
     #[test]
     fn long_spans_have_a_unit_of_seconds_or_more() {
         for (text, seconds) in [("90s", 90), ("10m", 600), ("2h", 7_200), ("30d", 2_592_000)] {
-            assert_eq!(long_span(text), Ok(Duration::from_secs(seconds)), "{text}");
+            assert_eq!(long_duration(text), Ok(Duration::from_secs(seconds)), "{text}");
         }
         for text in ["", "10", "0s", "500ms", "1.5h", "d", "-1d", "99999999999999d"] {
-            assert!(long_span(text).is_err_and(|why| why.contains("or 30d")), "{text}");
+            assert!(long_duration(text).is_err_and(|error| error.contains("or 30d")), "{text}");
         }
     }
 
@@ -106,7 +106,10 @@ mod tests {
         assert_eq!(fingerprint("64"), Ok(Fingerprint::BITS_64));
         assert_eq!(fingerprint("128"), Ok(Fingerprint::BITS_128));
         for text in ["", "63", "0", "256", "-64", "64 bits"] {
-            assert!(fingerprint(text).is_err_and(|why| why.contains("write 64 or 128")), "{text}");
+            assert!(
+                fingerprint(text).is_err_and(|error| error.contains("write 64 or 128")),
+                "{text}"
+            );
         }
     }
 

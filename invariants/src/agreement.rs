@@ -1,7 +1,7 @@
 //! Agreement: each key has at most one value.
 
 use crate::table::Table;
-use crate::{Held, Value, broken};
+use crate::{InvariantResult, Value, violated};
 use std::fmt::Display;
 
 /// Checks that each key has at most one value over the whole history.
@@ -33,7 +33,7 @@ use std::fmt::Display;
 /// leaders.agree_named("term", "leader", 2, "n0")?; // seen again: no contradiction
 /// let broken = leaders.agree_named("term", "leader", 2, "n2").unwrap_err();
 /// assert_eq!(broken.reason(), "term 2 has two leaders: n0, then n2");
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Agreement<K, V> {
@@ -65,26 +65,32 @@ impl<K: Value, V: Value> Agreement<K, V> {
     ///
     /// Fails if the key already has another value: "key 2 has two values: n0, then n2". Keys and
     /// values are formatted with `Debug`.
-    pub fn agree(&mut self, key: K, value: V) -> Held {
+    pub fn agree(&mut self, key: K, value: V) -> InvariantResult {
         self.agree_or(key, value, |key, first, second| {
             format!("key {key:?} has two values: {first:?}, then {second:?}")
         })
     }
 
-    /// Like [`agree`](Self::agree), but the error uses the protocol's terms: `what` is the noun for
-    /// the key and `whose` the noun for the value, both singular.
+    /// Like [`agree`](Self::agree), but the error uses the protocol's terms: `key_noun` is the noun for
+    /// the key and `value_noun` the noun for the value, both singular.
     ///
     /// # Errors
     ///
     /// Fails if the key already has another value: "term 2 has two leaders: n0, then n2" for
     /// `agree_named("term", "leader", …)`. Keys and values are formatted with `Display`.
-    pub fn agree_named(&mut self, what: &str, whose: &str, key: K, value: V) -> Held
+    pub fn agree_named(
+        &mut self,
+        key_noun: &str,
+        value_noun: &str,
+        key: K,
+        value: V,
+    ) -> InvariantResult
     where
         K: Display,
         V: Display,
     {
         self.agree_or(key, value, |key, first, second| {
-            format!("{what} {key} has two {}: {first}, then {second}", plural(whose))
+            format!("{key_noun} {key} has two {}: {first}, then {second}", plural(value_noun))
         })
     }
 
@@ -100,7 +106,7 @@ impl<K: Value, V: Value> Agreement<K, V> {
     /// chosen.agree_or(3, vec![1, 2], reason)?;
     /// let broken = chosen.agree_or(3, vec![], reason).unwrap_err();
     /// assert_eq!(broken.reason(), "slot 3 chose 2 bytes, then 0");
-    /// # Ok::<(), splitbrain_invariants::Broken>(())
+    /// # Ok::<(), splitbrain_invariants::InvariantError>(())
     /// ```
     ///
     /// # Errors
@@ -112,9 +118,9 @@ impl<K: Value, V: Value> Agreement<K, V> {
         key: K,
         value: V,
         reason: impl FnOnce(&K, &V, &V) -> String,
-    ) -> Held {
+    ) -> InvariantResult {
         match self.agreed.insert_new(key, value) {
-            Some((key, first, second)) if *first != second => broken(reason(key, first, &second)),
+            Some((key, first, second)) if *first != second => violated(reason(key, first, &second)),
             Some(_) | None => Ok(()),
         }
     }
@@ -141,12 +147,12 @@ mod tests {
 
     type Row<'a> = (&'a str, &'a [(u32, &'static str)], Option<&'a str>);
 
-    fn follow(history: &[(u32, &'static str)]) -> (Agreement<u32, &'static str>, Held) {
+    fn run(history: &[(u32, &'static str)]) -> (Agreement<u32, &'static str>, InvariantResult) {
         let mut monitor = Agreement::new();
-        let held = history
+        let result = history
             .iter()
             .try_for_each(|&(key, value)| monitor.agree_named("term", "leader", key, value));
-        (monitor, held)
+        (monitor, result)
     }
 
     #[test]
@@ -167,35 +173,35 @@ mod tests {
                 Some("term 1 has two leaders: n0, then n1"),
             ),
         ];
-        for (sentence, history, expected) in table {
-            let (_, held) = follow(history);
-            assert_eq!(held.as_ref().err().map(|b| b.reason()), *expected, "{sentence}");
+        for (description, history, expected) in table {
+            let (_, result) = run(history);
+            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
         }
     }
 
     #[test]
-    fn the_order_and_number_of_sightings_leave_no_trace() {
-        let (once, _) = follow(&[(1, "n0"), (2, "n1")]);
-        let (often, _) = follow(&[(2, "n1"), (1, "n0"), (2, "n1")]);
-        let (broken, held) = follow(&[(2, "n1"), (1, "n0"), (1, "n1")]);
-        assert_eq!(once, often);
-        assert!(held.is_err());
-        assert_eq!(once, broken);
+    fn state_ignores_order_and_repetition() {
+        let (once, _) = run(&[(1, "n0"), (2, "n1")]);
+        let (repeated, _) = run(&[(2, "n1"), (1, "n0"), (2, "n1")]);
+        let (rejected, result) = run(&[(2, "n1"), (1, "n0"), (1, "n1")]);
+        assert_eq!(once, repeated);
+        assert!(result.is_err());
+        assert_eq!(once, rejected);
     }
 
     #[test]
-    fn without_names_the_values_speak_for_themselves() {
+    fn default_message_uses_debug_format() {
         let mut monitor = Agreement::new();
         assert_eq!(monitor.agree(2, "n0"), Ok(()));
-        let held = monitor.agree(2, "n2");
-        assert_eq!(held.unwrap_err().reason(), r#"key 2 has two values: "n0", then "n2""#);
+        let result = monitor.agree(2, "n2");
+        assert_eq!(result.unwrap_err().reason(), r#"key 2 has two values: "n0", then "n2""#);
         assert_eq!(monitor.get(&2), Some(&"n0"));
         assert_eq!(monitor.get(&3), None);
         assert_eq!(monitor.iter().collect::<Vec<_>>(), [(&2, &"n0")]);
     }
 
     #[test]
-    fn plurals_read_as_english() {
+    fn pluralizes_regular_nouns() {
         for (noun, expected) in
             [("leader", "leaders"), ("entry", "entries"), ("key", "keys"), ("box", "boxes")]
         {

@@ -1,7 +1,7 @@
 //! Causal order: no member sees an effect before its cause.
 
 use crate::table::Table;
-use crate::{Held, Value, broken};
+use crate::{InvariantResult, Value, violated};
 use std::fmt::Debug;
 
 /// Checks that no member of a group sees an effect before its cause.
@@ -26,7 +26,7 @@ use std::fmt::Debug;
 /// let broken = group.deliver("carol", "Under the mat.").unwrap_err();
 /// let reason = r#""carol" sees "Under the mat." before "Where is the key?", on which it depends"#;
 /// assert_eq!(broken.reason(), reason);
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct CausalOrder<N, M> {
@@ -50,7 +50,7 @@ impl<N: Value, M: Value> CausalOrder<N, M> {
     pub fn send(&mut self, member: N, message: M) {
         let causes = self.seen.get(&member).cloned().unwrap_or_default();
         self.causes.insert_new(message.clone(), causes);
-        self.see(member, message);
+        self.mark_seen(member, message);
     }
 
     /// Records that `message` is delivered to `member`. Repeated deliveries are allowed.
@@ -58,7 +58,7 @@ impl<N: Value, M: Value> CausalOrder<N, M> {
     /// # Errors
     ///
     /// Fails if the member has not seen a dependency: "n2 sees b before a, on which it depends".
-    pub fn deliver(&mut self, member: N, message: M) -> Held {
+    pub fn deliver(&mut self, member: N, message: M) -> InvariantResult {
         self.deliver_together(member, &[message])
     }
 
@@ -67,21 +67,21 @@ impl<N: Value, M: Value> CausalOrder<N, M> {
     /// # Errors
     ///
     /// Fails if a dependency has not been seen by the member and is not among `messages`.
-    pub fn deliver_together(&mut self, member: N, messages: &[M]) -> Held {
+    pub fn deliver_together(&mut self, member: N, messages: &[M]) -> InvariantResult {
         let seen = self.seen.get(&member).map_or(&[][..], Vec::as_slice);
         let known = |cause: &M| seen.binary_search(cause).is_ok() || messages.contains(cause);
         for message in messages {
             // An unknown message was dropped because every member has seen it.
             let Some(causes) = self.causes.get(message) else { continue };
             if let Some(missing) = causes.iter().find(|cause| !known(cause)) {
-                return broken(format!(
+                return violated(format!(
                     "{member:?} sees {message:?} before {missing:?}, on which it depends"
                 ));
             }
         }
         for message in messages {
             if self.causes.get(message).is_some() {
-                self.see(member.clone(), message.clone());
+                self.mark_seen(member.clone(), message.clone());
             }
         }
         Ok(())
@@ -92,19 +92,19 @@ impl<N: Value, M: Value> CausalOrder<N, M> {
         self.seen.get(member).map_or(&[], Vec::as_slice)
     }
 
-    fn see(&mut self, member: N, message: M) {
+    fn mark_seen(&mut self, member: N, message: M) {
         let first = vec![message.clone()];
         if let Some((_, seen, _)) = self.seen.insert_new(member, first)
-            && let Err(at) = seen.binary_search(&message)
+            && let Err(index) = seen.binary_search(&message)
         {
-            seen.insert(at, message.clone());
+            seen.insert(index, message.clone());
         }
         let has = |seen: &Vec<M>| seen.binary_search(&message).is_ok();
         if self.seen.iter().filter(|(_, seen)| has(seen)).count() < self.members {
             return;
         }
         self.causes.remove(&message);
-        let forget = |among: &mut Vec<M>| among.retain(|one| *one != message);
+        let forget = |messages: &mut Vec<M>| messages.retain(|other| *other != message);
         self.causes.for_each_value(forget);
         self.seen.for_each_value(forget);
     }
@@ -122,16 +122,16 @@ mod tests {
     }
     use Step::{Deliver, Send};
 
-    fn seen(steps: &[Step]) -> (CausalOrder<char, u8>, Held) {
+    fn run(steps: &[Step]) -> (CausalOrder<char, u8>, InvariantResult) {
         let mut monitor = CausalOrder::among(3);
-        let held = steps.iter().try_for_each(|step| match *step {
+        let result = steps.iter().try_for_each(|step| match *step {
             Send(member, message) => {
                 monitor.send(member, message);
                 Ok(())
             }
             Deliver(member, message) => monitor.deliver(member, message),
         });
-        (monitor, held)
+        (monitor, result)
     }
 
     #[test]
@@ -176,30 +176,30 @@ mod tests {
                 None,
             ),
         ];
-        for (sentence, steps, expected) in table {
-            let (_, held) = seen(steps);
-            assert_eq!(held.as_ref().err().map(|b| b.reason()), *expected, "{sentence}");
+        for (description, steps, expected) in table {
+            let (_, result) = run(steps);
+            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
         }
     }
 
     #[test]
-    fn messages_that_come_together_may_depend_on_each_other() {
-        let (mut monitor, _) = seen(&[Send('a', 1), Deliver('b', 1), Send('b', 2), Send('b', 3)]);
-        let broken = monitor.deliver_together('c', &[2, 3]).expect_err("1 is missing");
-        assert_eq!(broken.reason(), "'c' sees 2 before 1, on which it depends");
+    fn batched_messages_may_depend_on_each_other() {
+        let (mut monitor, _) = run(&[Send('a', 1), Deliver('b', 1), Send('b', 2), Send('b', 3)]);
+        let error = monitor.deliver_together('c', &[2, 3]).expect_err("1 is missing");
+        assert_eq!(error.reason(), "'c' sees 2 before 1, on which it depends");
         assert_eq!(monitor.seen(&'c'), [0; 0], "nothing of it is taken for seen");
         assert!(monitor.deliver_together('c', &[3, 2, 1]).is_ok());
     }
 
     #[test]
-    fn what_everybody_has_seen_is_forgotten() {
-        let (monitor, held) =
-            seen(&[Send('a', 1), Deliver('b', 1), Send('b', 2), Deliver('c', 1), Send('c', 3)]);
-        assert!(held.is_ok());
+    fn messages_seen_by_all_are_dropped() {
+        let (monitor, result) =
+            run(&[Send('a', 1), Deliver('b', 1), Send('b', 2), Deliver('c', 1), Send('c', 3)]);
+        assert!(result.is_ok());
         assert_eq!(monitor.seen(&'a'), [0; 0]);
         assert_eq!(monitor.seen(&'b'), [2]);
         assert_eq!(monitor.causes.get(&2), Some(&Vec::new()));
-        let (again, held) = seen(&[
+        let (again, result) = run(&[
             Send('a', 1),
             Deliver('c', 1),
             Deliver('b', 1),
@@ -207,7 +207,7 @@ mod tests {
             Send('b', 2),
             Deliver('a', 1),
         ]);
-        assert!(held.is_ok());
+        assert!(result.is_ok());
         assert_eq!(again, monitor, "whatever order it came in");
     }
 }

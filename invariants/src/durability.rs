@@ -1,7 +1,7 @@
 //! Durability: acknowledged data is never lost.
 
 use crate::table::Table;
-use crate::{Held, Value, broken};
+use crate::{InvariantResult, Value, violated};
 
 /// Checks that acknowledged data is never lost.
 ///
@@ -49,30 +49,30 @@ impl<T> Durability<T> {
 }
 
 impl<T: Value> Durability<T> {
-    /// Records that `thing` was acknowledged as durable.
-    pub fn acknowledge(&mut self, thing: T) {
-        self.acknowledged.insert_new(thing, ());
+    /// Records that `item` was acknowledged as durable.
+    pub fn acknowledge(&mut self, item: T) {
+        self.acknowledged.insert_new(item, ());
     }
 
-    /// Stops requiring `thing` to survive, because it was deleted or overwritten on purpose.
-    pub fn release(&mut self, thing: &T) {
-        self.acknowledged.remove(thing);
+    /// Stops requiring `item` to survive, because it was deleted or overwritten on purpose.
+    pub fn release(&mut self, item: &T) {
+        self.acknowledged.remove(item);
     }
 
-    /// Checks that `kept` is true of every acknowledged item.
+    /// Checks that `is_stored` is true of every acknowledged item.
     ///
     /// # Errors
     ///
     /// Fails if an item is lost: "x=1 was acknowledged and is gone", or "x=1, y=2 were … and are
     /// gone".
-    pub fn survives(&self, kept: impl Fn(&T) -> bool) -> Held {
-        if self.acknowledged().all(&kept) {
+    pub fn survives(&self, is_stored: impl Fn(&T) -> bool) -> InvariantResult {
+        if self.acknowledged().all(&is_stored) {
             return Ok(());
         }
-        let gone: Vec<String> =
-            self.acknowledged().filter(|thing| !kept(thing)).map(|t| format!("{t:?}")).collect();
-        let (was, is) = if gone.len() == 1 { ("was", "is") } else { ("were", "are") };
-        broken(format!("{} {was} acknowledged and {is} gone", gone.join(", ")))
+        let lost: Vec<String> =
+            self.acknowledged().filter(|item| !is_stored(item)).map(|t| format!("{t:?}")).collect();
+        let (was, is) = if lost.len() == 1 { ("was", "is") } else { ("were", "are") };
+        violated(format!("{} {was} acknowledged and {is} gone", lost.join(", ")))
     }
 }
 
@@ -91,20 +91,20 @@ mod tests {
             ("one loss is named", &[1, 2], &[1], Some("2 was acknowledged and is gone")),
             ("all losses are named", &[3, 1, 2], &[2], Some("1, 3 were acknowledged and are gone")),
         ];
-        for (sentence, acknowledged, kept, expected) in table {
+        for (description, acknowledged, kept, expected) in table {
             let mut monitor = Durability::new();
-            acknowledged.iter().for_each(|&thing| monitor.acknowledge(thing));
-            let held = monitor.survives(|thing| kept.contains(thing));
-            assert_eq!(held.as_ref().err().map(|b| b.reason()), *expected, "{sentence}");
+            acknowledged.iter().for_each(|&item| monitor.acknowledge(item));
+            let result = monitor.survives(|item| kept.contains(item));
+            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
         }
     }
 
     #[test]
-    fn order_repetition_and_what_was_released_leave_no_trace() {
+    fn state_ignores_order_repetition_and_released_items() {
         let mut one = Durability::new();
         let mut other = Durability::default();
-        [1, 2].into_iter().for_each(|thing| one.acknowledge(thing));
-        [3, 2, 1, 2].into_iter().for_each(|thing| other.acknowledge(thing));
+        [1, 2].into_iter().for_each(|item| one.acknowledge(item));
+        [3, 2, 1, 2].into_iter().for_each(|item| other.acknowledge(item));
         assert_ne!(one, other);
         other.release(&3);
         assert_eq!(one, other);

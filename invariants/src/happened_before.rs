@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use crate::sorted::sort;
 use crate::table::Table;
-use crate::{Held, Value, broken};
+use crate::{InvariantResult, Value, violated};
 
 /// Tracks the happened-before relation and checks timestamps against it.
 ///
@@ -64,8 +64,8 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
     /// the event that sent it. Each event must have a unique name.
     pub fn happens(&mut self, process: P, event: E, sent: Option<&E>, timestamp: T) {
         let mut past = Vec::new();
-        for (cause, happened) in self.right_before(&process, sent) {
-            past.extend(happened.past.iter().cloned());
+        for (cause, record) in self.predecessors(&process, sent) {
+            past.extend(record.past.iter().cloned());
             past.push(cause.clone());
         }
         sort(&mut past);
@@ -73,7 +73,7 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
         self.last.remove(&process);
         self.last.insert_new(process, event.clone());
         self.events.insert_new(event, Happened { past, timestamp });
-        self.forget();
+        self.prune();
     }
 
     /// Returns the timestamps of the direct predecessors of the next event of `process`: the last
@@ -83,7 +83,7 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
         process: &P,
         sent: Option<&'a E>,
     ) -> impl Iterator<Item = &'a T> {
-        self.right_before(process, sent).map(|(_, happened)| &happened.timestamp)
+        self.predecessors(process, sent).map(|(_, record)| &record.timestamp)
     }
 
     /// Returns whether `one` happened before `other`. At most one of them may have been dropped.
@@ -102,13 +102,13 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
     ///
     /// Fails if an earlier event's timestamp is not smaller: "n0's event 1, at 3, happened before
     /// n1's event 1, at 2, which is not later".
-    pub fn consistent(&self, event: &E, smaller: impl Fn(&T, &T) -> bool) -> Held {
+    pub fn consistent(&self, event: &E, smaller: impl Fn(&T, &T) -> bool) -> InvariantResult {
         let Some(this) = self.events.get(event) else { return Ok(()) };
-        for (other, happened) in self.past_of(this) {
-            if !smaller(&happened.timestamp, &this.timestamp) {
-                return broken(format!(
+        for (other, record) in self.past_of(this) {
+            if !smaller(&record.timestamp, &this.timestamp) {
+                return violated(format!(
                     "{other:?}, at {:?}, happened before {event:?}, at {:?}, which is not later",
-                    happened.timestamp, this.timestamp
+                    record.timestamp, this.timestamp
                 ));
             }
         }
@@ -123,22 +123,22 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
     /// Fails if the timestamps are not [`consistent`](Self::consistent), or if they order
     /// concurrent events: "n0's event 1, at 3, did not happen before n1's event 1, at 4, though it
     /// is earlier".
-    pub fn characterized(&self, event: &E, smaller: impl Fn(&T, &T) -> bool) -> Held {
+    pub fn characterized(&self, event: &E, smaller: impl Fn(&T, &T) -> bool) -> InvariantResult {
         self.consistent(event, &smaller)?;
         let Some(this) = self.events.get(event) else { return Ok(()) };
-        let pair = |one: &E, at: &T, other: &E, later: &T| {
-            broken(format!(
+        let misordered = |one: &E, at: &T, other: &E, later: &T| {
+            violated(format!(
                 "{one:?}, at {at:?}, did not happen before {other:?}, at {later:?}, though it is \
                  earlier"
             ))
         };
-        for (other, happened) in self.events.iter().filter(|(other, _)| *other != event) {
-            let (at, later) = (&happened.timestamp, &this.timestamp);
+        for (other, record) in self.events.iter().filter(|(other, _)| *other != event) {
+            let (at, later) = (&record.timestamp, &this.timestamp);
             if smaller(later, at) && !self.before(event, other) {
-                return pair(event, later, other, at);
+                return misordered(event, later, other, at);
             }
             if smaller(at, later) && !self.before(other, event) {
-                return pair(other, at, event, later);
+                return misordered(other, at, event, later);
             }
         }
         Ok(())
@@ -150,12 +150,12 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
     /// # Errors
     ///
     /// Fails if two events share a timestamp: "n0's event 1 and n1's event 1 are both at 1".
-    pub fn unique(&self, event: &E) -> Held {
+    pub fn unique(&self, event: &E) -> InvariantResult {
         let Some(this) = self.events.get(event) else { return Ok(()) };
         let mut others = self.events.iter().filter(|(other, _)| *other != event);
-        match others.find(|(_, happened)| happened.timestamp == this.timestamp) {
+        match others.find(|(_, record)| record.timestamp == this.timestamp) {
             Some((other, _)) => {
-                broken(format!("{other:?} and {event:?} are both at {:?}", this.timestamp))
+                violated(format!("{other:?} and {event:?} are both at {:?}", this.timestamp))
             }
             None => Ok(()),
         }
@@ -163,7 +163,7 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
 
     /// Returns the direct predecessors of the next event of `process`. An unknown event has been
     /// dropped, and so precedes every new event.
-    fn right_before<'a>(
+    fn predecessors<'a>(
         &'a self,
         process: &P,
         sent: Option<&'a E>,
@@ -180,7 +180,7 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
     }
 
     /// Drops the events that happened before the last event of every process.
-    fn forget(&mut self) {
+    fn prune(&mut self) {
         if self.last.iter().len() < self.processes {
             return;
         }
@@ -194,7 +194,7 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
         }
         let is_stable = |event: &E| stable.binary_search(event).is_ok();
         self.events.retain(|event, _| !is_stable(event));
-        self.events.for_each_value(|happened| happened.past.retain(|event| !is_stable(event)));
+        self.events.for_each_value(|record| record.past.retain(|event| !is_stable(event)));
     }
 }
 
@@ -213,7 +213,7 @@ mod tests {
         one != other && one.0 <= other.0 && one.1 <= other.1
     }
 
-    fn seen(rows: &[Row]) -> Monitor {
+    fn run(rows: &[Row]) -> Monitor {
         let mut monitor = Monitor::among(3);
         for &(process, event, sent, timestamp) in rows {
             monitor.happens(process, event, sent.as_ref(), timestamp);
@@ -263,21 +263,22 @@ mod tests {
                 Some("1, at (5, 0), happened before 3, at (4, 2), which is not later"),
             ),
         ];
-        for (sentence, rows, consistent, characterized) in table {
-            let monitor = seen(rows);
+        for (description, rows, consistent, characterized) in table {
+            let monitor = run(rows);
             let (_, last, ..) = rows.last().expect("an event");
-            let reason = |held: Held| held.err().map(|broken| broken.reason().to_string());
-            let told = reason(monitor.consistent(last, smaller));
-            assert_eq!(told.as_deref(), *consistent, "{sentence}");
-            let told = reason(monitor.characterized(last, smaller));
-            assert_eq!(told.as_deref(), *characterized, "{sentence}");
+            let reason =
+                |result: InvariantResult| result.err().map(|error| error.reason().to_string());
+            let actual = reason(monitor.consistent(last, smaller));
+            assert_eq!(actual.as_deref(), *consistent, "{description}");
+            let actual = reason(monitor.characterized(last, smaller));
+            assert_eq!(actual.as_deref(), *characterized, "{description}");
         }
     }
 
     #[test]
-    fn right_before_an_event_are_the_last_one_there_and_the_sending() {
+    fn predecessors_are_last_local_event_and_send() {
         let monitor =
-            seen(&[('a', 1, None, (1, 0)), ('a', 2, None, (2, 0)), ('b', 3, None, (0, 1))]);
+            run(&[('a', 1, None, (1, 0)), ('a', 2, None, (2, 0)), ('b', 3, None, (0, 1))]);
         let before = |process: char, sent: Option<u8>| -> Vec<(u8, u8)> {
             monitor.timestamps_before(&process, sent.as_ref()).copied().collect()
         };
@@ -288,38 +289,38 @@ mod tests {
     }
 
     #[test]
-    fn a_timestamp_is_of_one_event() {
-        let monitor = seen(&[('a', 1, None, (1, 0)), ('b', 2, None, (1, 0))]);
-        let broken = monitor.unique(&2).expect_err("the same");
-        assert_eq!(broken.reason(), "1 and 2 are both at (1, 0)");
-        assert!(seen(&[('a', 1, None, (1, 0)), ('b', 2, None, (0, 1))]).unique(&2).is_ok());
+    fn duplicate_timestamps_are_rejected() {
+        let monitor = run(&[('a', 1, None, (1, 0)), ('b', 2, None, (1, 0))]);
+        let error = monitor.unique(&2).expect_err("the same");
+        assert_eq!(error.reason(), "1 and 2 are both at (1, 0)");
+        assert!(run(&[('a', 1, None, (1, 0)), ('b', 2, None, (0, 1))]).unique(&2).is_ok());
     }
 
     #[test]
-    fn the_order_in_which_concurrent_events_are_seen_leaves_no_trace() {
-        let one = seen(&[('a', 1, None, (1, 0)), ('b', 2, None, (0, 1))]);
-        let other = seen(&[('b', 2, None, (0, 1)), ('a', 1, None, (1, 0))]);
+    fn state_ignores_order_of_concurrent_events() {
+        let one = run(&[('a', 1, None, (1, 0)), ('b', 2, None, (0, 1))]);
+        let other = run(&[('b', 2, None, (0, 1)), ('a', 1, None, (1, 0))]);
         assert_eq!(one, other);
     }
 
     #[test]
-    fn what_everybody_has_heard_of_is_forgotten_and_lies_in_everybodys_past() {
+    fn stable_events_are_dropped_and_precede_new_events() {
         let mut rows = vec![
             ('a', 1, None, (1, 0)),
             ('b', 2, Some(1), (1, 1)),
             ('c', 3, None, (0, 1)),
             ('c', 4, Some(2), (1, 2)),
         ];
-        assert_eq!(seen(&rows).events.iter().len(), 4, "a is at its first event");
+        assert_eq!(run(&rows).events.iter().len(), 4, "a is at its first event");
         rows.push(('a', 5, None, (2, 0)));
-        let monitor = seen(&rows);
+        let monitor = run(&rows);
         let kept: Vec<u8> = monitor.events.keys().copied().collect();
         assert_eq!(kept, [2, 3, 4, 5], "all come after the first");
         assert!(monitor.before(&1, &5), "which is known still");
         assert!(!monitor.before(&5, &1));
         // A late copy of a forgotten message adds nothing.
         rows.push(('b', 6, Some(1), (2, 3)));
-        assert!(!seen(&rows).before(&5, &6));
-        assert!(seen(&rows).before(&2, &6));
+        assert!(!run(&rows).before(&5, &6));
+        assert!(run(&rows).before(&2, &6));
     }
 }

@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     /// Fires from its third evaluation on.
-    fn soon(reason: &'static str) -> Interrupt {
+    fn fires_soon(reason: &'static str) -> Interrupt {
         let checks = AtomicU32::new(0);
         Interrupt::when(move || {
             (checks.fetch_add(1, Ordering::Relaxed) >= 2).then(|| reason.to_string())
@@ -180,7 +180,7 @@ mod tests {
 
     #[test]
     fn only_work_under_a_fired_interrupt_is_abandoned() {
-        assert_eq!(soon("late").run(long_loop), Err("late".to_string()));
+        assert_eq!(fires_soon("late").run(long_loop), Err("late".to_string()));
         assert_eq!(long_loop(), 7);
         assert_eq!(Interrupt::default().run(long_loop), Ok(7));
         assert_eq!(Interrupt::when(|| None).run(long_loop), Ok(7));
@@ -190,7 +190,7 @@ mod tests {
     fn work_that_swallows_the_unwinding_has_no_result() {
         let swallow = || catch_unwind(long_loop).is_err_and(|payload| is_interrupt(&*payload));
         let mut recognised = false;
-        assert_eq!(soon("late").run(|| recognised = swallow()), Err("late".to_string()));
+        assert_eq!(fires_soon("late").run(|| recognised = swallow()), Err("late".to_string()));
         assert!(recognised);
     }
 
@@ -205,10 +205,10 @@ mod tests {
     #[test]
     fn the_innermost_interrupt_applies() {
         let never = Interrupt::when(|| None);
-        assert_eq!(soon("outer").run(|| never.run(long_loop)), Ok(Ok(7)));
-        assert_eq!(never.run(|| soon("inner").run(long_loop)), Ok(Err("inner".to_string())));
-        let through = soon("outer").run(|| Interrupt::default().run(long_loop));
-        assert_eq!(through, Err("outer".to_string()));
+        assert_eq!(fires_soon("outer").run(|| never.run(long_loop)), Ok(Ok(7)));
+        assert_eq!(never.run(|| fires_soon("inner").run(long_loop)), Ok(Err("inner".to_string())));
+        let nested = fires_soon("outer").run(|| Interrupt::default().run(long_loop));
+        assert_eq!(nested, Err("outer".to_string()));
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use crate::{Agreement, Held, Value, broken};
+use crate::{Agreement, InvariantResult, Value, violated};
 
 /// Checks that a leader has every entry that was committed under an earlier leader.
 ///
@@ -26,7 +26,7 @@ use crate::{Agreement, Held, Value, broken};
 ///     broken.unwrap_err().reason(),
 ///     "n0 leads term 3 without entry 1, which was committed in term 2"
 /// );
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct LeaderCompleteness<I, E, T> {
@@ -47,11 +47,11 @@ impl<I, E, T> LeaderCompleteness<I, E, T> {
 }
 
 impl<I: Value + Display, E: Value, T: Value + Display> LeaderCompleteness<I, E, T> {
-    /// Records that the leader of `term` committed `entry` at index `place`. Later commits at the
+    /// Records that the leader of `term` committed `entry` at index `index`. Later commits at the
     /// same index are ignored; use [`Agreement`] to check that they match.
-    pub fn commit(&mut self, place: &I, entry: &E, term: &T) {
-        if self.committed.get(place).is_none() {
-            let _ = self.committed.agree(place.clone(), (entry.clone(), term.clone()));
+    pub fn commit(&mut self, index: &I, entry: &E, term: &T) {
+        if self.committed.get(index).is_none() {
+            let _ = self.committed.agree(index.clone(), (entry.clone(), term.clone()));
         }
     }
 
@@ -62,11 +62,18 @@ impl<I: Value + Display, E: Value, T: Value + Display> LeaderCompleteness<I, E, 
     ///
     /// Fails if an entry committed in an earlier term is missing: "n0 leads term 3 without entry 1,
     /// which was committed in term 2".
-    pub fn lead(&self, leader: impl Display, term: &T, has: impl Fn(&I, &E) -> bool) -> Held {
+    pub fn lead(
+        &self,
+        leader: impl Display,
+        term: &T,
+        has: impl Fn(&I, &E) -> bool,
+    ) -> InvariantResult {
         let mut committed = self.committed.iter();
-        match committed.find(|(place, (entry, by))| by < term && !has(place, entry)) {
-            Some((place, (_, by))) => broken(format!(
-                "{leader} leads term {term} without entry {place}, which was committed in term {by}"
+        match committed
+            .find(|(index, (entry, commit_term))| commit_term < term && !has(index, entry))
+        {
+            Some((index, (_, commit_term))) => violated(format!(
+                "{leader} leads term {term} without entry {index}, which was committed in term {commit_term}"
             )),
             None => Ok(()),
         }
@@ -78,20 +85,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_leaders_of_later_terms_need_what_was_committed() {
+    fn only_later_leaders_need_committed_entries() {
         let mut monitor = LeaderCompleteness::new();
         monitor.commit(&1, &'a', &2);
         monitor.commit(&1, &'b', &3);
         monitor.commit(&2, &'c', &3);
-        for (sentence, log, term, holds) in [
+        for (description, log, term, holds) in [
             ("a late winner of an old term", "", 2, true),
             ("it has what is older than its term", "a", 3, true),
             ("it has all", "ac", 4, true),
             ("the second entry is missing", "a", 4, false),
             ("the entry committed first counts", "bc", 4, false),
         ] {
-            let has = |place: &usize, entry: &char| log.chars().nth(place - 1) == Some(*entry);
-            assert_eq!(monitor.lead("n0", &term, has).is_ok(), holds, "{sentence}");
+            let has = |index: &usize, entry: &char| log.chars().nth(index - 1) == Some(*entry);
+            assert_eq!(monitor.lead("n0", &term, has).is_ok(), holds, "{description}");
         }
     }
 }

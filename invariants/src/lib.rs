@@ -2,7 +2,7 @@
 //!
 //! A *condition* defines which histories of a system are correct. Each is implemented as a
 //! *monitor*: a small value that receives events one at a time and returns whether the condition
-//! still [holds](Held). A [violation](Broken) names the offending values, such as "term 2 has two
+//! still [holds](InvariantResult). A [violation](InvariantError) names the offending values, such as "term 2 has two
 //! leaders: n0, then n2".
 //!
 //! The conditions are independent of any engine or protocol. A model maps its own events onto them:
@@ -33,7 +33,7 @@
 //! [`UnorderedQueue`], a [`Set`], a [`Bank`], one of these per key ([`Keyed`]), or your own.
 //!
 //! ```
-//! use splitbrain_invariants::{Agreement, Held, Monotonic};
+//! use splitbrain_invariants::{Agreement, InvariantResult, Monotonic};
 //!
 //! /// The safety properties of elections.
 //! #[derive(Default)]
@@ -43,7 +43,7 @@
 //! }
 //!
 //! impl Elections {
-//!     fn elected(&mut self, node: &'static str, term: u64) -> Held {
+//!     fn elected(&mut self, node: &'static str, term: u64) -> InvariantResult {
 //!         self.terms.observe_strictly(node, term)?;
 //!         self.leaders.agree_named("term", "leader", term, node)
 //!     }
@@ -53,7 +53,7 @@
 //! elections.elected("n0", 2)?;
 //! let broken = elections.elected("n2", 2).unwrap_err();
 //! assert_eq!(broken.reason(), "term 2 has two leaders: n0, then n2");
-//! # Ok::<(), splitbrain_invariants::Broken>(())
+//! # Ok::<(), splitbrain_invariants::InvariantError>(())
 //! ```
 //!
 //! # Writing your own monitor
@@ -71,7 +71,7 @@
 //! - **Able to fail.** Its errors name the offending values, and its tests include bad histories.
 //!
 //! ```
-//! use splitbrain_invariants::{broken, Held, Value};
+//! use splitbrain_invariants::{violated, InvariantResult, Value};
 //!
 //! /// Each thing happens at most once (integrity of a broadcast: no duplication).
 //! #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
@@ -80,9 +80,9 @@
 //! }
 //!
 //! impl<T: Value> AtMostOnce<T> {
-//!     fn happen(&mut self, thing: T) -> Held {
+//!     fn happen(&mut self, thing: T) -> InvariantResult {
 //!         match self.happened.binary_search(&thing) {
-//!             Ok(_) => broken(format!("{thing:?} happened twice")),
+//!             Ok(_) => violated(format!("{thing:?} happened twice")),
 //!             Err(at) => {
 //!                 self.happened.insert(at, thing);
 //!                 Ok(())
@@ -94,10 +94,10 @@
 //! let mut delivered = AtMostOnce::default();
 //! delivered.happen(7)?;
 //! assert_eq!(delivered.happen(7).unwrap_err().reason(), "7 happened twice");
-//! # Ok::<(), splitbrain_invariants::Broken>(())
+//! # Ok::<(), splitbrain_invariants::InvariantError>(())
 //! ```
 //!
-//! A condition on a single state needs no monitor. A function that returns [`Held`] is enough; see
+//! A condition on a single state needs no monitor. A function that returns [`InvariantResult`] is enough; see
 //! [`prefix_order`].
 
 #![warn(missing_docs)]
@@ -106,7 +106,6 @@ mod agreement;
 mod causal_order;
 mod durability;
 mod happened_before;
-mod held;
 pub mod interrupt;
 mod isolation;
 mod leader_completeness;
@@ -115,6 +114,7 @@ mod list_order;
 mod monotonic;
 mod mutual_exclusion;
 mod prefix_order;
+mod result;
 mod sorted;
 mod table;
 mod validity;
@@ -123,10 +123,9 @@ pub use agreement::Agreement;
 pub use causal_order::CausalOrder;
 pub use durability::Durability;
 pub use happened_before::HappenedBefore;
-pub use held::{Broken, Held, Value, broken};
 pub use isolation::{
-    Access, Anomaly, Dependency, Fate, Isolated, Isolation, IsolationChecker, Phenomenon,
-    Serialization, Timing, Transaction, Unfit, serialize,
+    Access, Anomaly, Dependency, InvalidHistory, Isolated, Isolation, IsolationChecker, Phenomenon,
+    Serialization, Timing, Transaction, TransactionOutcome, serialize,
 };
 pub use leader_completeness::LeaderCompleteness;
 #[doc(hidden)]
@@ -136,14 +135,22 @@ pub use linearizable::{
     Counter, CounterOperation, Document, DocumentOperation, DocumentOutput, FencedLock,
     FencedLockOutput, History, KeyValue, KeyValueOperation, KeyValueOutput, Keyed, Linearizable,
     LinearizableRequests, Linearization, Lock, LockOperation, LockOutput, Mutex, MutexOperation,
-    Origins, Outcome, Part, Placement, Product, Queue, QueueOperation, QueueOutput, Recorded,
-    Register, RegisterOperation, RegisterOutput, Set, SetOperation, SetOutput, Specification, Sum,
-    SumOperation, Told, UnorderedQueue, UnorderedQueueOperation, UnorderedQueueOutput, Unplaceable,
-    VersionedRegister, VersionedRegisterOperation, VersionedRegisterOutput, linearize,
-    linearize_parts, linearize_together,
+    OperationRef, Origins, Outcome, Part, Placement, Product, Queue, QueueOperation, QueueOutput,
+    Recorded, Register, RegisterOperation, RegisterOutput, Set, SetOperation, SetOutput,
+    Specification, Sum, SumOperation, UnorderedQueue, UnorderedQueueOperation,
+    UnorderedQueueOutput, Unplaceable, VersionedRegister, VersionedRegisterOperation,
+    VersionedRegisterOutput, linearize, linearize_parts, linearize_together,
 };
 pub use list_order::ListOrder;
 pub use monotonic::Monotonic;
 pub use mutual_exclusion::MutualExclusion;
 pub use prefix_order::{common_prefix, compatible, is_prefix, prefix_order};
+pub use result::{InvariantError, InvariantResult, Value, violated};
 pub use validity::Validity;
+
+// Former names.
+#[doc(hidden)]
+pub use self::{
+    InvalidHistory as Unfit, InvariantError as Broken, InvariantResult as Held,
+    OperationRef as Told, TransactionOutcome as Fate, violated as broken,
+};

@@ -1,6 +1,6 @@
 //! List order: all observed versions of a list agree with one order of its elements.
 
-use crate::{Held, Value, broken};
+use crate::{InvariantResult, Value, violated};
 
 /// Checks that all observed lists agree with one total order of the elements.
 ///
@@ -23,7 +23,7 @@ use crate::{Held, Value, broken};
 /// order.show(&['x', 'b'])?;
 /// let broken = order.show(&['b', 'a']).unwrap_err();
 /// assert_eq!(broken.reason(), "'b' stands before 'a', and by what was shown 'a' before 'b'");
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ListOrder<T> {
@@ -51,17 +51,17 @@ impl<T: Value> ListOrder<T> {
     ///
     /// Fails if the list repeats an element or contradicts the order of earlier lists: "'b' stands
     /// before 'a', and by what was shown 'a' before 'b'".
-    pub fn show(&mut self, list: &[T]) -> Held {
+    pub fn show(&mut self, list: &[T]) -> InvariantResult {
         let pairs = || {
-            let behind = |at: usize| list[at + 1..].iter().map(move |later| (&list[at], later));
-            (0..list.len()).flat_map(behind)
+            let after = |at: usize| list[at + 1..].iter().map(move |later| (&list[at], later));
+            (0..list.len()).flat_map(after)
         };
         for (one, other) in pairs() {
             if one == other {
-                return broken(format!("{one:?} is shown twice"));
+                return violated(format!("{one:?} is shown twice"));
             }
             if self.is_before(other, one) {
-                return broken(format!(
+                return violated(format!(
                     "{one:?} stands before {other:?}, and by what was shown {other:?} before \
                      {one:?}"
                 ));
@@ -73,14 +73,14 @@ impl<T: Value> ListOrder<T> {
                 continue;
             }
             let known = self.pairs.iter();
-            let before = known.clone().filter(|(_, behind)| behind == one).map(|(first, _)| first);
-            let behind = known.filter(|(first, _)| first == other).map(|(_, behind)| behind);
-            let behind: Vec<&T> = behind.chain([other]).collect();
-            let follows = before
+            let before = known.clone().filter(|(_, after)| after == one).map(|(first, _)| first);
+            let after = known.filter(|(first, _)| first == other).map(|(_, after)| after);
+            let after: Vec<&T> = after.chain([other]).collect();
+            let implied = before
                 .chain([one])
-                .flat_map(|first| behind.iter().map(move |last| (first.clone(), (*last).clone())));
-            let follows: Vec<(T, T)> = follows.collect();
-            self.pairs.extend(follows);
+                .flat_map(|first| after.iter().map(move |last| (first.clone(), (*last).clone())));
+            let implied: Vec<(T, T)> = implied.collect();
+            self.pairs.extend(implied);
             self.pairs.sort_unstable();
             self.pairs.dedup();
         }
@@ -97,13 +97,13 @@ impl<T: Value> ListOrder<T> {
 mod tests {
     use super::*;
 
-    fn shown(lists: &[&str]) -> (ListOrder<char>, Held) {
+    fn run(lists: &[&str]) -> (ListOrder<char>, InvariantResult) {
         let mut order = ListOrder::new();
-        let held = lists.iter().try_for_each(|list| {
+        let result = lists.iter().try_for_each(|list| {
             let list: Vec<char> = list.chars().collect();
             order.show(&list)
         });
-        (order, held)
+        (order, result)
     }
 
     #[test]
@@ -130,33 +130,34 @@ mod tests {
                 Some("'c' stands before 'a', and by what was shown 'a' before 'c'"),
             ),
         ];
-        for (sentence, lists, expected) in table {
-            let (_, held) = shown(lists);
-            assert_eq!(held.as_ref().err().map(|b| b.reason()), *expected, "{sentence}");
+        for (description, lists, expected) in table {
+            let (_, result) = run(lists);
+            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
         }
     }
 
     #[test]
-    fn what_follows_is_known_however_it_was_shown() {
-        assert_eq!(shown(&["abcd"]).0, shown(&["cd", "ab", "bc"]).0);
-        assert_ne!(shown(&["abcd"]).0, shown(&["abc", "abd"]).0, "the last two may be swapped");
+    fn state_is_the_transitive_closure() {
+        assert_eq!(run(&["abcd"]).0, run(&["cd", "ab", "bc"]).0);
+        assert_ne!(run(&["abcd"]).0, run(&["abc", "abd"]).0, "the last two may be swapped");
     }
 
     /// Compares the monitor with a brute-force search over all orders.
     #[test]
-    fn it_holds_where_there_is_such_an_order() {
+    fn agrees_with_brute_force() {
         let orders = ["abc", "acb", "bac", "bca", "cab", "cba"];
         let lists = ["ab", "ba", "ac", "ca", "bc", "cb", "abc", "cba", "bca"];
         let agrees = |order: &str, list: &str| {
-            let places: Vec<_> = list.chars().map(|one| order.find(one)).collect();
-            places.is_sorted()
+            let positions: Vec<_> = list.chars().map(|one| order.find(one)).collect();
+            positions.is_sorted()
         };
         for one in lists {
             for two in lists {
                 for three in lists {
                     let all = [one, two, three];
-                    let is = orders.iter().any(|order| all.iter().all(|list| agrees(order, list)));
-                    assert_eq!(shown(&all).1.is_ok(), is, "{all:?}");
+                    let expected =
+                        orders.iter().any(|order| all.iter().all(|list| agrees(order, list)));
+                    assert_eq!(run(&all).1.is_ok(), expected, "{all:?}");
                 }
             }
         }

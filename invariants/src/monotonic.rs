@@ -1,7 +1,7 @@
 //! Monotonicity: the value of a key never decreases.
 
 use crate::table::Table;
-use crate::{Held, Value, broken};
+use crate::{InvariantResult, Value, violated};
 
 /// Checks that the observed value of each key never decreases.
 ///
@@ -26,7 +26,7 @@ use crate::{Held, Value, broken};
 /// tokens.observe((), 34)?;
 /// let broken = tokens.observe((), 33).unwrap_err();
 /// assert_eq!(broken.reason(), "33 was observed after 34");
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Monotonic<K, V> {
@@ -52,7 +52,7 @@ impl<K: Value, V: Value> Monotonic<K, V> {
     /// # Errors
     ///
     /// Fails if the value is less than the previous one: "n1: 3 was observed after 5".
-    pub fn observe(&mut self, key: K, value: V) -> Held {
+    pub fn observe(&mut self, key: K, value: V) -> InvariantResult {
         self.observe_when(key, value, |last, value| last <= value, "")
     }
 
@@ -62,7 +62,7 @@ impl<K: Value, V: Value> Monotonic<K, V> {
     ///
     /// Fails if the value is not greater than the previous one: "n1: 5 was observed after 5, not
     /// above it".
-    pub fn observe_strictly(&mut self, key: K, value: V) -> Held {
+    pub fn observe_strictly(&mut self, key: K, value: V) -> InvariantResult {
         self.observe_when(key, value, |last, value| last < value, ", not above it")
     }
 
@@ -81,8 +81,8 @@ impl<K: Value, V: Value> Monotonic<K, V> {
         key: K,
         value: V,
         in_order: impl FnOnce(&V, &V) -> bool,
-        remark: &str,
-    ) -> Held {
+        suffix: &str,
+    ) -> InvariantResult {
         let Some((key, last, value)) = self.last.insert_new(key, value) else {
             return Ok(());
         };
@@ -91,7 +91,7 @@ impl<K: Value, V: Value> Monotonic<K, V> {
             return Ok(());
         }
         let sequence = if size_of::<K>() == 0 { String::new() } else { format!("{key:?}: ") };
-        broken(format!("{sequence}{value:?} was observed after {last:?}{remark}"))
+        violated(format!("{sequence}{value:?} was observed after {last:?}{suffix}"))
     }
 }
 
@@ -99,7 +99,7 @@ impl<K: Value, V: Value> Monotonic<K, V> {
 mod tests {
     use super::*;
 
-    type Observe = fn(&mut Monotonic<char, u32>, char, u32) -> Held;
+    type Observe = fn(&mut Monotonic<char, u32>, char, u32) -> InvariantResult;
     type Row<'a> = (&'a str, Observe, &'a [(char, u32)], Option<&'a str>);
 
     #[test]
@@ -130,11 +130,11 @@ mod tests {
                 Some("'a': 4 was observed after 5, not above it"),
             ),
         ];
-        for (sentence, observe, history, expected) in table {
+        for (description, observe, history, expected) in table {
             let mut monitor = Monotonic::new();
-            let held =
+            let result =
                 history.iter().try_for_each(|&(key, value)| observe(&mut monitor, key, value));
-            assert_eq!(held.as_ref().err().map(|b| b.reason()), *expected, "{sentence}");
+            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
         }
     }
 
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_forgotten_key_starts_afresh() {
+    fn forget_resets_key() {
         let mut monitor = Monotonic::new();
         assert!(monitor.observe('a', 9).is_ok());
         monitor.forget(&'a');

@@ -1,7 +1,7 @@
 //! Mutual exclusion: a resource has at most one holder at a time.
 
 use crate::table::Table;
-use crate::{Held, Value, broken};
+use crate::{InvariantResult, Value, violated};
 
 /// Checks that each resource has at most one holder at a time.
 ///
@@ -27,7 +27,7 @@ use crate::{Held, Value, broken};
 /// locks.enter("printer", "c1")?;
 /// let broken = locks.enter("printer", "c2").unwrap_err();
 /// assert_eq!(broken.reason(), r#""c2" enters "printer" while "c1" holds it"#);
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct MutualExclusion<R, H> {
@@ -54,13 +54,13 @@ impl<R: Value, H: Value> MutualExclusion<R, H> {
     ///
     /// Fails if another holder has it: "c2 enters printer while c1 holds it". If the resource is
     /// `()`, the message is "c2 enters while c1 is inside".
-    pub fn enter(&mut self, resource: R, holder: H) -> Held {
+    pub fn enter(&mut self, resource: R, holder: H) -> InvariantResult {
         match self.held.insert_new(resource, holder) {
-            Some((_, inside, holder)) if size_of::<R>() == 0 && *inside != holder => {
-                broken(format!("{holder:?} enters while {inside:?} is inside"))
+            Some((_, current, holder)) if size_of::<R>() == 0 && *current != holder => {
+                violated(format!("{holder:?} enters while {current:?} is inside"))
             }
-            Some((resource, inside, holder)) if *inside != holder => {
-                broken(format!("{holder:?} enters {resource:?} while {inside:?} holds it"))
+            Some((resource, current, holder)) if *current != holder => {
+                violated(format!("{holder:?} enters {resource:?} while {current:?} holds it"))
             }
             Some(_) | None => Ok(()),
         }
@@ -72,22 +72,22 @@ impl<R: Value, H: Value> MutualExclusion<R, H> {
     ///
     /// Fails if `holder` does not hold it: "c2 leaves printer, which c1 holds", or "…, which nobody
     /// holds".
-    pub fn leave(&mut self, resource: R, holder: H) -> Held {
+    pub fn leave(&mut self, resource: R, holder: H) -> InvariantResult {
         match self.held.get(&resource) {
-            Some(inside) if *inside == holder => {
+            Some(current) if *current == holder => {
                 self.held.remove(&resource);
                 Ok(())
             }
-            Some(inside) => {
-                broken(format!("{holder:?} leaves {resource:?}, which {inside:?} holds"))
+            Some(current) => {
+                violated(format!("{holder:?} leaves {resource:?}, which {current:?} holds"))
             }
-            None => broken(format!("{holder:?} leaves {resource:?}, which nobody holds")),
+            None => violated(format!("{holder:?} leaves {resource:?}, which nobody holds")),
         }
     }
 
     /// Releases every resource that `holder` holds.
     pub fn release_all(&mut self, holder: &H) {
-        self.held.retain(|_, inside| inside != holder);
+        self.held.retain(|_, current| current != holder);
     }
 
     /// Returns the current holder of `resource`.
@@ -104,23 +104,23 @@ mod tests {
     enum Event {
         Enter(char, u8),
         Leave(char, u8),
-        Gone(u8),
+        ReleaseAll(u8),
     }
-    use Event::{Enter, Gone, Leave};
+    use Event::{Enter, Leave, ReleaseAll};
 
     type Row<'a> = (&'a str, &'a [Event], Option<&'a str>);
 
-    fn follow(history: &[Event]) -> (MutualExclusion<char, u8>, Held) {
+    fn run(history: &[Event]) -> (MutualExclusion<char, u8>, InvariantResult) {
         let mut monitor = MutualExclusion::new();
-        let held = history.iter().try_for_each(|event| match *event {
+        let result = history.iter().try_for_each(|event| match *event {
             Enter(resource, holder) => monitor.enter(resource, holder),
             Leave(resource, holder) => monitor.leave(resource, holder),
-            Gone(holder) => {
+            ReleaseAll(holder) => {
                 monitor.release_all(&holder);
                 Ok(())
             }
         });
-        (monitor, held)
+        (monitor, result)
     }
 
     #[test]
@@ -130,7 +130,7 @@ mod tests {
             ("holders take turns", &[Enter('a', 0), Leave('a', 0), Enter('a', 1)], None),
             ("resources do not exclude each other", &[Enter('a', 0), Enter('b', 1)], None),
             ("entering again changes nothing", &[Enter('a', 0), Enter('a', 0)], None),
-            ("who is gone holds nothing", &[Enter('a', 0), Gone(0), Enter('a', 1)], None),
+            ("who is gone holds nothing", &[Enter('a', 0), ReleaseAll(0), Enter('a', 1)], None),
             (
                 "two inside are named",
                 &[Enter('a', 0), Enter('a', 1)],
@@ -138,7 +138,7 @@ mod tests {
             ),
             (
                 "another one's going frees nothing",
-                &[Enter('a', 0), Gone(1), Enter('a', 1)],
+                &[Enter('a', 0), ReleaseAll(1), Enter('a', 1)],
                 Some("1 enters 'a' while 0 holds it"),
             ),
             (
@@ -152,9 +152,9 @@ mod tests {
                 Some("1 leaves 'a', which nobody holds"),
             ),
         ];
-        for (sentence, history, expected) in table {
-            let (_, held) = follow(history);
-            assert_eq!(held.as_ref().err().map(|b| b.reason()), *expected, "{sentence}");
+        for (description, history, expected) in table {
+            let (_, result) = run(history);
+            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
         }
     }
 
@@ -162,14 +162,14 @@ mod tests {
     fn a_single_resource_needs_no_name() {
         let mut monitor = MutualExclusion::new();
         assert!(monitor.enter((), 1).is_ok());
-        let held = monitor.enter((), 2);
-        assert_eq!(held.unwrap_err().reason(), "2 enters while 1 is inside");
+        let result = monitor.enter((), 2);
+        assert_eq!(result.unwrap_err().reason(), "2 enters while 1 is inside");
         assert_eq!(monitor.holder(&()), Some(&1));
     }
 
     #[test]
-    fn only_the_present_is_kept() {
-        let (used, _) = follow(&[Enter('a', 0), Enter('b', 1), Leave('a', 0), Gone(1)]);
+    fn only_current_holders_are_kept() {
+        let (used, _) = run(&[Enter('a', 0), Enter('b', 1), Leave('a', 0), ReleaseAll(1)]);
         assert_eq!(used, MutualExclusion::default());
     }
 }

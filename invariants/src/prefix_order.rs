@@ -1,6 +1,6 @@
 //! Prefix order: of two replicas' histories, one is a prefix of the other.
 
-use crate::{Held, broken};
+use crate::{InvariantResult, violated};
 use std::fmt::Debug;
 
 /// Returns whether `short` is a prefix of `long`. A history is a prefix of itself.
@@ -40,28 +40,28 @@ pub fn common_prefix<T: PartialEq>(one: &[T], other: &[T]) -> usize {
 /// prefix_order(&[&[1, 2, 3], &[1, 2], &[]])?;
 /// let broken = prefix_order(&[&[1], &[1, 2]]).unwrap_err();
 /// assert_eq!(broken.reason(), "history 1 has 2 at position 1, where history 0 before it ends");
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 ///
 /// # Errors
 ///
 /// Reports the first history that is not a prefix of its predecessor, and the position where they
 /// diverge. Histories and positions count from 0.
-pub fn prefix_order<T: PartialEq + Debug>(histories: &[&[T]]) -> Held {
-    for (at, pair) in histories.windows(2).enumerate() {
+pub fn prefix_order<T: PartialEq + Debug>(histories: &[&[T]]) -> InvariantResult {
+    for (index, pair) in histories.windows(2).enumerate() {
         let (before, after) = (pair[0], pair[1]);
         if is_prefix(after, before) {
             continue;
         }
         let position = common_prefix(before, after);
-        let (next, entry) = (at + 1, &after[position]);
+        let (next, entry) = (index + 1, &after[position]);
         return match before.get(position) {
-            Some(other) => broken(format!(
-                "history {next} has {entry:?} at position {position}, where history {at} before it \
+            Some(other) => violated(format!(
+                "history {next} has {entry:?} at position {position}, where history {index} before it \
                  has {other:?}"
             )),
-            None => broken(format!(
-                "history {next} has {entry:?} at position {position}, where history {at} before it \
+            None => violated(format!(
+                "history {next} has {entry:?} at position {position}, where history {index} before it \
                  ends"
             )),
         };
@@ -86,22 +86,22 @@ pub fn prefix_order<T: PartialEq + Debug>(histories: &[&[T]]) -> Held {
 /// compatible(&[&['a'], &['a', 'b'], &[]])?;
 /// let broken = compatible(&[&['a', 'b'], &['a', 'c']]).unwrap_err();
 /// assert_eq!(broken.reason(), "histories 0 and 1 part at position 1: 'b' and 'c'");
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 ///
 /// # Errors
 ///
 /// Reports the first history that diverges from the longest, and the position.
-pub fn compatible<T: PartialEq + Debug>(histories: &[&[T]]) -> Held {
-    let longest = (0..histories.len()).max_by_key(|&at| histories[at].len());
+pub fn compatible<T: PartialEq + Debug>(histories: &[&[T]]) -> InvariantResult {
+    let longest = (0..histories.len()).max_by_key(|&index| histories[index].len());
     let Some(longest) = longest else { return Ok(()) };
-    for at in 0..histories.len() {
-        let (low, high) = (at.min(longest), at.max(longest));
+    for index in 0..histories.len() {
+        let (low, high) = (index.min(longest), index.max(longest));
         let position = common_prefix(histories[low], histories[high]);
         if let (Some(one), Some(other)) =
             (histories[low].get(position), histories[high].get(position))
         {
-            return broken(format!(
+            return violated(format!(
                 "histories {low} and {high} part at position {position}: {one:?} and {other:?}"
             ));
         }
@@ -133,9 +133,9 @@ mod tests {
                 Some("history 1 has 'c' at position 1, where history 0 before it has 'b'"),
             ),
         ];
-        for (sentence, histories, expected) in table {
-            let held = prefix_order(histories);
-            assert_eq!(held.as_ref().err().map(|b| b.reason()), *expected, "{sentence}");
+        for (description, histories, expected) in table {
+            let result = prefix_order(histories);
+            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
         }
     }
 
@@ -155,14 +155,14 @@ mod tests {
                 Some("histories 0 and 2 part at position 0: 'x' and 'a'"),
             ),
         ];
-        for (sentence, histories, expected) in table {
-            let held = compatible(histories);
-            assert_eq!(held.as_ref().err().map(|b| b.reason()), *expected, "{sentence}");
+        for (description, histories, expected) in table {
+            let result = compatible(histories);
+            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
         }
     }
 
     #[test]
-    fn compatible_is_what_every_pair_says() {
+    fn compatible_matches_pairwise_check() {
         let logs: &[&[char]] = &[&[], &['a'], &['b'], &['a', 'b'], &['b', 'a'], &['a', 'b', 'a']];
         for one in logs {
             for two in logs {

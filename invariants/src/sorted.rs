@@ -11,14 +11,14 @@ pub(crate) fn sort<T: Ord>(values: &mut [T]) {
         return;
     }
     let mut order = positions(values.len(), &|one, other| values[one].cmp(&values[other]));
-    for at in 0..values.len() {
+    for index in 0..values.len() {
         // The wanted element may already have been swapped elsewhere.
-        let mut from = order[at];
-        while from < at {
+        let mut from = order[index];
+        while from < index {
             from = order[from];
         }
-        values.swap(at, from);
-        order[at] = from;
+        values.swap(index, from);
+        order[index] = from;
     }
 }
 

@@ -37,17 +37,17 @@ impl<K, V> Table<K, V> {
 impl<K: Ord, V> Table<K, V> {
     /// Returns the index of `key`, or its insertion point. Keys mostly grow (terms, indices,
     /// tokens) and lookups are mostly recent, so this gallops backward from the end.
-    fn place(&self, key: &K) -> Result<usize, usize> {
+    fn search(&self, key: &K) -> Result<usize, usize> {
         let (mut end, mut step) = (self.entries.len(), 1);
         let begin = loop {
             if end == 0 {
                 return Err(0);
             }
-            let tried = end.saturating_sub(step);
-            match self.entries[tried].0.cmp(key) {
-                Ordering::Less => break tried + 1,
-                Ordering::Equal => return Ok(tried),
-                Ordering::Greater => (end, step) = (tried, 2 * step),
+            let probe = end.saturating_sub(step);
+            match self.entries[probe].0.cmp(key) {
+                Ordering::Less => break probe + 1,
+                Ordering::Equal => return Ok(probe),
+                Ordering::Greater => (end, step) = (probe, 2 * step),
             }
         };
         let found = self.entries[begin..end].binary_search_by(|(at, _)| at.cmp(key));
@@ -55,16 +55,16 @@ impl<K: Ord, V> Table<K, V> {
     }
 
     pub(crate) fn get(&self, key: &K) -> Option<&V> {
-        self.place(key).ok().map(|at| &self.entries[at].1)
+        self.search(key).ok().map(|at| &self.entries[at].1)
     }
 
     /// Inserts a new key and returns `None`. If the key exists, returns it with the stored and the
     /// rejected value.
     pub(crate) fn insert_new(&mut self, key: K, value: V) -> Option<(&K, &mut V, V)> {
-        match self.place(&key) {
+        match self.search(&key) {
             Ok(at) => {
-                let (key, there) = &mut self.entries[at];
-                Some((key, there, value))
+                let (key, stored) = &mut self.entries[at];
+                Some((key, stored, value))
             }
             Err(at) => {
                 self.entries.insert(at, (key, value));
@@ -74,7 +74,7 @@ impl<K: Ord, V> Table<K, V> {
     }
 
     pub(crate) fn remove(&mut self, key: &K) -> Option<V> {
-        self.place(key).ok().map(|at| self.entries.remove(at).1)
+        self.search(key).ok().map(|at| self.entries.remove(at).1)
     }
 }
 
@@ -83,35 +83,35 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_contents_are_the_same_table_whatever_order_they_came_in() {
-        let mut rising = Table::new();
-        let mut falling = Table::new();
+    fn equality_ignores_insertion_order() {
+        let mut ascending = Table::new();
+        let mut descending = Table::new();
         for key in 0..5 {
-            assert!(rising.insert_new(key, key * 10).is_none());
-            assert!(falling.insert_new(4 - key, (4 - key) * 10).is_none());
+            assert!(ascending.insert_new(key, key * 10).is_none());
+            assert!(descending.insert_new(4 - key, (4 - key) * 10).is_none());
         }
-        assert_eq!(rising, falling);
-        assert_eq!(rising.keys().len(), 5);
-        assert_eq!(falling.remove(&2), Some(20));
-        assert_eq!(falling.remove(&2), None);
-        assert_ne!(rising, falling);
+        assert_eq!(ascending, descending);
+        assert_eq!(ascending.keys().len(), 5);
+        assert_eq!(descending.remove(&2), Some(20));
+        assert_eq!(descending.remove(&2), None);
+        assert_ne!(ascending, descending);
     }
 
     #[test]
-    fn every_key_is_found_and_every_other_one_has_its_place() {
-        for many in [0, 1, 2, 3, 7, 8, 100] {
+    fn search_returns_index_or_insertion_point() {
+        for len in [0, 1, 2, 3, 7, 8, 100] {
             let mut table = Table::new();
-            (0..many).for_each(|key| assert!(table.insert_new(2 * key, ()).is_none()));
-            for key in 0..many {
-                assert_eq!(table.place(&(2 * key)), Ok(key), "of {many}");
-                assert_eq!(table.place(&(2 * key + 1)), Err(key + 1), "of {many}");
+            (0..len).for_each(|key| assert!(table.insert_new(2 * key, ()).is_none()));
+            for key in 0..len {
+                assert_eq!(table.search(&(2 * key)), Ok(key), "of {len}");
+                assert_eq!(table.search(&(2 * key + 1)), Err(key + 1), "of {len}");
             }
-            assert_eq!(Table { entries: vec![(5, ()); many.min(1)] }.place(&4), Err(0));
+            assert_eq!(Table { entries: vec![(5, ()); len.min(1)] }.search(&4), Err(0));
         }
     }
 
     #[test]
-    fn a_key_is_taken_once() {
+    fn insert_new_keeps_existing_value() {
         let mut table = Table::new();
         assert!(table.insert_new("a", 1).is_none());
         assert_eq!(table.insert_new("a", 2), Some((&"a", &mut 1, 2)));

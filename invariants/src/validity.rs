@@ -1,7 +1,7 @@
 //! Validity: only what was proposed is decided.
 
 use crate::table::Table;
-use crate::{Held, Value, broken};
+use crate::{InvariantResult, Value, violated};
 
 /// Checks that only proposed values are decided.
 ///
@@ -20,7 +20,7 @@ use crate::{Held, Value, broken};
 /// values.decide(&"blue")?;
 /// let broken = values.decide(&"green").unwrap_err();
 /// assert_eq!(broken.reason(), r#""green" was decided, but only "blue" was proposed"#);
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Validity<V> {
@@ -56,17 +56,18 @@ impl<V: Value> Validity<V> {
     /// # Errors
     ///
     /// Fails if it was not: "green was decided, but only blue was proposed".
-    pub fn decide(&self, value: &V) -> Held {
+    pub fn decide(&self, value: &V) -> InvariantResult {
         if self.proposed.get(value).is_some() {
             return Ok(());
         }
         let proposed: Vec<String> = self.proposed().map(|value| format!("{value:?}")).collect();
         match proposed.as_slice() {
-            [] => broken(format!("{value:?} was decided, but nothing was proposed")),
-            [one] => broken(format!("{value:?} was decided, but only {one} was proposed")),
-            more => {
-                broken(format!("{value:?} was decided, but only {} were proposed", more.join(", ")))
-            }
+            [] => violated(format!("{value:?} was decided, but nothing was proposed")),
+            [one] => violated(format!("{value:?} was decided, but only {one} was proposed")),
+            more => violated(format!(
+                "{value:?} was decided, but only {} were proposed",
+                more.join(", ")
+            )),
         }
     }
 }
@@ -95,16 +96,16 @@ mod tests {
                 Some("1 was decided, but only 2, 3 were proposed"),
             ),
         ];
-        for (sentence, proposed, decided, expected) in table {
+        for (description, proposed, decided, expected) in table {
             let mut monitor = Validity::new();
             proposed.iter().for_each(|&value| monitor.propose(value));
-            let held = monitor.decide(decided);
-            assert_eq!(held.as_ref().err().map(|b| b.reason()), *expected, "{sentence}");
+            let result = monitor.decide(decided);
+            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
         }
     }
 
     #[test]
-    fn the_order_of_proposals_leaves_no_trace() {
+    fn state_ignores_proposal_order() {
         let mut one = Validity::default();
         let mut other = Validity::default();
         [1, 2, 3].into_iter().for_each(|value| one.propose(value));

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::tell;
-use splitbrain::explore::{Limits, way};
-use splitbrain::simulate::{FaultKinds, Latency, Plan, Storm, Workload, record, run};
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::render;
+use splitbrain::explore::{Limits, path_to};
+use splitbrain::simulate::{FaultKinds, Latency, Plan, SimulationConfig, Workload, record, run};
 use splitbrain::{Act, ClientId, Goal, Observed, Scenario, Span, To, Units};
 use splitbrain_models::chain::{Chain, ChainModel, Event, Input, Message, Request, Server, State};
 use splitbrain_models::parts::machine::Serial;
@@ -28,7 +28,7 @@ included.
 
   servers   answered after   clean at the head after";
 
-const AFTER_LENGTH: &str = "\
+const LENGTH_NOTES: &str = "\
 Each additional server adds a hop, but no server handles more messages: a chain trades latency
 for throughput. The time until the head learns that the tail has the update matters only to
 CRAQ, for queries at the head.
@@ -49,20 +49,20 @@ fn main() -> Result<(), String> {
     repair()?;
     println!("{LENGTH}");
     for servers in 1..=6 {
-        let answered = since_asked(servers, updated())?;
-        let clean = since_asked(servers, clean_at_head())?;
+        let answered = latency_to(servers, updated())?;
+        let clean = latency_to(servers, clean_at_head())?;
         println!("  {servers:>7} {answered:>13} ms {clean:>22} ms");
     }
-    println!("\n{AFTER_LENGTH}\n{CRAQ}");
+    println!("\n{LENGTH_NOTES}\n{CRAQ}");
     let workloads: [(&str, Requests); 3] =
         [("1 in 2", requests::<2>), ("1 in 5", requests::<5>), ("1 in 20", requests::<20>)];
-    for (in_words, requests) in workloads {
+    for (label, requests) in workloads {
         for apportioned in [0, 1] {
             let counts = queries(apportioned, requests)?;
             let kind = if apportioned == 1 { "CRAQ" } else { "plain" };
-            let [n1, n2, n3] = counts.at;
-            let share = 100 * counts.asked / (n1 + n2 + n3).max(1);
-            println!("  {in_words:<9} {kind:>7} {n1:>6} {n2:>6} {n3:>6} {share:>14} %");
+            let [n1, n2, n3] = counts.per_server;
+            let share = 100 * counts.version_queries / (n1 + n2 + n3).max(1);
+            println!("  {label:<9} {kind:>7} {n1:>6} {n2:>6} {n3:>6} {share:>14} %");
         }
     }
     println!(
@@ -77,17 +77,17 @@ fn repair() -> Result<(), String> {
     let settings = [("updates", 1), ("queries", 0), ("crashes", 1)];
     let scenario = scenario("crash", &settings)?
         .waypoint("n2 is down, and only n1 has the update", |_, nodes| {
-            let has = |at: usize| server(&nodes[at].state).history.last().0 == 1;
-            !nodes[2].up && has(1) && !has(2) && !has(3)
+            let has_update = |index: usize| server(&nodes[index].state).history.last().0 == 1;
+            !nodes[2].up && has_update(1) && !has_update(2) && !has_update(3)
         })
         .waypoint("n1 knows that the tail has it", |_, nodes| server(&nodes[1].state).clean.0 == 1);
-    let steps = way(&scenario, &Limits::default(), &mut Undisturbed)?;
-    let story = tell(&scenario, &steps, None);
-    for step in story.steps_in_words() {
+    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
+    let trace = render(&scenario, &steps, None);
+    for step in trace.steps_in_words() {
         // Omit the state changes, which the diagram shows.
         println!("{}", step.split(" — ").next().unwrap_or_default());
     }
-    println!("\n{}", story.to_text());
+    println!("\n{}", trace.to_text());
     Ok(())
 }
 
@@ -102,13 +102,13 @@ fn server(state: &State) -> &Server {
 fn scenario(name: &str, settings: &[(&str, u64)]) -> Result<Scenario<Chain>, String> {
     let settings: BTreeMap<String, u64> =
         settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&ChainModel, name, None, &settings).map_err(|misfit| misfit.to_string())
+    build(&ChainModel, name, None, &settings).map_err(|error| error.to_string())
 }
 
 /// Returns a plan without faults in which every message takes 10 ms.
-fn plan(clients: u8, stormy: Span) -> Plan {
+fn plan(clients: u8, duration: Span) -> Plan {
     Plan {
-        stormy,
+        stormy: duration,
         latency: Latency::Constant(10.ms()),
         loss: 0,
         duplication: 0,
@@ -121,16 +121,17 @@ fn plan(clients: u8, stormy: Span) -> Plan {
 
 /// Returns the milliseconds from an update's request to the given goal, in a chain of `servers`
 /// servers. The same seed gives the same run, which ends at its goal.
-fn since_asked(servers: u64, until: Goal<Chain>) -> Result<u64, String> {
-    let moment = |goal: Goal<Chain>| -> Result<u64, String> {
-        let mut calm = scenario("small", &[("members", servers), ("updates", 1), ("queries", 0)])?;
-        calm.storm = Storm::default().lasts(Span::ZERO, 60.s()).progress(goal);
-        Ok(run(&calm, &plan(1, Span::ZERO), 1).lasted.as_micros() / 1_000)
+fn latency_to(servers: u64, until: Goal<Chain>) -> Result<u64, String> {
+    let time_to = |goal: Goal<Chain>| -> Result<u64, String> {
+        let mut fault_free =
+            scenario("small", &[("members", servers), ("updates", 1), ("queries", 0)])?;
+        fault_free.storm = SimulationConfig::default().lasts(Span::ZERO, 60.s()).progress(goal);
+        Ok(run(&fault_free, &plan(1, Span::ZERO), 1).lasted.as_micros() / 1_000)
     };
-    Ok(moment(until)? - moment(asked())?)
+    Ok(time_to(until)? - time_to(requested())?)
 }
 
-fn asked() -> Goal<Chain> {
+fn requested() -> Goal<Chain> {
     Goal::seen("asked", "An update is requested.", |_, observed| {
         matches!(observed, Observed::Input { .. })
     })
@@ -147,9 +148,9 @@ fn clean_at_head() -> Goal<Chain> {
 }
 
 /// The number of queries at each server, and the number of version queries to the tail.
-struct Queries {
-    at: [usize; 3],
-    asked: usize,
+struct QueryCounts {
+    per_server: [usize; 3],
+    version_queries: usize,
 }
 
 /// A generator of client requests.
@@ -163,20 +164,22 @@ fn requests<const EVERY: u32>(_: &Chain, client: ClientId, k: u32) -> Option<(To
 }
 
 /// Simulates three clients for twenty seconds, and counts their queries.
-fn queries(apportioned: u64, requests: Requests) -> Result<Queries, String> {
-    let mut calm = scenario("small", &[("apportioned", apportioned)])?;
-    let answered = calm.storm.answered.ok_or("clients wait for answers")?;
-    calm.storm = Storm::default()
+fn queries(apportioned: u64, requests: Requests) -> Result<QueryCounts, String> {
+    let mut fault_free = scenario("small", &[("apportioned", apportioned)])?;
+    let answered = fault_free.storm.answered.ok_or("clients wait for answers")?;
+    fault_free.storm = SimulationConfig::default()
         .lasts(20.s(), Span::ZERO)
         .fault_kinds(FaultKinds::NONE)
         .clients(3, requests)
         .answered(answered);
-    let (_, steps) = record(&calm, &plan(3, 20.s()), (1, 0), None);
-    let mut counts = Queries { at: [0; 3], asked: 0 };
+    let (_, steps) = record(&fault_free, &plan(3, 20.s()), (1, 0), None);
+    let mut counts = QueryCounts { per_server: [0; 3], version_queries: 0 };
     for step in steps {
         match step.act {
-            Act::Input { input: Input::Query(_), .. } => counts.at[step.node.index() - 1] += 1,
-            Act::Deliver { message: Message::AskVersion { .. }, .. } => counts.asked += 1,
+            Act::Input { input: Input::Query(_), .. } => {
+                counts.per_server[step.node.index() - 1] += 1
+            }
+            Act::Deliver { message: Message::AskVersion { .. }, .. } => counts.version_queries += 1,
             _ => {}
         }
     }

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 use splitbrain::Nodes;
 use splitbrain::catalog::build;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::{Story, tell};
-use splitbrain::explore::{Limits, way};
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::{RenderedTrace, render};
+use splitbrain::explore::{Limits, path_to};
 use splitbrain_models::clocks::{Clocks, ClocksModel, State};
 use splitbrain_models::parts::clocks::{HybridLogicalClock, HybridStamp};
 
-const BEFORE: &str = "\
+const INTRO: &str = "\
 ONE RUN, THREE CLOCKS
 
 alice's physical clock is one tick fast. alice sends to bob, carol sends to alice, and bob
@@ -19,7 +19,7 @@ forwards what he received to carol. carol's message is the slowest. These are th
 every event:
 ";
 
-const BETWEEN: &str = "
+const NOTES: &str = "
 Things to notice:
 - n0#1, n1#1, n1#2 and n2#2 form a causal chain, and every clock orders them accordingly.
 - n2#1 is concurrent with the first three. The Lamport clock still puts it between n0#1 and
@@ -36,68 +36,71 @@ This is the run with vector clocks. The other runs differ only in their timestam
 
 fn main() -> Result<(), String> {
     let names = ["lamport", "vector", "hybrid-jump"];
-    let stories = names.map(stamped);
-    let [lamport, vector, hybrid] = stories;
+    let traces = names.map(trace_for);
+    let [lamport, vector, hybrid] = traces;
     let (lamport, vector, hybrid) = (lamport?, vector?, hybrid?);
-    println!("{BEFORE}");
+    println!("{INTRO}");
     println!("  {:6} {:<30} {:<9} {:<18} hybrid", "event", "what", "Lamport", "vector");
     let columns = events(&lamport).into_iter().zip(events(&vector)).zip(events(&hybrid));
-    for ((one, other), third) in columns {
-        let Stamped { event, what, stamp } = one;
-        println!("  {event:6} {what:<30} {stamp:<9} {:<18} {}", other.stamp, third.stamp);
+    for ((first, second), third) in columns {
+        let StampedEvent { event, description, stamp } = first;
+        println!("  {event:6} {description:<30} {stamp:<9} {:<18} {}", second.stamp, third.stamp);
     }
-    println!("{BETWEEN}\n{}", vector.to_text());
-    from_the_future();
+    println!("{NOTES}\n{}", vector.to_text());
+    show_clock_guard();
     Ok(())
 }
 
 /// An event of a trace, as its process emitted it.
-struct Stamped {
+struct StampedEvent {
     event: String,
-    what: String,
+    description: String,
     stamp: String,
 }
 
 /// Returns the events of a trace, in order.
-fn events(story: &Story) -> Vec<Stamped> {
-    let told = story.steps.iter().flat_map(|step| step.events.iter().map(move |told| (step, told)));
-    let happened = told.filter_map(|(step, told)| {
+fn events(trace: &RenderedTrace) -> Vec<StampedEvent> {
+    let text = trace.steps.iter().flat_map(|step| step.events.iter().map(move |text| (step, text)));
+    let parsed = text.filter_map(|(step, text)| {
         // Happens { event: n0#1, received: None, stamp: 1.n0 }
-        let told = told.strip_prefix("Happens { event: ")?.strip_suffix(" }")?;
-        let (event, rest) = told.split_once(", received: ")?;
+        let text = text.strip_prefix("Happens { event: ")?.strip_suffix(" }")?;
+        let (event, rest) = text.split_once(", received: ")?;
         let (received, stamp) = rest.split_once(", stamp: ")?;
-        let name = &story.nodes[step.node];
-        let what = match received.strip_prefix("Some(").and_then(|sent| sent.strip_suffix(')')) {
-            Some(sent) => format!("{name} receives {sent}"),
-            None => format!("{name} sends"),
-        };
-        Some(Stamped { event: event.to_string(), what, stamp: stamp.to_string() })
+        let name = &trace.nodes[step.node];
+        let description =
+            match received.strip_prefix("Some(").and_then(|sent| sent.strip_suffix(')')) {
+                Some(sent) => format!("{name} receives {sent}"),
+                None => format!("{name} sends"),
+            };
+        Some(StampedEvent { event: event.to_string(), description, stamp: stamp.to_string() })
     });
-    happened.collect()
+    parsed.collect()
 }
 
 /// Returns the run with one kind of clock. Each waypoint adds one event.
-fn stamped(scenario: &str) -> Result<Story, String> {
+fn trace_for(scenario: &str) -> Result<RenderedTrace, String> {
     let settings = [("nodes", 3), ("sends", 2), ("works", 0), ("senders", 3)];
     let settings = BTreeMap::from(settings.map(|(name, value)| (name.to_string(), value)));
-    let built = build(&ClocksModel, scenario, None, &settings).map_err(|no| no.to_string())?;
-    let scenario = built
+    let base = build(&ClocksModel, scenario, None, &settings).map_err(|error| error.to_string())?;
+    let scenario = base
         .names(&["alice", "bob", "carol"])
         .waypoint("alice's clock, if she has one, has ticked", |_, nodes| {
             nodes[0].clock.is_none_or(|now| now == 1)
         })
-        .waypoint("alice has sent to bob", |_, nodes| had(nodes) == [1, 0, 0])
-        .waypoint("bob has received it", |_, nodes| had(nodes) == [1, 1, 0])
-        .waypoint("carol has sent to alice", |_, nodes| had(nodes) == [1, 1, 1])
-        .waypoint("bob has sent to carol", |_, nodes| had(nodes) == [1, 2, 1])
-        .waypoint("carol has received it", |_, nodes| had(nodes) == [1, 2, 2])
-        .waypoint("alice has received carol's message", |_, nodes| had(nodes) == [2, 2, 2]);
-    let steps = way(&scenario, &Limits::default(), &mut Undisturbed)?;
-    Ok(tell(&scenario, &steps, None))
+        .waypoint("alice has sent to bob", |_, nodes| event_counts(nodes) == [1, 0, 0])
+        .waypoint("bob has received it", |_, nodes| event_counts(nodes) == [1, 1, 0])
+        .waypoint("carol has sent to alice", |_, nodes| event_counts(nodes) == [1, 1, 1])
+        .waypoint("bob has sent to carol", |_, nodes| event_counts(nodes) == [1, 2, 1])
+        .waypoint("carol has received it", |_, nodes| event_counts(nodes) == [1, 2, 2])
+        .waypoint("alice has received carol's message", |_, nodes| {
+            event_counts(nodes) == [2, 2, 2]
+        });
+    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
+    Ok(render(&scenario, &steps, None))
 }
 
 /// Returns how many events each process had.
-fn had(nodes: &Nodes<Clocks>) -> Vec<u32> {
+fn event_counts(nodes: &Nodes<Clocks>) -> Vec<u32> {
     let events = nodes.iter().map(|node| match &node.state {
         State::Process(process) => process.events,
         State::Member(_) => 0,
@@ -106,18 +109,18 @@ fn had(nodes: &Nodes<Clocks>) -> Vec<u32> {
 }
 
 /// Shows why a hybrid clock needs a guard against timestamps from the future.
-fn from_the_future() {
+fn show_clock_guard() {
     println!("A CLOCK FROM THE FUTURE\n");
     println!("mallory's physical clock shows 9000, and all others show about 100.\n");
     let sent = HybridLogicalClock::unguarded().tick(9_000);
     let clocks =
         [("without", HybridLogicalClock::unguarded()), ("with", HybridLogicalClock::guarded(50))];
     for (guard, mut clock) in clocks {
-        let heard = match clock.receive(100, sent) {
+        let outcome = match clock.receive(100, sent) {
             Ok(stamp) => format!("accepts {sent}, and stamps its receipt {stamp}"),
-            Err(refused) => format!("rejects it: {refused}"),
+            Err(error) => format!("rejects it: {error}"),
         };
-        println!("- A clock {guard} a guard {heard}.");
+        println!("- A clock {guard} a guard {outcome}.");
         let later: Vec<HybridStamp> = [101, 102, 103].map(|now| clock.tick(now)).to_vec();
         println!("  Its events at 101, 102 and 103 are stamped {later:?}.");
     }

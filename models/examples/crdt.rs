@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use splitbrain::Scenario;
 use splitbrain::catalog::{Model, build};
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::tell;
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::render;
 use splitbrain::explore::{Limits, explore, reach};
 use splitbrain_models::crdt::{CrdtModel, Replication};
 use splitbrain_models::parts::crdt::{AnyCrdt, Change, Kind, OrSet};
@@ -19,7 +19,7 @@ Alice and Bob each have a replica of a shopping basket, which is a set. Then a p
 separates them.
 ";
 
-const BASKET_SEEN: &str = "
+const BASKET_NOTES: &str = "
 The milk stays, because Bob added it again and Alice's removal had not observed that addition.
 The bread is gone, because its removal observed its only addition. No coordination was needed,
 and merging in another order or twice gives the same result.";
@@ -38,12 +38,12 @@ Now the replicas gossip their state on a timer, over links that lose, duplicate 
 messages. This is a shortest trace in which an addition wins over a concurrent removal.
 ";
 
-const SYSTEM_SEEN: &str = "
+const SYSTEM_NOTES: &str = "
 n1 removes the element when it has observed only its own addition, n1.1. The addition by n0
 arrives later with a dot that no removal observed, so it stays. All that remains of the removal
 is a dot without an entry, n1:1, which is enough to keep the removed addition from returning.";
 
-const MISTAKES: &str = "
+const BUGS: &str = "
 KNOWN BUGS
 
 Each bug is listed with its shortest counterexample and the invariant that it violates.
@@ -55,24 +55,24 @@ be sent to a replica that lacks it. `heals`: replicas stay different after fault
 fn main() -> Result<(), String> {
     println!("{BASKET}");
     basket();
-    println!("{BASKET_SEEN}\n{TYPES}");
+    println!("{BASKET_NOTES}\n{TYPES}");
     for kind in Kind::ALL {
-        through_a_partition(kind);
+        print_partition_row(kind);
     }
     println!("{SYSTEM}");
     let scenario = scenario("or-set", None)?;
-    let steps = reach(&scenario, "add-wins", &Limits::default(), &mut Undisturbed)?;
-    let story = tell(&scenario, &steps, None);
-    println!("{}\n\n{}{SYSTEM_SEEN}", story.steps_in_words().join("\n"), story.to_text());
-    println!("{MISTAKES}");
-    mistakes()
+    let steps = reach(&scenario, "add-wins", &Limits::default(), &mut NoObserver)?;
+    let trace = render(&scenario, &steps, None);
+    println!("{}\n\n{}{SYSTEM_NOTES}", trace.steps_in_words().join("\n"), trace.to_text());
+    println!("{BUGS}");
+    print_bugs()
 }
 
 /// Prints the updates of two partitioned replicas of a set.
 fn basket() {
-    let show = |who: &str, basket: &OrSet<&str>| {
-        let things: Vec<&str> = basket.value().into_iter().collect();
-        println!("  {who:<28}{}", things.join(", "));
+    let show = |label: &str, basket: &OrSet<&str>| {
+        let items: Vec<&str> = basket.value().into_iter().collect();
+        println!("  {label:<28}{}", items.join(", "));
     };
     let mut alice = OrSet::new(ReplicaId::new(0));
     alice.add("milk");
@@ -93,8 +93,8 @@ fn basket() {
 }
 
 /// Prints one row: the values on both sides of a partition, and the merged value.
-fn through_a_partition(kind: Kind) {
-    let (before, here, there): (&[Change], &[Change], &[Change]) = match kind {
+fn print_partition_row(kind: Kind) {
+    let (before, on_left, on_right): (&[Change], &[Change], &[Change]) = match kind {
         Kind::GCounter => (&[Change::Increment], &[Change::Increment; 2], &[Change::Increment]),
         Kind::PnCounter => (&[Change::Increment], &[Change::Decrement; 3], &[Change::Increment]),
         Kind::LwwRegister | Kind::MvRegister => {
@@ -117,29 +117,29 @@ fn through_a_partition(kind: Kind) {
     let mut left = AnyCrdt::new(kind, ReplicaId::new(0));
     apply(&mut left, before);
     let mut right = left.fork(ReplicaId::new(1));
-    apply(&mut left, here);
-    apply(&mut right, there);
-    let cut_off = (left.value().to_string(), right.value().to_string());
+    apply(&mut left, on_left);
+    apply(&mut right, on_right);
+    let partitioned = (left.value().to_string(), right.value().to_string());
     let unmerged = left.clone();
     left.merge(&right);
     right.merge(&unmerged);
     assert!(left.is_equal_to(&right), "they converge");
-    let (here, there) = cut_off;
-    println!("{:<17}{here:<15}{there:<15}{}", kind.name(), left.value());
+    let (on_left, on_right) = partitioned;
+    println!("{:<17}{on_left:<15}{on_right:<15}{}", kind.name(), left.value());
 }
 
 fn scenario(name: &str, bug: Option<&str>) -> Result<Scenario<Replication>, String> {
-    build(&CrdtModel, name, bug, &BTreeMap::new()).map_err(|misfit| misfit.to_string())
+    build(&CrdtModel, name, bug, &BTreeMap::new()).map_err(|error| error.to_string())
 }
 
 /// Prints the invariant that each bug violates, and the length of its counterexample.
-fn mistakes() -> Result<(), String> {
+fn print_bugs() -> Result<(), String> {
     for info in CrdtModel.bugs() {
         let scenario = scenario(info.explored.0, Some(info.name))?;
         let limits = Limits { only: Some(info.invariant.to_string()), ..Limits::default() };
-        let found = explore(&scenario, &limits, &mut Undisturbed)?.found;
-        let broken = found.iter().find(|found| found.invariant == info.invariant);
-        let steps = broken.map_or(0, |found| found.trace.len());
+        let found = explore(&scenario, &limits, &mut NoObserver)?.found;
+        let violation = found.iter().find(|found| found.invariant == info.invariant);
+        let steps = violation.map_or(0, |found| found.trace.len());
         let plural = if steps == 1 { "" } else { "s" };
         println!("  {:<22}{steps} step{plural}, {}", info.name, info.invariant);
     }

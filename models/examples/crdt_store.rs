@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use splitbrain::Scenario;
 use splitbrain::catalog::build;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::{Story, tell};
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::{RenderedTrace, render};
 use splitbrain::explore::{Limits, reach};
 use splitbrain_models::crdt_store::{CrdtStoreModel, Replica};
 
@@ -18,12 +18,12 @@ fewest steps until both have all updates, and the messages that they send:
 
              steps   messages   of them digests alone";
 
-const COST_SEEN: &str = "
+const COST_NOTES: &str = "
 Push sends the whole state, one message each way, however little is missing. With pull, a
 replica sends a digest and receives what it lacks, so each replica must ask once. Push-pull
 needs one request for both directions.";
 
-const PUSH_PULL_SEEN: &str = "
+const PUSH_PULL_NOTES: &str = "
 A digest is short: n0:2 stands for the first two updates of n0, whatever their keys. The reply
 carries the missing updates and the responder's own digest.";
 
@@ -34,7 +34,7 @@ Each update is sent to the other replica at once, and may be lost. n0 updates a 
 only the second update arrives.
 ";
 
-const GAP_SEEN: &str = "
+const GAP_NOTES: &str = "
 n1 has seen n0.2 but not n0.1. Its digest records that gap, so n0 replies with a. A version
 vector records only each replica's last update. It would claim that both were seen, and the
 first would never be resent. That is the bug `version-vector-gap`.";
@@ -42,44 +42,44 @@ first would never be resent. That is the bug `version-vector-gap`.";
 fn main() -> Result<(), String> {
     println!("{COST}");
     for name in ["push", "pull", "push-pull"] {
-        println!("{name:<10}{}", cost(&in_step(name)?));
+        println!("{name:<10}{}", cost(&convergence(name)?));
     }
-    println!("{COST_SEEN}\n");
-    show(&in_step("push-pull")?, PUSH_PULL_SEEN);
+    println!("{COST_NOTES}\n");
+    show(&convergence("push-pull")?, PUSH_PULL_NOTES);
     println!("{GAP}");
-    show(&gap()?, GAP_SEEN);
+    show(&gap()?, GAP_NOTES);
     Ok(())
 }
 
 fn scenario(name: &str, settings: &[(&str, u64)]) -> Result<Scenario<Replica>, String> {
-    let given: BTreeMap<String, u64> =
+    let parameters: BTreeMap<String, u64> =
         settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&CrdtStoreModel, name, None, &given).map_err(|misfit| misfit.to_string())
+    build(&CrdtStoreModel, name, None, &parameters).map_err(|error| error.to_string())
 }
 
 /// Returns a shortest trace in which the replicas converge after concurrent updates.
-fn in_step(name: &str) -> Result<Story, String> {
+fn convergence(name: &str) -> Result<RenderedTrace, String> {
     let scenario = scenario(name, &[("updates", 2)])?;
-    let steps = reach(&scenario, "in-step", &Limits::default(), &mut Undisturbed)?;
-    Ok(tell(&scenario, &steps, None))
+    let steps = reach(&scenario, "in-step", &Limits::default(), &mut NoObserver)?;
+    Ok(render(&scenario, &steps, None))
 }
 
 /// Returns a trace in which n0's first update is lost and its second arrives.
-fn gap() -> Result<Story, String> {
+fn gap() -> Result<RenderedTrace, String> {
     let scenario = scenario("mail", &[])?;
-    let steps = reach(&scenario, "gap", &Limits::default(), &mut Undisturbed)?;
-    Ok(tell(&scenario, &steps, None))
+    let steps = reach(&scenario, "gap", &Limits::default(), &mut NoObserver)?;
+    Ok(render(&scenario, &steps, None))
 }
 
 /// Formats the numbers of steps, messages and digests in a trace.
-fn cost(story: &Story) -> String {
+fn cost(trace: &RenderedTrace) -> String {
     let sent: Vec<&str> =
-        story.steps.iter().flat_map(|step| &step.sends).map(|sent| &sent.message[..]).collect();
+        trace.steps.iter().flat_map(|step| &step.sends).map(|sent| &sent.message[..]).collect();
     let digests = sent.iter().filter(|message| message.starts_with("Digest")).count();
-    format!("{:>8}{:>11}{digests:>14}", story.steps.len(), sent.len())
+    format!("{:>8}{:>11}{digests:>14}", trace.steps.len(), sent.len())
 }
 
 /// Prints a trace as a list of steps and as a diagram, followed by a commentary.
-fn show(story: &Story, seen: &str) {
-    println!("{}\n\n{}{seen}", story.steps_in_words().join("\n"), story.to_text());
+fn show(trace: &RenderedTrace, notes: &str) {
+    println!("{}\n\n{}{notes}", trace.steps_in_words().join("\n"), trace.to_text());
 }

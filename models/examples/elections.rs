@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::{Kind, Story, tell};
-use splitbrain::explore::{Limits, way};
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::{Kind, RenderedTrace, render};
+use splitbrain::explore::{Limits, path_to};
 use splitbrain::{NodeId, Nodes, Scenario};
 use splitbrain_models::election::randomized::{Lot, Member, Stance};
 use splitbrain_models::election::{Election, ElectionModel, Standing, State};
@@ -20,7 +20,7 @@ the others elect a new one. The table has the fewest steps for each, and the mes
                           n0 calls           the leader crashes
               nodes   steps   messages       steps   messages";
 
-const COST_SEEN: &str = "
+const COST_NOTES: &str = "
 These are the best cases. The bully algorithm is cheap if the highest node's reply stops all
 others before they start their own elections; in the worst case it sends n² messages. On the
 ring, the winner's id and then the result each travel once around: 2n messages, plus those with
@@ -28,16 +28,16 @@ which n0 wakes the others. If ids decrease along the ring and every node starts 
 also takes n². The anonymous ring is as cheap if the random ids are distinct, but may need any
 number of rounds otherwise.";
 
-const BULLY_SEEN: &str = "\
+const BULLY_NOTES: &str = "\
 n1 waits long enough for every running node to have answered its `Election`. Its message to n2
 is lost, because n2 is down. The algorithm assumes that a silent node has crashed. n0 abandons
 its old leader before it learns of the new one.";
 
-const RING_SEEN: &str = "\
+const RING_NOTES: &str = "\
 n1 is the predecessor of the crashed node, so it starts the election of epoch 2 and skips n2. n0
 has a lower id and forwards n1's. The id returns to n1, which sends `Elected`.";
 
-const ALIKE_SEEN: &str = "\
+const COLLISION_NOTES: &str = "\
 n0 and n1 pick the same id. The token that n1 receives has made only one hop, so it is not n1's
 own, and n1 marks it as not unique. It returns to n0 after three hops, and n0 picks again. If
 nodes treated every token with their id as their own, both would now lead. That is the bug
@@ -47,43 +47,43 @@ fn main() -> Result<(), String> {
     println!("{COST}");
     for name in ["bully", "ring", "randomized"] {
         for nodes in [3, 4, 5] {
-            let called = cost(&call(name, nodes)?);
+            let election_cost = cost(&election(name, nodes)?);
             let crash = match name {
                 "randomized" => "    -          -".to_string(),
                 _ => cost(&crash(name, nodes)?),
             };
-            println!("{name:<14}{nodes:>5}   {called}       {crash}");
+            println!("{name:<14}{nodes:>5}   {election_cost}       {crash}");
         }
     }
-    println!("{COST_SEEN}");
-    chapter("THE BULLY: THE LEADER CRASHES", &crash("bully", 3)?, BULLY_SEEN);
-    chapter("THE RING: THE LEADER CRASHES", &crash("ring", 3)?, RING_SEEN);
-    chapter("AN ANONYMOUS RING: TWO NODES PICK THE SAME ID", &alike()?, ALIKE_SEEN);
+    println!("{COST_NOTES}");
+    chapter("THE BULLY: THE LEADER CRASHES", &crash("bully", 3)?, BULLY_NOTES);
+    chapter("THE RING: THE LEADER CRASHES", &crash("ring", 3)?, RING_NOTES);
+    chapter("AN ANONYMOUS RING: TWO NODES PICK THE SAME ID", &id_collision()?, COLLISION_NOTES);
     Ok(())
 }
 
 /// Prints a trace as a list of steps and as a diagram, followed by a commentary.
-fn chapter(title: &str, story: &Story, seen: &str) {
-    println!("\n\n{title}\n\n{}", story.steps_in_words().join("\n"));
-    println!("\n{}\n{seen}", story.to_text());
+fn chapter(title: &str, trace: &RenderedTrace, notes: &str) {
+    println!("\n\n{title}\n\n{}", trace.steps_in_words().join("\n"));
+    println!("\n{}\n{notes}", trace.to_text());
 }
 
-/// Returns a shortest trace through the waypoints that `by` adds to a scenario of the catalog.
+/// Returns a shortest trace through the waypoints that `add_waypoints` adds to a scenario of the catalog.
 fn shortest(
     name: &str,
     settings: &[(&str, u64)],
-    by: impl Fn(Scenario<Election>) -> Scenario<Election>,
-) -> Result<Story, String> {
-    let given: BTreeMap<String, u64> =
+    add_waypoints: impl Fn(Scenario<Election>) -> Scenario<Election>,
+) -> Result<RenderedTrace, String> {
+    let parameters: BTreeMap<String, u64> =
         settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    let built = build(&ElectionModel, name, None, &given).map_err(|misfit| misfit.to_string())?;
-    let scenario = by(built);
-    let steps = way(&scenario, &Limits::default(), &mut Undisturbed)?;
-    Ok(tell(&scenario, &steps, None))
+    let base = build(&ElectionModel, name, None, &parameters).map_err(|error| error.to_string())?;
+    let scenario = add_waypoints(base);
+    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
+    Ok(render(&scenario, &steps, None))
 }
 
 /// Returns a trace in which n0 starts an election and all nodes learn the leader.
-fn call(name: &str, nodes: u64) -> Result<Story, String> {
+fn election(name: &str, nodes: u64) -> Result<RenderedTrace, String> {
     shortest(name, &[("nodes", nodes), ("callers", 1), ("crashes", 0)], |scenario| {
         scenario
             .waypoint("n0 has called an election", |_, nodes| {
@@ -95,7 +95,7 @@ fn call(name: &str, nodes: u64) -> Result<Story, String> {
 
 /// Returns a trace in which the highest node leads and crashes, and the others elect another
 /// leader.
-fn crash(name: &str, nodes: u64) -> Result<Story, String> {
+fn crash(name: &str, nodes: u64) -> Result<RenderedTrace, String> {
     let settings = [("nodes", nodes), ("callers", 1), ("crashes", 1), ("mortal", 1)];
     shortest(name, &settings, |scenario| {
         scenario
@@ -106,40 +106,44 @@ fn crash(name: &str, nodes: u64) -> Result<Story, String> {
 }
 
 /// Returns a trace in which two nodes pick the same random id, and one detects it.
-fn alike() -> Result<Story, String> {
+fn id_collision() -> Result<RenderedTrace, String> {
     shortest("randomized", &[("callers", 2)], |scenario| {
         scenario
             .waypoint("n0 and n1 picked the same id", |_, nodes| {
-                lot(nodes, 0).is_some() && lot(nodes, 0) == lot(nodes, 1)
+                random_id(nodes, 0).is_some() && random_id(nodes, 0) == random_id(nodes, 1)
             })
-            .waypoint("n0 picks again", |_, nodes| lot(nodes, 0).is_some_and(|lot| lot.round == 2))
+            .waypoint("n0 picks again", |_, nodes| {
+                random_id(nodes, 0).is_some_and(|lot| lot.round == 2)
+            })
     })
 }
 
 /// Returns a node's random id, if it is still a candidate.
-fn lot(nodes: &Nodes<Election>, at: usize) -> Option<Lot> {
-    match nodes[at].state {
-        State::Randomized(Member { stance: Stance::Active { lot }, .. }) => Some(lot),
+fn random_id(nodes: &Nodes<Election>, index: usize) -> Option<Lot> {
+    match nodes[index].state {
+        State::Randomized(Member { stance: Stance::Active { lot: random_id }, .. }) => {
+            Some(random_id)
+        }
         State::Randomized(_) | State::Bully(_) | State::Ring(_) => None,
     }
 }
 
 /// Returns whether a live node leads and the required number of the first nodes know it.
-fn agreed(nodes: &Nodes<Election>, many: usize) -> bool {
-    let standing = |at: usize| nodes[at].state.standing(NodeId::at(at));
-    let leads = |at: &usize| nodes[*at].up && matches!(standing(*at), Standing::Leads(_));
+fn agreed(nodes: &Nodes<Election>, count: usize) -> bool {
+    let status = |index: usize| nodes[index].state.standing(NodeId::at(index));
+    let leads = |index: &usize| nodes[*index].up && matches!(status(*index), Standing::Leads(_));
     let Some(leader) = (0..nodes.len()).find(leads) else { return false };
-    (0..many).all(|at| match standing(at) {
-        Standing::Leads(_) => at == leader,
+    (0..count).all(|index| match status(index) {
+        Standing::Leads(_) => index == leader,
         Standing::Follows(_, known) => known.is_none_or(|known| known.index() == leader),
         Standing::Outside | Standing::Open => false,
     })
 }
 
 /// Formats the numbers of steps and messages in a trace, counted from its crash if it has one.
-fn cost(story: &Story) -> String {
-    let crash = story.steps.iter().position(|step| step.kind == Kind::Crash);
-    let counted = &story.steps[crash.unwrap_or(0)..];
-    let messages: usize = counted.iter().map(|step| step.sends.len()).sum();
-    format!("{:>5}   {messages:>8}", counted.len())
+fn cost(trace: &RenderedTrace) -> String {
+    let crash = trace.steps.iter().position(|step| step.kind == Kind::Crash);
+    let steps = &trace.steps[crash.unwrap_or(0)..];
+    let messages: usize = steps.iter().map(|step| step.sends.len()).sum();
+    format!("{:>5}   {messages:>8}", steps.len())
 }

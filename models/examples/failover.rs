@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::tell;
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::render;
 use splitbrain::explore::{Limits, explore, reach};
-use splitbrain::simulate::{Latency, Plan, Storm, Workload, run};
+use splitbrain::simulate::{Latency, Plan, SimulationConfig, Workload, run};
 use splitbrain::{Goal, Observed, Scenario, Span, Units};
 use splitbrain_models::primary_backup::{Event, PrimaryBackup, PrimaryBackupModel};
 
@@ -19,7 +19,7 @@ of 8 ms. Each row has 1,000 updates, measured from when the primary accepts them
 
                         median     1 in 10 takes     1 in 100 takes";
 
-const AFTER_LATENCY: &str = "\
+const LATENCY_NOTES: &str = "\
 A synchronous primary waits for the slower of two round trips, a semi-synchronous one for one of
 them, an asynchronous one for none.
 ";
@@ -42,20 +42,20 @@ without asking its backup:
 fn main() -> Result<(), String> {
     println!("{LATENCY}");
     for (name, mode) in [("synchronous", 0), ("semi-synchronous", 1), ("asynchronous", 2)] {
-        let mut spans: Vec<u64> =
+        let mut latencies: Vec<u64> =
             (0..1_000).map(|seed| latency(mode, seed)).collect::<Result<_, _>>()?;
-        spans.sort_unstable();
-        let [median, tenth, hundredth] = [500, 900, 990].map(|at| millis(spans[at]));
-        println!("  {name:<18} {median:>8} ms {tenth:>14} ms {hundredth:>15} ms");
+        latencies.sort_unstable();
+        let [median, p90, p99] = [500, 900, 990].map(|index| millis(latencies[index]));
+        println!("  {name:<18} {median:>8} ms {p90:>14} ms {p99:>15} ms");
     }
-    println!("\n{AFTER_LATENCY}\n{LOST}");
+    println!("\n{LATENCY_NOTES}\n{LOST}");
     let asynchronous = scenario("async", None, &[("backups", 1)])?;
-    let steps = reach(&asynchronous, "answered-and-lost", &Limits::default(), &mut Undisturbed)?;
-    println!("{}\n{FENCED}", tell(&asynchronous, &steps, None).to_text());
-    let careless = scenario("failover", Some("old-primary-reads"), &[])?;
-    let found = explore(&careless, &Limits::default(), &mut Undisturbed)?;
-    let first = found.found.first().ok_or("the bug was not found")?;
-    println!("{}", tell(&careless, &first.trace, Some("linearizability")).to_text());
+    let steps = reach(&asynchronous, "answered-and-lost", &Limits::default(), &mut NoObserver)?;
+    println!("{}\n{FENCED}", render(&asynchronous, &steps, None).to_text());
+    let buggy = scenario("failover", Some("old-primary-reads"), &[])?;
+    let report = explore(&buggy, &Limits::default(), &mut NoObserver)?;
+    let first = report.found.first().ok_or("the bug was not found")?;
+    println!("{}", render(&buggy, &first.trace, Some("linearizability")).to_text());
     Ok(())
 }
 
@@ -66,7 +66,7 @@ fn scenario(
 ) -> Result<Scenario<PrimaryBackup>, String> {
     let settings: BTreeMap<String, u64> =
         settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&PrimaryBackupModel, name, bug, &settings).map_err(|misfit| misfit.to_string())
+    build(&PrimaryBackupModel, name, bug, &settings).map_err(|error| error.to_string())
 }
 
 /// Returns the latency of an update in microseconds. The same seed gives the same run, which ends
@@ -83,18 +83,18 @@ fn latency(mode: u64, seed: u64) -> Result<u64, String> {
         faults: Vec::new(),
     };
     let settings = [("mode", mode), ("backups", 2), ("updates", 1), ("queries", 0)];
-    let mut calm = scenario("small", None, &settings)?;
-    let mut moment = |goal: Goal<PrimaryBackup>| {
-        calm.storm = Storm::default().lasts(Span::ZERO, 60.s()).progress(goal);
-        run(&calm, &plan, seed).lasted.as_micros()
+    let mut fault_free = scenario("small", None, &settings)?;
+    let mut time_to = |goal: Goal<PrimaryBackup>| {
+        fault_free.storm = SimulationConfig::default().lasts(Span::ZERO, 60.s()).progress(goal);
+        run(&fault_free, &plan, seed).lasted.as_micros()
     };
-    let asked = Goal::seen("asked", "An update is requested.", |_, observed| {
+    let requested = Goal::seen("asked", "An update is requested.", |_, observed| {
         matches!(observed, Observed::Input { .. })
     });
     let answered = Goal::event("answered", "An update is answered.", |event| {
         matches!(event, Event::Updated { .. })
     });
-    Ok(moment(answered) - moment(asked))
+    Ok(time_to(answered) - time_to(requested))
 }
 
 /// Formats microseconds as milliseconds with one decimal, rounded down.

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 use splitbrain::Nodes;
 use splitbrain::catalog::build;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::{Story, tell};
-use splitbrain::explore::{Limits, way};
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::{RenderedTrace, render};
+use splitbrain::explore::{Limits, path_to};
 use splitbrain_models::lock::Token;
 use splitbrain_models::replicated_lock::{Client, ReplicatedLock, ReplicatedLockModel, State};
 
-const BEFORE: &str = "\
+const INTRO: &str = "\
 A LOCK THAT OUTLIVES ITS LEADER
 
 Three servers replicate a lock with Raft. n0 grants it to alice with token 1, and she sends a
@@ -22,7 +22,7 @@ long stopped relying on the lock. When bob requests the lock after those three t
 proposes the lease's expiry, n2 accepts it, and bob gets token 2. Then alice's write arrives.
 ";
 
-const AFTER: &str = "\
+const NOTES: &str = "\
 Things to notice:
 - n1's `count` is not in the log. n1 sets it from its own clock when it becomes leader.
 - `Expire` and bob's `Acquire` are appended together. bob holds the lock once n2 has stored
@@ -35,22 +35,22 @@ Things to notice:
   replicated.";
 
 fn main() -> Result<(), String> {
-    let story = passed_on()?;
-    println!("{BEFORE}");
-    for step in &story.steps {
-        let node = &story.nodes[step.node];
-        println!("{:>3}  {node}: {}", step.number, shortened(&step.label));
+    let trace = failover_trace()?;
+    println!("{INTRO}");
+    for step in &trace.steps {
+        let node = &trace.nodes[step.node];
+        println!("{:>3}  {node}: {}", step.number, truncate(&step.label));
         // Skip Raft's own events.
-        for told in step.events.iter().filter(|told| !told.starts_with("Raft")) {
-            println!("       {node} emits {told}");
+        for event in step.events.iter().filter(|event| !event.starts_with("Raft")) {
+            println!("       {node} emits {event}");
         }
     }
-    println!("\n{}\n{AFTER}", story.to_text());
+    println!("\n{}\n{NOTES}", trace.to_text());
     Ok(())
 }
 
 /// Truncates a text to 90 characters.
-fn shortened(text: &str) -> String {
+fn truncate(text: &str) -> String {
     match text.char_indices().nth(90) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_string(),
@@ -58,27 +58,27 @@ fn shortened(text: &str) -> String {
 }
 
 /// Returns a shortest trace of the failover.
-fn passed_on() -> Result<Story, String> {
-    let built = build(&ReplicatedLockModel, "takeover", None, &BTreeMap::new())
-        .map_err(|misfit| misfit.to_string())?;
-    let scenario = built
+fn failover_trace() -> Result<RenderedTrace, String> {
+    let base = build(&ReplicatedLockModel, "takeover", None, &BTreeMap::new())
+        .map_err(|error| error.to_string())?;
+    let scenario = base
         .waypoint("alice has sent a write", |_, nodes| {
             alice(nodes).holding.is_some_and(|holding| holding.requests == 1)
         })
         .waypoint("bob has the lock", |_, nodes| bob(nodes).token == Token(2))
-        .waypoint("the store has accepted bob's write", |_, nodes| stored(nodes) == Token(2))
+        .waypoint("the store has accepted bob's write", |_, nodes| stored_token(nodes) == Token(2))
         .waypoint("alice knows that her write was rejected", |_, nodes| {
             alice(nodes).holding.is_none_or(|holding| holding.open.is_none())
         });
-    let steps = way(&scenario, &Limits::default(), &mut Undisturbed)?;
-    Ok(tell(&scenario, &steps, None))
+    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
+    Ok(render(&scenario, &steps, None))
 }
 
 /// Returns the client at a node.
-fn client(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Client {
-    match &nodes[at].state {
+fn client(nodes: &Nodes<ReplicatedLock>, index: usize) -> &Client {
+    match &nodes[index].state {
         State::Client(client) => client,
-        state => unreachable!("n{at} is a client, not {state:?}"),
+        state => unreachable!("n{index} is a client, not {state:?}"),
     }
 }
 
@@ -91,7 +91,7 @@ fn bob(nodes: &Nodes<ReplicatedLock>) -> &Client {
 }
 
 /// Returns the token of the last write that the store accepted.
-fn stored(nodes: &Nodes<ReplicatedLock>) -> Token {
+fn stored_token(nodes: &Nodes<ReplicatedLock>) -> Token {
     match &nodes[5].state {
         State::Store(store) => store.newest.token,
         state => unreachable!("n5 is the store, not {state:?}"),

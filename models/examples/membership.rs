@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::{Moment, tell};
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::{RenderedStep, render};
 use splitbrain::explore::{Limits, reach};
 use splitbrain::simulate::{Fault, Latency, Plan, TimedFault, Workload, record};
 use splitbrain::{NodeId, Scenario, Units};
@@ -46,19 +46,19 @@ Things to notice:
 
 fn main() -> Result<(), String> {
     let patient = scenario("patient", &[])?;
-    let steps = reach(&patient, "refutation-heard", &Limits::default(), &mut Undisturbed)?;
-    let story = tell(&patient, &steps, None);
-    println!("{SUSPICION}\n{}\n{REFUTED}\n\n{PARTITION}", story.to_text());
+    let steps = reach(&patient, "refutation-heard", &Limits::default(), &mut NoObserver)?;
+    let trace = render(&patient, &steps, None);
+    println!("{SUSPICION}\n{}\n{REFUTED}\n\n{PARTITION}", trace.to_text());
 
-    let storm = scenario("storm", &[])?;
-    let (outcome, steps) = record(&storm, &plan(), (1, 0), None);
+    let simulated = scenario("storm", &[])?;
+    let (outcome, steps) = record(&simulated, &plan(), (1, 0), None);
     if let Some(violation) = outcome.violation {
         return Err(violation.reason);
     }
     let mut views = Views::new();
-    println!("{:>5}  {:<42} {}", "", "", views.heads());
-    for step in &tell(&storm, &steps, None).steps {
-        if let Some(news) = views.take(step) {
+    println!("{:>5}  {:<42} {}", "", "", views.header());
+    for step in &render(&simulated, &steps, None).steps {
+        if let Some(news) = views.record_step(step) {
             println!("{:>5}  {news:<42} {}", step.number, views.rows());
         }
     }
@@ -67,9 +67,9 @@ fn main() -> Result<(), String> {
 }
 
 fn scenario(name: &str, settings: &[(&str, u64)]) -> Result<Scenario<Swim>, String> {
-    let given: BTreeMap<String, u64> =
+    let parameters: BTreeMap<String, u64> =
         settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&SwimModel, name, None, &given).map_err(|misfit| misfit.to_string())
+    build(&SwimModel, name, None, &parameters).map_err(|error| error.to_string())
 }
 
 /// Returns a plan that splits the members into two pairs from 2 s to 14 s.
@@ -92,38 +92,40 @@ struct Views([[(char, u32); 4]; 4]);
 
 impl Views {
     fn new() -> Views {
-        let of = |me: usize| std::array::from_fn(|at| (if at == me { '=' } else { 'a' }, 1));
-        Views(std::array::from_fn(of))
+        let view_of =
+            |me: usize| std::array::from_fn(|index| (if index == me { '=' } else { 'a' }, 1));
+        Views(std::array::from_fn(view_of))
     }
 
     /// Records a step's events and describes them in words.
-    fn take(&mut self, step: &Moment) -> Option<String> {
-        let said: Vec<String> =
-            step.events.iter().filter_map(|event| self.take_event(step.node, event)).collect();
-        (!said.is_empty()).then(|| format!("n{} {}", step.node, said.join(", ")))
+    fn record_step(&mut self, step: &RenderedStep) -> Option<String> {
+        let descriptions: Vec<String> =
+            step.events.iter().filter_map(|event| self.record_event(step.node, event)).collect();
+        (!descriptions.is_empty()).then(|| format!("n{} {}", step.node, descriptions.join(", ")))
     }
 
     /// Records an event such as `News(n1, suspect@1)` or `Refutes(Incarnation(2))`, and describes
     /// it.
-    fn take_event(&mut self, node: usize, event: &str) -> Option<String> {
+    fn record_event(&mut self, node: usize, event: &str) -> Option<String> {
         if let Some(rest) = event.strip_prefix("Refutes(Incarnation(") {
             let incarnation = rest.trim_end_matches(')').parse().ok()?;
             self.0[node][node].1 = incarnation;
             return Some(format!("refutes as @{incarnation}"));
         }
-        let (of, record) = event.strip_prefix("News(n")?.trim_end_matches(')').split_once(", ")?;
+        let (member, record) =
+            event.strip_prefix("News(n")?.trim_end_matches(')').split_once(", ")?;
         let (status, incarnation) = record.split_once('@')?;
-        let letter = match status {
+        let symbol = match status {
             "alive" => 'a',
             "suspect" => '?',
             "dead" => 'x',
             _ => '-',
         };
-        self.0[node][of.parse::<usize>().ok()?] = (letter, incarnation.parse().ok()?);
-        Some(format!("n{of} {record}"))
+        self.0[node][member.parse::<usize>().ok()?] = (symbol, incarnation.parse().ok()?);
+        Some(format!("n{member} {record}"))
     }
 
-    fn heads(&self) -> String {
+    fn header(&self) -> String {
         (0..4)
             .map(|node| format!("n{node}{}", " ".repeat(12)))
             .collect::<String>()
@@ -132,11 +134,11 @@ impl Views {
     }
 
     fn rows(&self) -> String {
-        let known = |(letter, incarnation): &(char, u32)| match incarnation {
-            1 => format!("{letter}  "),
-            more => format!("{letter}{more} "),
+        let cell = |(symbol, incarnation): &(char, u32)| match incarnation {
+            1 => format!("{symbol}  "),
+            n => format!("{symbol}{n} "),
         };
-        let row = |row: &[(char, u32); 4]| row.iter().map(known).collect::<String>();
+        let row = |row: &[(char, u32); 4]| row.iter().map(cell).collect::<String>();
         self.0.iter().map(row).collect::<Vec<_>>().join("  ").trim_end().to_string()
     }
 }

@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
-use splitbrain::engine::{Shared, Undisturbed, follow_all};
-use splitbrain::explain::{Story, tell};
-use splitbrain::explore::{Limits, way};
+use splitbrain::engine::{NoObserver, Shared, replay_all};
+use splitbrain::explain::{RenderedTrace, render};
+use splitbrain::explore::{Limits, path_to};
 use splitbrain::{Node, NodeId, Nodes};
 use splitbrain_models::multi_leader::{Leader, MultiLeader, MultiLeaderModel};
 
-const BEFORE: &str = "\
+const INTRO: &str = "\
 A CONFLICT BETWEEN LEADERS
 
 paris, berlin and rome all accept writes to one key. During a partition, a user in paris saves
@@ -19,7 +19,7 @@ own. The user in berlin opens the key again and saves a third time. rome, which 
 nothing, synchronizes with berlin. n0.2 is the second write that paris (n0) accepted.
 ";
 
-const AFTER: &str = "\
+const NOTES: &str = "\
 Things to notice:
 - berlin detects that n0.2 and n1.2 conflict because neither user had seen the other's write:
   n0.2 supersedes [n0:1], and n1.2 supersedes [n1:1].
@@ -36,46 +36,47 @@ This is the run with siblings:
 ";
 
 fn main() -> Result<(), String> {
-    println!("{BEFORE}");
+    println!("{INTRO}");
     for scenario in ["siblings", "custom", "merge", "last-writer"] {
-        let (story, nodes) = run(scenario)?;
+        let (trace, nodes) = run(scenario)?;
         println!("{scenario}:");
-        for step in &story.steps {
-            let told = step.events.iter().filter(|told| {
-                told.starts_with("Loses") || (told.starts_with("Opens") && told.contains(".2"))
+        for step in &trace.steps {
+            let emitted = step.events.iter().filter(|emitted| {
+                emitted.starts_with("Loses")
+                    || (emitted.starts_with("Opens") && emitted.contains(".2"))
             });
-            told.for_each(|told| println!("  {} emits {told}", story.nodes[step.node]));
+            emitted.for_each(|emitted| println!("  {} emits {emitted}", trace.nodes[step.node]));
         }
-        for (leader, name) in nodes.iter().zip(&story.nodes) {
-            println!("  {name:6} has {} at {}", words(&leader.state), leader.state.seen);
+        for (leader, name) in nodes.iter().zip(&trace.nodes) {
+            println!("  {name:6} has {} at {}", describe(&leader.state), leader.state.seen);
         }
         println!();
     }
-    println!("{AFTER}");
+    println!("{NOTES}");
     println!("{}", run("siblings")?.0.to_text());
     Ok(())
 }
 
 /// Describes a leader's versions of the key and their contents.
-fn words(leader: &Leader) -> String {
+fn describe(leader: &Leader) -> String {
     let versions = leader.values.iter().flatten();
-    let told = versions.map(|one| match one.items.len() {
-        1 => one.dot.to_string(),
-        _ => format!("{}, which says {:?},", one.dot, one.items),
+    let descriptions = versions.map(|version| match version.items.len() {
+        1 => version.dot.to_string(),
+        _ => format!("{}, which says {:?},", version.dot, version.items),
     });
-    told.collect::<Vec<_>>().join(" and ")
+    descriptions.collect::<Vec<_>>().join(" and ")
 }
 
 /// The leaders at the end of a run.
 type Leaders = Vec<Shared<Node<MultiLeader>>>;
 
 /// Returns the trace and its final state.
-fn run(scenario: &str) -> Result<(Story, Leaders), String> {
+fn run(scenario: &str) -> Result<(RenderedTrace, Leaders), String> {
     let settings = [("writers", 2), ("saves", 3), ("exchanges", 1)];
     let settings = BTreeMap::from(settings.map(|(name, value)| (name.to_string(), value)));
-    let built =
-        build(&MultiLeaderModel, scenario, None, &settings).map_err(|misfit| misfit.to_string())?;
-    let scenario = built
+    let base =
+        build(&MultiLeaderModel, scenario, None, &settings).map_err(|error| error.to_string())?;
+    let scenario = base
         .names(&["paris", "berlin", "rome"])
         .waypoint("paris has accepted a write", |_, nodes| seen(nodes) == [[1, 0], [0, 0], [0, 0]])
         .waypoint("paris has accepted another", |_, nodes| seen(nodes) == [[2, 0], [0, 0], [0, 0]])
@@ -89,12 +90,12 @@ fn run(scenario: &str) -> Result<(Story, Leaders), String> {
         })
         .waypoint("rome has seen all writes", |_, nodes| seen(nodes) == [[2, 0], [2, 3], [2, 3]])
         .waypoint("paris has seen all writes", |_, nodes| seen(nodes) == [[2, 3], [2, 3], [2, 3]]);
-    let steps = way(&scenario, &Limits::default(), &mut Undisturbed)?;
-    let nodes = follow_all(&scenario, &steps)?.world.nodes.to_vec();
-    Ok((tell(&scenario, &steps, None), nodes))
+    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
+    let nodes = replay_all(&scenario, &steps)?.world.nodes.to_vec();
+    Ok((render(&scenario, &steps, None), nodes))
 }
 
 /// Returns how many of the writes of paris and of berlin each leader has seen.
 fn seen(nodes: &Nodes<MultiLeader>) -> Vec<[u32; 2]> {
-    nodes.iter().map(|node| [0, 1].map(|of| node.state.seen.get(NodeId(of)))).collect()
+    nodes.iter().map(|node| [0, 1].map(|writer| node.state.seen.get(NodeId(writer)))).collect()
 }

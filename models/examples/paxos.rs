@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::tell;
-use splitbrain::explore::{Limits, explore, way};
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::render;
+use splitbrain::explore::{Limits, explore, path_to};
 use splitbrain::{Nodes, Scenario};
 use splitbrain_models::paxos::{Paxos, PaxosModel, Phase, Proposer, State, Value};
 
@@ -20,18 +20,18 @@ fn main() -> Result<(), String> {
     println!("which is p1; n4 is p2. The trace takes a shortest path to each of five waypoints:");
     println!();
     let race = race()?;
-    for station in &race.waypoints {
-        println!("  - {}", station.sentence);
+    for waypoint in &race.waypoints {
+        println!("  - {}", waypoint.sentence);
     }
     println!();
-    let steps = way(&race, &Limits::default(), &mut Undisturbed)?;
-    let story = tell(&race, &steps, None);
-    for step in story.steps_in_words() {
+    let steps = path_to(&race, &Limits::default(), &mut NoObserver)?;
+    let trace = render(&race, &steps, None);
+    for step in trace.steps_in_words() {
         // Omit the state changes, which the diagram shows.
         println!("{}", step.split(" — ").next().unwrap_or_default());
     }
     println!();
-    println!("{}", story.to_text());
+    println!("{}", trace.to_text());
     println!(
         "p2 wanted to propose v2, but proposes v1. It cannot rule out that v1 was chosen: it has"
     );
@@ -43,12 +43,12 @@ fn main() -> Result<(), String> {
 
     println!("WHAT IF P2 KEPT ITS OWN VALUE?");
     println!();
-    let stubborn = scenario("race", Some("ignore-accepted"), &[])?;
+    let buggy = scenario("race", Some("ignore-accepted"), &[])?;
     let limits = Limits { only: Some("agreement".to_string()), ..Limits::default() };
-    let found = explore(&stubborn, &limits, &mut Undisturbed)?;
-    let first = found.found.first().ok_or("the bug was not found")?;
-    let story = tell(&stubborn, &first.trace, Some("agreement"));
-    println!("{}", story.to_text());
+    let report = explore(&buggy, &limits, &mut NoObserver)?;
+    let first = report.found.first().ok_or("the bug was not found")?;
+    let trace = render(&buggy, &first.trace, Some("agreement"));
+    println!("{}", trace.to_text());
     println!();
     println!("No node knows that two values are chosen, and perhaps none ever will. Only an");
     println!("observer of all votes can see it, such as the invariant.");
@@ -60,9 +60,9 @@ fn scenario(
     bug: Option<&str>,
     settings: &[(&str, u64)],
 ) -> Result<Scenario<Paxos>, String> {
-    let given: BTreeMap<String, u64> =
+    let parameters: BTreeMap<String, u64> =
         settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&PaxosModel, name, bug, &given).map_err(|misfit| misfit.to_string())
+    build(&PaxosModel, name, bug, &parameters).map_err(|error| error.to_string())
 }
 
 /// Returns a scenario in which acceptors send nacks and p1 may try twice.
@@ -99,8 +99,8 @@ fn p2(nodes: &Nodes<Paxos>) -> &Proposer {
     proposer(nodes, 4)
 }
 
-fn proposer(nodes: &Nodes<Paxos>, at: usize) -> &Proposer {
-    match &nodes[at].state {
+fn proposer(nodes: &Nodes<Paxos>, index: usize) -> &Proposer {
+    match &nodes[index].state {
         State::Proposer(proposer) => proposer,
         State::Acceptor(_) => unreachable!("the acceptors come first"),
     }

@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::tell;
-use splitbrain::explore::{Limits, way};
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::render;
+use splitbrain::explore::{Limits, path_to};
 use splitbrain::{NodeId, Scenario};
 use splitbrain_models::flexible_paxos::FlexiblePaxosModel;
 use splitbrain_models::multi_paxos::{MultiPaxos, Slot};
@@ -18,10 +18,10 @@ type Settings<'a> = &'a [(&'a str, u64)];
 
 /// Returns a scenario with four replicas, in which n0 leads and receives one command.
 fn scenario(name: &str, quorums: Settings<'_>) -> Result<Scenario<MultiPaxos<Total>>, String> {
-    let asked = [("turns", 1), ("commands", 1), ("at", 1)];
-    let given: BTreeMap<String, u64> =
-        asked.iter().chain(quorums).map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&FlexiblePaxosModel, name, None, &given).map_err(|misfit| misfit.to_string())
+    let defaults = [("turns", 1), ("commands", 1), ("at", 1)];
+    let parameters: BTreeMap<String, u64> =
+        defaults.iter().chain(quorums).map(|(name, value)| ((*name).to_string(), *value)).collect();
+    build(&FlexiblePaxosModel, name, None, &parameters).map_err(|error| error.to_string())
 }
 
 /// Each quorum system's title, scenario, parameters and commentary.
@@ -58,13 +58,13 @@ phase 1 once, and phase 2 for each command. The runs below have one command, as 
 Paxos. A later leader must learn what was chosen, so every quorum of phase 1 must intersect
 every quorum of phase 2. Quorums of the same phase need not intersect. That is Flexible Paxos."
     );
-    for (title, name, quorums, remark) in SYSTEMS {
+    for (title, name, quorums, notes) in SYSTEMS {
         let scenario = scenario(name, quorums)?;
         let phases = &scenario.protocol.phases;
         println!("\n{title}\n{}\n", "=".repeat(title.len()));
         describe("promise", &phases.prepare);
         describe("accept", &phases.accept);
-        println!("{remark}");
+        println!("{notes}");
         show(scenario)?;
     }
 
@@ -75,8 +75,8 @@ every quorum of phase 2. Quorums of the same phase need not intersect. That is F
     );
     match scenario("deep-grid", &[("prepare", 1), ("accept", 1)]) {
         Ok(_) => Err("disjoint quorums were accepted".to_string()),
-        Err(refused) => {
-            println!("  {refused}");
+        Err(error) => {
+            println!("  {error}");
             Ok(())
         }
     }
@@ -100,23 +100,27 @@ fn describe(verb: &str, system: &QuorumSystem) {
         !system.is_quorum(&up.collect::<Vec<_>>())
     };
     let fewest = (0..1_u32 << size).filter(is_stuck).map(u32::count_ones).min();
-    let any = fewest.expect("there is no quorum if all are down") - 1;
-    let most = size - quorums[0].len() as u32;
+    let tolerated = fewest.expect("there is no quorum if all are down") - 1;
+    let best_case = size - quorums[0].len() as u32;
     println!("To {verb}: {system}. Besides itself, n0 needs {}.", others.join(", or "));
-    let best = if most > any { format!(", and {most} in the best case") } else { String::new() };
-    println!("    Any {any} of {size} may be down{best}.");
+    let best = if best_case > tolerated {
+        format!(", and {best_case} in the best case")
+    } else {
+        String::new()
+    };
+    println!("    Any {tolerated} of {size} may be down{best}.");
 }
 
 /// Shows a shortest run in which n0 leads and has the command executed.
 fn show(scenario: Scenario<MultiPaxos<Total>>) -> Result<(), String> {
     let scenario = scenario
         .waypoint("n0 has executed the command", |_, nodes| nodes[0].state.executed == Slot(1));
-    let steps = way(&scenario, &Limits::default(), &mut Undisturbed)?;
-    let story = tell(&scenario, &steps, None);
+    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
+    let trace = render(&scenario, &steps, None);
     println!();
-    for line in story.steps_in_words() {
+    for line in trace.steps_in_words() {
         println!("{line}");
     }
-    println!("\n{}", story.to_text());
+    println!("\n{}", trace.to_text());
     Ok(())
 }

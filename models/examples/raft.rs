@@ -1,17 +1,17 @@
 //! The lifecycle of a Raft cluster: it elects a leader, replicates a command, loses the leader,
 //! elects another, and adds a server. `cargo run --example raft`
 
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::{Story, tell};
-use splitbrain::explore::{Limits, way};
-use splitbrain::settings::Firing;
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::{RenderedTrace, render};
+use splitbrain::explore::{Limits, path_to};
+use splitbrain::settings::TimerBound;
 use splitbrain::{ClientId, Faults, NodeId, Nodes, Scenario, To};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{Change, Index, Input, Options, Raft, Timer};
 
 type Counter = Raft<Total>;
 
-const BEGIN: &str = "\
+const INTRO: &str = "\
 THE LIFE OF A RAFT CLUSTER
 
 Three servers, n0 to n2, replicate a counter. A fourth, n3, runs with an empty log and is not a
@@ -77,24 +77,24 @@ here a heartbeat. n3's response shows that it lacks the last entry, so n1 resend
 ];
 
 fn main() -> Result<(), String> {
-    println!("{BEGIN}");
-    let mut told = 0;
-    for (at, (title, _, seen)) in CHAPTERS.iter().enumerate() {
-        let words = story(at + 1)?.steps_in_words();
-        println!("\n\n{}. {title}\n\n{}\n\n{seen}", at + 1, words[told..].join("\n"));
-        told = words.len();
+    println!("{INTRO}");
+    let mut printed = 0;
+    for (index, (title, _, notes)) in CHAPTERS.iter().enumerate() {
+        let lines = trace(index + 1)?.steps_in_words();
+        println!("\n\n{}. {title}\n\n{}\n\n{notes}", index + 1, lines[printed..].join("\n"));
+        printed = lines.len();
     }
-    println!("\n\nTHE WHOLE TRACE, WITH TIME RUNNING DOWN\n\n{}", story(CHAPTERS.len())?.to_text());
+    println!("\n\nTHE WHOLE TRACE, WITH TIME RUNNING DOWN\n\n{}", trace(CHAPTERS.len())?.to_text());
     Ok(())
 }
 
 /// Returns a shortest trace through the first `chapters` chapters.
-fn story(chapters: usize) -> Result<Story, String> {
+fn trace(chapters: usize) -> Result<RenderedTrace, String> {
     let scenario = CHAPTERS[..chapters]
         .iter()
         .fold(cluster(), |scenario, (title, reached, _)| scenario.waypoint(title, *reached));
-    let steps = way(&scenario, &Limits::default(), &mut Undisturbed)?;
-    Ok(tell(&scenario, &steps, None))
+    let steps = path_to(&scenario, &Limits::default(), &mut NoObserver)?;
+    Ok(render(&scenario, &steps, None))
 }
 
 /// Returns a cluster of four servers, three of them members. n0 and then n1 may become candidates,
@@ -110,8 +110,8 @@ fn cluster() -> Scenario<Counter> {
         (To::Node(n1), Input::Change(Request { client: operator, serial, command }))
     };
     Scenario::new("raft", protocol, 4)
-        .timer("elections", |timer| *timer == Timer::Election, Firing::Turns(vec![n0, n1]))
-        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, Firing::Times(1))
+        .timer("elections", |timer| *timer == Timer::Election, TimerBound::Turns(vec![n0, n1]))
+        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, TimerBound::Times(1))
         .faults(Faults { crashes: 1, ..Faults::NONE })
         .may_crash([n0])
         .client([(To::Any, Input::Command(command))])

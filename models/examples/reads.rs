@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::{Story, tell};
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::{RenderedTrace, render};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::{Act, ClientId, NodeId, Step};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
@@ -40,7 +40,7 @@ fn main() {
         "The read is an entry like any other: a majority writes it to disk, then it is answered.",
         ("read-index", 0),
         [
-            vec![ask(Input::Command(read()))],
+            vec![input_step(Input::Command(read()))],
             round_trips([to_n1, to_n2], Message::Appended { term: TERM, matched: Index(2) }),
         ]
         .concat(),
@@ -53,7 +53,7 @@ fn main() {
          takes as many messages, but one round serves all reads that arrived before it.",
         ("read-index", 1),
         [
-            vec![ask(Input::Read(read()))],
+            vec![input_step(Input::Read(read()))],
             round_trips(
                 [Message::Confirm { term: TERM, round }, Message::Confirm { term: TERM, round }],
                 Message::Confirmed { term: TERM, round },
@@ -62,19 +62,19 @@ fn main() {
         .concat(),
     );
 
-    let again = Request { client: ClientId(2), ..read() };
+    let second_read = Request { client: ClientId(2), ..read() };
     show(
         "By lease",
         "A recent round is enough. Its responders elect no other leader for 3 ticks of their \
          clocks,\nand no clock drifts by more than 1 tick meanwhile. So for 1 tick, n0 sends \
          nothing.",
         ("lease", 2),
-        vec![Step::new(N0, Act::Input { client: ClientId(2), input: Input::Read(again) })],
+        vec![Step::new(N0, Act::Input { client: ClientId(2), input: Input::Read(second_read) })],
     );
 
     let scenario = scenario("read-index", Some("read-no-quorum"), &[]);
-    let found = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
-    let story = tell(&scenario, &found.found[0].trace, Some(&found.found[0].invariant));
+    let report = explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
+    let trace = render(&scenario, &report.found[0].trace, Some(&report.found[0].invariant));
     println!("== With none of them\n");
     println!(
         "n0 believes that it leads, and answers at once from its own state. But n2 has elected \
@@ -83,25 +83,29 @@ fn main() {
 n0 answers another client that the counter is 0 (13), which is a stale read. No shorter trace
 has one. A ReadIndex round would have prevented it, because n2 no longer follows n0.\n"
     );
-    println!("{}", story.to_text());
+    println!("{}", trace.to_text());
 }
 
 /// Prints one way to read: its cost and its steps.
-fn show(title: &str, what: &str, (name, by): (&str, u64), steps: Vec<Step<Counter>>) {
-    let scenario = scenario(name, None, &[("by", by)]);
+fn show(title: &str, notes: &str, (name, mode): (&str, u64), steps: Vec<Step<Counter>>) {
+    let scenario = scenario(name, None, &[("by", mode)]);
     let (_, prefix) = scenario.prefix.clone().expect("n0 leads already");
     let before = prefix.len();
-    let story: Story = tell(&scenario, &[prefix, steps].concat(), None);
-    let sent: usize = story.steps[before..].iter().map(|step| step.sends.len()).sum();
-    println!("== {title}: {sent} messages\n\n{what}\n");
-    story.steps_in_words().iter().skip(before).for_each(|line| println!("{line}"));
+    let trace: RenderedTrace = render(&scenario, &[prefix, steps].concat(), None);
+    let sent: usize = trace.steps[before..].iter().map(|step| step.sends.len()).sum();
+    println!("== {title}: {sent} messages\n\n{notes}\n");
+    trace.steps_in_words().iter().skip(before).for_each(|line| println!("{line}"));
     println!();
 }
 
-fn scenario(name: &str, bug: Option<&str>, given: &[(&str, u64)]) -> splitbrain::Scenario<Counter> {
-    let given: BTreeMap<String, u64> =
-        given.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&RaftExtensionsModel, name, bug, &given).expect("a scenario of the catalog")
+fn scenario(
+    name: &str,
+    bug: Option<&str>,
+    parameters: &[(&str, u64)],
+) -> splitbrain::Scenario<Counter> {
+    let parameters: BTreeMap<String, u64> =
+        parameters.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
+    build(&RaftExtensionsModel, name, bug, &parameters).expect("a scenario of the catalog")
 }
 
 /// Returns a read, which is a command that adds zero.
@@ -109,15 +113,15 @@ fn read() -> Request<Add> {
     Request { client: READER, serial: Serial(0), command: Add { add: 0 } }
 }
 
-fn ask(input: Input<Add>) -> Step<Counter> {
+fn input_step(input: Input<Add>) -> Step<Counter> {
     Step::new(N0, Act::Input { client: READER, input })
 }
 
 /// Returns n0's messages to both followers, and their identical responses.
-fn round_trips(calls: [Message<Total>; 2], answer: Message<Total>) -> Vec<Step<Counter>> {
+fn round_trips(calls: [Message<Total>; 2], response: Message<Total>) -> Vec<Step<Counter>> {
     let deliver = |to, from, message| Step::new(to, Act::Deliver { from, message });
     let followers = [NodeId(1), NodeId(2)].into_iter().zip(calls);
-    let trips =
-        followers.map(|(node, call)| [deliver(node, N0, call), deliver(N0, node, answer.clone())]);
+    let trips = followers
+        .map(|(node, call)| [deliver(node, N0, call), deliver(N0, node, response.clone())]);
     trips.flatten().collect()
 }

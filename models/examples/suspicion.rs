@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::tell;
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::render;
 use splitbrain::explore::{Limits, reach};
 use splitbrain_models::parts::phi_accrual::{Phi, PhiAccrual, Settings};
 use splitbrain_models::phi_accrual::PhiAccrualModel;
 
-const BEFORE: &str = "\
+const INTRO: &str = "\
 THE SUSPICION OF TWO NODES OVER TIME
 
 Both nodes send a heartbeat every second. The first node's links have up to 30 ms of jitter, and
@@ -20,7 +20,7 @@ ignores intervals over 3 s. The dots mark φ = 1, 3 and 8, three possible thresh
 a heartbeat.
 ";
 
-const AFTER: &str = "\
+const NOTES: &str = "\
 Things to notice:
 - There is no fixed timeout. When the heartbeat at 24 s is lost, the first node exceeds every
   threshold by 24.5 s, and the second only the lowest.
@@ -39,41 +39,41 @@ In the model, the monitor may query its detector at any tick, and heartbeats may
 any time. This is a shortest trace with a false suspicion: the first heartbeat is late.
 ";
 
-const SEEN: &str = "This is unavoidable: with unbounded delays, no detector is both complete and \
+const CONCLUSION: &str = "This is unavoidable: with unbounded delays, no detector is both complete and \
                     accurate.";
 
 fn main() -> Result<(), String> {
-    println!("{BEFORE}");
-    let mut nodes = [Watched::new(30), Watched::new(400)];
+    println!("{INTRO}");
+    let mut nodes = [MonitoredNode::new(30), MonitoredNode::new(400)];
     println!("{:>6}   {:<44} jitter of 400 ms", "s", "jitter of 30 ms");
-    for at in (0..42_000).step_by(250) {
-        let drawn = nodes.each_mut().map(|node| node.draw(at));
-        if at >= 21_000 && at.is_multiple_of(500) {
-            let [one, other] = drawn;
-            println!("{:>4}.{}   {one} {}", at / 1_000, at % 1_000 / 100, other.trim_end());
+    for now in (0..42_000).step_by(250) {
+        let cells = nodes.each_mut().map(|node| node.render_row(now));
+        if now >= 21_000 && now.is_multiple_of(500) {
+            let [first, second] = cells;
+            println!("{:>4}.{}   {first} {}", now / 1_000, now % 1_000 / 100, second.trim_end());
         }
     }
-    println!("\n{AFTER}\n{MODEL}");
+    println!("\n{NOTES}\n{MODEL}");
     let scenario = build(&PhiAccrualModel, "small", None, &BTreeMap::new())
-        .map_err(|misfit| misfit.to_string())?;
-    let steps = reach(&scenario, "trusted-again", &Limits::default(), &mut Undisturbed)?;
-    let story = tell(&scenario, &steps, None);
-    println!("{}\n\n{}\n{SEEN}", story.steps_in_words().join("\n"), story.to_text());
+        .map_err(|error| error.to_string())?;
+    let steps = reach(&scenario, "trusted-again", &Limits::default(), &mut NoObserver)?;
+    let trace = render(&scenario, &steps, None);
+    println!("{}\n\n{}\n{CONCLUSION}", trace.steps_in_words().join("\n"), trace.to_text());
     Ok(())
 }
 
 /// A monitored node and its detector.
-struct Watched {
+struct MonitoredNode {
     detector: PhiAccrual,
     /// The arrival times of its remaining heartbeats in milliseconds, in reverse order.
     arrivals: Vec<u64>,
     /// The number of heartbeats since the last printed row.
-    heard: usize,
+    heartbeats: usize,
 }
 
-impl Watched {
+impl MonitoredNode {
     /// Creates a node whose links have a uniformly random delay of up to `jitter` milliseconds.
-    fn new(jitter: u64) -> Watched {
+    fn new(jitter: u64) -> MonitoredNode {
         let mut state: u64 = 2_004;
         let mut delay = || {
             state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
@@ -92,28 +92,29 @@ impl Watched {
             acceptable_pause: 0,
             longest_sample: Some(3_000),
         });
-        Watched { detector, arrivals, heard: 0 }
+        MonitoredNode { detector, arrivals, heartbeats: 0 }
     }
 
-    /// Advances to time `at`, and returns the node's part of the row. Called every 250 ms.
-    fn draw(&mut self, at: u64) -> String {
-        while let Some(arrival) = self.arrivals.pop_if(|arrival| *arrival <= at) {
+    /// Advances to time `now`, and returns the node's part of the row. Called every 250 ms.
+    fn render_row(&mut self, now: u64) -> String {
+        while let Some(arrival) = self.arrivals.pop_if(|arrival| *arrival <= now) {
             self.detector.heartbeat(arrival);
-            self.heard += 1;
+            self.heartbeats += 1;
         }
-        let phi = self.detector.phi(at);
-        let bar: String = (0..=32).map(|place| mark(place, phi)).collect();
-        let heard = if at.is_multiple_of(500) { std::mem::take(&mut self.heard) } else { 0 };
+        let phi = self.detector.phi(now);
+        let bar: String = (0..=32).map(|column| bar_char(column, phi)).collect();
+        let heartbeats =
+            if now.is_multiple_of(500) { std::mem::take(&mut self.heartbeats) } else { 0 };
         let number = if phi < Phi::whole(100) { phi.to_string() } else { "> 99".to_string() };
-        format!("{:<2}{number:>5} {bar}", "h".repeat(heard))
+        format!("{:<2}{number:>5} {bar}", "h".repeat(heartbeats))
     }
 }
 
 /// Returns one character of a bar. Four characters are one unit of φ.
-fn mark(place: u64, phi: Phi) -> char {
-    if Phi(place * 250_000 + 125_000) <= phi {
-        if place == 32 { '>' } else { '#' }
-    } else if [4, 12, 32].contains(&place) {
+fn bar_char(column: u64, phi: Phi) -> char {
+    if Phi(column * 250_000 + 125_000) <= phi {
+        if column == 32 { '>' } else { '#' }
+    } else if [4, 12, 32].contains(&column) {
         '.'
     } else {
         ' '

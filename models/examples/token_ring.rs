@@ -6,21 +6,21 @@ use std::collections::BTreeMap;
 use splitbrain::catalog::build;
 use splitbrain_models::token_ring::TokenRingModel;
 
-const NONE: &str = "\
+const NO_TOKEN: &str = "\
 NO TOKEN
 
 With the bug `dies-with-holder`, a node crashes while it holds the token. After its restart it
 waits for the token like all the others:
 ";
 
-const TWO: &str = "\
+const TWO_TOKENS: &str = "\
 TWO TOKENS
 
 With the bug `makes-new-token`, a node that times out creates a new token. But the old one was
 only delayed:
 ";
 
-const ONE: &str = "\
+const ONE_TOKEN: &str = "\
 ONE TOKEN
 
 A node that has passed the token resends it with the same number until the token returns. If the
@@ -28,16 +28,16 @@ original was lost, the copy replaces it. Otherwise the copy is recognized as a d
 ";
 
 fn main() -> Result<(), String> {
-    println!("{NONE}\n{}", story("crash", "dies-with-holder")?);
-    println!("{TWO}\n{}", story("ring", "makes-new-token")?);
+    println!("{NO_TOKEN}\n{}", diagram("crash", "dies-with-holder")?);
+    println!("{TWO_TOKENS}\n{}", diagram("ring", "makes-new-token")?);
     let scenario = build(&TokenRingModel, "crash", None, &BTreeMap::new());
-    println!("{ONE}\n  {}", scenario.map_err(|misfit| misfit.to_string())?.explore().verdict);
+    println!("{ONE_TOKEN}\n  {}", scenario.map_err(|error| error.to_string())?.explore().verdict);
     Ok(())
 }
 
 /// Returns the diagram of a shortest counterexample for a bug.
-fn story(scenario: &str, bug: &str) -> Result<String, String> {
+fn diagram(scenario: &str, bug: &str) -> Result<String, String> {
     let scenario = build(&TokenRingModel, scenario, Some(bug), &BTreeMap::new());
-    let found = scenario.map_err(|misfit| misfit.to_string())?.explore();
-    Ok(found.story().ok_or("the bug was not found")?.to_text())
+    let checked = scenario.map_err(|error| error.to_string())?.explore();
+    Ok(checked.render().ok_or("the bug was not found")?.to_text())
 }

@@ -15,13 +15,13 @@ it received their votes and committed. They ask it and each other for the outcom
 running node knows it:
 ";
 
-const BACK: &str = "\
+const RESTARTED: &str = "\
 THE COORDINATOR RESTARTS
 
 It finds its decision in its log, or aborts if there is none. Then it answers the participants:
 ";
 
-const ALONE: &str = "\
+const UNILATERAL: &str = "\
 A PARTICIPANT THAT DOES NOT WAIT
 
 With the bug `aborts-in-doubt`, n1 votes yes, times out and aborts. But its vote is still in
@@ -30,10 +30,10 @@ flight, and the coordinator counts it:
 
 fn main() -> Result<(), String> {
     let stays_down = scenario("crash", None, &[("restarts", 0)])?.explore();
-    println!("{DOWN}\n{}", stays_down.story().ok_or("no participant is blocked")?.to_text());
-    println!("{BACK}\n  {}\n", scenario("crash", None, &[])?.explore().verdict);
-    let alone = scenario("votes", Some("aborts-in-doubt"), &[])?.explore();
-    println!("{ALONE}\n{}", alone.story().ok_or("all agree")?.to_text());
+    println!("{DOWN}\n{}", stays_down.render().ok_or("no participant is blocked")?.to_text());
+    println!("{RESTARTED}\n  {}\n", scenario("crash", None, &[])?.explore().verdict);
+    let unilateral = scenario("votes", Some("aborts-in-doubt"), &[])?.explore();
+    println!("{UNILATERAL}\n{}", unilateral.render().ok_or("all agree")?.to_text());
     Ok(())
 }
 
@@ -42,7 +42,7 @@ fn scenario(
     bug: Option<&str>,
     settings: &[(&str, u64)],
 ) -> Result<Scenario<TwoPhaseCommit>, String> {
-    let given: BTreeMap<String, u64> =
+    let parameters: BTreeMap<String, u64> =
         settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&TwoPhaseCommitModel, name, bug, &given).map_err(|misfit| misfit.to_string())
+    build(&TwoPhaseCommitModel, name, bug, &parameters).map_err(|error| error.to_string())
 }

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::build;
-use splitbrain::engine::{Undisturbed, follow_all};
-use splitbrain::explain::tell;
+use splitbrain::engine::{NoObserver, replay_all};
+use splitbrain::explain::render;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::simulate::{Plan, Workload, record};
 use splitbrain::{Act, ClientId, NodeId, Scenario, Step, Units};
@@ -13,7 +13,7 @@ use splitbrain_models::write_ahead_log::{
     Input, Key, Server, Timer, Value, WriteAheadLog, WriteAheadLogModel,
 };
 
-const LEFT: &str = "\
+const POWER_FAILURE: &str = "\
 WHAT A POWER FAILURE LEAVES
 
 Three clients write, and the power fails. The first record was synced and acknowledged, and the
@@ -22,13 +22,13 @@ log:
 
   whole records   half a one   the store after recovery";
 
-const LEFT_SEEN: &str = "
+const POWER_FAILURE_NOTES: &str = "
 The acknowledged write survives in every case. Of the others, a prefix of the log survives, so
 v12 never appears without v11. In the first case, possibly only the process crashed. What it
 reads may not be on disk yet, so it syncs the log first.
 ";
 
-const GROUPS: &str = "\
+const GROUP_COMMIT: &str = "\
 GROUP COMMIT
 
 A sync takes 10 to 30 ms. Each client waits for its response, and then pauses for 2 ms on
@@ -36,7 +36,7 @@ average:
 
   clients   writes in 10 s   syncs   writes a sync";
 
-const GROUPS_SEEN: &str = "
+const GROUP_COMMIT_NOTES: &str = "
 A single client needs one sync per write. Two clients alternate and share nothing. With more
 clients, more writes share the next sync. No write waits for more than two syncs: the one in
 progress and its own.
@@ -48,24 +48,24 @@ A TORN RECORD THAT IS NOT TRUNCATED
 With the bug `torn-tail-kept`, recovery reads up to a torn record, but appends after it.
 ";
 
-const TORN_SEEN: &str = "
+const TORN_NOTES: &str = "
 The second write was correctly acknowledged, because its record is complete and synced. But the
 second recovery stops at the torn record before it.";
 
 fn main() -> Result<(), String> {
-    println!("{LEFT}");
-    for way in 0..5 {
-        let server = after(way)?;
-        let (whole, torn) = (server.log.readable().count(), way > 2);
+    println!("{POWER_FAILURE}");
+    for choice in 0..5 {
+        let server = after_crash(choice)?;
+        let (whole, torn) = (server.log.readable().count(), choice > 2);
         let half = if torn { "cut off" } else { "-" };
         println!("  {whole:<15} {half:<12} {:?}", server.store.values);
     }
-    println!("{LEFT_SEEN}\n{GROUPS}");
+    println!("{POWER_FAILURE_NOTES}\n{GROUP_COMMIT}");
     for clients in [1, 2, 3, 6, 9] {
-        println!("{}", groups(clients)?);
+        println!("{}", group_commit_row(clients)?);
     }
-    println!("{GROUPS_SEEN}\n{TORN}");
-    println!("{}{TORN_SEEN}", torn_tail_kept()?);
+    println!("{GROUP_COMMIT_NOTES}\n{TORN}");
+    println!("{}{TORN_NOTES}", torn_tail_kept()?);
     Ok(())
 }
 
@@ -74,14 +74,14 @@ fn scenario(
     bug: Option<&str>,
     settings: &[(&str, u64)],
 ) -> Result<Scenario<WriteAheadLog>, String> {
-    let given: BTreeMap<String, u64> =
+    let parameters: BTreeMap<String, u64> =
         settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(&WriteAheadLogModel, name, bug, &given).map_err(|misfit| misfit.to_string())
+    build(&WriteAheadLogModel, name, bug, &parameters).map_err(|error| error.to_string())
 }
 
 /// Returns the server after three writes, the sync of the first of them, and a crash that leaves
 /// its log in one of five ways.
-fn after(way: u32) -> Result<Server, String> {
+fn after_crash(choice: u32) -> Result<Server, String> {
     let server = NodeId(0);
     let put = |client| {
         let (client, key) = (ClientId(client), Key(client));
@@ -92,19 +92,20 @@ fn after(way: u32) -> Result<Server, String> {
             .into_iter()
             .map(|act| Step::new(server, act))
             .collect();
-    steps.push(Step { node: server, act: Act::Restart, choices: vec![way] });
+    steps.push(Step { node: server, act: Act::Restart, choices: vec![choice] });
     let scenario = scenario("crash", None, &[("writes", 1), ("keys", 3)])?;
-    let there = follow_all(&scenario, &steps)?;
-    Ok(there.world.nodes[0].state.clone())
+    let state = replay_all(&scenario, &steps)?;
+    Ok(state.world.nodes[0].state.clone())
 }
 
 /// Returns how many writes and how many syncs there are in ten seconds without a fault.
-fn groups(clients: u8) -> Result<String, String> {
+fn group_commit_row(clients: u8) -> Result<String, String> {
     let workload = Workload { clients, think: 2.ms(), gives_up: 0, ..Workload::default() };
-    let plan = Plan { workload, ..Plan::calm(10.s()) };
+    let plan = Plan { workload, ..Plan::fault_free(10.s()) };
     let (_, steps) = record(&scenario("storm", None, &[])?, &plan, (1, 0), None);
-    let count =
-        |is: fn(&Act<WriteAheadLog>) -> bool| steps.iter().filter(|step| is(&step.act)).count();
+    let count = |predicate: fn(&Act<WriteAheadLog>) -> bool| {
+        steps.iter().filter(|step| predicate(&step.act)).count()
+    };
     let writes = count(|act| matches!(act, Act::Input { input: Input::Put(..), .. }));
     let syncs = count(|act| matches!(act, Act::Timeout(Timer::Sync)));
     let (whole, tenths) = (writes / syncs, writes * 10 / syncs % 10);
@@ -115,8 +116,8 @@ fn groups(clients: u8) -> Result<String, String> {
 fn torn_tail_kept() -> Result<String, String> {
     let scenario = scenario("again", Some("torn-tail-kept"), &[])?;
     let limits = Limits { only: Some("durability".to_string()), ..Limits::default() };
-    let report = explore(&scenario, &limits, &mut Undisturbed)?;
+    let report = explore(&scenario, &limits, &mut NoObserver)?;
     let found = report.found.first().ok_or("nothing is lost")?;
-    let story = tell(&scenario, &found.trace, None);
-    Ok(format!("{}\n\n{}", story.steps_in_words().join("\n"), story.to_text()))
+    let trace = render(&scenario, &found.trace, None);
+    Ok(format!("{}\n\n{}", trace.steps_in_words().join("\n"), trace.to_text()))
 }

@@ -4,7 +4,7 @@
 //!
 //! ```
 //! use splitbrain::catalog::Request;
-//! use splitbrain::engine::Undisturbed;
+//! use splitbrain::engine::NoObserver;
 //! use splitbrain::explore::Limits;
 //!
 //! let catalog = splitbrain_models::catalog();
@@ -12,8 +12,8 @@
 //! let unfenced = Request { bug: Some("no-fencing".to_string()), ..small.clone() };
 //!
 //! let lock = catalog.model("lock")?;
-//! assert!(lock.explore(&small, &Limits::default(), &mut Undisturbed)?.verdict.holds());
-//! assert!(!lock.explore(&unfenced, &Limits::default(), &mut Undisturbed)?.verdict.holds());
+//! assert!(lock.explore(&small, &Limits::default(), &mut NoObserver)?.verdict.holds());
+//! assert!(!lock.explore(&unfenced, &Limits::default(), &mut NoObserver)?.verdict.holds());
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::catalog::{
-    Ask, BugInfo, Engine, Equivalent, Misfit, Model, Parameter, ScenarioInfo, asked, find, of,
+    BugInfo, Engine, Equivalent, Model, Parameter, RequestError, ScenarioInfo, ScenarioRequest,
+    find, operations, quoted,
 };
 use crate::counterexample::{FileError, Header};
-use crate::explain::Story;
+use crate::explain::RenderedTrace;
 use crate::explore::Limits;
 use crate::observer::Observer;
 use crate::play::Highlights;
@@ -33,7 +34,7 @@ pub struct Request {
 pub enum Error {
     /// A name or a value does not match the catalog.
     #[error(transparent)]
-    Misfit(#[from] Misfit),
+    Misfit(#[from] RequestError),
     /// A file cannot be read, written or parsed.
     #[error(transparent)]
     File(#[from] FileError),
@@ -86,7 +87,7 @@ pub trait AnyModel: Send + Sync {
     }
     /// Builds the requested scenario with its types erased.
     #[doc(hidden)]
-    fn system(&self, _: &Ask<'_>) -> Result<AnyScenario, String> {
+    fn system(&self, _: &ScenarioRequest<'_>) -> Result<AnyScenario, String> {
         unreachable!("only an implementation of `Model` can be built")
     }
     /// Returns the serializer of the protocol's values.
@@ -100,7 +101,7 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The request does not match the model.
     fn describe(&self, request: &Request) -> Result<SystemReport, Error> {
-        asked::describe(self.itself(), request)
+        operations::describe(self.itself(), request)
     }
 
     /// Explores a scenario. Counterexamples are shortest as found, unless the search started after
@@ -114,7 +115,7 @@ pub trait AnyModel: Send + Sync {
         limits: &Limits,
         observer: &mut dyn Observer,
     ) -> Result<ExploreReport, Error> {
-        asked::explore(self.itself(), request, limits, observer)
+        operations::explore(self.itself(), request, limits, observer)
     }
 
     /// Simulates a scenario, and shrinks the first failed run if an effort is given.
@@ -128,7 +129,14 @@ pub trait AnyModel: Send + Sync {
         effort: Option<Effort>,
         observer: &mut dyn Observer,
     ) -> Result<SimulateReport, Error> {
-        Ok(asked::simulate(self.itself(), request, (campaign, Sampler::Both), effort, observer)?.0)
+        Ok(operations::simulate(
+            self.itself(),
+            request,
+            (campaign, Sampler::Both),
+            effort,
+            observer,
+        )?
+        .0)
     }
 
     /// Like [`simulate`](AnyModel::simulate), but makes only the kinds of run that `sampler`
@@ -146,25 +154,25 @@ pub trait AnyModel: Send + Sync {
         observer: &mut dyn Observer,
     ) -> Result<(SimulateReport, PacedRuns), Error> {
         if sampler != Sampler::Both {
-            return Err(Misfit(format!("`{}` cannot select a sampler", self.name())).into());
+            return Err(RequestError(format!("`{}` cannot select a sampler", self.name())).into());
         }
         Ok((self.simulate(request, campaign, effort, observer)?, PacedRuns::default()))
     }
 
     /// Reports the saved results of a campaign ([`Campaign::from`]) that cannot resume, for the
-    /// reason `why`. Nothing is run, so failures are reported without their steps.
+    /// reason `reason`. Nothing is run, so failures are reported without their steps.
     ///
     /// # Errors
     /// The request does not match the model, or the saved results are inconsistent. The default
-    /// implementation always fails with `why`.
+    /// implementation always fails with `reason`.
     fn as_it_stood(
         &self,
         _request: &Request,
         _campaign: &Campaign,
-        why: &str,
+        reason: &str,
         _observer: &mut dyn Observer,
     ) -> Result<SimulateReport, Error> {
-        Err(Error::Scenario(why.to_string()))
+        Err(Error::Scenario(reason.to_string()))
     }
 
     /// Returns the fault plan of run number `run` for `seed`.
@@ -172,7 +180,7 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The request does not match the model, or a given plan does not match the scenario.
     fn plan(&self, request: &Request, plans: &Plans, seed: u64, run: u64) -> Result<Plan, Error> {
-        asked::plan(self.itself(), request, plans, (seed, run))
+        operations::plan(self.itself(), request, plans, (seed, run))
     }
 
     /// Parses a fault plan in TOML.
@@ -180,7 +188,7 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The request does not match the model, or the text is not a valid plan for the scenario.
     fn read_plan(&self, request: &Request, text: &str) -> Result<Plan, Error> {
-        asked::read_plan(self.itself(), request, text)
+        operations::read_plan(self.itself(), request, text)
     }
 
     /// Parses an entry of a corpus.
@@ -188,16 +196,21 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The request does not match the model, or the text is not a valid entry for the scenario.
     fn read_entry(&self, request: &Request, text: &str) -> Result<Entry, Error> {
-        asked::read_entry(self.itself(), request, text)
+        operations::read_entry(self.itself(), request, text)
     }
 
-    /// Replays a saved counterexample, optionally with its bug disabled. `place` names the file in
+    /// Replays a saved counterexample, optionally with its bug disabled. `file_name` names the file in
     /// errors.
     ///
     /// # Errors
     /// The text is not a valid counterexample of this model.
-    fn replay(&self, text: &str, place: &str, without_bug: bool) -> Result<ReplayReport, Error> {
-        asked::replay(self.itself(), text, place, without_bug)
+    fn replay(
+        &self,
+        text: &str,
+        file_name: &str,
+        without_bug: bool,
+    ) -> Result<ReplayReport, Error> {
+        operations::replay(self.itself(), text, file_name, without_bug)
     }
 
     /// Shrinks a saved counterexample.
@@ -207,11 +220,11 @@ pub trait AnyModel: Send + Sync {
     fn shrink(
         &self,
         text: &str,
-        place: &str,
+        file_name: &str,
         effort: Effort,
         observer: &mut dyn Observer,
     ) -> Result<ShrinkReport, Error> {
-        asked::shrink(self.itself(), text, place, effort, observer)
+        operations::shrink(self.itself(), text, file_name, effort, observer)
     }
 
     /// Parses a saved counterexample and serializes it again. An unedited file gives the same
@@ -219,16 +232,16 @@ pub trait AnyModel: Send + Sync {
     ///
     /// # Errors
     /// The text is not a valid counterexample of this model.
-    fn saved_again(&self, text: &str, place: &str) -> Result<String, Error> {
-        asked::saved_again(self.itself(), text, place)
+    fn saved_again(&self, text: &str, file_name: &str) -> Result<String, Error> {
+        operations::reserialize(self.itself(), text, file_name)
     }
 
     /// Renders the trace of a saved counterexample.
     ///
     /// # Errors
     /// The text is not a valid counterexample of this model.
-    fn story(&self, text: &str, place: &str) -> Result<Story, Error> {
-        asked::story(self.itself(), text, place)
+    fn story(&self, text: &str, file_name: &str) -> Result<RenderedTrace, Error> {
+        operations::trace(self.itself(), text, file_name)
     }
 
     /// Finds and renders a shortest trace that reaches `goal`.
@@ -242,8 +255,8 @@ pub trait AnyModel: Send + Sync {
         goal: &str,
         limits: &Limits,
         observer: &mut dyn Observer,
-    ) -> Result<Story, Error> {
-        asked::reach(self.itself(), request, goal, limits, observer)
+    ) -> Result<RenderedTrace, Error> {
+        operations::reach(self.itself(), request, goal, limits, observer)
     }
 
     /// Checks a scenario with Stateright, and returns its numbers of unique states and transitions,
@@ -253,7 +266,7 @@ pub trait AnyModel: Send + Sync {
     /// The request does not match the model, or the scenario is invalid.
     #[cfg(feature = "stateright")]
     fn oracle(&self, request: &Request) -> Result<(usize, usize, bool), Error> {
-        asked::oracle(self.itself(), request)
+        operations::oracle(self.itself(), request)
     }
 
     /// Serves Stateright's web Explorer for a scenario, until the server stops.
@@ -262,7 +275,7 @@ pub trait AnyModel: Send + Sync {
     /// The request does not match the model, or the scenario is invalid.
     #[cfg(feature = "stateright")]
     fn serve(&self, request: &Request, address: std::net::SocketAddr) -> Result<(), Error> {
-        asked::serve(self.itself(), request, address)
+        operations::serve(self.itself(), request, address)
     }
 }
 
@@ -275,7 +288,7 @@ impl<M: Model> AnyModel for M {
         effort: Option<Effort>,
         observer: &mut dyn Observer,
     ) -> Result<(SimulateReport, PacedRuns), Error> {
-        asked::simulate(self, request, (campaign, sampler), effort, observer)
+        operations::simulate(self, request, (campaign, sampler), effort, observer)
     }
     fn name(&self) -> &'static str {
         Model::name(self)
@@ -316,8 +329,8 @@ impl<M: Model> AnyModel for M {
     fn itself(&self) -> &dyn AnyModel {
         self
     }
-    fn system(&self, ask: &Ask<'_>) -> Result<AnyScenario, String> {
-        Ok(self.build(ask)?.saved_system_via(self.adapter()))
+    fn system(&self, request: &ScenarioRequest<'_>) -> Result<AnyScenario, String> {
+        Ok(self.build(request)?.erased_saved_via(self.adapter()))
     }
     fn files(&self) -> Box<dyn Files> {
         Box::new(Of(self.adapter()))
@@ -326,10 +339,10 @@ impl<M: Model> AnyModel for M {
         &self,
         request: &Request,
         campaign: &Campaign,
-        why: &str,
+        reason: &str,
         observer: &mut dyn Observer,
     ) -> Result<SimulateReport, Error> {
-        asked::as_it_stood(self, request, campaign, why, observer)
+        operations::report_saved(self, request, campaign, reason, observer)
     }
 }
 
@@ -387,9 +400,11 @@ impl Catalog {
     ///
     /// # Errors
     /// There is no such model. The message lists those that exist.
-    pub fn model(&self, name: &str) -> Result<&dyn AnyModel, Misfit> {
+    pub fn model(&self, name: &str) -> Result<&dyn AnyModel, RequestError> {
         let found = find(&self.models, name, |model| model.name(), "model", "the catalog".into());
-        found.map(|model| &**model).map_err(|unknown| self.left_out(name).map_or(unknown, Misfit))
+        found
+            .map(|model| &**model)
+            .map_err(|unknown| self.left_out(name).map_or(unknown, RequestError))
     }
 
     /// Returns the model that a counterexample file belongs to.
@@ -397,16 +412,16 @@ impl Catalog {
     /// # Errors
     /// The text is not a counterexample, or its model is not in the catalog.
     #[inline]
-    pub fn model_of(&self, text: &str, place: &str) -> Result<&dyn AnyModel, FileError> {
-        let header = Header::parse(text, place)?;
+    pub fn model_of(&self, text: &str, file_name: &str) -> Result<&dyn AnyModel, FileError> {
+        let header = Header::parse(text, file_name)?;
         self.model(&header.model).map_err(|_| {
             let unknown = format!(
                 "this program has no model `{}`: a program with a catalog of your own reads its files \
                  (`splitbrain_cli::run`)",
                 header.model
             );
-            let why = self.left_out(&header.model).unwrap_or(unknown);
-            FileError::Unknown { place: place.to_string(), why }
+            let reason = self.left_out(&header.model).unwrap_or(unknown);
+            FileError::Unknown { place: file_name.to_string(), why: reason }
         })
     }
 }
@@ -416,31 +431,31 @@ impl dyn AnyModel + '_ {
     ///
     /// # Errors
     /// There is no such bug. The message lists those that exist.
-    pub fn bug(&self, name: &str) -> Result<&'static BugInfo, Misfit> {
-        find(self.bugs(), name, |bug| bug.name, "bug", of(self.name()))
+    pub fn bug(&self, name: &str) -> Result<&'static BugInfo, RequestError> {
+        find(self.bugs(), name, |bug| bug.name, "bug", quoted(self.name()))
     }
 
     /// Returns why simulation does not find `bug` in reasonable time, if that is the case.
     pub fn why_only_explored(&self, bug: &str) -> Option<&'static str> {
-        self.only_explored().iter().find(|(name, _)| *name == bug).map(|(_, why)| *why)
+        self.only_explored().iter().find(|(name, _)| *name == bug).map(|(_, reason)| *reason)
     }
 
     /// Returns the scenario called `name`.
     ///
     /// # Errors
     /// There is no such scenario. The message lists those that exist.
-    pub fn scenario(&self, name: &str) -> Result<&'static ScenarioInfo, Misfit> {
-        find(self.scenarios(), name, |info| info.name, "scenario", of(self.name()))
+    pub fn scenario(&self, name: &str) -> Result<&'static ScenarioInfo, RequestError> {
+        find(self.scenarios(), name, |info| info.name, "scenario", quoted(self.name()))
     }
 
     /// Returns the first scenario that is meant for `engine`.
     ///
     /// # Errors
     /// There is none.
-    pub fn first_for(&self, engine: Engine) -> Result<&'static ScenarioInfo, Misfit> {
+    pub fn first_for(&self, engine: Engine) -> Result<&'static ScenarioInfo, RequestError> {
         let found = self.scenarios().iter().find(|info| info.engine == engine);
         found.ok_or_else(|| {
-            Misfit(format!("`{}` has no scenario for that engine: name one", self.name()))
+            RequestError(format!("`{}` has no scenario for that engine: name one", self.name()))
         })
     }
 }

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use crate::catalog::{Adapter, Ask, BugInfo, Equivalent, Model, Parameter, ScenarioInfo};
+use crate::catalog::{
+    Adapter, BugInfo, Equivalent, Model, Parameter, ScenarioInfo, ScenarioRequest,
+};
 use crate::play::Highlights;
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
@@ -26,9 +28,9 @@ pub trait Listed: Send + Sync + 'static {
 /// The catalog entry of a model. The methods of [`Model`] document the fields.
 ///
 /// ```
-/// # use splitbrain::catalog::{Ask, ModelInfo};
+/// # use splitbrain::catalog::{ScenarioRequest, ModelInfo};
 /// # use splitbrain::Scenario;
-/// # fn info<P: splitbrain::Protocol>(build: fn(&Ask<'_>) -> Result<Scenario<P>, String>) -> ModelInfo<P> {
+/// # fn info<P: splitbrain::Protocol>(build: fn(&ScenarioRequest<'_>) -> Result<Scenario<P>, String>) -> ModelInfo<P> {
 /// ModelInfo { name: "counter", about: "It counts.", ..ModelInfo::new(build) }
 /// # }
 /// ```
@@ -48,12 +50,14 @@ pub struct ModelInfo<P: Protocol> {
     pub bugs: &'static [BugInfo],
     pub only_explored: &'static [(&'static str, &'static str)],
     pub equivalents: &'static [Equivalent],
-    pub build: fn(&Ask<'_>) -> Result<Scenario<P>, String>,
+    pub build: fn(&ScenarioRequest<'_>) -> Result<Scenario<P>, String>,
 }
 
 impl<P: Protocol> ModelInfo<P> {
     /// Returns an empty entry whose scenarios are built by `build`.
-    pub const fn new(build: fn(&Ask<'_>) -> Result<Scenario<P>, String>) -> ModelInfo<P> {
+    pub const fn new(
+        build: fn(&ScenarioRequest<'_>) -> Result<Scenario<P>, String>,
+    ) -> ModelInfo<P> {
         ModelInfo {
             name: "",
             about: "",
@@ -85,11 +89,11 @@ impl<M: Listed> Model for M {
     }
     fn not_modelled(&self) -> &'static [&'static str] {
         /// Caches the parsed lists, so that each is leaked only once.
-        static READ: Mutex<BTreeMap<&str, &[&str]>> = Mutex::new(BTreeMap::new());
-        let mut read = READ.lock().unwrap_or_else(PoisonError::into_inner);
-        read.entry(M::INFO.prose).or_insert_with(|| {
-            let left_out = not_modelled(M::INFO.prose).into_iter();
-            Vec::leak(left_out.map(|sentence| &*String::leak(sentence)).collect())
+        static CACHE: Mutex<BTreeMap<&str, &[&str]>> = Mutex::new(BTreeMap::new());
+        let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+        cache.entry(M::INFO.prose).or_insert_with(|| {
+            let items = not_modelled(M::INFO.prose).into_iter();
+            Vec::leak(items.map(|item| &*String::leak(item)).collect())
         })
     }
     fn prose(&self) -> &'static str {
@@ -116,8 +120,8 @@ impl<M: Listed> Model for M {
     fn equivalents(&self) -> &'static [Equivalent] {
         M::INFO.equivalents
     }
-    fn build(&self, ask: &Ask<'_>) -> Result<Scenario<M::Protocol>, String> {
-        (M::INFO.build)(ask)
+    fn build(&self, request: &ScenarioRequest<'_>) -> Result<Scenario<M::Protocol>, String> {
+        (M::INFO.build)(request)
     }
     fn adapter(&self) -> Adapter<M::Protocol> {
         <M as Listed>::adapter()
@@ -125,14 +129,14 @@ impl<M: Listed> Model for M {
 }
 
 /// Parses the list after `Not modelled:` in the module comment of a source file.
-fn not_modelled(prose: &str) -> Vec<String> {
-    let comment = prose.lines().map_while(|line| line.strip_prefix("//!")).map(str::trim);
+fn not_modelled(source: &str) -> Vec<String> {
+    let comment = source.lines().map_while(|line| line.strip_prefix("//!")).map(str::trim);
     let mut list: Vec<String> = Vec::new();
     let lines = comment.skip_while(|line| *line != "Not modelled:").skip(1);
     for line in lines.take_while(|line| !line.is_empty()) {
         match (line.strip_prefix("- "), list.last_mut()) {
-            (Some(sentence), _) => list.push(sentence.to_string()),
-            (None, Some(sentence)) => *sentence += &format!(" {line}"),
+            (Some(item), _) => list.push(item.to_string()),
+            (None, Some(item)) => *item += &format!(" {line}"),
             (None, None) => {}
         }
     }
@@ -144,7 +148,7 @@ mod tests {
     use super::not_modelled;
 
     #[test]
-    fn what_a_model_leaves_out_is_read_from_its_prose() {
+    fn not_modelled_is_parsed_from_the_module_comment() {
         let prose = "//! A lock.\n//!\n//! Not modelled:\n//! - Time:\n//!   it passes.\n//! - Chance.\n//!\n\
                      //! - A source.\n\nmod bugs;\n";
         assert_eq!(not_modelled(prose), ["Time: it passes.", "Chance."]);

@@ -5,14 +5,14 @@
 //! implement [`Listed`] or [`Model`].
 
 mod any;
-mod asked;
 mod listed;
+mod operations;
 mod scenarios;
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use crate::lists::inserted;
+use crate::lists::collect_by_insert;
 use crate::play::Highlights;
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
@@ -70,7 +70,7 @@ pub trait Model: Send + Sync + 'static {
     ///
     /// # Errors
     /// A message that says why these values cannot be combined, and what to change.
-    fn build(&self, ask: &Ask<'_>) -> Result<Scenario<Self::Protocol>, String>;
+    fn build(&self, request: &ScenarioRequest<'_>) -> Result<Scenario<Self::Protocol>, String>;
     /// Returns the code through which the engines call the protocol. Overriding it changes only
     /// which crate compiles that code; see [`Adapter`].
     fn adapter(&self) -> Adapter<Self::Protocol> {
@@ -154,7 +154,7 @@ pub struct Equivalent {
 
 /// The input of [`Model::build`]: a scenario, a bug, and a value for every parameter.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Ask<'a> {
+pub struct ScenarioRequest<'a> {
     /// The scenario's name.
     pub scenario: &'a str,
     /// The name of the bug to enable, if any.
@@ -163,7 +163,7 @@ pub struct Ask<'a> {
     pub settings: BTreeMap<String, u64>,
 }
 
-impl Ask<'_> {
+impl ScenarioRequest<'_> {
     /// Returns the value of a parameter.
     ///
     /// # Panics
@@ -185,9 +185,9 @@ impl Ask<'_> {
 /// An invalid request. The message says what is wrong and what was expected.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct Misfit(pub String);
+pub struct RequestError(pub String);
 
-/// Builds a model's scenario by name. A parameter comes from `given`, or else from the bug, the
+/// Builds a model's scenario by name. A parameter comes from `overrides`, or else from the bug, the
 /// scenario or its default, in that order.
 ///
 /// # Errors
@@ -196,10 +196,10 @@ pub fn build<M: Model + ?Sized>(
     model: &M,
     scenario: &str,
     bug: Option<&str>,
-    given: &BTreeMap<String, u64>,
-) -> Result<Scenario<M::Protocol>, Misfit> {
+    overrides: &BTreeMap<String, u64>,
+) -> Result<Scenario<M::Protocol>, RequestError> {
     let lists = (model.scenarios(), model.bugs(), model.parameters());
-    built(model.name(), lists, (scenario, bug, given), |ask| model.build(ask))
+    build_with(model.name(), lists, (scenario, bug, overrides), |request| model.build(request))
 }
 
 /// A model's scenarios, bugs and parameters.
@@ -208,30 +208,30 @@ type ModelLists = (&'static [ScenarioInfo], &'static [BugInfo], &'static [Parame
 /// The requested scenario, bug and parameters.
 type NamedRequest<'a> = (&'a str, Option<&'a str>, &'a BTreeMap<String, u64>);
 
-fn built<P: Protocol>(
+fn build_with<P: Protocol>(
     model: &str,
     lists: ModelLists,
     named: NamedRequest<'_>,
-    build: impl FnOnce(&Ask<'_>) -> Result<Scenario<P>, String>,
-) -> Result<Scenario<P>, Misfit> {
-    let ask = ask(model, lists, named)?;
-    let mut built = build(&ask).map_err(Misfit)?;
-    built.model = model.to_string();
-    built.name = ask.scenario.to_string();
-    built.bug = ask.bug.map(str::to_string);
-    built.parameters = ask.settings;
-    Ok(built)
+    build: impl FnOnce(&ScenarioRequest<'_>) -> Result<Scenario<P>, String>,
+) -> Result<Scenario<P>, RequestError> {
+    let request = resolve(model, lists, named)?;
+    let mut scenario = build(&request).map_err(RequestError)?;
+    scenario.model = model.to_string();
+    scenario.name = request.scenario.to_string();
+    scenario.bug = request.bug.map(str::to_string);
+    scenario.parameters = request.settings;
+    Ok(scenario)
 }
 
-fn ask(
+fn resolve(
     model: &str,
     (scenarios, bugs, parameters): ModelLists,
-    (scenario, bug, given): NamedRequest<'_>,
-) -> Result<Ask<'static>, Misfit> {
-    let info = find(scenarios, scenario, |info| info.name, "scenario", of(model))?;
-    let bug = bug.map(|bug| find(bugs, bug, |info| info.name, "bug", of(model))).transpose()?;
+    (scenario, bug, overrides): NamedRequest<'_>,
+) -> Result<ScenarioRequest<'static>, RequestError> {
+    let info = find(scenarios, scenario, |info| info.name, "scenario", quoted(model))?;
+    let bug = bug.map(|bug| find(bugs, bug, |info| info.name, "bug", quoted(model))).transpose()?;
     let mut settings: BTreeMap<String, u64> =
-        inserted(parameters.iter().map(|one| (one.name.to_string(), one.default)));
+        collect_by_insert(parameters.iter().map(|it| (it.name.to_string(), it.default)));
     let mut set = |pairs: &[(&'static str, u64)]| {
         settings.extend(pairs.iter().map(|(name, value)| ((*name).to_string(), *value)));
     };
@@ -241,23 +241,23 @@ fn ask(
             set(values);
         }
     }
-    for (name, value) in given {
-        let parameter = find(parameters, name, |one| one.name, "parameter", of(model))?;
+    for (name, value) in overrides {
+        let parameter = find(parameters, name, |it| it.name, "parameter", quoted(model))?;
         if !parameter.range.contains(value) {
-            let (least, most) = (parameter.range.start(), parameter.range.end());
-            return Err(Misfit(format!(
-                "{value} is out of range for `{name}` of `{model}`, which goes from {least} to \
-                 {most}: {}",
+            let (min, max) = (parameter.range.start(), parameter.range.end());
+            return Err(RequestError(format!(
+                "{value} is out of range for `{name}` of `{model}`, which goes from {min} to \
+                 {max}: {}",
                 parameter.about
             )));
         }
         settings.insert(name.clone(), *value);
     }
-    Ok(Ask { scenario: info.name, bug: bug.map(|bug| bug.name), settings })
+    Ok(ScenarioRequest { scenario: info.name, bug: bug.map(|bug| bug.name), settings })
 }
 
 /// Quotes a model's name for a message.
-pub(crate) fn of(model: &str) -> String {
+pub(crate) fn quoted(model: &str) -> String {
     format!("`{model}`")
 }
 
@@ -265,16 +265,20 @@ pub(crate) fn of(model: &str) -> String {
 pub(crate) fn find<'a, T>(
     entries: &'a [T],
     name: &str,
-    named: impl Fn(&T) -> &'static str,
-    what: &str,
-    of: String,
-) -> Result<&'a T, Misfit> {
-    entries.iter().find(|entry| named(entry) == name).ok_or_else(|| {
-        let names: Vec<&str> = entries.iter().map(&named).collect();
-        let there = match names.is_empty() {
-            true => format!("it has no {what}s"),
+    name_of: impl Fn(&T) -> &'static str,
+    kind: &str,
+    owner: String,
+) -> Result<&'a T, RequestError> {
+    entries.iter().find(|entry| name_of(entry) == name).ok_or_else(|| {
+        let names: Vec<&str> = entries.iter().map(&name_of).collect();
+        let hint = match names.is_empty() {
+            true => format!("it has no {kind}s"),
             false => choose_among(&names, name),
         };
-        Misfit(format!("{of} has no {what} `{name}`; {there}"))
+        RequestError(format!("{owner} has no {kind} `{name}`; {hint}"))
     })
 }
+
+// Former names.
+#[doc(hidden)]
+pub use self::{RequestError as Misfit, ScenarioRequest as Ask};

@@ -1,6 +1,6 @@
 //! Makes a model from a list of scenarios.
 
-use crate::catalog::{Ask, BugInfo, Engine, Model, Parameter, ScenarioInfo};
+use crate::catalog::{BugInfo, Engine, Model, Parameter, ScenarioInfo, ScenarioRequest};
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::InvariantKind;
@@ -108,8 +108,8 @@ impl<P: Saved> Model for Scenarios<P> {
     fn bugs(&self) -> &'static [BugInfo] {
         &[]
     }
-    fn build(&self, ask: &Ask<'_>) -> Result<Scenario<P>, String> {
-        let scenario = self.scenarios.iter().find(|scenario| scenario.name == ask.scenario);
-        scenario.cloned().ok_or_else(|| format!("there is no scenario `{}`", ask.scenario))
+    fn build(&self, request: &ScenarioRequest<'_>) -> Result<Scenario<P>, String> {
+        let scenario = self.scenarios.iter().find(|scenario| scenario.name == request.scenario);
+        scenario.cloned().ok_or_else(|| format!("there is no scenario `{}`", request.scenario))
     }
 }

@@ -5,15 +5,15 @@ use std::fmt::{self, Write as _};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-use super::fields::{self, shown};
+use super::fields::{self, abbreviate};
 use crate::protocol::choices::Chooser;
 use crate::protocol::node::Node;
 use crate::protocol::raw::{Effects, RawNode};
 use crate::protocol::step::{Act, Step};
 use crate::protocol::{NodeId, Protocol, Saved};
 use crate::scenario::Scenario;
-use crate::system::replay::{go_on, unwatched};
-use crate::system::starts::{Start, starts_in, taken_in};
+use crate::system::replay::{step_in_place, without_monitors};
+use crate::system::starts::{Start, initial_choices, initial_step_count};
 use crate::system::untyped::{
     AnyAct, AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, ValueRole, untyped_steps,
 };
@@ -52,10 +52,10 @@ impl fmt::Display for Stimulus {
         match self {
             Stimulus::Start => write!(f, "start"),
             Stimulus::Receive { from, message } => {
-                write!(f, "receive {} from {from}", shown(message))
+                write!(f, "receive {} from {from}", abbreviate(message))
             }
-            Stimulus::Timeout(timer) => write!(f, "timeout {}", shown(timer)),
-            Stimulus::Input(input) => write!(f, "input {}", shown(input)),
+            Stimulus::Timeout(timer) => write!(f, "timeout {}", abbreviate(timer)),
+            Stimulus::Input(input) => write!(f, "input {}", abbreviate(input)),
             Stimulus::Tick => write!(f, "tick"),
             Stimulus::Crash => write!(f, "crash"),
             Stimulus::Restart => write!(f, "restart"),
@@ -109,22 +109,22 @@ impl Response {
     /// Panics if a message or timer cannot be serialized as JSON.
     pub fn of<P: Protocol<Message: Serialize, Timer: Serialize>>(
         node: &RawNode<P>,
-        did: &Effects<P>,
+        effects: &Effects<P>,
     ) -> Response {
         let sent =
             |(to, message): &(NodeId, P::Message)| Outgoing { to: *to, message: to_json(message) };
         Response {
-            sends: Some(did.sent.iter().map(sent).collect()),
-            events: Some(did.events.iter().map(fields::printed).collect()),
-            sets: Some(did.timers.iter().map(|(timer, _)| to_json(timer)).collect()),
+            sends: Some(effects.sent.iter().map(sent).collect()),
+            events: Some(effects.events.iter().map(fields::debug_json).collect()),
+            sets: Some(effects.timers.iter().map(|(timer, _)| to_json(timer)).collect()),
             timers: Some(node.node.timers.iter().map(|(timer, _)| to_json(timer)).collect()),
             state: Some(fields::state(&node.protocol, node.state())),
         }
     }
 
     /// Builds the response of a model node that has just taken a step.
-    fn of_model(protocol: &AnyProtocol, node: &AnyNode, out: &AnyOutbox) -> Response {
-        let saved = |role, value| fields::saved(protocol, role, value);
+    fn from_model(protocol: &AnyProtocol, node: &AnyNode, out: &AnyOutbox) -> Response {
+        let saved = |role, value| fields::serialized(protocol, role, value);
         let sends = out.sends.iter();
         let sends =
             sends.map(|(to, it)| Outgoing { to: *to, message: saved(ValueRole::Message, it) });
@@ -132,7 +132,7 @@ impl Response {
         let set = running.clone().filter(|timer| out.timers.iter().any(|(it, _)| it == *timer));
         Response {
             sends: Some(sends.collect()),
-            events: Some(out.events.iter().map(fields::printed).collect()),
+            events: Some(out.events.iter().map(fields::debug_json).collect()),
             sets: Some(set.map(|timer| saved(ValueRole::Timer, timer)).collect()),
             timers: Some(running.map(|timer| saved(ValueRole::Timer, timer)).collect()),
             state: node.up.then(|| fields::state(protocol, &node.state)),
@@ -150,7 +150,7 @@ impl Response {
             Stimulus::Input(input) => format!(r#""input":{input}"#),
             // The next line carries the clock.
             Stimulus::Tick => return String::new(),
-            life => format!(r#""life":"{life}""#),
+            lifecycle => format!(r#""life":"{lifecycle}""#),
         };
         let clock = clock.map_or(String::new(), |clock| format!(r#","clock":{clock}"#));
         let state = self.state.as_ref().map_or(String::new(), |it| format!(r#","state":{it}"#));
@@ -167,7 +167,7 @@ impl Response {
 
 fn stimulus(protocol: &AnyProtocol, act: &AnyAct, exact: &[ValueRole]) -> Option<Stimulus> {
     let saved = |role, value| {
-        let plain = fields::saved(protocol, role, value);
+        let plain = fields::serialized(protocol, role, value);
         fields::explicit(protocol, role, value, &plain)
             .filter(|_| exact.contains(&role))
             .unwrap_or(plain)
@@ -193,34 +193,34 @@ pub(super) fn exchanges(
     run: &[AnyStep],
     exact: &[ValueRole],
 ) -> Result<Vec<TestStep>, String> {
-    let scenario = unwatched(scenario);
+    let scenario = without_monitors(scenario);
     let (protocol, mut out) = (&scenario.protocol, scenario.outbox());
-    let described = |node, feed, after: &AnyNode, out: &AnyOutbox| TestStep {
+    let test_step = |node, feed, after: &AnyNode, out: &AnyOutbox| TestStep {
         node,
         feed,
         clock: after.clock,
         choices: out.choices.taken(),
-        expect: Response::of_model(protocol, after, out),
+        expect: Response::from_model(protocol, after, out),
     };
     let mut steps = Vec::new();
     for me in scenario.node_ids() {
-        out.choices.chooser = Chooser::Script(taken_in(run)(me));
-        match Node::start(protocol, me, scenario.first_clock(me), &mut out) {
-            Ok(node) => steps.push(described(me, Stimulus::Start, &node, &out)),
+        out.choices.chooser = Chooser::Script(initial_choices(run)(me));
+        match Node::try_init(protocol, me, scenario.initial_clock(me), &mut out) {
+            Ok(node) => steps.push(test_step(me, Stimulus::Start, &node, &out)),
             Err(_) => return Ok(steps),
         }
     }
-    let mut here = Start::exactly(&scenario, run).map_err(|(_, why)| why)?.here;
-    for (at, step) in run.iter().enumerate().skip(starts_in(run)) {
-        go_on(&scenario, &mut here, step, &mut out)
-            .map_err(|why| format!("step {} ({step}) cannot happen: {why}", at + 1))?;
-        if here.panicked.is_some() {
+    let mut current = Start::from_trace_strict(&scenario, run).map_err(|(_, reason)| reason)?.state;
+    for (index, step) in run.iter().enumerate().skip(initial_step_count(run)) {
+        step_in_place(&scenario, &mut current, step, &mut out)
+            .map_err(|reason| format!("step {} ({step}) cannot happen: {reason}", index + 1))?;
+        if current.panicked.is_some() {
             break;
         }
-        let after = &here.world.nodes[step.node.index()];
+        let after = &current.world.nodes[step.node.index()];
         steps.extend(
             stimulus(protocol, &step.act, exact)
-                .map(|feed| described(step.node, feed, after, &out)),
+                .map(|feed| test_step(step.node, feed, after, &out)),
         );
     }
     Ok(steps)
@@ -232,7 +232,7 @@ pub(super) fn exchanges(
 ///
 /// A step of the run is not enabled.
 pub fn log_of<P: Saved>(scenario: &Scenario<P>, run: &[Step<P>]) -> Result<String, String> {
-    untyped_log_of(&scenario.saved_system(), &untyped_steps(run))
+    untyped_log_of(&scenario.erased_saved(), &untyped_steps(run))
 }
 
 pub(crate) fn untyped_log_of(scenario: &AnyScenario, run: &[AnyStep]) -> Result<String, String> {

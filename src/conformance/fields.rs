@@ -11,23 +11,24 @@ use rustc_hash::FxHasher;
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
-use super::mistyped::Mistyped;
-use crate::lists::inserted;
+use super::type_mismatch::TypeMismatch;
+use crate::lists::collect_by_insert;
 use crate::protocol::{NodeId, Protocol, Summary};
 use crate::shape::{MAX_DEPTH, Shape, folded, unquoted};
 use crate::system::untyped::{AnyProtocol, EXPLICIT, Value, ValueRole};
 
 /// The column limit for displayed values.
-const WIDEST: usize = 160;
+const MAX_WIDTH: usize = 160;
 
 /// Serializes a message, timer or input as in saved files.
-pub(super) fn saved(protocol: &AnyProtocol, role: ValueRole, value: &Value) -> Json {
-    let text = protocol.files().write(role, value).ok();
-    text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_else(|| printed(value))
+pub(super) fn serialized(protocol: &AnyProtocol, role: ValueRole, value: &Value) -> Json {
+    let text = protocol.codec().write(role, value).ok();
+    text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_else(|| debug_json(value))
 }
 
 /// The note for a comparison of values that plain JSON loses.
-pub(super) const LOSSY: &str = "values are compared as plain JSON, in which `Some(None)` is `None`";
+pub(super) const LOSSY_NOTE: &str =
+    "values are compared as plain JSON, in which `Some(None)` is `None`";
 
 /// Returns a value in the explicit encoding, if its `plain` JSON would be read back as another.
 pub(super) fn explicit(
@@ -36,7 +37,7 @@ pub(super) fn explicit(
     value: &Value,
     plain: &Json,
 ) -> Option<Json> {
-    let text = has_null(plain).then(|| protocol.files().save(role, value))?.ok()?;
+    let text = has_null(plain).then(|| protocol.codec().save(role, value))?.ok()?;
     serde_json::from_str(&text).ok().filter(is_explicit)
 }
 
@@ -53,18 +54,18 @@ fn has_null(value: &Json) -> bool {
 }
 
 /// Converts `Debug` output to JSON: `Elected { term: Term(2) }` becomes `{"elected": {"term": 2}}`.
-pub(super) fn printed(value: &impl Debug) -> Json {
-    read_printed(&format!("{value:?}"), "")
+pub(super) fn debug_json(value: &impl Debug) -> Json {
+    parse_debug(&format!("{value:?}"), "")
 }
 
 /// Parses the `Debug` output of the field `field`.
-pub(super) fn read_printed(text: &str, field: &str) -> Json {
-    of_shape(Shape::read(text), field)
+pub(super) fn parse_debug(text: &str, field: &str) -> Json {
+    from_shape(Shape::parse(text), field)
 }
 
 /// Converts a whole state to JSON through `Debug`.
 pub(super) fn whole_state(state: &impl Debug) -> Json {
-    read_printed(&format!("{state:?}"), "state")
+    parse_debug(&format!("{state:?}"), "state")
 }
 
 /// Returns the fields of a state's [summary](Protocol::summarize), which may be empty.
@@ -80,42 +81,42 @@ pub(super) fn state<P: Protocol>(protocol: &P, state: &P::State) -> Json {
     if fields.is_empty() { whole_state(state) } else { Json::Object(fields) }
 }
 
-fn of_shape(shape: Shape, field: &str) -> Json {
-    let all = |items: Vec<Shape>| items.into_iter().map(|item| of_shape(item, "")).collect();
+fn from_shape(shape: Shape, field: &str) -> Json {
+    let all = |items: Vec<Shape>| items.into_iter().map(|item| from_shape(item, "")).collect();
     // Drop a type name that only repeats the field's name.
-    let named = |name: &str, inner: Json| match plain(field).contains(&plain(name)) {
+    let named = |name: &str, inner: Json| match normalize(field).contains(&normalize(name)) {
         true => inner,
-        false => Json::Object(inserted([(snake_case(name), inner)])),
+        false => Json::Object(collect_by_insert([(snake_case(name), inner)])),
     };
     match shape {
-        Shape::Atom(text) => of_atom(&text),
+        Shape::Atom(text) => from_atom(&text),
         Shape::Struct { name, fields } => {
             let fields = fields.into_iter().filter(|(field, _)| field != "..");
             let fields = fields.map(|(field, value)| {
-                let value = of_shape(value, &field);
+                let value = from_shape(value, &field);
                 (field, value)
             });
-            named(&name, Json::Object(inserted(fields)))
+            named(&name, Json::Object(collect_by_insert(fields)))
         }
         Shape::Tuple { name, mut items } => match (name.as_str(), items.len()) {
             ("", 0) => Json::Null,
             ("", _) => all(items),
-            ("Some", 1) => of_shape(items.remove(0), field),
-            (_, 1) => named(&name, of_shape(items.remove(0), &name)),
+            ("Some", 1) => from_shape(items.remove(0), field),
+            (_, 1) => named(&name, from_shape(items.remove(0), &name)),
             (_, _) => named(&name, all(items)),
         },
         Shape::List(items) | Shape::Set(items) => all(items),
         Shape::Map(entries) => {
             let entry = |(key, value): (Shape, Shape)| {
                 let key = key.to_string();
-                (unquoted(&key).unwrap_or(key), of_shape(value, ""))
+                (unquoted(&key).unwrap_or(key), from_shape(value, ""))
             };
-            Json::Object(inserted(entries.into_iter().map(entry)))
+            Json::Object(collect_by_insert(entries.into_iter().map(entry)))
         }
     }
 }
 
-fn of_atom(text: &str) -> Json {
+fn from_atom(text: &str) -> Json {
     let is_name = text.starts_with(char::is_uppercase) && text.chars().all(char::is_alphanumeric);
     match text {
         "None" => Json::Null,
@@ -133,35 +134,36 @@ pub(super) fn number(text: &str) -> Option<Json> {
 
 fn snake_case(name: &str) -> String {
     let mut snake = String::new();
-    for letter in name.chars() {
-        if letter.is_uppercase() && !snake.is_empty() {
+    for ch in name.chars() {
+        if ch.is_uppercase() && !snake.is_empty() {
             snake.push('_');
         }
-        snake.extend(letter.to_lowercase());
+        snake.extend(ch.to_lowercase());
     }
     snake
 }
 
-fn letters(name: &str) -> impl Iterator<Item = char> {
+fn normalized_chars(name: &str) -> impl Iterator<Item = char> {
     name.chars().filter(|it| !matches!(it, '_' | '-')).map(|it| it.to_ascii_lowercase())
 }
 
 /// Normalizes a name: lowercase, without `_` and `-`.
-pub(super) fn plain(name: &str) -> String {
-    letters(name).collect()
+pub(super) fn normalize(name: &str) -> String {
+    normalized_chars(name).collect()
 }
 
 /// Returns whether `text` may be a name. Other strings are compared exactly.
 fn is_word(text: &str) -> bool {
-    text.starts_with(char::is_alphabetic) && letters(text).all(char::is_alphanumeric)
+    text.starts_with(char::is_alphabetic) && normalized_chars(text).all(char::is_alphanumeric)
 }
 
 fn same_word(one: &str, other: &str) -> bool {
-    one == other || is_word(one) && is_word(other) && letters(one).eq(letters(other))
+    one == other
+        || is_word(one) && is_word(other) && normalized_chars(one).eq(normalized_chars(other))
 }
 
 /// Splits `{"name": inner}` into its name and inner value.
-pub(super) fn wrapped(value: &Json) -> Option<(&str, &Json)> {
+pub(super) fn split_wrapper(value: &Json) -> Option<(&str, &Json)> {
     let fields = value.as_object().filter(|fields| fields.len() == 1)?;
     fields
         .iter()
@@ -172,7 +174,7 @@ pub(super) fn wrapped(value: &Json) -> Option<(&str, &Json)> {
 
 /// Returns whether `name` is a map key and not a field name.
 fn is_key(name: &str) -> bool {
-    name.starts_with(|it: char| it.is_ascii_digit()) || NodeId::printed(name).is_some()
+    name.starts_with(|it: char| it.is_ascii_digit()) || NodeId::parse_exact(name).is_some()
 }
 
 fn is_empty(value: &Json) -> bool {
@@ -182,13 +184,13 @@ fn is_empty(value: &Json) -> bool {
 }
 
 /// Removes all wrapper names.
-pub(super) fn bare(value: &Json) -> &Json {
-    wrapped(value).map_or(value, |(_, inner)| bare(inner))
+pub(super) fn unwrapped(value: &Json) -> &Json {
+    split_wrapper(value).map_or(value, |(_, inner)| unwrapped(inner))
 }
 
 /// Removes wrapper names, but keeps the name of a single scalar field.
 pub(super) fn innermost(value: &Json) -> &Json {
-    match wrapped(value) {
+    match split_wrapper(value) {
         Some((_, inner)) if inner.is_object() || inner.is_array() => innermost(inner),
         Some(_) | None => value,
     }
@@ -196,7 +198,7 @@ pub(super) fn innermost(value: &Json) -> &Json {
 
 /// Returns the name of a value's variant, or an empty string.
 pub(super) fn kind(value: &Json) -> &str {
-    let name = value.as_str().or(wrapped(value).map(|(name, _)| name));
+    let name = value.as_str().or(split_wrapper(value).map(|(name, _)| name));
     name.filter(|name| is_word(name)).unwrap_or("")
 }
 
@@ -205,16 +207,16 @@ pub(super) fn scalar(value: &Json) -> Option<Cow<'_, str>> {
     match value {
         Json::String(text) => Some(Cow::Borrowed(text)),
         Json::Number(number) => Some(Cow::Owned(number.to_string())),
-        Json::Bool(is) => Some(Cow::Borrowed(if *is { "true" } else { "false" })),
+        Json::Bool(flag) => Some(Cow::Borrowed(if *flag { "true" } else { "false" })),
         Json::Null => Some(Cow::Borrowed("none")),
         Json::Array(_) | Json::Object(_) => None,
     }
 }
 
-/// Returns the object or array that the text `value` holds as JSON, if `said` is an object or array
+/// Returns the object or array that the text `value` holds as JSON, if `actual` is an object or array
 /// too.
-fn in_text(said: &Json, value: &Json) -> Option<Json> {
-    let text = value.as_str().filter(|_| said.is_object() || said.is_array())?;
+fn embedded_json(actual: &Json, value: &Json) -> Option<Json> {
+    let text = value.as_str().filter(|_| actual.is_object() || actual.is_array())?;
     text.starts_with(['{', '[']).then(|| serde_json::from_str(text).ok())?
 }
 
@@ -239,8 +241,8 @@ pub(super) fn reaches_depth(value: &Json, levels: usize) -> bool {
 }
 
 /// Formats a value, shortened for a message.
-pub(super) fn shown(value: &Json) -> String {
-    folded(&value.to_string(), WIDEST)
+pub(super) fn abbreviate(value: &Json) -> String {
+    folded(&value.to_string(), MAX_WIDTH)
 }
 
 /// A field in which a system and its model differ.
@@ -257,7 +259,7 @@ pub struct Difference {
     pub fields: Vec<String>,
     /// Whether the two values differ in their types.
     #[serde(skip)]
-    pub(super) mistyped: Option<Mistyped>,
+    pub(super) mistyped: Option<TypeMismatch>,
 }
 
 impl fmt::Display for Difference {
@@ -277,13 +279,13 @@ pub(super) struct NodeNames(pub(super) Vec<(String, NodeId)>);
 impl NodeNames {
     /// Returns the node called `name`.
     pub(super) fn node(&self, name: &str) -> Option<NodeId> {
-        self.0.iter().find(|(known, _)| same_word(known, name)).map(|(_, node)| *node)
+        self.0.iter().find(|(expected, _)| same_word(expected, name)).map(|(_, node)| *node)
     }
 
-    fn same(&self, said: &str, known: &str) -> bool {
-        match NodeId::printed(known).and_then(|node| Some((node, self.node(said)?))) {
+    fn same(&self, actual: &str, expected: &str) -> bool {
+        match NodeId::parse_exact(expected).and_then(|node| Some((node, self.node(actual)?))) {
             Some((node, named)) => node == named,
-            None => same_word(said, known),
+            None => same_word(actual, expected),
         }
     }
 
@@ -292,149 +294,161 @@ impl NodeNames {
         let Json::Object(fields) = value else {
             return value.as_str().filter(|it| same_word(name, it)).map(|_| &Json::Null);
         };
-        let own = fields.iter().find(|(known, _)| self.same(name, known)).map(|(_, it)| it);
-        own.or_else(|| self.field(wrapped(value)?.1, name))
+        let own = fields.iter().find(|(expected, _)| self.same(name, expected)).map(|(_, it)| it);
+        own.or_else(|| self.field(split_wrapper(value)?.1, name))
     }
 
-    /// Returns whether a value may be of the kind `said`. Check this in addition to `fits`, which
+    /// Returns whether a value may be of the kind `actual`. Check this in addition to `matches`, which
     /// would also match the name against a field.
-    pub(super) fn fits_kind(&self, said: &str, value: &Json) -> bool {
-        said.is_empty() || kind(value).is_empty() || self.same(said, kind(value))
+    pub(super) fn matches_kind(&self, actual: &str, value: &Json) -> bool {
+        actual.is_empty() || kind(value).is_empty() || self.same(actual, kind(value))
     }
 
-    /// Returns whether the partial value `said` matches `value`.
-    pub(super) fn fits(&self, said: &Json, value: &Json) -> bool {
-        let is_silent = |said: &Json| said.as_object().is_some_and(Map::is_empty);
-        let names_it = |(name, fields)| is_silent(fields) && same_word(name, kind(value));
-        is_silent(said) || wrapped(said).is_some_and(names_it) || self.fits_part(said, value)
+    /// Returns whether the partial value `actual` matches `value`.
+    pub(super) fn matches(&self, actual: &Json, value: &Json) -> bool {
+        let is_wildcard = |actual: &Json| actual.as_object().is_some_and(Map::is_empty);
+        let names_variant = |(name, fields)| is_wildcard(fields) && same_word(name, kind(value));
+        is_wildcard(actual)
+            || split_wrapper(actual).is_some_and(names_variant)
+            || self.matches_nested(actual, value)
     }
 
-    /// Like `fits`, but for a nested value, where `{}` means empty.
-    pub(super) fn fits_part(&self, said: &Json, value: &Json) -> bool {
-        if let Some(parsed) = in_text(said, value) {
-            return self.fits_part(said, &parsed);
+    /// Like `matches`, but for a nested value, where `{}` means empty.
+    pub(super) fn matches_nested(&self, actual: &Json, value: &Json) -> bool {
+        if let Some(parsed) = embedded_json(actual, value) {
+            return self.matches_nested(actual, &parsed);
         }
-        match (said, value, wrapped(value)) {
-            (Json::Object(fields), ..) if fields.is_empty() => is_empty(bare(value)),
+        match (actual, value, split_wrapper(value)) {
+            (Json::Object(fields), ..) if fields.is_empty() => is_empty(unwrapped(value)),
             (Json::Object(fields), ..) => {
                 !self.lacks_keys(fields, value)
-                    && fields.iter().all(|(name, said)| {
-                        self.field(value, name).is_some_and(|value| self.fits_part(said, value))
+                    && fields.iter().all(|(name, actual)| {
+                        self.field(value, name)
+                            .is_some_and(|value| self.matches_nested(actual, value))
                     })
             }
-            (Json::String(said), _, Some((name, _))) => self.same(said, name),
-            (_, _, Some((_, inner))) => self.fits_part(said, inner),
-            (Json::Array(said), Json::Array(items), _) => {
-                said.len() == items.len()
-                    && said.iter().zip(items).all(|(said, item)| self.fits_part(said, item))
+            (Json::String(actual), _, Some((name, _))) => self.same(actual, name),
+            (_, _, Some((_, inner))) => self.matches_nested(actual, inner),
+            (Json::Array(actual), Json::Array(items), _) => {
+                actual.len() == items.len()
+                    && actual
+                        .iter()
+                        .zip(items)
+                        .all(|(actual, item)| self.matches_nested(actual, item))
             }
-            (Json::Number(many), Json::Array(items), _) => {
-                many.as_u64() == Some(items.len() as u64)
-            }
-            _ => scalar(said).zip(scalar(value)).is_some_and(|(said, it)| self.same(&said, &it)),
+            (Json::Number(len), Json::Array(items), _) => len.as_u64() == Some(items.len() as u64),
+            _ => scalar(actual)
+                .zip(scalar(value))
+                .is_some_and(|(actual, it)| self.same(&actual, &it)),
         }
     }
 
-    /// Returns whether `value` is a map with more keys than `said`.
-    fn lacks_keys(&self, said: &Map<String, Json>, value: &Json) -> bool {
-        match (wrapped(value), value.as_object()) {
+    /// Returns whether `value` is a map with more keys than `actual`.
+    fn lacks_keys(&self, actual: &Map<String, Json>, value: &Json) -> bool {
+        match (split_wrapper(value), value.as_object()) {
             (Some((name, inner)), _) => {
-                !said.keys().any(|it| self.same(it, name)) && self.lacks_keys(said, inner)
+                !actual.keys().any(|it| self.same(it, name)) && self.lacks_keys(actual, inner)
             }
-            (None, Some(map)) => map.len() > said.len() && map.keys().all(|key| is_key(key)),
+            (None, Some(map)) => map.len() > actual.len() && map.keys().all(|key| is_key(key)),
             (None, None) => false,
         }
     }
 
-    /// Returns the fields in which `said` differs from `value`, whose path is `called`.
-    pub(super) fn differences(&self, said: &Json, value: &Json, called: &str) -> Vec<Difference> {
-        if self.fits(said, value) { Vec::new() } else { self.in_part(said, value, called) }
+    /// Returns the fields in which `actual` differs from `value`, whose path is `path`.
+    pub(super) fn differences(&self, actual: &Json, value: &Json, path: &str) -> Vec<Difference> {
+        if self.matches(actual, value) { Vec::new() } else { self.diff_nested(actual, value, path) }
     }
 
-    fn in_part(&self, said: &Json, value: &Json, called: &str) -> Vec<Difference> {
-        if self.fits_part(said, value) {
+    fn diff_nested(&self, actual: &Json, value: &Json, called: &str) -> Vec<Difference> {
+        if self.matches_nested(actual, value) {
             return Vec::new();
         }
-        let differs = |field: &str, said: &Json, model: Option<String>, fields| Difference {
+        let difference = |field: &str, actual: &Json, model: Option<String>, fields| Difference {
             field: if field.is_empty() { "the value".to_string() } else { field.to_string() },
-            system: shown(said),
+            system: abbreviate(actual),
             model,
             fields,
             mistyped: None,
         };
-        match (said, innermost(value)) {
-            (Json::Object(fields), Json::Object(known)) if self.share_a_field(fields, value) => {
-                let of_field = |(name, said): (&String, &Json)| {
+        match (actual, innermost(value)) {
+            (Json::Object(fields), Json::Object(expected)) if self.share_a_field(fields, value) => {
+                let diff_field = |(name, actual): (&String, &Json)| {
                     let path = [called, name].join(if called.is_empty() { "" } else { "." });
                     match self.field(value, name) {
-                        Some(value) => self.in_part(said, value, &path),
-                        None => vec![differs(&path, said, None, known.keys().cloned().collect())],
+                        Some(value) => self.diff_nested(actual, value, &path),
+                        None => vec![difference(
+                            &path,
+                            actual,
+                            None,
+                            expected.keys().cloned().collect(),
+                        )],
                     }
                 };
-                fields.iter().flat_map(of_field).collect()
+                fields.iter().flat_map(diff_field).collect()
             }
-            (Json::Array(said), Json::Array(items)) if said.len() == items.len() => {
-                let items = said.iter().zip(items).enumerate();
-                let of_item =
-                    |(at, (said, item))| self.in_part(said, item, &format!("{called}[{at}]"));
-                items.flat_map(of_item).collect()
+            (Json::Array(actual), Json::Array(items)) if actual.len() == items.len() => {
+                let items = actual.iter().zip(items).enumerate();
+                let diff_item = |(index, (actual, item))| {
+                    self.diff_nested(actual, item, &format!("{called}[{index}]"))
+                };
+                items.flat_map(diff_item).collect()
             }
             (Json::Number(_), Json::Array(items)) => {
                 let field = format!("the length of {called}");
-                vec![differs(&field, said, Some(items.len().to_string()), Vec::new())]
+                vec![difference(&field, actual, Some(items.len().to_string()), Vec::new())]
             }
             _ => {
-                let node = value.as_str().and_then(NodeId::printed);
+                let node = value.as_str().and_then(NodeId::parse_exact);
                 let own = self.0.iter().find(|(_, named)| Some(*named) == node);
                 let own = own.map(|(name, _)| name).filter(|name| *name != value);
-                let model = shown(value)
+                let model = abbreviate(value)
                     + &own.map(|name| format!(" (the log's {name})")).unwrap_or_default();
-                let mistyped = Mistyped::of(said, value, self);
-                vec![Difference { mistyped, ..differs(called, said, Some(model), Vec::new()) }]
+                let mistyped = TypeMismatch::detect(actual, value, self);
+                vec![Difference { mistyped, ..difference(called, actual, Some(model), Vec::new()) }]
             }
         }
     }
 
     /// Returns whether both are the same variant, so that their fields can be compared.
-    fn share_a_field(&self, said: &Map<String, Json>, value: &Json) -> bool {
-        let shares =
-            wrapped(value).is_none() || said.keys().any(|it| self.field(value, it).is_some());
-        shares && !said.is_empty() && !self.lacks_keys(said, value)
+    fn share_a_field(&self, actual: &Map<String, Json>, value: &Json) -> bool {
+        let shares = split_wrapper(value).is_none()
+            || actual.keys().any(|it| self.field(value, it).is_some());
+        shares && !actual.is_empty() && !self.lacks_keys(actual, value)
     }
 
-    /// Hashes the fields of `value` that `form` has. A partial value has the same key as every
+    /// Hashes the fields of `value` that `shape` has. A partial value has the same key as every
     /// value that it matches. Returns `None` if a field is missing.
-    pub(super) fn key(&self, form: &Json, value: &Json, whose: Side) -> Option<u64> {
+    pub(super) fn key(&self, shape: &Json, value: &Json, side: Side) -> Option<u64> {
         let mut hasher = FxHasher::default();
-        hasher.write_u64(form_of(form));
-        self.hash(form, value, whose, &mut hasher)?;
+        hasher.write_u64(shape_hash(shape));
+        self.hash(shape, value, side, &mut hasher)?;
         Some(hasher.finish())
     }
 
-    fn hash(&self, form: &Json, value: &Json, whose: Side, into: &mut FxHasher) -> Option<()> {
-        if let Some(parsed) = in_text(form, value) {
-            return self.hash(form, &parsed, whose, into);
+    fn hash(&self, shape: &Json, value: &Json, side: Side, hasher: &mut FxHasher) -> Option<()> {
+        if let Some(parsed) = embedded_json(shape, value) {
+            return self.hash(shape, &parsed, side, hasher);
         }
-        let text = match (form, wrapped(value), bare(value)) {
+        let text = match (shape, split_wrapper(value), unwrapped(value)) {
             (Json::Object(fields), ..) => {
-                return fields.iter().try_for_each(|(name, form)| {
-                    let field = match whose {
+                return fields.iter().try_for_each(|(name, shape)| {
+                    let field = match side {
                         Side::System => value.get(name),
                         Side::Model => self.field(value, name),
                     };
-                    self.hash(form, field?, whose, into)
+                    self.hash(shape, field?, side, hasher)
                 });
             }
             (Json::String(_), Some((name, _)), _) => Cow::Borrowed(name),
             (_, _, Json::Array(items)) => Cow::Owned(items.len().to_string()),
             (_, _, bare) => scalar(bare)?,
         };
-        let (named, printed) = (self.node(&text), NodeId::printed(&text));
-        match if whose == Side::Model { printed.or(named) } else { named.or(printed) } {
-            Some(node) => node.hash(into),
-            None => letters(&text).for_each(|letter| letter.hash(into)),
+        let (named, printed) = (self.node(&text), NodeId::parse_exact(&text));
+        match if side == Side::Model { printed.or(named) } else { named.or(printed) } {
+            Some(node) => node.hash(hasher),
+            None => normalized_chars(&text).for_each(|ch| ch.hash(hasher)),
         }
-        into.write_u8(0xff);
+        hasher.write_u8(0xff);
         Some(())
     }
 }
@@ -447,11 +461,11 @@ pub(super) enum Side {
 }
 
 /// Hashes the structure of a value: its field names, and which fields are strings or objects.
-pub(super) fn form_of(value: &Json) -> u64 {
+pub(super) fn shape_hash(value: &Json) -> u64 {
     let mut hasher = FxHasher::default();
     hasher.write_u8(1 + u8::from(value.is_string()) + 2 * u8::from(value.is_object()));
     for (name, inner) in value.as_object().into_iter().flatten() {
-        (name, form_of(inner)).hash(&mut hasher);
+        (name, shape_hash(inner)).hash(&mut hasher);
     }
     hasher.finish()
 }
@@ -467,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn what_debug_prints_becomes_json() {
+    fn debug_output_converts_to_json() {
         for (text, json) in [
             ("Elected { term: Term(2) }", json!({"elected": {"term": 2}})),
             ("V { by: Some(n1), to: None }", json!({"v": {"by": "n1", "to": null}})),
@@ -476,16 +490,16 @@ mod tests {
             ("{n0: {1, 2}}", json!({"n0": [1, 2]})),
             ("RolledBack", json!("rolled_back")),
         ] {
-            assert_eq!(read_printed(text, ""), json, "{text}");
+            assert_eq!(parse_debug(text, ""), json, "{text}");
         }
     }
 
     #[test]
-    fn what_fits_a_value_has_its_key_and_nothing_false_fits() {
+    fn partial_values_match_and_share_keys() {
         let value = json!({"append": {"term": 1, "by": "n0", "entries": [{"term": 1}],
             "next": {"index": 5}, "role": {"pre_candidate": {"votes": []}}, "vote": null,
             "counts": {"n0": 1, "n2": 1}, "command": "add -3"}});
-        for (said, fits) in [
+        for (actual, matches) in [
             (json!({}), true),
             (json!("Append"), true),
             (json!({"append": {}}), true),
@@ -514,19 +528,19 @@ mod tests {
             (json!({"command": "add 3"}), false),
         ] {
             let names = names();
-            assert_eq!(names.fits(&said, &value), fits, "{said}");
-            assert_eq!(names.differences(&said, &value, "").is_empty(), fits, "{said}");
-            let keys = [(&said, Side::System), (&value, Side::Model)];
-            let [own, models] = keys.map(|(of, whose)| names.key(&said, of, whose));
-            assert!(!fits || own.is_some() && own == models, "{said}");
+            assert_eq!(names.matches(&actual, &value), matches, "{actual}");
+            assert_eq!(names.differences(&actual, &value, "").is_empty(), matches, "{actual}");
+            let keys = [(&actual, Side::System), (&value, Side::Model)];
+            let [own, models] = keys.map(|(of, side)| names.key(&actual, of, side));
+            assert!(!matches || own.is_some() && own == models, "{actual}");
         }
     }
 
     #[test]
     fn a_difference_names_its_field() {
         let value = json!({"append": {"term": 1, "entries": [{"term": 1, "at": 1}]}});
-        let said = json!({"append": {"trem": 1, "entries": [{"term": 2}]}});
-        let found = names().differences(&said, &value, "");
+        let actual = json!({"append": {"trem": 1, "entries": [{"term": 2}]}});
+        let found = names().differences(&actual, &value, "");
         let found: Vec<String> = found.iter().map(ToString::to_string).collect();
         assert!(
             found.contains(&"append.entries[0].term is 2 in the system, 1 in the model".into())

@@ -8,7 +8,7 @@ use std::process;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::FileError;
-use crate::folder::{create_folder, folder_of, sync_folder};
+use crate::folder::{create_dir_synced, parent_dir, sync_dir};
 
 /// Reads a text file in UTF-8, or in UTF-16 with a byte order mark.
 ///
@@ -27,20 +27,20 @@ pub fn read(path: &Path) -> std::result::Result<String, FileError> {
 ///
 /// The bytes are neither UTF-8 nor UTF-16 with a byte order mark.
 pub fn decoded(mut bytes: Vec<u8>) -> Result<String> {
-    let wrong = |what: String| Error::new(ErrorKind::InvalidData, what);
+    let invalid = |message: String| Error::new(ErrorKind::InvalidData, message);
     let utf_16 = |unit: fn([u8; 2]) -> u16| {
         let units = bytes[2..].chunks(2).map(|pair| match pair {
-            [one, other] => unit([*one, *other]),
+            [first, second] => unit([*first, *second]),
             // An odd trailing byte becomes a lone surrogate, which fails to decode.
             _ => 0xD800,
         });
         let mut text = String::new();
-        for letter in char::decode_utf16(units) {
+        for ch in char::decode_utf16(units) {
             let why =
                 "it has a UTF-16 byte order mark but is not valid UTF-16; save it as UTF-8 text";
-            let letter = letter.map_err(|_| wrong(why.to_string()))?;
-            text.try_reserve(letter.len_utf8())?;
-            text.push(letter);
+            let ch = ch.map_err(|_| invalid(why.to_string()))?;
+            text.try_reserve(ch.len_utf8())?;
+            text.push(ch);
         }
         Ok(text)
     };
@@ -48,21 +48,21 @@ pub fn decoded(mut bytes: Vec<u8>) -> Result<String> {
         [0xFF, 0xFE, ..] => utf_16(u16::from_le_bytes),
         [0xFE, 0xFF, ..] => utf_16(u16::from_be_bytes),
         [0x1F, 0x8B, ..] => {
-            Err(wrong("it is compressed with gzip; unpack it first (gunzip)".to_string()))
+            Err(invalid("it is compressed with gzip; unpack it first (gunzip)".to_string()))
         }
         [0xEF, 0xBB, 0xBF, ..] => {
             bytes.drain(..3);
             decoded(bytes)
         }
         _ => String::from_utf8(bytes).map_err(|error| {
-            let at = error.utf8_error().valid_up_to() + 1;
-            wrong(format!("byte {at} is not valid UTF-8; save it as UTF-8"))
+            let offset = error.utf8_error().valid_up_to() + 1;
+            invalid(format!("byte {offset} is not valid UTF-8; save it as UTF-8"))
         }),
     }
 }
 
 /// Returns advice for a read error whose message has none.
-pub(super) fn remedy(source: &Error) -> &'static str {
+pub(super) fn hint(source: &Error) -> &'static str {
     match source.kind() {
         ErrorKind::InvalidData => "",
         ErrorKind::OutOfMemory => "; give this process more memory",
@@ -92,7 +92,7 @@ pub fn write_whole(path: &Path, text: &str) -> std::result::Result<(), FileError
             replaced => replaced.map(|()| file),
         },
     };
-    replaced.map_err(unwritable(path))?.sync_name()
+    replaced.map_err(unwritable(path))?.sync_parent()
 }
 
 /// Like [`write_whole`], but never writes in place: even after a crash or a power failure, the file
@@ -103,7 +103,7 @@ pub fn write_whole(path: &Path, text: &str) -> std::result::Result<(), FileError
 pub fn write_atomically(path: &Path, text: &str) -> std::result::Result<(), FileError> {
     let file = Target::regular(path).map_err(unwritable(path))?;
     file.replace(text).map_err(unwritable(path))?;
-    file.sync_name()
+    file.sync_parent()
 }
 
 /// Saves `text` under the first of `paths` that is free or already holds that text, and returns
@@ -122,10 +122,10 @@ pub fn write_to_first_free(
         if fs::symlink_metadata(&path).is_err() {
             let file = Target::regular(&path).map_err(unwritable(&path))?;
             if file.create(text).map_err(unwritable(&path))? {
-                return file.sync_name().map(|()| path);
+                return file.sync_parent().map(|()| path);
             }
         }
-        if path.is_file() && read(&path).is_ok_and(|there| there == text) {
+        if path.is_file() && read(&path).is_ok_and(|existing| existing == text) {
             return Ok(path);
         }
     }
@@ -138,18 +138,18 @@ pub fn write_to_first_free(
 /// # Errors
 /// The file cannot be written.
 pub fn try_to_write(path: &Path) -> std::result::Result<(), FileError> {
-    let tried = Target::of(path).and_then(|target| match target {
+    let result = Target::of(path).and_then(|target| match target {
         Target::Stream if path.is_dir() => Err(ErrorKind::IsADirectory.into()),
         // The reader of a pipe would take a probe for the text.
         Target::Stream => Ok(()),
-        Target::File(file) => match Draft::new_in(folder_of(&file.path)) {
+        Target::File(file) => match TempFile::new_in(parent_dir(&file.path)) {
             Err(error) if file.allows_only_overwriting(&error) => {
                 File::options().write(true).open(&file.path).map(drop)
             }
-            draft => draft.map(drop),
+            temp => temp.map(drop),
         },
     });
-    tried.map_err(unwritable(path))
+    result.map_err(unwritable(path))
 }
 
 fn unwritable(path: &Path) -> impl Fn(Error) -> FileError {
@@ -171,16 +171,16 @@ impl Target {
             return Ok(Target::Stream);
         }
         let mode = match fs::metadata(path) {
-            Ok(there) if there.is_file() => Some(there.permissions()),
+            Ok(existing) if existing.is_file() => Some(existing.permissions()),
             Ok(_) => return Ok(Target::Stream),
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => return Err(error),
         };
         let mut path = path.to_path_buf();
         while path.is_symlink() {
-            path = folder_of(&path).join(fs::read_link(&path)?);
+            path = parent_dir(&path).join(fs::read_link(&path)?);
         }
-        create_folder(folder_of(&path))?;
+        create_dir_synced(parent_dir(&path))?;
         Ok(Target::File(RegularFile { path, mode }))
     }
 
@@ -201,29 +201,29 @@ struct RegularFile {
 
 impl RegularFile {
     /// Writes `text` to a temporary file in the same folder, and syncs it.
-    fn draft(&self, text: &str) -> Result<Draft> {
-        let mut draft = Draft::new_in(folder_of(&self.path))?;
+    fn write_temp(&self, text: &str) -> Result<TempFile> {
+        let mut temp = TempFile::new_in(parent_dir(&self.path))?;
         if let Some(mode) = &self.mode {
-            draft.file.set_permissions(mode.clone())?;
+            temp.file.set_permissions(mode.clone())?;
         }
-        draft.file.write_all(text.as_bytes())?;
-        draft.file.sync_all()?;
-        Ok(draft)
+        temp.file.write_all(text.as_bytes())?;
+        temp.file.sync_all()?;
+        Ok(temp)
     }
 
     fn replace(&self, text: &str) -> Result<()> {
-        self.draft(text)?.rename_to(&self.path)
+        self.write_temp(text)?.rename_to(&self.path)
     }
 
     /// Creates the file, and returns false if it exists.
     fn create(&self, text: &str) -> Result<bool> {
-        let draft = self.draft(text)?;
+        let temp = self.write_temp(text)?;
         // Unlike a rename, a link fails if the name is taken.
-        match fs::hard_link(&draft.path, &self.path) {
+        match fs::hard_link(&temp.path, &self.path) {
             Ok(()) => Ok(true),
             Err(_) if fs::symlink_metadata(&self.path).is_ok() => Ok(false),
             // Some file systems have no hard links.
-            Err(_) => draft.rename_to(&self.path).map(|()| true),
+            Err(_) => temp.rename_to(&self.path).map(|()| true),
         }
     }
 
@@ -236,8 +236,8 @@ impl RegularFile {
     }
 
     /// Makes the file's entry in its folder durable.
-    fn sync_name(&self) -> std::result::Result<(), FileError> {
-        sync_folder(folder_of(&self.path)).map_err(|error| FileError::Unknown {
+    fn sync_parent(&self) -> std::result::Result<(), FileError> {
+        sync_dir(parent_dir(&self.path)).map_err(|error| FileError::Unknown {
             place: self.path.display().to_string(),
             why: format!("it was written, but its folder cannot be synced: {error}"),
         })
@@ -245,27 +245,27 @@ impl RegularFile {
 }
 
 /// A temporary file that is removed on drop, unless it was renamed.
-struct Draft {
+struct TempFile {
     path: PathBuf,
     file: File,
 }
 
-impl Drop for Draft {
+impl Drop for TempFile {
     fn drop(&mut self) {
         // A leftover file is not worth an error.
         drop(fs::remove_file(&self.path));
     }
 }
 
-impl Draft {
+impl TempFile {
     /// Creates a file with an unused name in `folder`.
-    fn new_in(folder: &Path) -> Result<Draft> {
-        static MADE: AtomicU64 = AtomicU64::new(0);
+    fn new_in(folder: &Path) -> Result<TempFile> {
+        static NEXT_ID: AtomicU64 = AtomicU64::new(0);
         loop {
-            let number = MADE.fetch_add(1, Ordering::Relaxed);
+            let number = NEXT_ID.fetch_add(1, Ordering::Relaxed);
             let path = folder.join(format!(".splitbrain-{}-{number}", process::id()));
             match File::create_new(&path) {
-                Ok(file) => return Ok(Draft { path, file }),
+                Ok(file) => return Ok(TempFile { path, file }),
                 // Left by a process that was killed.
                 Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
                 Err(error) => return Err(error),

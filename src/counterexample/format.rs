@@ -9,7 +9,7 @@ use crate::counterexample::{
     Counterexample, FileError, FoundBy, Header, cluster, parse_at, what_has_changed,
 };
 use crate::exact;
-use crate::protocol::mail::Links;
+use crate::protocol::mailbox::Links;
 use crate::shrink::Minimality;
 use crate::simulate::Rerun;
 use crate::system::untyped::{AnyAct, AnyStep, Files, SavedValue, Value, ValueRole};
@@ -37,7 +37,7 @@ struct Fields {
     steps: Vec<AnyStep>,
 }
 
-/// Parses a counterexample, decoding the protocol's values with `files`. `place` names the file in
+/// Parses a counterexample, decoding the protocol's values with `files`. `file_name` names the file in
 /// errors.
 ///
 /// # Errors
@@ -46,28 +46,29 @@ struct Fields {
 #[inline]
 pub(crate) fn parse(
     text: &str,
-    place: &str,
+    file_name: &str,
     files: &dyn Files,
 ) -> Result<Counterexample, FileError> {
-    Header::parse(text, place)?;
-    let fields: Fields = parse_at(text, place)?;
-    let unread = |path: &[&str], error: &serde_json::Error| malformed(text, place, path, error);
+    Header::parse(text, file_name)?;
+    let fields: Fields = parse_at(text, file_name)?;
+    let to_error =
+        |path: &[&str], error: &serde_json::Error| malformed(text, file_name, path, error);
     let protocol = files.read_protocol(fields.protocol.get());
-    let protocol = protocol.map_err(|error| unread(&["protocol"], &error))?;
+    let protocol = protocol.map_err(|error| to_error(&["protocol"], &error))?;
     let mut steps = fields.steps;
     for (index, step) in steps.iter_mut().enumerate() {
-        let Some((path, sort, value)) = carried(&mut step.act) else { continue };
+        let Some((path, role, value)) = payload(&mut step.act) else { continue };
         let SavedValue(json) = value.as_typed();
-        let read = files.read(sort, json).map_err(|error| {
+        let parsed = files.read(role, json).map_err(|error| {
             let index = index.to_string();
             let path = [&["steps", &index, "act"], path].concat();
-            unread(&path, &error)
+            to_error(&path, &error)
         });
-        *value = read?;
+        *value = parsed?;
     }
     if fields.run.is_some() && !steps.is_empty() {
         let why = "it has both `run` and `steps`; leave `steps` empty, or remove `run`";
-        return Err(FileError::Unknown { place: place.to_string(), why: why.to_string() });
+        return Err(FileError::Unknown { place: file_name.to_string(), why: why.to_string() });
     }
     let Fields { format, version, model, scenario, bug, parameters, nodes, links, .. } = fields;
     let Fields { invariant, reason, found_by, minimality, run, .. } = fields;
@@ -88,12 +89,12 @@ pub(crate) fn parse(
         run,
         steps,
     };
-    file.each_step(place, |step| file.check_step(step))?;
+    file.check_steps(file_name, |step| file.check_step(step))?;
     Ok(file)
 }
 
 /// Returns the value in an action, with its JSON path and role.
-fn carried(act: &mut AnyAct) -> Option<(&'static [&'static str], ValueRole, &mut Value)> {
+fn payload(act: &mut AnyAct) -> Option<(&'static [&'static str], ValueRole, &mut Value)> {
     Some(match act {
         AnyAct::Deliver { message, .. } => (&["deliver", "message"], ValueRole::Message, message),
         AnyAct::Drop { message, .. } => (&["drop", "message"], ValueRole::Message, message),
@@ -108,15 +109,15 @@ fn carried(act: &mut AnyAct) -> Option<(&'static [&'static str], ValueRole, &mut
 
 /// Converts an error in the JSON fragment at `path` to one with a position in the whole text.
 #[inline]
-fn malformed(text: &str, place: &str, path: &[&str], error: &serde_json::Error) -> FileError {
-    let begins = place_of(text, path).unwrap_or(0);
-    let line_begins = text[..begins].rfind('\n').map_or(0, |end| end + 1);
-    let lines_before = text[..begins].matches('\n').count();
+fn malformed(text: &str, file_name: &str, path: &[&str], error: &serde_json::Error) -> FileError {
+    let start = offset_of(text, path).unwrap_or(0);
+    let line_start = text[..start].rfind('\n').map_or(0, |end| end + 1);
+    let lines_before = text[..start].matches('\n').count();
     // An error about the whole fragment has line 0.
     let (line, column) = (error.line().max(1), error.column());
-    let before = if line == 1 { begins - line_begins } else { 0 };
+    let before = if line == 1 { start - line_start } else { 0 };
     FileError::Malformed {
-        place: place.to_string(),
+        place: file_name.to_string(),
         line: lines_before + line,
         column: before + column,
         what: what_has_changed(error),
@@ -125,18 +126,18 @@ fn malformed(text: &str, place: &str, path: &[&str], error: &serde_json::Error) 
 
 /// Returns the byte offset of the JSON fragment at `path`.
 #[inline]
-fn place_of(text: &str, path: &[&str]) -> Option<usize> {
-    let mut piece: &str = text;
+fn offset_of(text: &str, path: &[&str]) -> Option<usize> {
+    let mut fragment: &str = text;
     for step in path {
-        piece = match serde_json::from_str::<BTreeMap<String, &RawValue>>(piece) {
+        fragment = match serde_json::from_str::<BTreeMap<String, &RawValue>>(fragment) {
             Ok(fields) => fields.get(*step)?.get(),
             Err(_) => {
-                let items: Vec<&RawValue> = serde_json::from_str(piece).ok()?;
+                let items: Vec<&RawValue> = serde_json::from_str(fragment).ok()?;
                 items.get(step.parse::<usize>().ok()?)?.get()
             }
         };
     }
-    Some(piece.as_ptr() as usize - text.as_ptr() as usize)
+    Some(fragment.as_ptr() as usize - text.as_ptr() as usize)
 }
 
 impl Counterexample {
@@ -145,18 +146,18 @@ impl Counterexample {
     /// # Errors
     /// A value of the protocol cannot be written so that it reads back.
     pub(crate) fn text(&self) -> Result<String, FileError> {
-        let files = self.protocol.files();
-        let unsaved = |error: serde_json::Error| FileError::Unknown {
+        let files = self.protocol.codec();
+        let to_error = |error: serde_json::Error| FileError::Unknown {
             place: format!("the trace of `{}`", self.scenario),
             why: error.to_string(),
         };
-        let written = |mut step: AnyStep| {
-            if let Some((_, sort, value)) = carried(&mut step.act) {
-                *value = Value::of(SavedValue(files.save(sort, value).map_err(unsaved)?));
+        let serialize = |mut step: AnyStep| {
+            if let Some((_, role, value)) = payload(&mut step.act) {
+                *value = Value::of(SavedValue(files.save(role, value).map_err(to_error)?));
             }
             Ok(format!("\n    {}", json(&step)))
         };
-        let steps = self.steps.iter().cloned().map(written);
+        let steps = self.steps.iter().cloned().map(serialize);
         let steps = steps.collect::<Result<Vec<String>, FileError>>()?;
         let mut fields = vec![
             ("format", json(&self.format)),
@@ -167,7 +168,7 @@ impl Counterexample {
             ("parameters", json(&self.parameters)),
             ("nodes", json(&self.nodes)),
             ("links", json(&self.links)),
-            ("protocol", files.write_protocol(&self.protocol).map_err(unsaved)?),
+            ("protocol", files.write_protocol(&self.protocol).map_err(to_error)?),
             ("invariant", json(&self.invariant)),
             ("reason", json(&self.reason)),
             ("found_by", found_by(&self.found_by)),

@@ -12,22 +12,22 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::exact;
-use crate::explain::lost_run::Unrecovered;
-use crate::explain::{Story, run_to_itf, tell, tell_run, to_itf, unrecovered_to_itf};
-use crate::protocol::mail::Links;
+use crate::explain::liveness::Unrecovered;
+use crate::explain::{RenderedTrace, render, render_run, run_to_itf, to_itf, unrecovered_to_itf};
+use crate::protocol::mailbox::Links;
 use crate::protocol::step::{Act, Step};
 use crate::protocol::{ClientId, Embeds, NodeId, Protocol, Saved};
+use crate::recovery::WITHOUT_LOSS;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{DETERMINISTIC, Invariant, InvariantKind, Scope, Violation};
 use crate::scenario::states::DEADLOCK;
-use crate::shape::clear;
+use crate::shape::simplified_debug;
 use crate::shrink::Minimality;
 use crate::simulate::{Rerun, RunId};
-use crate::system::calm::WITHOUT_LOSS;
-use crate::system::replay::{Replay, follow_all, replay};
-use crate::system::starts::starts_in;
+use crate::system::replay::{Replay, replay, replay_all};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyProtocol, Of, typed_steps, untyped_steps};
-use crate::words::many;
+use crate::words::pluralize;
 
 pub use files::{decoded, read, try_to_write, write_atomically, write_to_first_free, write_whole};
 pub(crate) use format::parse;
@@ -116,7 +116,7 @@ impl fmt::Display for FoundBy {
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
     /// The file cannot be read.
-    #[error("cannot read {}: {source}{}", path.display(), files::remedy(source))]
+    #[error("cannot read {}: {source}{}", path.display(), files::hint(source))]
     Unreadable {
         /// The file.
         path: PathBuf,
@@ -206,36 +206,42 @@ pub struct Header {
 }
 
 impl Header {
-    /// Parses the header. `place` names the file in errors.
+    /// Parses the header. `file_name` names the file in errors.
     ///
     /// # Errors
     ///
     /// The text is not a counterexample, or has another version.
     #[inline]
-    pub fn parse(text: &str, place: &str) -> Result<Header, FileError> {
+    pub fn parse(text: &str, file_name: &str) -> Result<Header, FileError> {
         #[derive(Deserialize)]
         struct Kind {
             format: String,
             version: u64,
         }
-        let kind: Kind = parse_at(text, place)?;
+        let kind: Kind = parse_at(text, file_name)?;
         if kind.format != FORMAT {
-            return Err(FileError::OtherFormat { place: place.to_string(), found: kind.format });
+            return Err(FileError::OtherFormat {
+                place: file_name.to_string(),
+                found: kind.format,
+            });
         }
         if kind.version != u64::from(VERSION) {
-            return Err(FileError::OtherVersion { place: place.to_string(), found: kind.version });
+            return Err(FileError::OtherVersion {
+                place: file_name.to_string(),
+                found: kind.version,
+            });
         }
-        parse_at(text, place)
+        parse_at(text, file_name)
     }
 }
 
 /// Returns the message of a JSON error without its position.
 pub fn what_is_wrong(error: &serde_json::Error) -> String {
-    let said = error.to_string();
-    let said = said.split(" at line ").next().unwrap_or_default();
+    let message = error.to_string();
+    let message = message.split(" at line ").next().unwrap_or_default();
     match error.is_eof() {
-        true => format!("{said}; is the file cut off?"),
-        false => said.to_string(),
+        true => format!("{message}; is the file cut off?"),
+        false => message.to_string(),
     }
 }
 
@@ -245,24 +251,31 @@ pub fn what_is_wrong(error: &serde_json::Error) -> String {
 pub fn what_has_changed(error: &serde_json::Error) -> String {
     const RENAMED: &str = "if it was renamed, add `#[serde(alias = \"OLD_NAME\")]` to it";
     const ADDED: &str = "if a field was added, mark it `#[serde(default)]`";
-    let what = what_is_wrong(error);
-    let starts = |words: &str| what.starts_with(words);
+    let message = what_is_wrong(error);
+    let starts = |prefix: &str| message.starts_with(prefix);
     if starts("missing field") {
-        format!("{what} ({ADDED}; {RENAMED})")
+        format!("{message} ({ADDED}; {RENAMED})")
     } else if starts("unknown field") || starts("unknown variant") {
-        let old = what.split('`').nth(1).unwrap_or("OLD_NAME");
-        format!("{what} ({})", RENAMED.replace("OLD_NAME", old))
-    } else if starts("invalid length") && (what.contains("struct ") || what.contains(" variant ")) {
-        format!("{what} ({ADDED})")
+        let old = message.split('`').nth(1).unwrap_or("OLD_NAME");
+        format!("{message} ({})", RENAMED.replace("OLD_NAME", old))
+    } else if starts("invalid length")
+        && (message.contains("struct ") || message.contains(" variant "))
+    {
+        format!("{message} ({ADDED})")
     } else {
-        what
+        message
     }
 }
 
-fn parse_at<'a, T: Deserialize<'a>>(text: &'a str, place: &str) -> Result<T, FileError> {
+fn parse_at<'a, T: Deserialize<'a>>(text: &'a str, file_name: &str) -> Result<T, FileError> {
     serde_json::from_str(text).map_err(|error| {
         let (line, column) = (error.line(), error.column());
-        FileError::Malformed { place: place.to_string(), line, column, what: what_is_wrong(&error) }
+        FileError::Malformed {
+            place: file_name.to_string(),
+            line,
+            column,
+            what: what_is_wrong(&error),
+        }
     })
 }
 
@@ -311,31 +324,34 @@ impl<P: Protocol> Counterexample<P> {
     /// # Errors
     ///
     /// A node without a clock ticks, a node crashes that may not, or the plan is invalid.
-    pub(crate) fn can_be_in(&self, scenario: &Scenario<P>, place: &str) -> Result<(), FileError> {
-        let unfit = |why: String| FileError::Unknown { place: place.to_string(), why };
-        let of_progress = scenario.progress_named(&self.invariant).is_some();
+    pub(crate) fn validate(
+        &self,
+        scenario: &Scenario<P>,
+        file_name: &str,
+    ) -> Result<(), FileError> {
+        let invalid = |why: String| FileError::Unknown { place: file_name.to_string(), why };
+        let is_progress = scenario.progress_named(&self.invariant).is_some();
         if let Some(run) = &self.run {
             let Counterexample { invariant, scenario: name, .. } = self;
-            if !of_progress {
-                return Err(unfit(format!(
+            if !is_progress {
+                return Err(invalid(format!(
                     "it has a `run`, but `{invariant}` is not the progress goal of `{name}`; \
                      expected steps: save the counterexample again"
                 )));
             }
-            return run
-                .plan
-                .fits(scenario)
-                .map_err(|error| unfit(format!("its plan does not match the scenario: {error}")));
+            return run.plan.validate_for(scenario).map_err(|error| {
+                invalid(format!("its plan does not match the scenario: {error}"))
+            });
         }
-        if of_progress {
-            return Err(unfit(format!(
+        if is_progress {
+            return Err(invalid(format!(
                 "`{}` is a progress goal, which steps alone cannot violate; expected a field \
                  `run`: save the counterexample again",
                 self.invariant
             )));
         }
-        self.each_step(place, |step| match step.act {
-            Act::Tick if scenario.first_clock(step.node).is_none() => {
+        self.check_steps(file_name, |step| match step.act {
+            Act::Tick if scenario.initial_clock(step.node).is_none() => {
                 Err(format!("the scenario gives {} no clock", step.node))
             }
             Act::Crash if !scenario.can_crash(step.node) => {
@@ -345,14 +361,14 @@ impl<P: Protocol> Counterexample<P> {
         })
     }
 
-    fn each_step(
+    fn check_steps(
         &self,
-        place: &str,
-        can_be: impl Fn(&Step<P>) -> Result<(), String>,
+        file_name: &str,
+        check: impl Fn(&Step<P>) -> Result<(), String>,
     ) -> Result<(), FileError> {
         for (index, step) in self.steps.iter().enumerate() {
-            can_be(step).map_err(|why| FileError::ImpossibleStep {
-                place: place.to_string(),
+            check(step).map_err(|why| FileError::ImpossibleStep {
+                place: file_name.to_string(),
                 step: index + 1,
                 text: step.to_string(),
                 why,
@@ -364,7 +380,9 @@ impl<P: Protocol> Counterexample<P> {
     fn check_step(&self, step: &Step<P>) -> Result<(), String> {
         let exists = |node: NodeId| match node.index() < self.nodes {
             true => Ok(()),
-            false => Err(format!("the cluster has no {node}: it has {}", many(self.nodes, "node"))),
+            false => {
+                Err(format!("the cluster has no {node}: it has {}", pluralize(self.nodes, "node")))
+            }
         };
         exists(step.node)?;
         match &step.act {
@@ -389,20 +407,20 @@ impl<P: Protocol> Counterexample<P> {
         restored.links = self.links;
         restored.bug.clone_from(&self.bug);
         restored.parameters.clone_from(&self.parameters);
-        self.with_its_losses(&restored).into_owned()
+        self.with_recorded_loss(&restored).into_owned()
     }
 
     /// Returns the scenario with the message loss that a recovery counterexample was found under.
     ///
     /// Like a `Drop` step, that loss replays whatever the scenario allows. Files whose reason
     /// starts with "once calm" were written by releases that always assumed it.
-    fn with_its_losses<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
+    fn with_recorded_loss<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
         let mut scenario = Cow::Borrowed(scenario);
         let is_own =
             |it: &Invariant<P>| it.name == self.invariant && it.kind() == InvariantKind::Recovers;
         if !self.reason.starts_with(WITHOUT_LOSS)
-            && let Some(at) = scenario.invariants.iter().position(is_own)
-            && let Scope::Recovers(rules, _) = &mut scenario.to_mut().invariants[at].scope
+            && let Some(index) = scenario.invariants.iter().position(is_own)
+            && let Scope::Recovers(rules, _) = &mut scenario.to_mut().invariants[index].scope
         {
             rules.despite_loss = true;
         }
@@ -412,8 +430,8 @@ impl<P: Protocol> Counterexample<P> {
     /// Replays the steps exactly until the invariant is violated, or repeats the run.
     pub fn replay(&self, scenario: &Scenario<P>) -> Replay<P> {
         match &self.run {
-            Some(run) => run.replay(&scenario.system(), &self.invariant).typed(),
-            None => replay(&self.with_its_losses(scenario), &self.steps, self.sought()),
+            Some(run) => run.replay(&scenario.erased(), &self.invariant).typed(),
+            None => replay(&self.with_recorded_loss(scenario), &self.steps, self.target()),
         }
     }
 
@@ -423,7 +441,7 @@ impl<P: Protocol> Counterexample<P> {
     }
 
     /// Returns the invariant to check, or `None` to check all.
-    fn sought(&self) -> Option<&str> {
+    fn target(&self) -> Option<&str> {
         (!self.breaks_nothing()).then_some(&self.invariant)
     }
 
@@ -434,20 +452,20 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns the continuation in which the system fails to recover after these steps, if any.
     pub(crate) fn unrecovered(&self, scenario: &Scenario<P>) -> Option<Unrecovered> {
-        let scenario = self.with_its_losses(scenario);
-        let (system, steps) = (scenario.system(), untyped_steps(&self.steps));
-        let there = follow_all(&system, &steps).ok()?;
-        Unrecovered::behind(&system, &steps, &there, self.sought())
+        let scenario = self.with_recorded_loss(scenario);
+        let (system, steps) = (scenario.erased(), untyped_steps(&self.steps));
+        let state = replay_all(&system, &steps).ok()?;
+        Unrecovered::after(&system, &steps, &state, self.target())
     }
 
     /// Returns the number of steps, excluding those that only record choices at startup.
     pub(crate) fn steps_taken(&self) -> usize {
-        self.length() - starts_in(&self.steps)
+        self.length() - initial_step_count(&self.steps)
     }
 
     /// Returns a hint if the scenario, and not the protocol, may be the cause.
     pub(crate) fn hint(&self, scenario: &Scenario<P>) -> Option<String> {
-        let hint = self.asks_again(scenario).or_else(|| self.waits_for_timers(scenario));
+        let hint = self.repeats_inputs(scenario).or_else(|| self.waits_for_timers(scenario));
         hint.or_else(|| self.discards_messages(scenario))
     }
 
@@ -455,11 +473,11 @@ impl<P: Protocol> Counterexample<P> {
     /// shows.
     fn discards_messages(&self, scenario: &Scenario<P>) -> Option<String> {
         let invariant = scenario.find_invariant(&self.invariant)?;
-        if invariant.kind() != InvariantKind::Converges || !scenario.loses_freely() {
+        if invariant.kind() != InvariantKind::Converges || !scenario.allows_implicit_loss() {
             return None;
         }
-        let there = follow_all(scenario, &self.steps).ok()?;
-        (!there.world.is_quiet()).then(|| {
+        let state = replay_all(scenario, &self.steps).ok()?;
+        (!state.world.is_quiescent()).then(|| {
             format!(
                 "`{}` assumes that the messages in flight after the last step are lost; \
                  Invariant::recovers delivers them",
@@ -476,30 +494,31 @@ impl<P: Protocol> Counterexample<P> {
         {
             return None;
         }
-        let there = follow_all(scenario, &self.steps).ok()?;
-        let mut up = scenario.node_ids().zip(&there.world.nodes).filter(|(_, node)| node.up);
-        let (who, timer) =
-            up.find_map(|(who, node)| Some((who, scenario.own_timers(node).next()?)))?;
+        let state = replay_all(scenario, &self.steps).ok()?;
+        let mut up = scenario.node_ids().zip(&state.world.nodes).filter(|(_, node)| node.up);
+        let (id, timer) =
+            up.find_map(|(id, node)| Some((id, scenario.own_timers(node).next()?)))?;
         Some(format!(
             "`{}` waits for messages in flight, but not for timers: {} has set {}, and may \
              continue when it fires; exempt such a node (Node::has_set), or use \
              Invariant::recovers",
             self.invariant,
-            scenario.node_name(who),
-            clear(timer)
+            scenario.node_name(id),
+            simplified_debug(timer)
         ))
     }
 
     /// Returns a hint if a client repeats its script, as it does in simulation.
-    fn asks_again(&self, scenario: &Scenario<P>) -> Option<String> {
-        let asked = |client: ClientId| {
-            let asks =
+    fn repeats_inputs(&self, scenario: &Scenario<P>) -> Option<String> {
+        let sent = |client: ClientId| {
+            let is_input =
                 |act: &Act<P>| matches!(act, Act::Input { client: one, .. } if *one == client);
-            self.steps.iter().filter(|step| asks(&step.act)).count()
+            self.steps.iter().filter(|step| is_input(&step.act)).count()
         };
-        let clients = scenario.lanes.iter().zip(0..).map(|(lane, client)| (lane, ClientId(client)));
-        let mut again = clients.filter(|(lane, client)| asked(*client) > lane.inputs.len());
-        let (_, client) = again.next().filter(|_| scenario.repeats())?;
+        let clients =
+            scenario.lanes.iter().zip(0..).map(|(script, client)| (script, ClientId(client)));
+        let mut repeating = clients.filter(|(script, client)| sent(*client) > script.inputs.len());
+        let (_, client) = repeating.next().filter(|_| scenario.repeats())?;
         Some(format!(
             "{client} repeats its inputs, as clients do in simulation; if each input may be sent \
              only once, turn that off (Storm::repeats)"
@@ -518,11 +537,11 @@ impl<P: Protocol> Counterexample<P> {
     }
 
     /// Renders the trace. For a run, only the end is shown in full.
-    #[doc(alias("render"))]
-    pub fn story(&self, scenario: &Scenario<P>) -> Story {
+    #[doc(alias("story"))]
+    pub fn render(&self, scenario: &Scenario<P>) -> RenderedTrace {
         match &self.run {
-            Some(run) => tell_run(scenario, run, &self.invariant),
-            None => tell(&self.with_its_losses(scenario), &self.steps, self.sought()),
+            Some(run) => render_run(scenario, run, &self.invariant),
+            None => render(&self.with_recorded_loss(scenario), &self.steps, self.target()),
         }
     }
 
@@ -532,7 +551,7 @@ impl<P: Protocol> Counterexample<P> {
         match &self.run {
             Some(run) => run_to_itf(scenario, run, &self.invariant),
             None => match self.unrecovered(scenario) {
-                Some(whole) => unrecovered_to_itf(&scenario.system(), &whole),
+                Some(lasso) => unrecovered_to_itf(&scenario.erased(), &lasso),
                 None => to_itf(scenario, &self.steps),
             },
         }
@@ -549,13 +568,13 @@ impl<P: Saved> Counterexample<P> {
         Self::parse(&read(path)?, &path.display().to_string())
     }
 
-    /// Parses a counterexample. `place` names the file in errors.
+    /// Parses a counterexample. `file_name` names the file in errors.
     ///
     /// # Errors
     ///
     /// The text is not a valid counterexample of this protocol.
-    pub fn parse(text: &str, place: &str) -> Result<Counterexample<P>, FileError> {
-        Ok(parse(text, place, &Of::<P>::new())?.typed())
+    pub fn parse(text: &str, file_name: &str) -> Result<Counterexample<P>, FileError> {
+        Ok(parse(text, file_name, &Of::<P>::new())?.typed())
     }
 
     /// Returns the JSON text, with one line per field and per step.
@@ -598,7 +617,7 @@ impl<P: Saved> Counterexample<P> {
     pub(crate) fn untyped(&self) -> Counterexample {
         with_protocol(
             self.clone(),
-            AnyProtocol::by_itself(self.protocol.clone()),
+            AnyProtocol::standalone(self.protocol.clone()),
             untyped_steps(&self.steps),
         )
     }
@@ -615,10 +634,10 @@ fn is_legacy_reason(recorded: &str, reason: &str) -> bool {
     fn world<'t>(text: &'t str, before: &str) -> Option<&'t str> {
         Some(text.strip_prefix(before)?.split_once(": ")?.1)
     }
-    let settled = world(recorded, "without further faults, not within ");
-    let Some(wrong) = world(reason, "after faults stop") else { return false };
+    let converged = world(recorded, "without further faults, not within ");
+    let Some(state) = world(reason, "after faults stop") else { return false };
     // Earlier releases chose another run after the same steps, and worded it differently.
-    recorded.starts_with("once calm, ") || wrong == settled.unwrap_or(recorded)
+    recorded.starts_with("once calm, ") || state == converged.unwrap_or(recorded)
 }
 
 /// Returns whether a deadlock was recorded in the same state, in the wording of earlier releases.
@@ -649,5 +668,13 @@ fn with_protocol<P: Protocol, Q: Protocol>(
         minimality: file.minimality,
         run: file.run,
         steps,
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<P: Protocol> Counterexample<P> {
+    pub fn story(&self, scenario: &Scenario<P>) -> RenderedTrace {
+        self.render(scenario)
     }
 }

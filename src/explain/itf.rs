@@ -5,15 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
-use crate::explain::lost_run::Unrecovered;
-use crate::explain::telling::in_words;
+use crate::explain::liveness::Unrecovered;
+use crate::explain::renderer::describe_step;
 use crate::protocol::NodeId;
-use crate::protocol::mail::Links;
+use crate::protocol::mailbox::Links;
 use crate::protocol::shared::Shared;
-use crate::shape::{Shape, clear, unquoted};
-use crate::system::replay::{follow, unwatched};
-use crate::system::situation::Situation;
-use crate::system::starts::{Start, starts_in};
+use crate::shape::{Shape, simplified_debug, unquoted};
+use crate::system::replay::{try_step, without_monitors};
+use crate::system::search_state::SearchState;
+use crate::system::starts::{Start, initial_step_count};
 use crate::system::untyped::{AnyNode, AnyScenario, AnyStep, Value};
 
 /// The states of a trace. They share most nodes and messages, so each of those is converted once.
@@ -42,38 +42,41 @@ pub(super) fn itf(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) 
 #[inline]
 pub(crate) fn unrecovered_to_itf(scenario: &AnyScenario, run: &Unrecovered) -> String {
     // State `n` is the result of step `n`, counted from 1.
-    let again = run.again.map(|again| again - starts_in(&run.steps[..run.calm]) + 1);
+    let loop_start = run
+        .loop_start
+        .map(|loop_start| loop_start - initial_step_count(&run.steps[..run.trace_len]) + 1);
     let mut trace = states(scenario, &[], &run.steps);
     // A loop needs a state, so stuttering repeats the last one.
-    if let Some(last) = trace.states.last().filter(|_| run.again == Some(run.steps.len())).cloned()
+    if let Some(last) =
+        trace.states.last().filter(|_| run.loop_start == Some(run.steps.len())).cloned()
     {
         trace.states.push(ItfState { step: "stutter".to_string(), ..last });
     }
-    document(scenario, &trace, again.filter(|index| *index < trace.states.len()))
+    document(scenario, &trace, loop_start.filter(|index| *index < trace.states.len()))
 }
 
 #[inline]
 fn states(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> ItfTrace {
-    let scenario = &unwatched(scenario);
-    let (mut here, told) = match before {
-        [] => (Start::of_trace(scenario, last).here, starts_in(last)),
-        _ => (Situation::behind(scenario, before).0, 0),
+    let scenario = &without_monitors(scenario);
+    let (mut current, starts) = match before {
+        [] => (Start::of_trace(scenario, last).state, initial_step_count(last)),
+        _ => (SearchState::after_trace(scenario, before).0, 0),
     };
     let mut out = scenario.outbox();
     let mut states: Vec<ItfState> = Vec::new();
     let mut nodes: Vec<Shared<AnyNode>> = Vec::new();
     let mut messages: Vec<(NodeId, NodeId, Value)> = Vec::new();
     let mut indices = BTreeMap::new();
-    let mut add = |here: &Situation, step: String| {
+    let mut add = |current: &SearchState, step: String| {
         let mut state = ItfState { step, nodes: Vec::new(), messages: Vec::new() };
-        for (me, node) in here.world.nodes.iter().enumerate() {
+        for (me, node) in current.world.nodes.iter().enumerate() {
             let same = states.last().map(|last| last.nodes[me]).filter(|at| nodes[*at] == *node);
             state.nodes.push(same.unwrap_or(nodes.len()));
             nodes.extend(same.is_none().then(|| node.clone()));
         }
-        for (to, mail) in scenario.node_ids().zip(&here.world.mail) {
-            for letter in mail.letters() {
-                let index = indices.entry((letter.from, to, letter.message.clone()));
+        for (to, mailbox) in scenario.node_ids().zip(&current.world.mail) {
+            for envelope in mailbox.envelopes() {
+                let index = indices.entry((envelope.from, to, envelope.message.clone()));
                 state.messages.push(*index.or_insert_with_key(|message| {
                     messages.push(message.clone());
                     messages.len() - 1
@@ -82,20 +85,20 @@ fn states(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> ItfTr
         }
         states.push(state);
     };
-    add(&here, "start".to_string());
-    for step in &last[told..] {
-        if follow(scenario, &mut here, step, &mut out).is_err() {
+    add(&current, "start".to_string());
+    for step in &last[starts..] {
+        if try_step(scenario, &mut current, step, &mut out).is_err() {
             break;
         }
-        add(&here, in_words(scenario, step, false));
+        add(&current, describe_step(scenario, step, false));
     }
     let message = |at: usize| {
         let (from, to, message) = &messages[at];
-        json!({ "from": from.to_string(), "to": to.to_string(), "message": read(message) })
+        json!({ "from": from.to_string(), "to": to.to_string(), "message": to_json(message) })
     };
     ItfTrace {
         states,
-        nodes: texts(nodes.len(), &|at| of(scenario, &nodes[at])),
+        nodes: texts(nodes.len(), &|at| node_to_json(scenario, &nodes[at])),
         messages: texts(messages.len(), &message),
     }
 }
@@ -107,11 +110,11 @@ fn document(scenario: &AnyScenario, trace: &ItfTrace, loop_start: Option<usize>)
         let nodes = scenario.node_ids().zip(&state.nodes);
         let nodes = nodes.map(|(name, at)| format!("[\"{name}\",{}]", trace.nodes[*at]));
         let nodes = nodes.collect::<Vec<_>>().join(",");
-        let mail = state.messages.iter().map(|at| trace.messages[*at].as_str());
-        let mail = mail.collect::<Vec<_>>().join(",");
+        let messages = state.messages.iter().map(|at| trace.messages[*at].as_str());
+        let messages = messages.collect::<Vec<_>>().join(",");
         let (open, close) =
             if scenario.links == Links::Set { ("{\"#set\":", "}") } else { ("", "") };
-        format!("\"messages\":{open}[{mail}]{close},\"nodes\":{{\"#map\":[{nodes}]}}")
+        format!("\"messages\":{open}[{messages}]{close},\"nodes\":{{\"#map\":[{nodes}]}}")
     };
     let names = scenario.node_ids().map(|node| format!("{node}: {}", scenario.node_name(node)));
     // The crate `itf` accepts only strings here.
@@ -197,19 +200,20 @@ fn visit(value: &mut Json, path: &str, visitor: &mut dyn FnMut(&str, &mut Json))
 }
 
 #[inline]
-fn of(scenario: &AnyScenario, node: &AnyNode) -> Json {
+fn node_to_json(scenario: &AnyScenario, node: &AnyNode) -> Json {
     let name = |timer: String| unquoted(&timer).unwrap_or(timer);
-    let timers: Vec<String> = scenario.own_timers(node).map(|timer| name(clear(timer))).collect();
-    let mut told = json!({ "up": node.up, "timers": { "#set": timers } });
-    told["state"] = read(&node.state);
+    let timers: Vec<String> =
+        scenario.own_timers(node).map(|timer| name(simplified_debug(timer))).collect();
+    let mut value = json!({ "up": node.up, "timers": { "#set": timers } });
+    value["state"] = to_json(&node.state);
     if let Some(clock) = node.clock {
-        told["clock"] = number(&clock.to_string());
+        value["clock"] = number(&clock.to_string());
     }
-    told
+    value
 }
 
-fn read(value: &impl std::fmt::Debug) -> Json {
-    expression(&Shape::clear(&format!("{value:?}")))
+fn to_json(value: &impl std::fmt::Debug) -> Json {
+    expression(&Shape::parse_simplified(&format!("{value:?}")))
 }
 
 /// Converts a value to an ITF expression. Enum variants and named structs become ITF variants.
@@ -256,13 +260,13 @@ fn atom(text: &str) -> Json {
     if !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return number(text);
     }
-    if let Ok(truth) = text.parse::<bool>() {
-        return json!(truth);
+    if let Ok(boolean) = text.parse::<bool>() {
+        return json!(boolean);
     }
     if let Some(text) = unquoted(text) {
         return json!(text);
     }
-    let is_name = text.chars().all(|letter| letter.is_alphanumeric() || letter == '_');
+    let is_name = text.chars().all(|ch| ch.is_alphanumeric() || ch == '_');
     if is_name && text.starts_with(char::is_uppercase) {
         return json!({ "tag": text, "value": { "#tup": [] } });
     }
@@ -299,7 +303,7 @@ mod tests {
             ("{n1: [], n2: []}", json!({ "#map": [["n1", []], ["n2", []]] })),
             ("Vote { for: n1 }", json!({ "tag": "Vote", "value": { "for": "n1" } })),
         ] {
-            assert_eq!(expression(&Shape::clear(printed)), expected, "{printed}");
+            assert_eq!(expression(&Shape::parse_simplified(printed)), expected, "{printed}");
         }
     }
 
@@ -307,7 +311,7 @@ mod tests {
     fn an_empty_map_has_the_type_that_its_field_has_elsewhere() {
         let printed =
             ["(A({}), B({}), {})", "(A({a: {}}), B({a}), {})", "(A({a: {b: c}}), A({}), {a})"];
-        let texts = texts(printed.len(), &|at| expression(&Shape::clear(printed[at])));
+        let texts = texts(printed.len(), &|at| expression(&Shape::parse_simplified(printed[at])));
         let states: Vec<Json> = texts.iter().map(|it| it.parse().expect("JSON")).collect();
         let (map, set) = (json!({ "#map": [] }), json!({ "#set": [] }));
         let first = &states[0]["#tup"];
@@ -316,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_a_state_before_each_step_and_one_behind_the_last() {
+    fn there_is_a_state_before_each_step_and_after_the_last() {
         let trace: Json =
             serde_json::from_str(&to_itf(&scenario(3), &two_leaders())).expect("JSON");
         let states = trace["states"].as_array().expect("states");

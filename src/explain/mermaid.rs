@@ -2,53 +2,54 @@
 
 use std::fmt::Write;
 
-use crate::explain::story::{Ending, Moment, StepKind, Story};
+use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::wrap;
 use crate::shape::{folded, shortened};
 
 /// The widths at which a note and a message wrap.
-const COLUMNS: usize = 44;
-const MESSAGE: usize = 60;
+const NOTE_WIDTH: usize = 44;
+const MESSAGE_WIDTH: usize = 60;
 /// The most events and changes in a note.
-const EFFECTS: usize = 5;
+const MAX_EFFECTS: usize = 5;
 /// The most characters of one message, event or change.
-const LETTERS: usize = 400;
+const MAX_CHARS: usize = 400;
 
-impl Story {
+impl RenderedTrace {
     /// Returns the steps as a [Mermaid](https://mermaid.js.org/syntax/sequenceDiagram.html)
     /// sequence diagram.
     ///
     /// Arrows are horizontal: each is placed where its message arrives, not where it was sent.
     #[inline]
     pub fn to_mermaid(&self) -> String {
-        let cast = self.cast();
-        let mut page = format!("sequenceDiagram\n    title {}\n", plain(&self.title()));
+        let visible = self.visible_nodes();
+        let mut page = format!("sequenceDiagram\n    title {}\n", escape(&self.title()));
         let mut line = |text: String| writeln!(page, "    {text}").expect("a string takes all");
-        for &node in &cast {
+        for &node in &visible {
             let name = if self.has_nodes() { &self.nodes[node] } else { &self.model };
-            line(format!("participant n{node} as {}", plain(name)));
+            line(format!("participant n{node} as {}", escape(name)));
         }
-        let over = cast.first().zip(cast.last()).map(|(first, last)| format!("n{first},n{last}"));
+        let over =
+            visible.first().zip(visible.last()).map(|(first, last)| format!("n{first},n{last}"));
         let over = over.unwrap_or_default();
-        let between = |step: usize| {
-            self.remarks_after(step).map(|remark| format!("Note over {over}: {}", plain(remark)))
+        let remarks = |step: usize| {
+            self.remarks_after(step).map(|remark| format!("Note over {over}: {}", escape(remark)))
         };
-        between(0).for_each(&mut line);
-        for moment in &self.steps {
-            let breaks =
-                matches!(self.ending, Ending::Breaks { step, .. } if step == moment.number);
-            if breaks {
+        remarks(0).for_each(&mut line);
+        for rendered in &self.steps {
+            let violates =
+                matches!(self.ending, Ending::Breaks { step, .. } if step == rendered.number);
+            if violates {
                 line("rect rgba(217, 45, 32, 0.2)".to_string());
             }
-            self.signals(moment).into_iter().for_each(&mut line);
-            if breaks {
+            self.signals(rendered).into_iter().for_each(&mut line);
+            if violates {
                 line("end".to_string());
             }
-            between(moment.number).for_each(&mut line);
+            remarks(rendered.number).for_each(&mut line);
         }
-        if let Some((heading, lines)) = self.closing() {
-            let lines = lines.iter().flat_map(|line| wrap(line, 2 * COLUMNS));
-            let note = in_lines(std::iter::once(heading).chain(lines));
+        if let Some((heading, lines)) = self.footer() {
+            let lines = lines.iter().flat_map(|line| wrap(line, 2 * NOTE_WIDTH));
+            let note = join_lines(std::iter::once(heading).chain(lines));
             line(format!("Note over {over}: {note}"));
         }
         page
@@ -56,43 +57,43 @@ impl Story {
 
     /// Returns the lines for one step: its message arrow, if any, and a note with its effects.
     #[inline]
-    fn signals(&self, moment: &Moment) -> Vec<String> {
-        let (node, number) = (moment.node, self.number_of(moment.number));
-        let (subject, _) = shortened(&self.named(&moment.subject), LETTERS);
-        let effects = self.events_of(moment).into_iter().chain(self.changes_of(moment));
-        let mut came: Vec<String> = effects.map(|line| folded(&line, LETTERS)).collect();
-        if came.len() > EFFECTS {
-            came.truncate(EFFECTS - 1);
-            came.push("…".to_string());
+    fn signals(&self, step: &RenderedStep) -> Vec<String> {
+        let (node, number) = (step.node, self.number_of(step.number));
+        let (subject, _) = shortened(&self.with_names(&step.subject), MAX_CHARS);
+        let effects = self.events_of(step).into_iter().chain(self.changes_of(step));
+        let mut notes: Vec<String> = effects.map(|line| folded(&line, MAX_CHARS)).collect();
+        if notes.len() > MAX_EFFECTS {
+            notes.truncate(MAX_EFFECTS - 1);
+            notes.push("…".to_string());
         }
-        let arrow = match moment.kind {
+        let arrow = match step.kind {
             StepKind::Deliver => Some("->>"),
             StepKind::Drop => Some("-x"),
             _ => None,
         };
         let mut signals = Vec::new();
-        match (arrow, moment.from) {
+        match (arrow, step.from) {
             (Some(arrow), Some(from)) => {
-                let said = in_lines(wrap(&format!("{number}. {subject}"), MESSAGE));
-                signals.push(format!("n{from}{arrow}n{node}: {said}"));
+                let label = join_lines(wrap(&format!("{number}. {subject}"), MESSAGE_WIDTH));
+                signals.push(format!("n{from}{arrow}n{node}: {label}"));
             }
-            _ => came.insert(0, format!("{number}. {}", folded(&self.label_of(moment), LETTERS))),
+            _ => notes.insert(0, format!("{number}. {}", folded(&self.label_of(step), MAX_CHARS))),
         }
-        if !came.is_empty() {
-            let lines = came.iter().flat_map(|line| wrap(line, COLUMNS));
-            signals.push(format!("Note over n{node}: {}", in_lines(lines)));
+        if !notes.is_empty() {
+            let lines = notes.iter().flat_map(|line| wrap(line, NOTE_WIDTH));
+            signals.push(format!("Note over n{node}: {}", join_lines(lines)));
         }
         signals
     }
 }
 
-fn in_lines(lines: impl IntoIterator<Item = String>) -> String {
-    let lines: Vec<String> = lines.into_iter().map(|line| plain(line.trim())).collect();
+fn join_lines(lines: impl IntoIterator<Item = String>) -> String {
+    let lines: Vec<String> = lines.into_iter().map(|line| escape(line.trim())).collect();
     lines.join("<br/>")
 }
 
 /// Escapes the characters that are special in Mermaid or HTML.
-fn plain(text: &str) -> String {
+fn escape(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for character in text.chars() {
         match character {
@@ -109,29 +110,29 @@ fn plain(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::explain::tell;
+    use crate::explain::render;
     use crate::explain::toy::{golden, scenario, two_leaders};
 
     #[test]
-    fn a_sequence_diagram_is_written_as_it_was() {
-        golden("two-leaders.mmd", &tell(&scenario(3), &two_leaders(), None).to_mermaid());
+    fn sequence_diagram_matches_golden_file() {
+        golden("two-leaders.mmd", &render(&scenario(3), &two_leaders(), None).to_mermaid());
     }
 
     #[test]
     fn long_values_wrap_instead_of_being_cut_off() {
-        let mut story = tell(&scenario(3), &two_leaders(), None);
-        story.steps[0].changes = vec![format!("log: [] → [{}last]", "entry, ".repeat(12))];
-        assert!(story.to_mermaid().contains("last]"));
+        let mut trace = render(&scenario(3), &two_leaders(), None);
+        trace.steps[0].changes = vec![format!("log: [] → [{}last]", "entry, ".repeat(12))];
+        assert!(trace.to_mermaid().contains("last]"));
     }
 
     #[test]
-    fn no_text_ends_its_line_or_begins_a_tag() {
+    fn special_characters_are_escaped() {
         for (text, expected) in [
             ("a; b # c", "a#59; b #35; c"),
             ("<script>%%{x}", "#60;script#62;#37;#37;{x}"),
             ("two\nlines", "two lines"),
         ] {
-            assert_eq!(plain(text), expected);
+            assert_eq!(escape(text), expected);
         }
     }
 }

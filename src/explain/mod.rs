@@ -1,26 +1,26 @@
 //! Renders a trace as a list of steps and as a space-time diagram.
 //!
-//! [`tell`] replays a trace and returns a [`Story`]: the rendered trace, as plain data without the
-//! protocol's types. [`tell_run`] does the same for a stalled simulation run, which it repeats.
-//! Every format is derived from a `Story`: [`Story::steps_in_words`], [`Story::to_text`] for a
-//! terminal, [`Story::to_svg`] for a page or a slide, [`Story::to_mermaid`] for a README and
-//! [`Story::to_shiviz`] for ShiViz. [`to_itf`] exports the states instead.
+//! [`tell`] replays a trace and returns a [`RenderedTrace`]: the rendered trace, as plain data without the
+//! protocol's types. [`render_run`] does the same for a stalled simulation run, which it repeats.
+//! Every format is derived from a `RenderedTrace`: [`RenderedTrace::steps_in_words`], [`RenderedTrace::to_text`] for a
+//! terminal, [`RenderedTrace::to_svg`] for a page or a slide, [`RenderedTrace::to_mermaid`] for a README and
+//! [`RenderedTrace::to_shiviz`] for ShiViz. [`to_itf`] exports the states instead.
 //!
 //! Diagrams follow Lamport ("Time, Clocks, and the Ordering of Events in a Distributed System",
 //! 1978): one line per node and one arrow per message, with time running downward.
 
-mod brief;
+mod canvas;
+mod captions;
 pub(crate) mod causes;
 mod highlights;
 mod itf;
-pub(crate) mod lost_run;
+pub(crate) mod liveness;
 mod mermaid;
-mod sheet;
+mod rendered;
+pub(crate) mod renderer;
 mod shiviz;
-mod stalling;
-mod story;
+mod stall;
 mod svg;
-pub(crate) mod telling;
 mod text;
 #[cfg(test)]
 pub(crate) mod toy;
@@ -33,30 +33,30 @@ use crate::system::untyped::untyped_steps;
 
 pub use highlights::Highlights;
 pub(crate) use itf::unrecovered_to_itf;
+pub use rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind};
 pub use shiviz::SHIVIZ;
-pub use story::{Ending, Moment, Sent, StepKind, Story};
 
 // The former name.
 #[doc(hidden)]
-pub use story::StepKind as Kind;
+pub use rendered::StepKind as Kind;
 
 /// Replays `trace` until it violates `invariant` (any invariant, if `None`), and records what each
 /// step did: how its node changed, what it sent and emitted, and which earlier step sent the
 /// message that it delivers.
 ///
 /// Equal messages on one link are assumed to arrive in the order in which they were sent.
-pub fn tell<P: Protocol>(
+pub fn render<P: Protocol>(
     scenario: &Scenario<P>,
     trace: &[Step<P>],
     invariant: Option<&str>,
-) -> Story {
-    telling::tell(&scenario.system(), &untyped_steps(trace), invariant)
+) -> RenderedTrace {
+    renderer::tell(&scenario.erased(), &untyped_steps(trace), invariant)
 }
 
 /// Repeats a simulation run and renders its end: the point at which the progress goal `goal` timed
 /// out or was met. The result has the last steps and the final state of each node.
-pub fn tell_run<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) -> Story {
-    stalling::tell_run(&scenario.system(), run, goal)
+pub fn render_run<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) -> RenderedTrace {
+    stall::tell_run(&scenario.erased(), run, goal)
 }
 
 /// Exports the states of a trace in the [Informal Trace
@@ -67,10 +67,16 @@ pub fn tell_run<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) ->
 /// in flight. Values are parsed from their `Debug` output, in which an empty map looks like an
 /// empty set: `{}` is written as a map if the same field holds a map anywhere in the trace.
 pub fn to_itf<P: Protocol>(scenario: &Scenario<P>, trace: &[Step<P>]) -> String {
-    itf::itf(&scenario.system(), &[], &untyped_steps(trace))
+    itf::itf(&scenario.erased(), &[], &untyped_steps(trace))
 }
 
 /// Like [`to_itf`], but for the last steps of a stalled simulation run.
 pub fn run_to_itf<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) -> String {
-    stalling::to_itf(&scenario.system(), run, goal)
+    stall::to_itf(&scenario.erased(), run, goal)
 }
+
+// Former names.
+#[doc(hidden)]
+pub use self::{
+    RenderedStep as Moment, RenderedTrace as Story, render as tell, render_run as tell_run,
+};

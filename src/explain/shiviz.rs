@@ -2,7 +2,7 @@
 
 use serde_json::{Map, json};
 
-use crate::explain::story::{Ending, Moment, StepKind, Story};
+use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 
 /// The regular expression with which ShiViz parses a log: one line for the event, and one for its
 /// host and vector clock. It is the first line of every exported log.
@@ -14,7 +14,7 @@ const NETWORK: &str = "(network)";
 /// One event count per node, followed by that of the network.
 type VectorClock = Vec<usize>;
 
-impl Story {
+impl RenderedTrace {
     /// Returns the steps as a log with vector clocks, from which
     /// [ShiViz](https://bestchai.bitbucket.io/shiviz/) draws the happens-before relation.
     ///
@@ -31,39 +31,39 @@ impl Story {
                 known.map(|(name, count)| (name.clone(), json!(count))).collect();
             log.push_str(&format!("{}\n{} {}\n", one_line(event), hosts[host], json!(known)));
         };
-        let mut now = vec![vec![0; hosts.len()]; hosts.len()];
-        for (node, clock) in now.iter_mut().enumerate().take(self.nodes.len()) {
+        let mut clocks = vec![vec![0; hosts.len()]; hosts.len()];
+        for (node, clock) in clocks.iter_mut().enumerate().take(self.nodes.len()) {
             clock[node] = 1;
             write("start", node, clock);
         }
-        let begun = now.clone();
-        let mut behind: Vec<VectorClock> = Vec::with_capacity(self.steps.len());
-        for moment in &self.steps {
-            let is_lost = matches!(moment.kind, StepKind::Drop | StepKind::Duplicate);
-            let host = if is_lost { self.nodes.len() } else { moment.node };
-            now[host][host] += 1;
-            let sent = match (moment.sent_at, moment.from) {
-                (Some(0), Some(from)) => begun.get(from),
+        let initial = clocks.clone();
+        let mut history: Vec<VectorClock> = Vec::with_capacity(self.steps.len());
+        for rendered in &self.steps {
+            let is_fault = matches!(rendered.kind, StepKind::Drop | StepKind::Duplicate);
+            let host = if is_fault { self.nodes.len() } else { rendered.node };
+            clocks[host][host] += 1;
+            let sent = match (rendered.sent_at, rendered.from) {
+                (Some(0), Some(from)) => initial.get(from),
                 (Some(0) | None, _) => None,
-                (Some(step), _) => behind.get(step - 1),
+                (Some(step), _) => history.get(step - 1),
             };
-            for (count, known) in now[host].iter_mut().zip(sent.into_iter().flatten()) {
+            for (count, known) in clocks[host].iter_mut().zip(sent.into_iter().flatten()) {
                 *count = (*count).max(*known);
             }
-            write(&self.event(moment), host, &now[host]);
-            behind.push(now[host].clone());
+            write(&self.event(rendered), host, &clocks[host]);
+            history.push(clocks[host].clone());
         }
         log
     }
 
     /// Describes a step, its effects, and the violation that it causes, if any.
-    fn event(&self, moment: &Moment) -> String {
-        let told = self.step_in_words(moment);
+    fn event(&self, rendered: &RenderedStep) -> String {
+        let text = self.describe_step(rendered);
         match &self.ending {
-            Ending::Breaks { step, invariant, reason, .. } if *step == moment.number => {
-                format!("{told} ✗ {invariant}: {reason}")
+            Ending::Breaks { step, invariant, reason, .. } if *step == rendered.number => {
+                format!("{text} ✗ {invariant}: {reason}")
             }
-            _ => told,
+            _ => text,
         }
     }
 }
@@ -94,13 +94,13 @@ fn one_line(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::explain::tell;
+    use crate::explain::render;
     use crate::explain::toy::{scenario, two_leaders};
 
     #[test]
-    fn clocks_say_who_could_know_of_what() {
+    fn vector_clocks_follow_happens_before() {
         let named = scenario(3).names(&["ann", "bob b", "cid"]);
-        let log = tell(&named, &two_leaders(), None).to_shiviz();
+        let log = render(&named, &two_leaders(), None).to_shiviz();
         let lines: Vec<&str> = log.lines().collect();
         assert_eq!(lines[..2], [SHIVIZ, ""]);
         for (at, expected) in [
@@ -116,14 +116,14 @@ mod tests {
             ),
             (6, ["deliver RequestVote { term: 1 } from ann", r#"bob_b {"ann":2,"bob_b":2}"#]),
         ] {
-            let told = &lines[2 + 2 * at..4 + 2 * at];
-            assert!(told[0].starts_with(expected[0]) && told[1] == expected[1], "{at}: {told:?}");
+            let text = &lines[2 + 2 * at..4 + 2 * at];
+            assert!(text[0].starts_with(expected[0]) && text[1] == expected[1], "{at}: {text:?}");
         }
         assert_eq!(lines.len(), 2 + 2 * (3 + two_leaders().len()));
     }
 
     #[test]
-    fn each_node_is_a_host_of_its_own() {
+    fn host_names_are_unique() {
         for (names, expected) in [
             (["ann", "bob", "cid"], ["ann", "bob", "cid"]),
             (["node a", "node_a", "Node\ta"], ["node_a", "node_a_n1", "Node_a_n2"]),

@@ -3,10 +3,10 @@
 //! A node whose timer fires requests votes, and becomes leader with a majority. Votes are kept only
 //! in memory, so a restarted node can vote twice in one term.
 
-use crate::invariants::{Agreement, Held};
+use crate::invariants::{Agreement, InvariantResult};
 use crate::protocol::time::Units;
 use crate::protocol::{NodeId, Protocol};
-use crate::scenario::budget::{Faults, Firing};
+use crate::scenario::budget::{Faults, TimerBound};
 use crate::scenario::invariant::Observed;
 use crate::scenario::{Clocks, To};
 use crate::{Act, Invariant, Outbox, Scenario, Step};
@@ -130,7 +130,10 @@ impl Protocol for Naive {
     }
 }
 
-fn one_leader(leaders: &mut Agreement<u64, NodeId>, observed: &Observed<'_, Naive>) -> Held {
+fn one_leader(
+    leaders: &mut Agreement<u64, NodeId>,
+    observed: &Observed<'_, Naive>,
+) -> InvariantResult {
     match observed {
         Observed::Event { node, event: Event::Elected { term }, .. } => {
             leaders.agree_named("term", "leader", *term, *node)
@@ -142,7 +145,7 @@ fn one_leader(leaders: &mut Agreement<u64, NodeId>, observed: &Observed<'_, Naiv
 /// Returns a cluster in which one node may crash and restart.
 pub(crate) fn scenario(nodes: usize) -> Scenario<Naive> {
     Scenario::new("naive-election", Naive, nodes)
-        .timer("elections", |_| true, Firing::Times(2))
+        .timer("elections", |_| true, TimerBound::Times(2))
         .faults(Faults { crashes: 1, restarts: 1, drops: 1, duplicates: 1, ..Faults::NONE })
         .clocks(Clocks { of: vec![NodeId(0)], until: 3, apart: 5, tick: 1.s() })
         .client([(To::Any, Input::Put(Command("x".to_string())))])
@@ -164,17 +167,17 @@ pub(crate) fn step(node: u8, act: Act<Naive>) -> Step<Naive> {
 
 /// Returns a trace that elects two leaders in term 1 and has a step of every kind.
 pub(crate) fn two_leaders() -> Vec<Step<Naive>> {
-    let ask = || Message::RequestVote { term: 1 };
+    let request = || Message::RequestVote { term: 1 };
     let vote = || Message::Vote { term: 1 };
     let put = Input::Put(Command("a somewhat longer command".to_string()));
     let client = crate::ClientId(0);
     vec![
         step(0, Act::Timeout(Timer::Election)),
         deliver(0, 2, Message::Ping),
-        step(1, Act::Duplicate { from: NodeId(0), message: ask() }),
-        deliver(1, 0, ask()),
+        step(1, Act::Duplicate { from: NodeId(0), message: request() }),
+        deliver(1, 0, request()),
         step(0, Act::Tick),
-        step(2, Act::Drop { from: NodeId(0), message: ask() }),
+        step(2, Act::Drop { from: NodeId(0), message: request() }),
         deliver(0, 1, vote()),
         step(0, Act::Input { client, input: put.clone() }),
         deliver(
@@ -189,13 +192,13 @@ pub(crate) fn two_leaders() -> Vec<Step<Naive>> {
         step(1, Act::Crash),
         step(2, Act::Timeout(Timer::Election)),
         step(1, Act::Restart),
-        deliver(1, 2, ask()),
+        deliver(1, 2, request()),
         deliver(2, 1, vote()),
     ]
 }
 
-/// Compares `found` with a file under `goldens/`.
+/// Compares `actual` with a file under `goldens/`.
 #[track_caller]
-pub(crate) fn golden(name: &str, found: &str) {
-    crate::golden::golden(&format!("src/explain/goldens/{name}"), found);
+pub(crate) fn golden(name: &str, actual: &str) {
+    crate::golden::golden(&format!("src/explain/goldens/{name}"), actual);
 }

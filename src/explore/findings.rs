@@ -8,22 +8,22 @@ use crate::explore::liveness::LivenessFindings;
 use crate::explore::order::steadiest;
 use crate::explore::recovery::{Recovered, recovered};
 use crate::explore::transition_search::why_not_used;
-use crate::explore::{Exploration, Found, Limits, Searched};
+use crate::explore::{Exploration, Found, Limits, SearchStats};
 use crate::observer::{Observer, Progress};
+use crate::recovery::interned::InternedParts;
+use crate::recovery::{OriginVisitor, Recovery};
 use crate::scenario::budget::Bound;
 use crate::scenario::invariant::{Scope, Violation};
-use crate::system::calm::numbered::NumberedParts;
-use crate::system::calm::{Recovery, Show};
-use crate::system::monitors::Shown;
+use crate::system::convergence::convergence_marks;
+use crate::system::monitors::Observations;
 use crate::system::refinement::{CheckedBy, qualify_refinements};
 use crate::system::replay;
-use crate::system::settle::lines_while_settling;
-use crate::system::situation::Situation;
-use crate::system::starts::{can_try_all, starts_in};
+use crate::system::search_state::SearchState;
+use crate::system::starts::{check_start_count, initial_step_count};
 use crate::system::untested::untested;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::verdict::{Evidence, Omission};
-use crate::words::many;
+use crate::words::pluralize;
 
 /// A breadth-first search of one scenario.
 pub(super) trait Search<'a>: Sized {
@@ -52,7 +52,7 @@ pub(super) trait Search<'a>: Sized {
     ///
     /// # Errors
     /// Fails if the states are no longer available, or if `show` fails.
-    fn worlds(&self, with_messages: bool, show: &mut Show<'_>) -> Result<(), String>;
+    fn worlds(&self, with_messages: bool, show: &mut OriginVisitor<'_>) -> Result<(), String>;
     /// Proves that the result of a recovery search also holds for the states that symmetry
     /// reduction left out.
     ///
@@ -62,12 +62,12 @@ pub(super) trait Search<'a>: Sized {
         Ok(())
     }
     /// Returns the messages that it discarded as obsolete, by their numbers in a recovery search.
-    fn discarded(&self, _: &mut NumberedParts<'_>) -> Vec<u32> {
+    fn discarded(&self, _: &mut InternedParts<'_>) -> Vec<u32> {
         Vec::new()
     }
     /// Ends the search, and returns its findings and statistics. The findings include coverage if
     /// it is wanted and available.
-    fn closed(self, wants_coverage: bool) -> (Findings<AnyStep>, Searched);
+    fn closed(self, wants_coverage: bool) -> (Findings<AnyStep>, SearchStats);
 }
 
 /// The predecessor of a state, in a search that stores states by value.
@@ -189,7 +189,7 @@ impl<S> Findings<S> {
     }
 
     /// Records the goals that an observation reached, and the marks that were hit.
-    pub(super) fn note(&mut self, depth: u32, shown: &Shown) {
+    pub(super) fn note(&mut self, depth: u32, shown: &Observations) {
         for &goal in &shown.goals {
             self.goals[goal].1.get_or_insert(depth);
         }
@@ -202,7 +202,7 @@ impl<S> Findings<S> {
     pub(super) fn look_for_goals(
         &mut self,
         scenario: &AnyScenario,
-        state: &Situation,
+        state: &SearchState,
         depth: u32,
     ) -> Vec<Violation> {
         let mut panics = Vec::new();
@@ -221,7 +221,7 @@ impl<S> Findings<S> {
     }
 
     /// Returns whether [`look_for_goals`](Self::look_for_goals) would record or return anything.
-    pub(super) fn has_new_goal(&self, scenario: &AnyScenario, state: &Situation) -> bool {
+    pub(super) fn has_new_goal(&self, scenario: &AnyScenario, state: &SearchState) -> bool {
         let mut open = scenario.goals.iter().zip(&self.goals).filter(|(_, goal)| goal.1.is_none());
         open.any(|(goal, _)| state.reaches(scenario, goal).unwrap_or_else(|it| self.is_new(&it)))
     }
@@ -238,7 +238,7 @@ impl<S> Findings<S> {
         if let Some(most) = limits.states
             && states >= most
         {
-            return Some(format!("state limit reached: {} allowed", many(most, "state")));
+            return Some(format!("state limit reached: {} allowed", pluralize(most, "state")));
         }
         if states >= u32::MAX as usize {
             return Some("too many states for 32-bit state numbers".to_string());
@@ -290,7 +290,7 @@ impl Findings<AnyStep> {
     fn put_in_order(&mut self, scenario: &AnyScenario, way: &[AnyStep]) {
         for (violation, trace) in &mut self.found {
             let whole = [way, trace].concat();
-            let fixed = way.len().max(starts_in(&whole));
+            let fixed = way.len().max(initial_step_count(&whole));
             if let Some((order, reason)) = steadiest(scenario, &whole, fixed, violation) {
                 (*violation, *trace) = (reason, order[way.len()..].to_vec());
             }
@@ -356,7 +356,7 @@ fn legs<'a, S: Search<'a>>(
     limits: &'a Limits,
     observer: &mut dyn Observer,
 ) -> Result<Legs<S>, String> {
-    can_try_all(scenario)?;
+    check_start_count(scenario)?;
     scenario.validate()?;
     let mut way = replay::prefix(scenario)?;
     let mut waypoints = Vec::new();
@@ -398,7 +398,7 @@ fn report<'a, S: Search<'a>>(
     };
     findings.put_in_order(scenario, &way);
     let odds = searched.fingerprint.map(|bits| odds(states, bits));
-    let states_in_words = format!("{}{}", many(states, "state"), searched.symmetry.in_words());
+    let states_in_words = format!("{}{}", pluralize(states, "state"), searched.symmetry.in_words());
     let size = (states_in_words.as_str(), odds.as_deref().unwrap_or_default());
     let mut evidence = evidence(scenario, limits, &findings, ended, size);
     if let (Some(Omission::Stopped(why)), Some(grows)) = (evidence.omitted.first_mut(), grows) {
@@ -467,13 +467,13 @@ fn report<'a, S: Search<'a>>(
 fn continuation_marks(scenario: &AnyScenario, found: &Found) -> Vec<&'static str> {
     let named = |invariant: &&AnyInvariant| invariant.name == found.invariant;
     match scenario.invariants.iter().find(named).map(|invariant| &invariant.scope) {
-        Some(Scope::Settles(within, well)) => {
-            let (there, _) = Situation::behind(scenario, &found.trace);
-            lines_while_settling(scenario, &there.world.nodes, *within, &**well)
+        Some(Scope::Converges(within, well)) => {
+            let (there, _) = SearchState::after_trace(scenario, &found.trace);
+            convergence_marks(scenario, &there.world.nodes, *within, &**well)
         }
         Some(Scope::Recovers(..)) => {
-            let (mut there, _) = Situation::behind(scenario, &found.trace);
-            let lost = there.lost(scenario, Some(&found.invariant));
+            let (mut there, _) = SearchState::after_trace(scenario, &found.trace);
+            let lost = there.recovery_violation(scenario, Some(&found.invariant));
             let steps = lost.into_iter().flat_map(|(_, lost)| lost.steps);
             let mut out = scenario.outbox();
             steps.flat_map(|step| there.take(scenario, &step, &mut out).marks).collect()
@@ -494,13 +494,13 @@ fn evidence(
     });
     let violation = sought.or(findings.found.first()).map(|(violation, _)| violation.clone());
     let depth = findings.levels.len().saturating_sub(1);
-    let transitions = many(findings.transitions, "transition");
+    let transitions = pluralize(findings.transitions, "transition");
     let size = format!("{states}, {transitions}, depth {depth}");
     let mut evidence =
         Evidence { violation, covered: format!("{size}{odds}"), ..Evidence::default() };
     match ended {
         Ended::Stopped(why, at) => {
-            let depth = many(findings.depth_of(*at), "step");
+            let depth = pluralize(findings.depth_of(*at), "step");
             evidence.covered = format!("{size}: every schedule of up to {depth}{odds}");
             evidence.omitted.push(Omission::Stopped(why.clone()));
         }
@@ -573,7 +573,7 @@ fn odds(states: usize, bits: u32) -> String {
 fn missing(scenario: &AnyScenario, findings: &Findings<AnyStep>) -> Vec<String> {
     let goals = findings.goals.iter().filter(|(_, depth)| depth.is_none());
     let mut missing: Vec<String> = goals.map(|(name, _)| (*name).to_string()).collect();
-    if let (Some(name), 0) = (scenario.waits_for_quiet(), findings.quiet) {
+    if let (Some(name), 0) = (scenario.quiescent_invariant(), findings.quiet) {
         missing.push(format!("a quiescent state, where `{name}` is checked"));
     }
     missing

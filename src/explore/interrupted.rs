@@ -13,7 +13,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::explore::Exploration;
 use crate::observer::{DiskUse, GRACE, Observer, Progress};
 use crate::verdict::{Evidence, Omission};
-use crate::words::many;
+use crate::words::pluralize;
 
 /// Runs a search. If the observer's interrupt ends it, the result has the counts that it last
 /// reported.
@@ -30,7 +30,7 @@ pub(super) fn or_interrupted(
         Interrupt::when(move || (!stopping.load(Ordering::Relaxed)).then(|| overdue.reason())?);
     interrupt.run(|| search(&mut last)).unwrap_or_else(|why| {
         let LastProgress { states, transitions, .. } = last;
-        let covered = format!("at least {}", many(states, "state"));
+        let covered = format!("at least {}", pluralize(states, "state"));
         let omitted = vec![Omission::Stopped(why)];
         let evidence = Evidence { omitted, covered, ..Evidence::default() };
         Ok(Exploration { states, transitions, ..Exploration::of_evidence(evidence) })

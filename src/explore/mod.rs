@@ -2,7 +2,7 @@
 //!
 //! - [`explore`] checks a scenario with the fastest search that suits it, within [`Limits`].
 //! - [`reach`](fn@reach) finds a shortest run to a goal, and [`way`] one through waypoints.
-//! - [`ways`](fn@ways) finds distinct counterexamples to one invariant.
+//! - [`distinct`](fn@ways) finds distinct counterexamples to one invariant.
 //! - [`reference`](mod@reference) is the simple search over [`World`](crate::World), with which
 //!   tests compare the others.
 //! - [`coverage`] reports which messages, timers, inputs and faults occurred, and what makes the
@@ -10,6 +10,7 @@
 //! - `oracle` turns any scenario into a `stateright::Model` (feature `stateright`).
 
 pub mod coverage;
+mod distinct;
 mod estimate;
 mod findings;
 mod interrupted;
@@ -27,7 +28,6 @@ mod threads;
 mod transition_batch;
 mod transition_search;
 mod transition_worker;
-mod ways;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -47,7 +47,7 @@ use crate::scenario::budget::Bound;
 use crate::system::untyped::{AnyProtocol, AnyScenario, ConvertSteps, typed_steps};
 use crate::verdict::{Evidence, Omission, Verdict};
 
-pub(crate) use ways::add_ways;
+pub(crate) use distinct::add_ways;
 
 pub use estimate::estimate;
 pub use packed::large::identity::has_checkpoint;
@@ -74,9 +74,9 @@ pub fn explore<P: Protocol>(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration<P>, String> {
-    limits.only.as_deref().map_or(Ok(()), |only| scenario.promised(only))?;
-    scenario.nodes_called(&limits.alike)?;
-    let (system, limits) = (scenario.system(), &limits.for_protocol(&scenario.protocol));
+    limits.only.as_deref().map_or(Ok(()), |only| scenario.require_property(only))?;
+    scenario.nodes_named(&limits.alike)?;
+    let (system, limits) = (scenario.erased(), &limits.for_protocol(&scenario.protocol));
     let search = |observer: &mut dyn Observer| by_best_search(&system, limits, observer);
     // A checkpoint, or another worker, needs the search to end between two batches.
     let explored = match limits.needs_keys() {
@@ -127,20 +127,20 @@ fn packed_search(
 }
 
 /// Returns a run through a scenario's waypoints, including its prefix. Use it to construct an
-/// example for [`explain::tell`](crate::explain::tell) to render.
+/// example for [`explain::render`](crate::explain::render) to render.
 ///
 /// The path from each waypoint to the next is a shortest one, but the whole run need not be.
 ///
 /// # Errors
 /// Returns an error message if the scenario is invalid or a waypoint is not reached.
 #[doc(alias = "path")]
-pub fn way<P: Protocol>(
+pub fn path_to<P: Protocol>(
     scenario: &Scenario<P>,
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Vec<Step<P>>, String> {
     let limits = &limits.for_protocol(&scenario.protocol);
-    Ok(typed_steps(&packed::way(&scenario.system(), limits, observer)?))
+    Ok(typed_steps(&packed::way(&scenario.erased(), limits, observer)?))
 }
 
 /// Returns a shortest run that reaches the named goal, as `splitbrain reach` does.
@@ -158,7 +158,7 @@ pub fn reach<P: Protocol>(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Vec<Step<P>>, String> {
-    Ok(typed_steps(&reach::reach(&scenario.system(), goal, &limits.for_a_side_search(), observer)?))
+    Ok(typed_steps(&reach::reach(&scenario.erased(), goal, &limits.for_a_side_search(), observer)?))
 }
 
 /// Returns up to `most` distinct counterexamples to an invariant, each with a shortest trace.
@@ -172,14 +172,14 @@ pub fn reach<P: Protocol>(
 /// # Errors
 /// Returns an error message if the scenario is invalid or has no such invariant.
 #[doc(alias = "counterexamples")]
-pub fn ways<P: Protocol>(
+pub fn distinct_counterexamples<P: Protocol>(
     scenario: &Scenario<P>,
     invariant: &str,
     most: usize,
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Vec<Found<P>>, String> {
-    let (found, _) = ways::ways(&scenario.system(), (invariant, None), most, limits, observer)?;
+    let (found, _) = distinct::ways(&scenario.erased(), (invariant, None), most, limits, observer)?;
     Ok(found.into_iter().map(|found| found.map_steps(typed_steps)).collect())
 }
 
@@ -258,7 +258,7 @@ impl Limits {
     fn for_protocol(&self, protocol: &impl Protocol) -> Limits {
         let threads = match self.threads {
             _ if protocol.needs_one_thread() => 1,
-            many @ 3.. if !self.force_parallel => many.min(crate::parallel::most_threads()),
+            many @ 3.. if !self.force_parallel => many.min(crate::parallel::max_threads()),
             threads => threads,
         };
         Limits { threads, ..self.clone() }
@@ -375,7 +375,7 @@ pub struct Exploration<P: Protocol = AnyProtocol> {
     /// start of the search.
     pub begun_at: usize,
     /// Statistics about the search.
-    pub searched: Searched,
+    pub searched: SearchStats,
     /// The coverage report, if [`Limits::coverage`] is set. The reference search produces none.
     pub coverage: Option<Coverage>,
 }
@@ -383,7 +383,7 @@ pub struct Exploration<P: Protocol = AnyProtocol> {
 /// Statistics about an exploration: its engine, memory and reductions.
 #[doc(alias = "statistics")]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
-pub struct Searched {
+pub struct SearchStats {
     /// Whether the packed search was used, rather than the reference search or the search for
     /// transition systems.
     pub packed: bool,
@@ -401,7 +401,7 @@ pub struct Searched {
     /// The final size of the states, their index and the tables, in bytes.
     pub bytes: usize,
     /// How obsolete messages were handled.
-    pub dead_mail: DeadMail,
+    pub dead_mail: ObsoleteMessages,
     /// Whether symmetry reduction was applied.
     pub symmetry: Symmetry,
     /// Whether the states spilled to disk.
@@ -447,10 +447,10 @@ impl Symmetry {
 
 /// How a search handled obsolete messages: those that [`Protocol::ignores`] declares to have no
 /// further effect.
-#[doc(alias = "obsolete_messages", alias = "ObsoleteMessages")]
+#[doc(alias = "obsolete_messages", alias = "DeadMail")]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum DeadMail {
+pub enum ObsoleteMessages {
     /// There were none.
     #[default]
     None,
@@ -475,10 +475,10 @@ pub enum DeadMail {
     },
 }
 
-impl Searched {
+impl SearchStats {
     /// Returns the statistics of the reference search.
-    fn plainly() -> Searched {
-        Searched::default()
+    fn plainly() -> SearchStats {
+        SearchStats::default()
     }
 }
 
@@ -515,7 +515,7 @@ impl<P: Protocol> Exploration<P> {
             untested: Vec::new(),
             waypoints: Vec::new(),
             begun_at: 0,
-            searched: Searched::default(),
+            searched: SearchStats::default(),
             coverage: None,
         }
     }
@@ -555,3 +555,10 @@ impl<P: Protocol> Exploration<P> {
         }
     }
 }
+
+// Former names.
+#[doc(hidden)]
+pub use self::{
+    ObsoleteMessages as DeadMail, SearchStats as Searched, distinct_counterexamples as ways,
+    path_to as way,
+};

@@ -1,6 +1,6 @@
 //! Turns any scenario into a `stateright::Model`, for an independent search of the same semantics.
 //!
-//! The model's state is the [`Situation`] with its derived `Hash`. That encoding is injective,
+//! The model's state is the [`SearchState`] with its derived `Hash`. That encoding is injective,
 //! because every list and string is hashed with its length and every variant with its discriminant.
 //! (Stateright 0.31's `HashableHashSet` and `HashableHashMap` omit lengths, and lose states as a
 //! result.) For the type-erased models of a catalog, each value contributes only a 64-bit hash.
@@ -20,7 +20,7 @@ use crate::protocol::Protocol;
 use crate::protocol::step::Step;
 use crate::scenario::Scenario;
 use crate::system::replay;
-use crate::system::situation::Situation;
+use crate::system::search_state::SearchState;
 use crate::system::starts::Start;
 
 /// A scenario as a `stateright::Model`.
@@ -47,14 +47,14 @@ impl<P: Protocol> Oracle<P> {
                  fairness: remove the property from the scenario"
             ));
         }
-        replay::prefix(&scenario.system())?;
+        replay::prefix(&scenario.erased())?;
         let broken = scenario.depth.map(|_| Arc::default());
         Ok(Oracle { scenario, broken })
     }
 }
 
 impl<P: Protocol> Model for Oracle<P> {
-    type State = Situation<P>;
+    type State = SearchState<P>;
     type Action = Step<P>;
 
     /// Returns the initial states within the state constraint. Stateright filters out the others
@@ -62,7 +62,7 @@ impl<P: Protocol> Model for Oracle<P> {
     /// one.
     fn init_states(&self) -> Vec<Self::State> {
         let way = self.scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
-        let starts = Start::of_search(&self.scenario, way).into_iter().map(|start| start.here);
+        let starts = Start::of_search(&self.scenario, way).into_iter().map(|start| start.state);
         starts.filter(|here| self.within_boundary(here)).collect()
     }
 
@@ -81,7 +81,7 @@ impl<P: Protocol> Model for Oracle<P> {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always("every invariant holds", |model: &Self, state: &Situation<P>| {
+            Property::always("every invariant holds", |model: &Self, state: &SearchState<P>| {
                 state.violations(&model.scenario, None).is_empty()
             }),
             // Stateright stops once every property has a discovery. This one never has.
@@ -107,7 +107,7 @@ impl<P: Protocol> Model for Oracle<P> {
 
 /// The result of Stateright's search of a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Counted {
+pub struct OracleCounts {
     /// The number of distinct states.
     pub states: usize,
     /// The number of transitions, including those to known states.
@@ -120,7 +120,7 @@ pub struct Counted {
 ///
 /// # Errors
 /// Returns an error message if the scenario is invalid.
-pub fn count<P: Protocol>(scenario: Scenario<P>) -> Result<Counted, String> {
+pub fn count<P: Protocol>(scenario: Scenario<P>) -> Result<OracleCounts, String> {
     let depth = scenario.depth;
     let oracle = Oracle::new(scenario)?;
     let broken = oracle.broken.clone();
@@ -131,7 +131,7 @@ pub fn count<P: Protocol>(scenario: Scenario<P>) -> Result<Counted, String> {
         builder = builder.target_max_depth(depth as usize + 1);
     }
     let checker = builder.spawn_bfs().join();
-    Ok(Counted {
+    Ok(OracleCounts {
         states: checker.unique_state_count(),
         // Stateright counts the initial states as generated too.
         transitions: checker.state_count() - first,
@@ -147,7 +147,7 @@ struct Bounded<P: Protocol>(Oracle<P>);
 /// A state, with the number of steps that the depth bound still allows.
 #[derive(Clone, PartialEq, Hash)]
 struct BoundedSituation<P: Protocol> {
-    situation: Situation<P>,
+    situation: SearchState<P>,
     left: Option<u32>,
 }
 
@@ -213,3 +213,7 @@ pub fn serve<P: Protocol>(
     Bounded(Oracle::new(scenario)?).checker().serve(address);
     Ok(())
 }
+
+// Former names.
+#[doc(hidden)]
+pub use self::OracleCounts as Counted;

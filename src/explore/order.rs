@@ -7,11 +7,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::lists::{SharedSort, inserted};
+use crate::lists::{SharedSort, collect_by_insert};
 use crate::protocol::{NodeId, Protocol, step};
-use crate::scenario::invariant::{NO_PANIC, Violation, Watch};
-use crate::system::replay::{Replay, go_on, replay};
-use crate::system::situation::Situation;
+use crate::scenario::invariant::{MonitorState, NO_PANIC, Violation};
+use crate::system::replay::{Replay, replay, step_in_place};
+use crate::system::search_state::SearchState;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep};
 
 /// The number of states up to which the search is exhaustive. After that, it keeps only the `FEW`
@@ -28,7 +28,7 @@ type Steadiness = (usize, Vec<NodeId>);
 
 /// The number of steps taken by each node, and the monitors. The former determines the rest of the
 /// state.
-type StepsOfNodes = (Vec<usize>, Arc<Vec<Watch<AnyProtocol>>>);
+type StepsOfNodes = (Vec<usize>, Arc<Vec<MonitorState<AnyProtocol>>>);
 
 /// Returns the steadiest order of a counterexample, with its violation. Among equally steady
 /// orders, prefers one with the same reason as `like`.
@@ -48,7 +48,7 @@ pub(crate) fn steadiest(
         return None;
     }
     let scenario = &watching(scenario, &like.invariant);
-    let order = steadiest_path(scenario, &own, Situation::behind(scenario, begun).0, like)?;
+    let order = steadiest_path(scenario, &own, SearchState::after_trace(scenario, begun).0, like)?;
     let mut own: Vec<_> = own.into_iter().map(Vec::into_iter).collect();
     let steps = order.into_iter().filter_map(|node| own[node.index()].next());
     let steps: Vec<AnyStep> = steps.collect();
@@ -82,7 +82,7 @@ fn watching(scenario: &AnyScenario, invariant: &str) -> AnyScenario {
 fn steadiest_path(
     scenario: &AnyScenario,
     own: &[Vec<AnyStep>],
-    first: Situation,
+    first: SearchState,
     like: &Violation,
 ) -> Option<Vec<NodeId>> {
     let mut out = scenario.outbox();
@@ -98,16 +98,16 @@ fn steadiest_path(
                 one.iter().min().cmp(&other.iter().min())
             });
             kept.truncate(FEW);
-            layer = inserted(kept);
+            layer = collect_by_insert(kept);
         }
-        let mut next: BTreeMap<StepsOfNodes, (Situation, Vec<Steadiness>)> = BTreeMap::new();
+        let mut next: BTreeMap<StepsOfNodes, (SearchState, Vec<Steadiness>)> = BTreeMap::new();
         for ((taken, _), (here, ways)) in layer {
             let acts = here.acts(scenario, &mut Default::default());
             for (node, steps) in scenario.node_ids().zip(own) {
                 let Some(step) = steps.get(taken[node.index()]) else { continue };
                 let mut there = here.clone();
                 if !acts.iter().any(|act| act.node == node && act.act == step.act)
-                    || go_on(scenario, &mut there, step, &mut out).is_err()
+                    || step_in_place(scenario, &mut there, step, &mut out).is_err()
                 {
                     continue;
                 }
@@ -144,7 +144,7 @@ mod tests {
     use crate::Step;
     use crate::explain::toy::{Naive, scenario};
     use crate::explore::{Limits, explore, reference};
-    use crate::observer::Undisturbed;
+    use crate::observer::NoObserver;
     use crate::scenario::Clocks;
     use crate::scenario::budget::Faults;
     use crate::system::replay::{Replay, replay};
@@ -168,8 +168,8 @@ mod tests {
             .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
             .clocks(Clocks::none())
             .input_guard(|_, _, _| false);
-        let found = explore(&small, &Limits::default(), &mut Undisturbed).expect("sound").found;
-        let plain = reference::explore(&small, &Limits::default(), &mut Undisturbed);
+        let found = explore(&small, &Limits::default(), &mut NoObserver).expect("sound").found;
+        let plain = reference::explore(&small, &Limits::default(), &mut NoObserver);
         assert_eq!(found[0].trace, plain.expect("sound").found[0].trace);
 
         let trace = &found[0].trace;

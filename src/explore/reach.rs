@@ -7,10 +7,10 @@ use std::hash::Hasher;
 use std::sync::Arc;
 
 use crate::explore::{Limits, explore};
-use crate::invariants::{Held, broken};
+use crate::invariants::{InvariantResult, violated};
 use crate::names::choose_among;
 use crate::observer::Observer;
-use crate::scenario::invariant::{Goal, Monitor, Observed, OfObserved, Scope, Sign};
+use crate::scenario::invariant::{Goal, GoalCondition, Monitor, Observed, ObservedFn, Scope};
 use crate::system::replay::{Replay, replay};
 use crate::system::untyped::{AnyInvariant, AnyProtocol, AnyScenario, AnyStep};
 
@@ -45,26 +45,26 @@ pub(super) fn reach(
 /// Returns the invariant that a goal is not reached.
 fn not_yet(protocol: &AnyProtocol, goal: &Goal<AnyProtocol>) -> AnyInvariant {
     let (name, sentence) = (goal.name, goal.sentence);
-    let scope = match &goal.sign {
-        Sign::Nodes(reached) => {
+    let scope = match &goal.condition {
+        GoalCondition::Nodes(reached) => {
             let reached = Arc::clone(reached);
             Scope::Nodes(Arc::new(move |protocol, nodes| match reached(protocol, nodes) {
-                true => broken(sentence),
+                true => violated(sentence),
                 false => Ok(()),
             }))
         }
-        Sign::Seen(reached) => {
+        GoalCondition::Observed(reached) => {
             let (protocol, reached) = (protocol.clone(), Arc::clone(reached));
             Scope::History(Box::new(NotYet { protocol, reached, sentence }))
         }
     };
-    AnyInvariant::of(name, sentence, scope)
+    AnyInvariant::new(name, sentence, scope)
 }
 
 /// A monitor that fails when a goal is observed. It is stateless, so it adds no states.
 struct NotYet {
     protocol: AnyProtocol,
-    reached: Arc<OfObserved<AnyProtocol, bool>>,
+    reached: Arc<ObservedFn<AnyProtocol, bool>>,
     sentence: &'static str,
 }
 
@@ -75,24 +75,24 @@ impl Debug for NotYet {
 }
 
 impl Monitor<AnyProtocol> for NotYet {
-    fn see(&mut self, observed: &Observed<'_, AnyProtocol>) -> Held {
+    fn observe(&mut self, observed: &Observed<'_, AnyProtocol>) -> InvariantResult {
         match (self.reached)(&self.protocol, observed) {
-            true => broken(self.sentence),
+            true => violated(self.sentence),
             false => Ok(()),
         }
     }
-    fn copied(&self) -> Box<dyn Monitor<AnyProtocol>> {
+    fn clone_box(&self) -> Box<dyn Monitor<AnyProtocol>> {
         let (protocol, reached) = (self.protocol.clone(), Arc::clone(&self.reached));
         Box::new(NotYet { protocol, reached, sentence: self.sentence })
     }
-    fn compare(&self, _: &dyn Monitor<AnyProtocol>) -> Ordering {
+    fn dyn_cmp(&self, _: &dyn Monitor<AnyProtocol>) -> Ordering {
         Ordering::Equal
     }
-    fn same(&self, _: &dyn Monitor<AnyProtocol>) -> bool {
+    fn dyn_eq(&self, _: &dyn Monitor<AnyProtocol>) -> bool {
         true
     }
-    fn digest(&self, _: &mut dyn Hasher) {}
-    fn remembers(&self) -> bool {
+    fn dyn_hash(&self, _: &mut dyn Hasher) {}
+    fn is_stateful(&self) -> bool {
         false
     }
     fn as_any(&self) -> &dyn Any {

@@ -4,13 +4,13 @@
 use crate::explore::Limits;
 use crate::explore::findings::{Ended, Search};
 use crate::observer::{Observer, Progress};
+use crate::recovery::interned::InFlightFate;
+use crate::recovery::{Batching, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
 use crate::scenario::invariant::{Scope, Violation};
-use crate::system::calm::numbered::InFlightFate;
-use crate::system::calm::{Batching, Recovery, RecoveryAnswer, RecoverySize, Show};
-use crate::system::situation::Situation;
+use crate::system::search_state::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::Omission;
-use crate::words::many;
+use crate::words::pluralize;
 
 /// The results for the recovery invariants.
 #[derive(Default)]
@@ -45,10 +45,10 @@ pub(super) fn recovered<'a>(
     }
     for invariant in &scenario.invariants {
         let is_asked = limits.only.as_ref().is_none_or(|only| only == invariant.name);
-        if let Scope::Settles(within, _) = &invariant.scope
+        if let Scope::Converges(within, _) = &invariant.scope
             && is_asked
         {
-            let from = match scenario.loses_freely() {
+            let from = match scenario.allows_implicit_loss() {
                 true => "each state, with the messages in flight lost",
                 false => "each state without messages in flight",
             };
@@ -61,14 +61,15 @@ pub(super) fn recovered<'a>(
         }
         let batching = Batching { threads: limits.threads, is_forced: limits.force_parallel };
         let mut recovery = Recovery::new(scenario, *rules, &**well).in_batches(batching);
-        let origins =
-            |fate, show: &mut Show<'_>| search.worlds(fate == InFlightFate::Delivered, show);
+        let origins = |fate, show: &mut OriginVisitor<'_>| {
+            search.worlds(fate == InFlightFate::Delivered, show)
+        };
         let answer = loop {
             let main = RecoverySize { states: search.states(), bytes: search.bytes() };
             let answer =
-                recovery.answer(&origins, &mut limit(invariant.name, main, limits, observer));
+                recovery.check(&origins, &mut limit(invariant.name, main, limits, observer));
             // A counterexample is real whatever the reductions assumed. A pass needs them proved.
-            if !matches!(answer, RecoveryAnswer::Within(_)) {
+            if !matches!(answer, RecoveryResult::Within(_)) {
                 break answer;
             }
             search.prove_recovery_symmetric(&mut recovery)?;
@@ -77,9 +78,9 @@ pub(super) fn recovered<'a>(
             }
         };
         let discarded = search.discarded(recovery.parts());
-        if matches!(answer, RecoveryAnswer::Within(_))
+        if matches!(answer, RecoveryResult::Within(_))
             && !discarded.is_empty()
-            && let Err(why) = recovery.parts().stay_obsolete(&discarded)
+            && let Err(why) = recovery.parts().verify_obsolete(&discarded)
         {
             let why =
                 format!("after faults stop, {why}; --keep-obsolete searches without the claim");
@@ -88,21 +89,22 @@ pub(super) fn recovered<'a>(
         }
         let name = invariant.name;
         match answer {
-            RecoveryAnswer::Within(timeouts) => {
+            RecoveryResult::Within(timeouts) => {
                 recovered.shifts_terms |= recovery.parts().terms.are_declared();
                 recovered.within.push((name, timeouts));
-                let (most, cases) = (many(timeouts, "timeout"), rules.cases(scenario));
+                let (most, cases) = (pluralize(timeouts, "timeout"), rules.cases(scenario));
                 recovered.shown.push(format!("`{name}` within at most {most}{cases}"));
             }
-            RecoveryAnswer::Unknown(why) => {
+            RecoveryResult::Unknown(why) => {
                 recovered.unknown.push(Omission::Recovery { invariant: name.to_string(), why });
             }
-            RecoveryAnswer::Not(start) => {
+            RecoveryResult::Fails(start) => {
                 let witness = |start: usize| {
                     let trace = search.trace_to(start);
                     let whole: Vec<AnyStep> = way.iter().chain(&trace).cloned().collect();
-                    let (violation, _) =
-                        Situation::behind(scenario, &whole).0.lost(scenario, Some(name))?;
+                    let (violation, _) = SearchState::after_trace(scenario, &whole)
+                        .0
+                        .recovery_violation(scenario, Some(name))?;
                     Some((violation, trace))
                 };
                 let mut found = witness(start);
@@ -143,7 +145,7 @@ fn limit<'l>(
         }
         let states = main.states + size.states;
         if let Some(most) = limits.states.filter(|most| states >= *most) {
-            return Some(format!("state limit reached: {} allowed", many(most, "state")));
+            return Some(format!("state limit reached: {} allowed", pluralize(most, "state")));
         }
         observer.recovering(invariant, size.states);
         let levels = &[0];

@@ -9,20 +9,20 @@ use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
 use crate::explore::findings::{self, Ended, Findings, Parent, Search, by_waypoints};
-use crate::explore::{Exploration, Limits, Searched};
+use crate::explore::{Exploration, Limits, SearchStats};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::protocol::choices::Chooser;
 use crate::protocol::step::Step;
+use crate::recovery::OriginVisitor;
 use crate::scenario::Scenario;
 use crate::scenario::budget::Bound;
 use crate::scenario::invariant::{DETERMINISTIC, Violation};
-use crate::system::answer::Answer;
-use crate::system::calm::Show;
-use crate::system::monitors::Shown;
-use crate::system::situation::Situation;
+use crate::system::handler_result::Answer;
+use crate::system::monitors::Observations;
+use crate::system::search_state::SearchState;
 use crate::system::starts::Start;
-use crate::system::untested::Unmoved;
+use crate::system::untested::UnchangedMonitors;
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
 
 /// Checks a scenario on every schedule within its bounds, without any reduction.
@@ -37,30 +37,30 @@ pub fn explore<P: Protocol>(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration<P>, String> {
-    Ok(by_waypoints::<Plain<'_>>(&scenario.system(), limits, observer)?.map_steps(typed_steps))
+    Ok(by_waypoints::<Plain<'_>>(&scenario.erased(), limits, observer)?.map_steps(typed_steps))
 }
 
 /// Like [`way`](super::way), but uses the reference search.
 ///
 /// # Errors
 /// Returns an error message if the scenario is invalid or a waypoint is not reached.
-pub fn way<P: Protocol>(
+pub fn path_to<P: Protocol>(
     scenario: &Scenario<P>,
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Vec<Step<P>>, String> {
-    let way = findings::way::<Plain<'_>>(&scenario.system(), limits, observer)??;
+    let way = findings::way::<Plain<'_>>(&scenario.erased(), limits, observer)??;
     Ok(typed_steps(&way))
 }
 
 struct Plain<'a> {
     scenario: &'a AnyScenario,
     limits: &'a Limits,
-    states: IndexSet<Situation, FxBuildHasher>,
+    states: IndexSet<SearchState, FxBuildHasher>,
     parents: Vec<Parent>,
     /// The initial choices of each initial state.
     starts: Vec<Vec<AnyStep>>,
-    unmoved: Unmoved<AnyProtocol>,
+    unmoved: UnchangedMonitors<AnyProtocol>,
     /// The outbox for the second call of a handler.
     again: AnyOutbox,
     findings: Findings<AnyStep>,
@@ -78,13 +78,15 @@ impl<'a> Search<'a> for Plain<'a> {
             states: IndexSet::default(),
             parents: Vec::new(),
             starts: Vec::new(),
-            unmoved: Unmoved::first(scenario),
+            unmoved: UnchangedMonitors::initial(scenario),
             again: scenario.outbox(),
             findings: Findings::new(scenario),
         };
-        for Start { steps, here, shown, within } in Start::of_search(scenario, way) {
+        for Start { steps, state: here, observations: shown, in_constraint: within } in
+            Start::of_search(scenario, way)
+        {
             search.findings.note(0, &shown);
-            search.unmoved.look(&here.watches);
+            search.unmoved.update(&here.watches);
             search.findings.begin_with(here.violations(scenario, None), &steps);
             if within {
                 search.starts.push(steps);
@@ -158,7 +160,7 @@ impl<'a> Search<'a> for Plain<'a> {
         self.states.len() * (state_bytes(self.scenario) + size_of::<Parent>())
     }
 
-    fn worlds(&self, with_messages: bool, show: &mut Show<'_>) -> Result<(), String> {
+    fn worlds(&self, with_messages: bool, show: &mut OriginVisitor<'_>) -> Result<(), String> {
         let mut known = IndexSet::<_, FxBuildHasher>::default();
         for (number, state) in self.states.iter().enumerate() {
             let mail = with_messages.then_some(&state.world.mail);
@@ -169,9 +171,9 @@ impl<'a> Search<'a> for Plain<'a> {
         Ok(())
     }
 
-    fn closed(mut self, _: bool) -> (Findings<AnyStep>, Searched) {
-        self.findings.unmoved = self.unmoved.left;
-        (self.findings, Searched::plainly())
+    fn closed(mut self, _: bool) -> (Findings<AnyStep>, SearchStats) {
+        self.findings.unmoved = self.unmoved.indices;
+        (self.findings, SearchStats::plainly())
     }
 }
 
@@ -198,7 +200,7 @@ impl Plain<'_> {
                 {
                     let mut trace = self.trace_to(at);
                     trace.push(act.clone());
-                    self.findings.found.push((Violation::of_purity(&act, &differs), trace));
+                    self.findings.found.push((Violation::nondeterminism(&act, &differs), trace));
                 }
                 self.check_and_store(at, successor, depth + 1, &step, next, &shown);
                 successor += 1;
@@ -213,14 +215,14 @@ impl Plain<'_> {
         successor: u32,
         depth: u32,
         step: &AnyStep,
-        next: Situation,
-        shown: &Shown,
+        next: SearchState,
+        shown: &Observations,
     ) {
         let scenario = self.scenario;
         let within = next.panicked.is_some() || scenario.includes(&next.world);
         self.findings.note(depth, shown);
-        self.unmoved.remove(&shown.moved);
-        self.unmoved.look(&next.watches);
+        self.unmoved.remove(&shown.changed);
+        self.unmoved.update(&next.watches);
         if within {
             self.findings.transitions += 1;
             if self.states.contains(&next) {
@@ -230,9 +232,9 @@ impl Plain<'_> {
             self.findings.cut.insert(Bound::Boundary);
         }
         self.findings.came_to_rest |= next.panicked.is_none()
-            && next.world.is_at_rest(scenario)
+            && next.world.is_idle(scenario)
             && next.world.nodes[step.node.index()].up
-            && !self.states[from].world.is_at_rest(scenario);
+            && !self.states[from].world.is_idle(scenario);
         for violation in next.violations(scenario, Some(step.node)) {
             if self.findings.is_new(&violation) {
                 let mut trace = self.trace_to(from);
@@ -247,9 +249,9 @@ impl Plain<'_> {
     }
 
     /// Stores a new state.
-    fn insert(&mut self, state: Situation, parent: Parent, depth: u32) {
+    fn insert(&mut self, state: SearchState, parent: Parent, depth: u32) {
         let panics = self.findings.look_for_goals(self.scenario, &state, depth);
-        if state.panicked.is_none() && state.world.is_at_rest(self.scenario) {
+        if state.panicked.is_none() && state.world.is_idle(self.scenario) {
             self.findings.quiet += 1;
         }
         if self.findings.levels.len() as u32 <= depth {
@@ -266,22 +268,22 @@ impl Plain<'_> {
     /// Calls the handler of a step again, and describes any difference in its result.
     fn second_call_differs(
         &mut self,
-        here: &Situation,
+        here: &SearchState,
         step: &AnyStep,
-        next: &Situation,
+        next: &SearchState,
         said: &AnyOutbox,
     ) -> Option<String> {
         let (me, again) = (step.node, &mut self.again);
         let mut node = here.world.nodes[me.index()].clone();
         let what = step.act.occurrence().expect("only handlers are asked twice");
         again.choices.chooser = Chooser::Script(step.choices.clone());
-        let panicked = node.make_mut().happen(&self.scenario.protocol, me, what, again).err();
-        let second = Answer::of(&node, panicked.as_ref(), again);
+        let panicked = node.make_mut().try_handle(&self.scenario.protocol, me, what, again).err();
+        let second = Answer::capture(&node, panicked.as_ref(), again);
         // A panic in a goal is not part of the handler's result.
         let panicked = next.panicked.as_ref().map(|(_, panicked)| panicked);
-        let panicked = panicked.filter(|panicked| panicked.is_of_handler());
-        let first = Answer::of(&next.world.nodes[me.index()], panicked, said);
-        (first != second).then(|| first.beside(&second))
+        let panicked = panicked.filter(|panicked| panicked.is_from_handler());
+        let first = Answer::capture(&next.world.nodes[me.index()], panicked, said);
+        (first != second).then(|| first.diff(&second))
     }
 }
 
@@ -290,5 +292,9 @@ impl Plain<'_> {
 pub(super) fn state_bytes(scenario: &AnyScenario) -> usize {
     let (node, message) = scenario.protocol.sizes();
     let pointers = 2 * scenario.nodes * size_of::<usize>();
-    size_of::<Situation>() + 24 + pointers + size_of::<AnyNode>() + node + 2 * (message + 64)
+    size_of::<SearchState>() + 24 + pointers + size_of::<AnyNode>() + node + 2 * (message + 64)
 }
+
+// Former names.
+#[doc(hidden)]
+pub use self::path_to as way;

@@ -27,12 +27,12 @@ use crate::explore::mapped_steps::MappedSteps;
 use crate::explore::transition_worker::TransitionWorker;
 use crate::parallel::{WorkQueue, for_each, on_threads};
 use crate::protocol::NodeId;
-use crate::protocol::node::asked;
-use crate::protocol::transitions::place_index::PlaceIndex;
+use crate::protocol::node::try_user_code;
+use crate::protocol::transitions::offset_index::OffsetIndex;
 use crate::protocol::transitions::storage::StateList;
 use crate::protocol::transitions::stored_states::StoredStates;
 use crate::system::labels::Labeller;
-use crate::system::situation::Situation;
+use crate::system::search_state::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// The number of stored states from which a search uses several threads.
@@ -74,7 +74,7 @@ pub(super) struct BatchContext<'s> {
     pub(super) stored: &'s StoredStates,
     pub(super) findings: &'s Findings<AnyStep>,
     /// Any state of the scenario.
-    pub(super) any_state: &'s Situation,
+    pub(super) any_state: &'s SearchState,
     /// The number of stored states, and of the initial states outside the state constraint.
     pub(super) states: usize,
     pub(super) outside: usize,
@@ -141,7 +141,7 @@ pub(super) struct TransitionBatch {
     /// yet in the index.
     ready: Range<usize>,
     /// The first id of each set of equal candidates.
-    firsts: PlaceIndex,
+    firsts: OffsetIndex,
     /// By cell of `firsts`: the id of the new state, or `OUTSIDE`.
     new_ids: Vec<AtomicU32>,
     /// The caches of the threads. They hold only steps without findings.
@@ -159,7 +159,7 @@ impl TransitionBatch {
             is_forced: limits.force_parallel,
             chunks: Vec::new(),
             ready: 0..0,
-            firsts: PlaceIndex::with_room_for(0),
+            firsts: OffsetIndex::with_capacity(0),
             new_ids: Vec::new(),
             mapped_steps: Mutex::default(),
             serial_until: 0,
@@ -247,7 +247,7 @@ impl TransitionBatch {
         on_threads("expand", self.threads.min(self.ready.end), &|| {
             let mut worker = TransitionWorker::new(context.scenario, context.any_state);
             let mut labeller = context.properties.map(|names| {
-                asked(|| Labeller::new(context.scenario, names, &mut *worker.expander)).ok()
+                try_user_code(|| Labeller::new(context.scenario, names, &mut *worker.expander)).ok()
             });
             let mut steps = caches().pop().unwrap_or_default();
             while !is_over.load(Relaxed)
@@ -299,7 +299,7 @@ impl TransitionBatch {
                     let place = chunks[other].candidates[index].places.start as usize;
                     chunk.list.are_equal(candidate.places(), &chunks[other].list, place)
                 };
-                let cell = firsts.keep_least(candidate.hash, id_of(at, index), is_equal);
+                let cell = firsts.insert_min(candidate.hash, id_of(at, index), is_equal);
                 candidate.cell.store(cell as u32, Relaxed);
             }
         });
@@ -416,7 +416,7 @@ impl StateChunk {
                 self.record_steps(context, worker, labeller, (at, successors))?;
             } else if !is_last {
                 for successor in 0..successors {
-                    match stored.has(&*worker.expander, successor, outside) {
+                    match stored.contains(&*worker.expander, successor, outside) {
                         true => self.transitions += 1,
                         false => self.add_candidate(worker, at, successor)?,
                     }
@@ -434,7 +434,7 @@ impl StateChunk {
         labeller: &mut Labeller<'_>,
         (at, successors): (usize, usize),
     ) -> Result<(), ChunkSetback> {
-        asked(|| labeller.label(&mut *worker.expander, stored, successors))
+        try_user_code(|| labeller.label(&mut *worker.expander, stored, successors))
             .map_err(|_| ChunkSetback::Finding)?;
         let mut graph = self.graph.take().expect("a graph for the labeller");
         for successor in 0..successors {
@@ -464,10 +464,10 @@ impl StateChunk {
         at: usize,
         successor: usize,
     ) -> Result<(), ChunkSetback> {
-        let start = self.list.next_place() as u32;
+        let start = self.list.next_offset() as u32;
         let hash = worker.expander.move_to(successor, &mut self.list);
         let fits = self.candidates.len() + 1 < 1 << INDEX_BITS;
-        let end = u32::try_from(self.list.next_place()).ok().filter(|_| fits);
+        let end = u32::try_from(self.list.next_offset()).ok().filter(|_| fits);
         let places = start..end.ok_or(ChunkSetback::Finding)?;
         let parent = Parent { state: at as u32, successor: successor as u32 };
         self.candidates.push(BatchCandidate { hash, places, parent, cell: AtomicU32::new(0) });
@@ -481,14 +481,14 @@ impl StateChunk {
         &BatchContext { scenario, findings, .. }: &BatchContext<'_>,
         worker: &mut TransitionWorker<'_>,
         at: usize,
-        (firsts, new_ids): (&PlaceIndex, &[AtomicU32]),
+        (firsts, new_ids): (&OffsetIndex, &[AtomicU32]),
     ) -> Result<(), ChunkSetback> {
         self.new.clear();
         self.is_cut_by_constraint = false;
         let mut place = 0;
         for (index, candidate) in self.candidates.iter().enumerate() {
             let &BatchCandidate { hash, parent, .. } = candidate;
-            if firsts.place_in(candidate.cell()) != id_of(at, index) {
+            if firsts.offset_in(candidate.cell()) != id_of(at, index) {
                 continue;
             }
             (worker.enter(&self.list, candidate.places.start))
@@ -497,7 +497,9 @@ impl StateChunk {
             if here.violations(scenario, Some(NodeId(0))).iter().any(|it| findings.is_new(it)) {
                 return Err(ChunkSetback::Finding);
             }
-            if !asked(|| scenario.includes(&here.world)).map_err(|_| ChunkSetback::Finding)? {
+            if !try_user_code(|| scenario.includes(&here.world))
+                .map_err(|_| ChunkSetback::Finding)?
+            {
                 self.is_cut_by_constraint = true;
                 new_ids[candidate.cell()].store(OUTSIDE, Relaxed);
                 continue;

@@ -15,26 +15,26 @@
 use std::time::Duration;
 
 use crate::explore::coverage::parts::Table;
-use crate::explore::coverage::{Coverage, Forms, MOST, NodeForms, reading};
+use crate::explore::coverage::{Coverage, MOST, NodeStates, ValueSummary, reading};
 use crate::explore::findings::{Ended, Findings, Parent, Search};
 use crate::explore::liveness::state_graph::StateGraph;
 use crate::explore::liveness::{GraphExtent, LivenessAnswer, LivenessCheck};
 use crate::explore::mapped_steps::MappedSteps;
 use crate::explore::transition_batch::{BatchContext, StateChunk, TransitionBatch};
 use crate::explore::transition_worker::{IMPURE, TransitionWorker};
-use crate::explore::{Limits, Searched};
+use crate::explore::{Limits, SearchStats};
 use crate::observer::{Observer, Progress};
-use crate::protocol::node::{Panicked, asked};
+use crate::protocol::node::{Panicked, try_user_code};
 use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
 use crate::protocol::transitions::stored_states::StoredStates;
 use crate::protocol::{NodeId, Protocol};
-use crate::scenario::budget::{Bound, Firing};
+use crate::recovery::OriginVisitor;
+use crate::scenario::budget::{Bound, TimerBound};
 use crate::scenario::invariant::{Scope, Violation};
 use crate::scenario::refinement::RefinementKind;
 use crate::shape::Shape;
 use crate::system::behaviour::LivenessViolation;
-use crate::system::calm::Show;
 use crate::system::starts::Start;
 use crate::system::untyped::{AnyAct, AnyProtocol, AnyScenario, AnyState, AnyStep};
 
@@ -72,17 +72,17 @@ fn first_cause<const N: usize>(causes: [(bool, &'static str); N]) -> Option<&'st
 /// Returns what this search does not support in the scenario, if anything.
 fn obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<String> {
     let by_state = |scope: &Scope<AnyProtocol>| match scope {
-        Scope::Node(_) | Scope::Nodes(_) | Scope::World(_) | Scope::Quiet(_) => true,
+        Scope::Node(_) | Scope::Nodes(_) | Scope::World(_) | Scope::Quiescent(_) => true,
         Scope::Recovers(..) | Scope::Temporal(_) => true,
         Scope::History(monitor) => monitor.refinement() == Some(RefinementKind::State),
-        Scope::Settles(..) => false,
+        Scope::Converges(..) => false,
     };
     let setting = first_cause([
         (system(scenario).is_none(), "a protocol that wraps the transition system"),
         (scenario.nodes != 1, "several nodes"),
         (scenario.faults.crashes > 0, "crashes"),
         (!scenario.clocks.of.is_empty(), "clocks"),
-        (scenario.timers.iter().any(|rule| rule.firing != Firing::Any), "timer bounds"),
+        (scenario.timers.iter().any(|rule| rule.firing != TimerBound::Any), "timer bounds"),
         (!scenario.waypoints.is_empty(), "waypoints"),
         (limits.coverage, "coverage"),
     ]);
@@ -129,14 +129,14 @@ impl<'a> Search<'a> for TransitionStates<'a> {
         way: &[AnyStep],
     ) -> Result<Self, String> {
         let starts = Start::of_search(scenario, way);
-        let runs = |Start { here, .. }: &Start| {
+        let runs = |Start { state: here, .. }: &Start| {
             here.panicked.is_none() && here.world.nodes.first().is_some_and(|node| node.up)
         };
         if !starts.iter().all(runs) {
             return Err("its node is not running in the initial state".to_string());
         }
         let system = system(scenario).expect("a transition system");
-        let worker = TransitionWorker::new(scenario, &starts[0].here);
+        let worker = TransitionWorker::new(scenario, &starts[0].state);
         let properties = scenario.temporal_names(limits.only.as_deref());
         let mut search = TransitionStates {
             scenario,
@@ -155,7 +155,7 @@ impl<'a> Search<'a> for TransitionStates<'a> {
             liveness: None,
             has_cut_step: false,
         };
-        for Start { steps, here, within, .. } in starts {
+        for Start { steps, state: here, in_constraint: within, .. } in starts {
             search.findings.begin_with(here.violations(scenario, None), &steps);
             if within {
                 search.starts.push(steps);
@@ -168,7 +168,7 @@ impl<'a> Search<'a> for TransitionStates<'a> {
                 search.findings.cut.insert(Bound::Boundary);
             }
         }
-        search.findings.unmoved = (0..scenario.histories().count()).collect();
+        search.findings.unmoved = (0..scenario.history_names().count()).collect();
         if !search.properties.is_empty() {
             match LivenessCheck::new(
                 scenario,
@@ -216,7 +216,7 @@ impl<'a> Search<'a> for TransitionStates<'a> {
         self.bytes_with(0)
     }
 
-    fn worlds(&self, _: bool, show: &mut Show<'_>) -> Result<(), String> {
+    fn worlds(&self, _: bool, show: &mut OriginVisitor<'_>) -> Result<(), String> {
         let mut world = self.worker.here.world.clone();
         for number in 0..self.states() {
             world.nodes[0] = Shared::new(self.system.node(&self.state(number)));
@@ -225,11 +225,11 @@ impl<'a> Search<'a> for TransitionStates<'a> {
         Ok(())
     }
 
-    fn closed(mut self, wants_coverage: bool) -> (Findings<AnyStep>, Searched) {
+    fn closed(mut self, wants_coverage: bool) -> (Findings<AnyStep>, SearchStats) {
         self.findings.coverage = wants_coverage.then(|| self.differ_by());
         let bytes = self.bytes();
         self.findings.untested.extend(self.worker.expander.purity_note(self.states()));
-        (self.findings, Searched { bytes, ..Searched::plainly() })
+        (self.findings, SearchStats { bytes, ..SearchStats::plainly() })
     }
 }
 
@@ -291,7 +291,7 @@ impl TransitionStates<'_> {
         let new = chunk.new.len();
         let graph = chunk.graph.as_ref().map_or(0, StateGraph::peak_bytes);
         let added = chunk.list.bytes() + new * (size_of::<u32>() + size_of::<Parent>()) + graph;
-        !self.stored.is_full(chunk.list.next_place())
+        !self.stored.is_full(chunk.list.next_offset())
             && self.limits.states.is_none_or(|most| self.states() + new < most)
             && self.limits.bytes.is_none_or(|most| self.bytes_with(HEADROOM + new) + added <= most)
     }
@@ -349,7 +349,7 @@ impl TransitionStates<'_> {
             return Ok(());
         }
         for successor in 0..successors {
-            if self.stored.has(&*self.worker.expander, successor, self.outside) {
+            if self.stored.contains(&*self.worker.expander, successor, self.outside) {
                 self.findings.transitions += 1;
             } else {
                 let parent = Parent { state: at as u32, successor: successor as u32 };
@@ -540,7 +540,7 @@ impl TransitionStates<'_> {
         let mut state = self.worker.here.world.nodes[0].state.clone();
         self.worker.expander.read(
             self.stored.list(),
-            self.stored.place(number),
+            self.stored.offset(number),
             state.as_any_mut(),
         );
         state
@@ -569,24 +569,24 @@ impl TransitionStates<'_> {
             let act = AnyAct::Timeout(node.timers.get(action)?.0.clone());
             (node.state == *to).then(|| AnyStep { choices, ..AnyStep::new(NodeId(0), act) })
         };
-        Ok(asked(again).ok().flatten().ok_or(IMPURE)?)
+        Ok(try_user_code(again).ok().flatten().ok_or(IMPURE)?)
     }
 
     /// Reports the fields in which the states differ, to explain why a search did not finish.
     fn differ_by(&self) -> Coverage {
         let mut table = Table::default();
         for state in (0..self.states().min(MOST)).map(|number| self.state(number)) {
-            table.add(reading::parts(&Shape::clear(&format!("{state:?}"))));
+            table.add(reading::parts(&Shape::parse_simplified(&format!("{state:?}"))));
         }
         let count = self.parents.len();
-        let locals = Forms {
+        let locals = ValueSummary {
             count,
             looked_at: count.min(MOST),
             different: table.different(),
             parts: table.parts(),
         };
-        let (mails, most_letters) = (Forms::default(), 0);
-        let node = NodeForms { node: NodeId(0), slots: count, locals, mails, most_letters };
+        let (mails, most_letters) = (ValueSummary::default(), 0);
+        let node = NodeStates { node: NodeId(0), slots: count, locals, mails, most_letters };
         Coverage { nodes: vec![node], ..Coverage::default() }
     }
 }

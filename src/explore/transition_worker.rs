@@ -2,12 +2,12 @@
 
 use crate::explore::mapped_steps::MappedSteps;
 use crate::protocol::Protocol;
-use crate::protocol::node::asked;
+use crate::protocol::node::try_user_code;
 use crate::protocol::transitions::state_expander::StateExpander;
 use crate::protocol::transitions::storage::StateList;
 use crate::protocol::transitions::stored_states::StoredStates;
 use crate::scenario::invariant::Violation;
-use crate::system::situation::Situation;
+use crate::system::search_state::SearchState;
 use crate::system::untyped::AnyScenario;
 
 /// The reason to fall back to a search that calls each handler separately, and can name the step.
@@ -19,12 +19,12 @@ pub(super) struct TransitionWorker<'a> {
     pub(super) expander: Box<dyn StateExpander + 'a>,
     /// The state that is being checked. Only its typed node is kept up to date, because invariants,
     /// goals and state constraints read nothing else.
-    pub(super) here: Situation,
+    pub(super) here: SearchState,
 }
 
 impl<'a> TransitionWorker<'a> {
     /// Creates a worker. `here` is any state of the scenario.
-    pub(super) fn new(scenario: &'a AnyScenario, here: &Situation) -> Self {
+    pub(super) fn new(scenario: &'a AnyScenario, here: &SearchState) -> Self {
         let system = scenario.protocol.as_transitions().expect("a transition system");
         let expander = system.expander(&here.world.nodes[0].state);
         TransitionWorker { scenario, expander, here: here.clone() }
@@ -33,7 +33,9 @@ impl<'a> TransitionWorker<'a> {
     /// Computes the successors of a state and returns their number. Fails if another search must be
     /// used.
     pub(super) fn expand(&mut self, stored: &StoredStates, at: usize) -> Result<usize, String> {
-        Ok(asked(|| self.expander.expand(stored, at)).map_err(|panic| panic.0)?.ok_or(IMPURE)?)
+        Ok(try_user_code(|| self.expander.expand(stored, at))
+            .map_err(|panic| panic.0)?
+            .ok_or(IMPURE)?)
     }
 
     /// Returns the number of a successor, if it is stored and not among the first `outside` states.
@@ -68,7 +70,7 @@ impl<'a> TransitionWorker<'a> {
 
     fn list_actions(&mut self) -> Result<(), String> {
         let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
-        match asked(|| self.expander.set_timers(node)) {
+        match try_user_code(|| self.expander.set_timers(node)) {
             Err(panic) if self.scenario.includes(&self.here.world) => Err(panic.0),
             Ok(()) | Err(_) => Ok(()),
         }
@@ -86,12 +88,12 @@ impl<'a> TransitionWorker<'a> {
         unmoved: &mut Vec<usize>,
     ) -> Vec<(Violation, usize)> {
         let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
-        self.expander.read(stored.list(), stored.place(at), node);
+        self.expander.read(stored.list(), stored.offset(at), node);
         steps.start_from(self.scenario, &self.here);
         let mut violations = Vec::new();
         for successor in 0..successors {
             // A step to an equal state may still change a part that `Eq` ignores.
-            if targets_from.is_none_or(|from| stored.has(&*self.expander, successor, from)) {
+            if targets_from.is_none_or(|from| stored.contains(&*self.expander, successor, from)) {
                 self.read_successor(successor);
                 for violation in steps.check(self.scenario, &self.here, unmoved) {
                     violations.push((violation, successor));

@@ -5,14 +5,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::Serialize;
 
-use super::{Card, Detail, LONG, Play, PlayPosition, View};
-use crate::changes::Printouts;
-use crate::explain::telling::Teller;
+use super::{Card, Detail, LONG_RUN, Play, PlayPosition, View};
+use crate::changes::ParseCache;
+use crate::explain::renderer::Renderer;
 use crate::protocol::NodeId;
-use crate::protocol::mail::Links;
+use crate::protocol::mailbox::Links;
 use crate::protocol::step::Act;
-use crate::system::replay::go_on;
-use crate::system::situation::Situation;
+use crate::system::replay::step_in_place;
+use crate::system::search_state::SearchState;
 use crate::system::untyped::{AnyStep, Value};
 
 /// A window starts at a multiple of this, and has between one and two times as many steps.
@@ -39,7 +39,7 @@ pub struct RunWindow {
 /// What consecutive windows have in common.
 #[derive(Default)]
 pub(super) struct WindowCache {
-    pub(super) printouts: Printouts,
+    pub(super) printouts: ParseCache,
     start: Mutex<Option<Arc<WindowStart>>>,
 }
 
@@ -48,10 +48,10 @@ pub(super) struct WindowCache {
 pub(super) struct WindowStart {
     pub(super) steps: Vec<AnyStep>,
     /// The state with monitors, and the same without them.
-    here: Situation,
-    bare: Situation,
+    state: SearchState,
+    unmonitored: SearchState,
     /// The state without the injected bug, unless that has had an effect.
-    pub(super) correct: Option<Situation>,
+    pub(super) correct: Option<SearchState>,
     /// The indices of the goals that were reached.
     reached: BTreeSet<usize>,
     /// The receiver, sender and content of the delivered messages that set links keep.
@@ -59,12 +59,12 @@ pub(super) struct WindowStart {
 }
 
 impl WindowStart {
-    fn first(play: &Play) -> WindowStart {
+    fn initial(play: &Play) -> WindowStart {
         WindowStart {
             steps: Vec::new(),
-            here: play.first(&play.scenario),
-            bare: play.first(&play.bare),
-            correct: play.correct.as_ref().map(|correct| play.first(correct)),
+            state: play.initial_state(&play.scenario),
+            unmonitored: play.initial_state(&play.unmonitored),
+            correct: play.correct.as_ref().map(|correct| play.initial_state(correct)),
             reached: BTreeSet::new(),
             delivered: BTreeSet::new(),
         }
@@ -72,25 +72,28 @@ impl WindowStart {
 
     /// Takes enabled steps.
     fn take(&mut self, play: &Play, steps: &[AnyStep]) {
-        let (mut out, mut bare_out) = (play.scenario.outbox(), play.bare.outbox());
+        let (mut out, mut unmonitored_out) = (play.scenario.outbox(), play.unmonitored.outbox());
         for step in steps {
-            self.reached.extend(self.here.take(&play.scenario, step, &mut out).goals);
+            self.reached.extend(self.state.take(&play.scenario, step, &mut out).goals);
             for (at, goal) in play.scenario.goals.iter().enumerate() {
                 if !self.reached.contains(&at)
-                    && self.here.reaches(&play.scenario, goal) == Ok(true)
+                    && self.state.reaches(&play.scenario, goal) == Ok(true)
                 {
                     self.reached.insert(at);
                 }
             }
-            self.bare.take(&play.bare, step, &mut bare_out);
+            self.unmonitored.take(&play.unmonitored, step, &mut unmonitored_out);
             if let (Some(scenario), Some(correct)) = (&play.correct, &mut self.correct) {
                 let (mut out, at) = (scenario.outbox(), step.node.index());
-                let is_same = go_on(scenario, correct, step, &mut out).is_ok()
-                    && correct.world.nodes[at] == self.bare.world.nodes[at]
-                    && (&out.sends, &out.events) == (&bare_out.sends, &bare_out.events);
+                let is_same = step_in_place(scenario, correct, step, &mut out).is_ok()
+                    && correct.world.nodes[at] == self.unmonitored.world.nodes[at]
+                    && (&out.sends, &out.events)
+                        == (&unmonitored_out.sends, &unmonitored_out.events);
                 self.correct.take_if(|_| !is_same);
             }
-            if let (Act::Deliver { from, message }, Links::Set) = (&step.act, play.bare.links) {
+            if let (Act::Deliver { from, message }, Links::Set) =
+                (&step.act, play.unmonitored.links)
+            {
                 self.delivered.insert((step.node, *from, message.clone()));
             }
         }
@@ -108,33 +111,34 @@ impl WindowStart {
 impl Play {
     /// Like [`look`](Play::look), but shows only the last steps of a run of more than 100.
     #[doc(hidden)]
-    pub fn window(&self, way: &str) -> RunWindow {
-        let (way, steps) = self.steps(way);
-        if steps.len() <= LONG {
-            let view = self.walk((way, steps), PlayPosition::first(self), &mut |_, _| {});
+    pub fn window(&self, path: &str) -> RunWindow {
+        let (path, steps) = self.decode(path);
+        if steps.len() <= LONG_RUN {
+            let view = self.walk((path, steps), PlayPosition::initial(self), &mut |_, _| {});
             let (reached, nodes_in_full) = (Vec::new(), Vec::new());
             return RunWindow { view, skipped: 0, reached, not_offered: 0, nodes_in_full };
         }
         let skipped = (steps.len() / STRIDE - 1) * STRIDE;
         let start = self.start_after(&steps[..skipped]);
         let printouts = &self.cache.printouts;
-        let nodes = self.bare_after(&steps).world.nodes;
-        let in_full =
-            nodes.iter().map(|it| Card::of(&self.bare, it, printouts.of(&it.state).shape.clone()));
+        let nodes = self.unmonitored_after(&steps).world.nodes;
+        let full_cards = nodes
+            .iter()
+            .map(|it| Card::of_kind(&self.unmonitored, it, printouts.of(&it.state).shape.clone()));
         let position = PlayPosition {
-            teller: Teller::at(&self.bare, start.bare.clone()).caching(printouts),
-            here: start.here.clone(),
+            renderer: Renderer::at(&self.unmonitored, start.unmonitored.clone()).caching(printouts),
+            state: start.state.clone(),
             hidden: 0,
             start: Some(&start),
             detail: Detail::Abridged,
         };
         let reached = start.reached.iter().map(|at| self.scenario.goals[*at].name.to_string());
         RunWindow {
-            view: self.walk((way, steps), position, &mut |_, _| {}),
+            view: self.walk((path, steps), position, &mut |_, _| {}),
             skipped,
             reached: reached.collect(),
             not_offered: start.delivered.len(),
-            nodes_in_full: in_full.collect(),
+            nodes_in_full: full_cards.collect(),
         }
     }
 
@@ -146,7 +150,8 @@ impl Play {
 
     /// Returns the start of a window that skips `steps`, and caches it.
     fn start_after(&self, steps: &[AnyStep]) -> Arc<WindowStart> {
-        let mut start = self.start_within(steps).unwrap_or_else(|| WindowStart::first(self).into());
+        let mut start =
+            self.start_within(steps).unwrap_or_else(|| WindowStart::initial(self).into());
         let rest = &steps[start.steps.len()..];
         if !rest.is_empty() {
             Arc::make_mut(&mut start).take(self, rest);
@@ -156,15 +161,15 @@ impl Play {
     }
 
     /// Returns the state without monitors after enabled steps.
-    pub(super) fn bare_after(&self, steps: &[AnyStep]) -> Situation {
-        let (mut here, taken) = match self.start_within(steps) {
-            Some(start) => (start.bare.clone(), start.steps.len()),
-            None => (self.first(&self.bare), 0),
+    pub(super) fn unmonitored_after(&self, steps: &[AnyStep]) -> SearchState {
+        let (mut state, taken) = match self.start_within(steps) {
+            Some(start) => (start.unmonitored.clone(), start.steps.len()),
+            None => (self.initial_state(&self.unmonitored), 0),
         };
-        let mut out = self.bare.outbox();
+        let mut out = self.unmonitored.outbox();
         for step in &steps[taken..] {
-            here.take(&self.bare, step, &mut out);
+            state.take(&self.unmonitored, step, &mut out);
         }
-        here
+        state
     }
 }

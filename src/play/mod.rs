@@ -16,26 +16,26 @@ use serde::Serialize;
 
 use self::long_run::{WindowCache, WindowStart};
 use crate::counterexample::{Counterexample, FoundBy};
-use crate::explain::causes::{causes, contradicting};
-use crate::explain::lost_run::Unrecovered;
-use crate::explain::telling::Teller;
-use crate::explain::{Moment, Sent};
+use crate::explain::causes::{causes, conflicting_steps};
+use crate::explain::liveness::Unrecovered;
+use crate::explain::renderer::Renderer;
+use crate::explain::{RenderedStep, Sent};
 use crate::explore::{Limits, explore, reach};
 use crate::lists::distinct;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
-use crate::protocol::mail::Links;
+use crate::protocol::mailbox::Links;
 use crate::protocol::shared::Shared;
 use crate::protocol::step::Act;
 use crate::protocol::step::Step;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{Scope, Violation};
-use crate::shape::{Shape, clear};
+use crate::shape::{Shape, simplified_debug};
 use crate::shrink::Minimality;
 use crate::system::behaviour::LivenessViolation;
-use crate::system::replay::{follow, go_on, possible_acts, unwatched};
-use crate::system::situation::Situation;
-use crate::system::starts::{Start, starts_in};
+use crate::system::replay::{enabled_steps, step_in_place, try_step, without_monitors};
+use crate::system::search_state::SearchState;
+use crate::system::starts::{Start, initial_step_count};
 use crate::system::untyped::{AnyInvariant, AnyNode, AnyScenario, AnyStep, untyped_steps};
 
 #[doc(hidden)]
@@ -43,28 +43,28 @@ pub use self::long_run::RunWindow;
 pub use crate::explain::Highlights;
 // Old names, kept for compatibility.
 #[doc(hidden)]
-pub use self::{PossibleStep as Choice, WayFound as Found};
+pub use self::{FoundPath as Found, PossibleStep as Choice};
 
 /// The self-contained HTML page. Without an embedded recording, it queries a server.
 #[doc(hidden)]
 pub const PAGE: &str = include_str!("page.html");
 
 /// The number of steps above which a run is long.
-const LONG: usize = 100;
+const LONG_RUN: usize = 100;
 
 /// The number of items that a card shows of each collection in a long run.
-const ITEMS: usize = 4;
+const MAX_ITEMS: usize = 4;
 
 /// A scenario to step through, with an optional recorded trace.
 #[derive(Clone)]
 pub struct Play {
     scenario: AnyScenario,
     /// The scenario without invariants and goals, for rendering.
-    bare: AnyScenario,
+    unmonitored: AnyScenario,
     /// The scenario without its injected bug.
     correct: Option<AnyScenario>,
     /// The choices that nodes made at startup in the recorded trace.
-    started: Vec<AnyStep>,
+    start_steps: Vec<AnyStep>,
     recorded: Vec<AnyStep>,
     /// The full recorded run, if it fails to recover.
     unrecovered: Option<Unrecovered>,
@@ -116,13 +116,13 @@ pub struct View {
     /// The conflicting steps of the first violation.
     pub proof: Vec<usize>,
     /// The first step at which the injected bug has an effect, if any.
-    pub mistake: Option<Mistake>,
+    pub mistake: Option<BuggyStep>,
 }
 
 /// A path found by [`Play::find`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[doc(alias("path"))]
-pub struct WayFound {
+pub struct FoundPath {
     /// Its codes, from the first step on.
     pub way: Vec<String>,
     /// The path as a counterexample file, if the violation is one of liveness. Opening the file
@@ -148,12 +148,12 @@ pub struct Menu {
     /// All enabled steps, including those outside the bounds.
     pub next: Vec<PossibleStep>,
     /// The messages in flight that cannot be delivered now.
-    pub held: Vec<Held>,
+    pub held: Vec<BlockedMessage>,
 }
 
 /// A message that cannot arrive now.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
-pub struct Held {
+pub struct BlockedMessage {
     /// The receiver.
     pub node: usize,
     /// Why it cannot arrive: `n1 defers for now`.
@@ -184,7 +184,7 @@ pub struct Card {
 pub struct Effect {
     /// The step as it appears in a rendered trace.
     #[serde(flatten)]
-    pub moment: Moment,
+    pub moment: RenderedStep,
     /// The node after the step.
     pub card: Card,
     /// The name and reason of each invariant violated after the step.
@@ -208,7 +208,7 @@ pub struct PossibleStep {
 /// The first step that behaves differently without the injected bug.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[doc(alias("bug"))]
-pub struct Mistake {
+pub struct BuggyStep {
     /// The number of the step, from 1.
     pub step: usize,
     /// The effects that occur only with the bug, one per line.
@@ -220,17 +220,17 @@ pub struct Mistake {
 impl Play {
     /// Creates a `Play`. If `recorded` is empty, the scenario's prefix is the recorded trace.
     pub fn new<P: Protocol>(scenario: &Scenario<P>, recorded: &[Step<P>]) -> Play {
-        let scenario = scenario.system().into_owned();
+        let scenario = scenario.erased().into_owned();
         let mut recorded = untyped_steps(recorded);
         if let (true, Some((_, steps))) = (recorded.is_empty(), &scenario.prefix) {
             recorded.clone_from(steps);
         }
-        let started = recorded.drain(..starts_in(&recorded)).collect();
+        let start_steps = recorded.drain(..initial_step_count(&recorded)).collect();
         Play {
-            bare: unwatched(&scenario),
+            unmonitored: without_monitors(&scenario),
             scenario,
             correct: None,
-            started,
+            start_steps,
             recorded,
             unrecovered: None,
             highlights: Highlights::default(),
@@ -240,9 +240,9 @@ impl Play {
     }
 
     /// Extends the recorded trace with a run that fails to recover, if one is given.
-    pub(crate) fn going_on(mut self, unrecovered: Option<Unrecovered>) -> Play {
-        if let Some(whole) = &unrecovered {
-            self.recorded = whole.steps[self.started.len()..].to_vec();
+    pub(crate) fn with_continuation(mut self, unrecovered: Option<Unrecovered>) -> Play {
+        if let Some(run) = &unrecovered {
+            self.recorded = run.steps[self.start_steps.len()..].to_vec();
         }
         Play { unrecovered, ..self }
     }
@@ -250,7 +250,7 @@ impl Play {
     /// Sets the scenario without the injected bug, so that views show where the bug takes effect.
     #[must_use]
     pub fn beside<P: Protocol>(self, correct: &Scenario<P>) -> Play {
-        Play { correct: Some(unwatched(&correct.system())), cache: Arc::default(), ..self }
+        Play { correct: Some(without_monitors(&correct.erased())), cache: Arc::default(), ..self }
     }
 
     /// Sets the fields of states and messages to show first.
@@ -259,35 +259,36 @@ impl Play {
         Play { highlights, ..self }
     }
 
-    /// Returns the view after the steps of `way`.
-    pub fn look(&self, way: &str) -> View {
-        self.walk(self.steps(way), PlayPosition::first(self), &mut |_, _| {})
+    /// Returns the view after the steps of `path`.
+    pub fn look(&self, path: &str) -> View {
+        self.walk(self.decode(path), PlayPosition::initial(self), &mut |_, _| {})
     }
 
-    /// Returns the trace of `way` with the alternatives at each step.
-    pub fn record(&self, way: &str) -> Recording {
+    /// Returns the trace of `path` with the alternatives at each step.
+    pub fn record(&self, path: &str) -> Recording {
         let mut menus = Vec::new();
-        let view = self.walk(self.steps(way), PlayPosition::first(self), &mut |position, taken| {
-            menus.push(self.menu(position, taken));
-        });
-        Recording { view, menus, file: self.save(way) }
+        let view =
+            self.walk(self.decode(path), PlayPosition::initial(self), &mut |position, taken| {
+                menus.push(self.menu(position, taken));
+            });
+        Recording { view, menus, file: self.save(path) }
     }
 
-    /// Returns a self-contained HTML page that steps through `way`.
+    /// Returns a self-contained HTML page that steps through `path`.
     ///
     /// The page of a run of more than 100 steps has no alternatives, and shows only the last items of
     /// each collection in a node.
-    pub fn page(&self, way: &str) -> String {
-        let path = self.steps(way);
-        let recording = if path.1.len() <= LONG {
-            self.record(way)
+    pub fn page(&self, path: &str) -> String {
+        let decoded = self.decode(path);
+        let recording = if decoded.1.len() <= LONG_RUN {
+            self.record(path)
         } else {
-            let position = PlayPosition { detail: Detail::Steps, ..PlayPosition::first(self) };
-            let menus = vec![Menu { next: Vec::new(), held: Vec::new() }; path.1.len()];
+            let position = PlayPosition { detail: Detail::Steps, ..PlayPosition::initial(self) };
+            let menus = vec![Menu { next: Vec::new(), held: Vec::new() }; decoded.1.len()];
             Recording {
-                view: self.walk(path, position, &mut |_, _| {}),
+                view: self.walk(decoded, position, &mut |_, _| {}),
                 menus,
-                file: self.save(way),
+                file: self.save(path),
             }
         };
         let run = serde_json::to_string(&recording).expect("it is text and numbers");
@@ -299,31 +300,31 @@ impl Play {
         PAGE.replacen(script, &recording, 1)
     }
 
-    /// Returns the steps of `way` as a counterexample file, if the protocol is serializable. If
+    /// Returns the steps of `path` as a counterexample file, if the protocol is serializable. If
     /// invariants are violated, the file ends at the step that first violates the last of them.
-    pub fn save(&self, way: &str) -> Option<String> {
-        let (_, mut steps) = self.steps(way);
-        let (mut here, mut out) = (self.first(&self.scenario), self.scenario.outbox());
-        let mut broken: Vec<(usize, Violation)> = Vec::new();
+    pub fn save(&self, path: &str) -> Option<String> {
+        let (_, mut steps) = self.decode(path);
+        let (mut state, mut out) = (self.initial_state(&self.scenario), self.scenario.outbox());
+        let mut violations: Vec<(usize, Violation)> = Vec::new();
         for taken in 0..=steps.len() {
             if let Some(step) = taken.checked_sub(1).and_then(|last| steps.get(last)) {
-                here.take(&self.scenario, step, &mut out);
+                state.take(&self.scenario, step, &mut out);
             }
-            for violation in here.violations(&self.scenario, None) {
-                if broken.iter().all(|(_, other)| other.invariant != violation.invariant) {
-                    broken.push((taken, violation));
+            for violation in state.violations(&self.scenario, None) {
+                if violations.iter().all(|(_, other)| other.invariant != violation.invariant) {
+                    violations.push((taken, violation));
                 }
             }
         }
-        let last = broken.iter().map(|(taken, _)| *taken).max();
-        let ends = broken.into_iter().find(|(taken, _)| Some(*taken) == last);
+        let last = violations.iter().map(|(taken, _)| *taken).max();
+        let ends = violations.into_iter().find(|(taken, _)| Some(*taken) == last);
         let ends = match self.unrecovered_by(&steps) {
-            Some(whole) => Some((whole.calm - self.started.len(), whole.violation.clone())),
-            None => ends.or_else(|| Some((steps.len(), self.lost(&steps, &here)?))),
+            Some(run) => Some((run.trace_len - self.start_steps.len(), run.violation.clone())),
+            None => ends.or_else(|| Some((steps.len(), self.liveness_violation(&steps, &state)?))),
         };
         let (length, violation) = ends.unwrap_or((steps.len(), Violation::none()));
         steps.truncate(length);
-        self.file([&self.started[..], &steps].concat(), violation)
+        self.file([&self.start_steps[..], &steps].concat(), violation)
     }
 
     /// Serializes the steps as a counterexample file, if the protocol is serializable.
@@ -335,83 +336,90 @@ impl Play {
         }
         let (by, minimality) = (FoundBy::Hand, Minimality::AsFound);
         let file = Counterexample::new(&self.scenario, steps, violation, by, minimality);
-        self.scenario.protocol.has_files().then(|| file.text().ok())?
+        self.scenario.protocol.has_codec().then(|| file.text().ok())?
     }
 
-    /// Returns the violation that follows if faults stop in `here`, the state after `steps`, or if
+    /// Returns the violation that follows if faults stop in `state`, the state after `steps`, or if
     /// the steps are read as a lasso.
-    fn lost(&self, steps: &[AnyStep], here: &Situation) -> Option<Violation> {
-        let trace = [&self.started[..], steps].concat();
+    fn liveness_violation(&self, steps: &[AnyStep], state: &SearchState) -> Option<Violation> {
+        let trace = [&self.start_steps[..], steps].concat();
         self.scenario.invariants.iter().find_map(|invariant| {
             let name = Some(invariant.name);
             let lasso = LivenessViolation::of(&self.scenario, &trace, name).map(|it| it.violation);
-            lasso.or_else(|| Some(here.lost(&self.scenario, name)?.0))
+            lasso.or_else(|| Some(state.recovery_violation(&self.scenario, name)?.0))
         })
     }
 
-    /// Takes the steps of `way` that follow `position`, calling `watch` before each. The view numbers
+    /// Takes the steps of `path` that follow `position`, calling `visit` before each. The view numbers
     /// them from 1.
     fn walk(
         &self,
-        (way, steps): (Vec<String>, Vec<AnyStep>),
+        (path, steps): (Vec<String>, Vec<AnyStep>),
         mut position: PlayPosition<'_>,
-        watch: &mut dyn FnMut(&PlayPosition<'_>, &[AnyStep]),
+        visit: &mut dyn FnMut(&PlayPosition<'_>, &[AnyStep]),
     ) -> View {
         let skipped = position.start.map_or(0, |start| start.steps.len());
         let cards =
-            (0..position.here.world.nodes.len()).map(|at| position.card(self, at)).collect();
-        let mut broken = position.broken(self);
+            (0..position.state.world.nodes.len()).map(|at| position.card(self, at)).collect();
+        let mut violations = position.violations(self);
         let mut effects = Vec::with_capacity(steps.len() - skipped);
         for (taken, step) in steps.iter().enumerate().skip(skipped) {
-            watch(&position, &steps[..taken]);
+            visit(&position, &steps[..taken]);
             effects.extend(position.take(self, step));
         }
         let menu = self.menu(&position, &steps);
         // Where messages were delivered is known only after all steps.
-        let rendered = position.teller.steps.iter().skip(position.hidden);
+        let rendered = position.renderer.steps.iter().skip(position.hidden);
         for (effect, moment) in effects.iter_mut().zip(rendered) {
-            effect.moment = position.numbered(moment);
+            effect.moment = position.renumber(moment);
         }
-        if let Some(whole) = self.unrecovered_by(&steps) {
-            let Violation { invariant, reason } = &whole.violation;
+        if let Some(run) = self.unrecovered_by(&steps) {
+            let Violation { invariant, reason } = &run.violation;
             let last = self.recorded.len().checked_sub(skipped + 1);
             let last = last.and_then(|last| effects.get_mut(last));
-            let broken = last.map_or(&mut broken, |last| &mut last.broken);
-            broken.push((invariant.clone(), self.scenario.in_names(reason)));
+            let violations = last.map_or(&mut violations, |last| &mut last.broken);
+            violations.push((invariant.clone(), self.scenario.with_node_names(reason)));
         }
         let mut remarks = self.remarks(&steps);
         remarks.retain(|(after, _)| *after >= skipped);
         remarks.iter_mut().for_each(|(after, _)| *after -= skipped);
-        let moments: Vec<&Moment> = effects.iter().map(|effect| &effect.moment).collect();
+        let rendered_steps: Vec<&RenderedStep> =
+            effects.iter().map(|effect| &effect.moment).collect();
         let nodes = self.scenario.node_ids().map(|node| self.scenario.node_name(node));
         let nodes: Vec<String> = nodes.collect();
-        let breaks = effects.iter().position(|effect| !effect.broken.is_empty());
-        let proof = breaks.into_iter().flat_map(|at| {
+        let first_violation = effects.iter().position(|effect| !effect.broken.is_empty());
+        let conflicts = first_violation.into_iter().flat_map(|at| {
             let reasons = effects[at].broken.iter();
-            distinct(reasons.flat_map(|(_, why)| contradicting(&moments[..=at], &nodes, why)))
+            distinct(
+                reasons.flat_map(|(_, why)| conflicting_steps(&rendered_steps[..=at], &nodes, why)),
+            )
         });
-        let greetings =
-            position.teller.greetings.iter().map(|sends| position.ending(sends)).collect();
-        let named = |name: &str, sentence: &str| (name.to_string(), sentence.to_string());
+        let initial_sends = position
+            .renderer
+            .initial_sends
+            .iter()
+            .map(|sends| position.renumber_sends(sends))
+            .collect();
+        let named = |name: &str, description: &str| (name.to_string(), description.to_string());
         let Scenario { model, name, bug, invariants, goals, .. } = &self.scenario;
-        let once_calm = invariants.iter().filter(|it| self.needs_search(it));
+        let liveness = invariants.iter().filter(|it| self.needs_search(it));
         View {
             model: model.clone(),
             scenario: name.clone(),
             bug: bug.clone(),
             highlights: self.highlights,
-            causes: causes(&moments),
-            proof: proof.collect(),
+            causes: causes(&rendered_steps),
+            proof: conflicts.collect(),
             nodes,
             invariants: invariants.iter().map(|it| named(it.name, it.sentence)).collect(),
-            once_calm: once_calm.map(|it| it.name.to_string()).collect(),
+            once_calm: liveness.map(|it| it.name.to_string()).collect(),
             goals: goals.iter().map(|it| named(it.name, it.sentence)).collect(),
             recorded: self.recorded_codes().to_vec(),
-            way,
+            way: path,
             cards,
-            greetings,
-            broken,
-            mistake: self.mistake(position.start, &steps[skipped..], &effects),
+            greetings: initial_sends,
+            broken: violations,
+            mistake: self.buggy_step(position.start, &steps[skipped..], &effects),
             remarks,
             steps: effects,
             menu,
@@ -425,13 +433,13 @@ impl Play {
 
     /// Returns the notes for the prefix that `steps` shares with the recorded run.
     fn remarks(&self, steps: &[AnyStep]) -> Vec<(usize, String)> {
-        let Some(whole) = &self.unrecovered else { return Vec::new() };
+        let Some(run) = &self.unrecovered else { return Vec::new() };
         let same = steps.iter().zip(&self.recorded).take_while(|(one, other)| one == other).count();
         // The notes say nothing about a path that diverges.
-        let goes_on = same == steps.len() || same == self.recorded.len();
-        let remarks = whole.remarks.iter().map(|(behind, it)| (behind - self.started.len(), it));
-        let remarks = remarks.filter(|(behind, _)| *behind < same || *behind == same && goes_on);
-        remarks.map(|(behind, it)| (behind, it.clone())).collect()
+        let on_path = same == steps.len() || same == self.recorded.len();
+        let remarks = run.remarks.iter().map(|(after, it)| (after - self.start_steps.len(), it));
+        let remarks = remarks.filter(|(after, _)| *after < same || *after == same && on_path);
+        remarks.map(|(after, it)| (after, it.clone())).collect()
     }
 
     /// Returns the menu after the steps `taken`.
@@ -440,76 +448,81 @@ impl Play {
             return Menu { next: Vec::new(), held: Vec::new() };
         }
         let is_offered = |act: &AnyStep| position.start.is_none_or(|it| it.offers(act));
-        let possible = self.possible(&position.here, taken, &|_, act| is_offered(act));
-        let choices = possible.into_iter().filter_map(|(code, step)| {
+        let enabled = self.enabled(&position.state, taken, &|_, act| is_offered(act));
+        let choices = enabled.into_iter().filter_map(|(code, step)| {
             let effect = position.clone().take(self, &step)?;
-            let beyond = position.here.affordable(&self.scenario, &step).err();
-            let beyond = beyond.map(|bound| self.scenario.bound_in_words(bound));
+            let exceeded = position.state.check_budget(&self.scenario, &step).err();
+            let exceeded = exceeded.map(|bound| self.scenario.bound_in_words(bound));
             let is_recorded =
-                self.recorded.len() > LONG && self.next_recorded(taken) == Some(&step);
+                self.recorded.len() > LONG_RUN && self.next_recorded(taken) == Some(&step);
             let code = if is_recorded { self::code(RECORDED, &step) } else { code };
-            Some(PossibleStep { code, beyond, effect })
+            Some(PossibleStep { code, beyond: exceeded, effect })
         });
-        Menu { next: choices.collect(), held: self.held(position) }
+        Menu { next: choices.collect(), held: self.blocked(position) }
     }
 
     /// Returns the messages in flight that cannot be delivered now.
-    fn held(&self, position: &PlayPosition<'_>) -> Vec<Held> {
+    fn blocked(&self, position: &PlayPosition<'_>) -> Vec<BlockedMessage> {
         let Scenario { links, protocol, .. } = &self.scenario;
-        let world = &position.here.world;
-        let held = position.teller.on_their_way().filter_map(|(from, me, message)| {
-            let (node, mail) = (world.nodes.get(me.index())?, world.mail.get(me.index())?);
+        let world = &position.state.world;
+        let blocked = position.renderer.in_flight().filter_map(|(from, me, message)| {
+            let (node, mailbox) = (world.nodes.get(me.index())?, world.mail.get(me.index())?);
             let name = self.scenario.node_name(me);
             let why = if !node.up {
                 format!("in flight, but {name} is down")
-            } else if mail.ready(*links, from, message).is_none() {
+            } else if mailbox.get_deliverable(*links, from, message).is_none() {
                 "queued after earlier messages".to_string()
-            } else if !node.takes(protocol, me, from, message) {
+            } else if !node.can_receive(protocol, me, from, message) {
                 format!("{name} defers for now")
             } else {
                 return None;
             };
-            Some(Held { node: me.index(), why, from: from.index(), message: clear(message) })
+            Some(BlockedMessage {
+                node: me.index(),
+                why,
+                from: from.index(),
+                message: simplified_debug(message),
+            })
         });
-        distinct(held)
+        distinct(blocked)
     }
 
-    /// Extends `way` by a shortest path, within the scenario's bounds, to the goal `sought` or to a
-    /// violation of the invariant `sought`.
+    /// Extends `path` by a shortest path, within the scenario's bounds, to the goal `target` or to a
+    /// violation of the invariant `target`.
     ///
     /// # Errors
     ///
     /// Returns the reason if no path is found.
     pub fn find(
         &self,
-        way: &str,
-        sought: &str,
+        path: &str,
+        target: &str,
         limits: &Limits,
         observer: &mut dyn Observer,
-    ) -> Result<WayFound, String> {
-        let mut steps = Start::of_trace(&self.scenario, &self.started).steps;
-        steps.extend(self.steps(way).1);
+    ) -> Result<FoundPath, String> {
+        let mut steps = Start::of_trace(&self.scenario, &self.start_steps).steps;
+        steps.extend(self.decode(path).1);
         let prefix = (!steps.is_empty()).then_some(("the steps so far", steps));
-        let way = |trace: &[AnyStep]| self.codes(&trace[starts_in(trace)..]);
+        let path = |trace: &[AnyStep]| self.encode(&trace[initial_step_count(trace)..]);
         let mut from = Scenario { prefix, waypoints: Vec::new(), ..self.scenario.clone() };
-        if self.scenario.goals.iter().any(|goal| goal.name == sought) {
-            let steps = reach(&from, sought, limits, observer)?;
-            return Ok(WayFound { way: way(&steps), file: None });
+        if self.scenario.goals.iter().any(|goal| goal.name == target) {
+            let steps = reach(&from, target, limits, observer)?;
+            return Ok(FoundPath { way: path(&steps), file: None });
         }
-        from.promised(sought)?;
+        from.require_property(target)?;
         // Other invariants may already be violated, and a search cannot start in such a state.
-        from.invariants.retain(|invariant| invariant.name == sought);
-        let limits = Limits { only: Some(sought.to_string()), ..limits.clone() };
+        from.invariants.retain(|invariant| invariant.name == target);
+        let limits = Limits { only: Some(target.to_string()), ..limits.clone() };
         let explored = explore(&from, &limits, observer)?;
-        let found = explored.found.into_iter().find(|found| found.invariant == sought);
+        let found = explored.found.into_iter().find(|found| found.invariant == target);
         let found = found.ok_or_else(|| explored.verdict.to_string())?;
-        let asked = self.scenario.find_invariant(sought);
-        let way = way(&found.trace);
-        let file = asked.is_some_and(|it| self.needs_search(it)).then(|| {
+        let property = self.scenario.find_invariant(target);
+        let path = path(&found.trace);
+        let file = property.is_some_and(|it| self.needs_search(it)).then(|| {
             let violation = Violation { invariant: found.invariant, reason: found.reason };
             self.file(found.trace, violation)
         });
-        Ok(WayFound { way, file: file.flatten() })
+        Ok(FoundPath { way: path, file: file.flatten() })
     }
 
     /// Whether the states of a run are not enough to check an invariant.
@@ -519,12 +532,12 @@ impl Play {
     }
 
     /// Returns the initial state.
-    fn first(&self, scenario: &AnyScenario) -> Situation {
-        Start::of_trace(scenario, &self.started).here
+    fn initial_state(&self, scenario: &AnyScenario) -> SearchState {
+        Start::of_trace(scenario, &self.start_steps).state
     }
 
     fn recorded_codes(&self) -> &[String] {
-        self.recorded_codes.get_or_init(|| self.codes(&self.recorded))
+        self.recorded_codes.get_or_init(|| self.encode(&self.recorded))
     }
 
     /// Returns the step that follows `taken` in the recorded run, if that starts with them.
@@ -532,53 +545,54 @@ impl Play {
         self.recorded.strip_prefix(taken)?.first()
     }
 
-    /// Decodes the longest valid prefix of `way`.
-    fn steps(&self, way: &str) -> (Vec<String>, Vec<AnyStep>) {
+    /// Decodes the longest valid prefix of `path`.
+    fn decode(&self, path: &str) -> (Vec<String>, Vec<AnyStep>) {
         let recorded = self.recorded_codes();
-        let same = way.split('.').zip(recorded).take_while(|(one, other)| one == other).count();
+        let same = path.split('.').zip(recorded).take_while(|(one, other)| one == other).count();
         let (mut codes, mut steps) = (recorded[..same].to_vec(), self.recorded[..same].to_vec());
-        let (mut here, mut out) = (None, self.bare.outbox());
-        for sign in way.split('.').skip(same) {
-            let here = here.get_or_insert_with(|| self.bare_after(&steps));
-            let step = if recorded.get(steps.len()).is_some_and(|code| code == sign) {
+        let (mut state, mut out) = (None, self.unmonitored.outbox());
+        for token in path.split('.').skip(same) {
+            let state = state.get_or_insert_with(|| self.unmonitored_after(&steps));
+            let step = if recorded.get(steps.len()).is_some_and(|code| code == token) {
                 self.next_recorded(&steps).cloned()
             } else {
                 None
             };
-            let Some(step) = step.or_else(|| self.decoded(here, &steps, sign)) else { break };
-            if go_on(&self.bare, here, &step, &mut out).is_err() {
+            let Some(step) = step.or_else(|| self.decode_step(state, &steps, token)) else { break };
+            if step_in_place(&self.unmonitored, state, &step, &mut out).is_err() {
                 break;
             }
-            codes.push(sign.to_string());
+            codes.push(token.to_string());
             steps.push(step);
         }
         (codes, steps)
     }
 
-    /// Returns the enabled step that has the code `sign`.
-    fn decoded(&self, here: &Situation, taken: &[AnyStep], sign: &str) -> Option<AnyStep> {
-        let place = sign.get(..sign.len().checked_sub(1)?)?;
-        let (act, outcome) = match place.split_once('-') {
+    /// Returns the enabled step that has the code `token`.
+    fn decode_step(&self, state: &SearchState, taken: &[AnyStep], token: &str) -> Option<AnyStep> {
+        let index = token.get(..token.len().checked_sub(1)?)?;
+        let (act, outcome) = match index.split_once('-') {
             Some((act, outcome)) => (Some(act.parse::<usize>().ok()?), outcome),
-            None => (None, place),
+            None => (None, index),
         };
-        let possible = self.possible(here, taken, &|at, _| act.is_none_or(|act| act == at));
-        let (_, step) = possible.into_iter().nth(outcome.parse().ok()?)?;
-        (code(place, &step) == sign).then_some(step)
+        let enabled = self.enabled(state, taken, &|at, _| act.is_none_or(|act| act == at));
+        let (_, step) = enabled.into_iter().nth(outcome.parse().ok()?)?;
+        (code(index, &step) == token).then_some(step)
     }
 
     /// Encodes the longest prefix of `steps` that can be replayed.
-    fn codes(&self, steps: &[AnyStep]) -> Vec<String> {
-        let (mut here, mut out) = (self.first(&self.bare), self.bare.outbox());
+    fn encode(&self, steps: &[AnyStep]) -> Vec<String> {
+        let (mut state, mut out) =
+            (self.initial_state(&self.unmonitored), self.unmonitored.outbox());
         let same = steps.iter().zip(&self.recorded).take_while(|(one, other)| one == other).count();
         let coded = steps.iter().enumerate().map_while(|(taken, step)| {
-            let code = if taken < same && self.recorded.len() > LONG {
+            let code = if taken < same && self.recorded.len() > LONG_RUN {
                 code(RECORDED, step)
             } else {
-                let possible = self.possible(&here, &steps[..taken], &|_, _| true);
-                possible.into_iter().find(|(_, other)| other == step)?.0
+                let enabled = self.enabled(&state, &steps[..taken], &|_, _| true);
+                enabled.into_iter().find(|(_, other)| other == step)?.0
             };
-            go_on(&self.bare, &mut here, step, &mut out).ok()?;
+            step_in_place(&self.unmonitored, &mut state, step, &mut out).ok()?;
             Some(code)
         });
         coded.collect()
@@ -586,62 +600,66 @@ impl Play {
 
     /// Returns the enabled steps regardless of budgets, one for each outcome of a handler's
     /// choices, with their codes. `is_wanted` selects actions, given with their indices.
-    fn possible(
+    fn enabled(
         &self,
-        here: &Situation,
+        state: &SearchState,
         taken: &[AnyStep],
         is_wanted: &dyn Fn(usize, &AnyStep) -> bool,
     ) -> Vec<(String, AnyStep)> {
-        let mut out = self.bare.outbox();
+        let mut out = self.unmonitored.outbox();
         let mut steps = Vec::new();
-        for (at, act) in possible_acts(&self.bare, here).iter().enumerate() {
+        for (at, act) in enabled_steps(&self.unmonitored, state).iter().enumerate() {
             if !is_wanted(at, act) {
                 continue;
             }
             let first = steps.len();
-            here.outcomes(&self.bare, act, &mut out, |step, _, _| {
-                let place = match taken.len() > LONG {
+            state.outcomes(&self.unmonitored, act, &mut out, |step, _, _| {
+                let index = match taken.len() > LONG_RUN {
                     true => format!("{at}-{}", steps.len() - first),
                     false => steps.len().to_string(),
                 };
-                steps.push((code(&place, &step), step));
+                steps.push((code(&index, &step), step));
             });
         }
         // A simulation takes steps that exploration does not, such as repeating a client script.
         let missing = self.next_recorded(taken).filter(|step| {
             steps.iter().all(|(_, other)| other != *step)
-                && follow(&self.bare, &mut here.clone(), step, &mut out).is_ok()
+                && try_step(&self.unmonitored, &mut state.clone(), step, &mut out).is_ok()
         });
         steps.extend(missing.map(|step| (code(&steps.len().to_string(), step), step.clone())));
         steps
     }
 
     /// Replays the steps after `start` without the injected bug, and returns the first that differs.
-    fn mistake(
+    fn buggy_step(
         &self,
         start: Option<&WindowStart>,
         steps: &[AnyStep],
         effects: &[Effect],
-    ) -> Option<Mistake> {
+    ) -> Option<BuggyStep> {
         let correct = self.correct.as_ref()?;
-        let mut teller = match start {
+        let mut renderer = match start {
             Some(start) => {
-                Teller::at(correct, start.correct.clone()?).caching(&self.cache.printouts)
+                Renderer::at(correct, start.correct.clone()?).caching(&self.cache.printouts)
             }
-            None => Teller::new(correct, &self.started),
+            None => Renderer::new(correct, &self.start_steps),
         };
         for (step, effect) in steps.iter().zip(effects) {
-            let should = match teller.take(step) {
-                Ok(()) => lines(teller.steps.last()?),
+            let expected = match renderer.take(step) {
+                Ok(()) => lines(renderer.steps.last()?),
                 Err(why) => vec![why],
             };
-            let does = lines(&effect.moment);
-            if does != should {
+            let actual = lines(&effect.moment);
+            if actual != expected {
                 let without = |lines: &[String], others: &[String]| {
                     lines.iter().filter(|line| !others.contains(line)).cloned().collect()
                 };
-                let (does, should) = (without(&does, &should), without(&should, &does));
-                return Some(Mistake { step: effect.moment.number, does, should });
+                let (actual, expected) = (without(&actual, &expected), without(&expected, &actual));
+                return Some(BuggyStep {
+                    step: effect.moment.number,
+                    does: actual,
+                    should: expected,
+                });
             }
         }
         None
@@ -649,20 +667,20 @@ impl Play {
 }
 
 /// Describes the effects of a step, one per line.
-fn lines(moment: &Moment) -> Vec<String> {
-    let rendered = moment.events.iter().map(|event| format!("emits {event}"));
-    let sent = moment.sends.iter().map(|sent| format!("sends {}", sent.message));
-    moment.changes.iter().cloned().chain(rendered).chain(sent).collect()
+fn lines(step: &RenderedStep) -> Vec<String> {
+    let rendered = step.events.iter().map(|event| format!("emits {event}"));
+    let sent = step.sends.iter().map(|sent| format!("sends {}", sent.message));
+    step.changes.iter().cloned().chain(rendered).chain(sent).collect()
 }
 
 /// The place of the next step of a long recorded run.
 const RECORDED: &str = "r";
 
 /// Returns a step's code: its place and a checksum letter.
-fn code(place: &str, step: &AnyStep) -> String {
+fn code(index: &str, step: &AnyStep) -> String {
     let add = |sum: u32, byte: u8| sum.wrapping_mul(31).wrapping_add(byte.into());
-    let letter = step.to_string().bytes().fold(0, add) % 26;
-    format!("{place}{}", char::from(b'a' + letter as u8))
+    let checksum = step.to_string().bytes().fold(0, add) % 26;
+    format!("{index}{}", char::from(b'a' + checksum as u8))
 }
 
 /// How much a view shows.
@@ -678,8 +696,8 @@ enum Detail {
 /// A position in a trace: the steps rendered so far, and the state with its budgets and monitors.
 #[derive(Clone)]
 struct PlayPosition<'a> {
-    teller: Teller<'a>,
-    here: Situation,
+    renderer: Renderer<'a>,
+    state: SearchState,
     /// The number of startup steps that the teller has rendered, and views hide.
     hidden: usize,
     /// Where rendering began, unless that is the initial state.
@@ -688,25 +706,30 @@ struct PlayPosition<'a> {
 }
 
 impl<'a> PlayPosition<'a> {
-    fn first(play: &'a Play) -> Self {
+    fn initial(play: &'a Play) -> Self {
         PlayPosition {
-            teller: Teller::new(&play.bare, &play.started),
-            here: play.first(&play.scenario),
-            hidden: play.started.len(),
+            renderer: Renderer::new(&play.unmonitored, &play.start_steps),
+            state: play.initial_state(&play.scenario),
+            hidden: play.start_steps.len(),
             start: None,
             detail: Detail::Everything,
         }
     }
 
     /// Renumbers a step to exclude the hidden startup steps.
-    fn numbered(&self, moment: &Moment) -> Moment {
+    fn renumber(&self, rendered: &RenderedStep) -> RenderedStep {
         let shown = |number: usize| number.saturating_sub(self.hidden);
-        let (number, sent_at) = (shown(moment.number), moment.sent_at.map(shown));
-        Moment { number, sent_at, sends: self.ending(&moment.sends), ..moment.clone() }
+        let (number, sent_at) = (shown(rendered.number), rendered.sent_at.map(shown));
+        RenderedStep {
+            number,
+            sent_at,
+            sends: self.renumber_sends(&rendered.sends),
+            ..rendered.clone()
+        }
     }
 
     /// Renumbers the delivery steps of messages likewise.
-    fn ending(&self, sends: &[Sent]) -> Vec<Sent> {
+    fn renumber_sends(&self, sends: &[Sent]) -> Vec<Sent> {
         let mut sends = sends.to_vec();
         let ends = sends.iter_mut().flat_map(|sent| &mut sent.ends);
         ends.for_each(|end| *end -= self.hidden);
@@ -714,41 +737,41 @@ impl<'a> PlayPosition<'a> {
     }
 
     fn card(&mut self, play: &Play, node: usize) -> Card {
-        let state = &self.teller.printout(node).shape;
+        let state = &self.renderer.printout(node).shape;
         let state = match self.detail {
             Detail::Everything => state.clone(),
-            Detail::Abridged | Detail::Steps => state.abridged(ITEMS),
+            Detail::Abridged | Detail::Steps => state.abridged(MAX_ITEMS),
         };
-        Card::of(&play.bare, &self.here.world.nodes[node], state)
+        Card::of_kind(&play.unmonitored, &self.state.world.nodes[node], state)
     }
 
     /// Takes an enabled step.
     fn take(&mut self, play: &Play, step: &AnyStep) -> Option<Effect> {
-        self.teller.take(step).ok()?;
-        let shown = self.here.take(&play.scenario, step, &mut play.scenario.outbox());
+        self.renderer.take(step).ok()?;
+        let outcome = self.state.take(&play.scenario, step, &mut play.scenario.outbox());
         let card = self.card(play, step.node.index());
         let goals = play.scenario.goals.iter().enumerate();
         let reached = goals.filter(|(at, goal)| {
-            shown.goals.contains(at) || self.here.reaches(&play.scenario, goal) == Ok(true)
+            outcome.goals.contains(at) || self.state.reaches(&play.scenario, goal) == Ok(true)
         });
         Some(Effect {
-            moment: self.numbered(self.teller.steps.last()?),
+            moment: self.renumber(self.renderer.steps.last()?),
             card,
-            broken: self.broken(play),
+            broken: self.violations(play),
             reached: reached.map(|(_, goal)| goal.name.to_string()).collect(),
         })
     }
 
-    fn broken(&self, play: &Play) -> Vec<(String, String)> {
-        let broken = self.here.violations(&play.scenario, None).into_iter();
-        broken.map(|it| (it.invariant, play.scenario.in_names(&it.reason))).collect()
+    fn violations(&self, play: &Play) -> Vec<(String, String)> {
+        let violations = self.state.violations(&play.scenario, None).into_iter();
+        violations.map(|it| (it.invariant, play.scenario.with_node_names(&it.reason))).collect()
     }
 }
 
 impl Card {
-    fn of(scenario: &AnyScenario, node: &Shared<AnyNode>, state: Shape) -> Card {
+    fn of_kind(scenario: &AnyScenario, node: &Shared<AnyNode>, state: Shape) -> Card {
         let (name, fields) = fields(state);
-        let timers = scenario.own_timers(node).map(clear).collect();
+        let timers = scenario.own_timers(node).map(simplified_debug).collect();
         Card { name, fields, timers, clock: node.clock, up: node.up }
     }
 }
@@ -768,20 +791,24 @@ fn fields(state: Shape) -> (String, Vec<(String, String)>) {
     }
 }
 
+// Former names.
+#[doc(hidden)]
+pub use self::{BlockedMessage as Held, BuggyStep as Mistake, FoundPath as WayFound};
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::explain::StepKind;
     use crate::explain::toy::{scenario, two_leaders};
-    use crate::observer::Undisturbed;
+    use crate::observer::NoObserver;
     use crate::scenario::Clocks;
 
-    fn of(choices: &[PossibleStep], kind: StepKind) -> Vec<&PossibleStep> {
+    fn of_kind(choices: &[PossibleStep], kind: StepKind) -> Vec<&PossibleStep> {
         choices.iter().filter(|choice| choice.effect.moment.kind == kind).collect()
     }
 
     #[test]
-    fn a_recorded_run_is_stepped_through_to_where_it_breaks() {
+    fn a_recorded_run_steps_through_to_its_violation() {
         let play = Play::new(&scenario(3), &two_leaders());
         let codes = play.look("").recorded;
         assert_eq!(codes.len(), two_leaders().len());
@@ -789,8 +816,8 @@ mod tests {
             let view = play.look(&codes[..taken].join("."));
             assert_eq!(view.steps.len(), taken);
             let next = view.menu.next.iter().find(|choice| choice.code == codes[taken]);
-            let broken = &next.expect("the recorded step is possible").effect.broken;
-            assert_eq!(!broken.is_empty(), taken + 1 == codes.len(), "step {}", taken + 1);
+            let violations = &next.expect("the recorded step is possible").effect.broken;
+            assert_eq!(!violations.is_empty(), taken + 1 == codes.len(), "step {}", taken + 1);
         }
         let view = play.look(&codes.join("."));
         assert_eq!(view.steps[13].broken[0].0, "election-safety");
@@ -800,20 +827,20 @@ mod tests {
     }
 
     #[test]
-    fn what_the_bounds_forbid_is_offered_with_its_bound() {
+    fn out_of_bounds_steps_are_offered_with_their_bound() {
         let play = Play::new(&scenario(3), &[]);
         let first = play.look("");
-        let crashes = of(&first.menu.next, StepKind::Crash);
+        let crashes = of_kind(&first.menu.next, StepKind::Crash);
         assert!(crashes.len() == 3 && crashes.iter().all(|crash| crash.beyond.is_none()));
         let second = play.look(&crashes[0].code);
         assert!(!second.steps[0].card.up);
-        let crashes = of(&second.menu.next, StepKind::Crash);
+        let crashes = of_kind(&second.menu.next, StepKind::Crash);
         assert_eq!(crashes.len(), 2);
         assert_eq!(crashes[0].beyond.as_deref(), Some("crashes ≤ 1"));
-        let held = second.menu.held.iter().map(|it| (it.node, it.from, it.why.as_str()));
-        assert_eq!(Vec::from_iter(held), [(0, 2, "in flight, but n0 is down")]);
-        let beyond = play.look(&format!("{}.{}", second.way[0], crashes[0].code));
-        assert_eq!(beyond.steps.len(), 2, "it can be taken all the same");
+        let blocked = second.menu.held.iter().map(|it| (it.node, it.from, it.why.as_str()));
+        assert_eq!(Vec::from_iter(blocked), [(0, 2, "in flight, but n0 is down")]);
+        let exceeded = play.look(&format!("{}.{}", second.way[0], crashes[0].code));
+        assert_eq!(exceeded.steps.len(), 2, "it can be taken all the same");
     }
 
     #[test]
@@ -830,7 +857,7 @@ mod tests {
     }
 
     #[test]
-    fn a_way_goes_as_far_as_it_fits() {
+    fn a_path_is_truncated_at_its_first_invalid_code() {
         let play = Play::new(&scenario(3), &two_leaders());
         let codes = play.look("").recorded;
         for stale in ["", "7", "x", "é", "999a", "-1a"] {
@@ -848,22 +875,22 @@ mod tests {
             ("7", "", ("state", "7")),
         ] {
             let field = (field.0.to_string(), field.1.to_string());
-            assert_eq!(fields(Shape::clear(printed)), (name.to_string(), vec![field]));
+            assert_eq!(fields(Shape::parse_simplified(printed)), (name.to_string(), vec![field]));
         }
     }
 
     #[test]
-    fn a_search_goes_on_from_where_one_stands() {
+    fn a_search_continues_from_the_current_path() {
         let small = scenario(3).clocks(Clocks::none()).input_guard(|_, _, _| false);
         let play = Play::new(&small, &[]);
-        let begun = of(&play.look("").menu.next, StepKind::Timeout)[0].code.clone();
+        let start = of_kind(&play.look("").menu.next, StepKind::Timeout)[0].code.clone();
         let limits = Limits::default();
-        let way = play.find(&begun, "election-safety", &limits, &mut Undisturbed);
-        let way = way.expect("it can be broken").way;
-        assert_eq!(way[0], begun);
-        let broken = play.look(&way.join("."));
-        assert_eq!(broken.steps.last().expect("steps").broken[0].0, "election-safety");
-        let none = play.find(&begun, "no-such-thing", &limits, &mut Undisturbed);
+        let path = play.find(&start, "election-safety", &limits, &mut NoObserver);
+        let path = path.expect("it can be broken").way;
+        assert_eq!(path[0], start);
+        let violations = play.look(&path.join("."));
+        assert_eq!(violations.steps.last().expect("steps").broken[0].0, "election-safety");
+        let none = play.find(&start, "no-such-thing", &limits, &mut NoObserver);
         assert!(none.expect_err("it is unknown").contains("no invariant `no-such-thing`"));
     }
 }

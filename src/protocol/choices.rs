@@ -21,7 +21,7 @@ pub(crate) enum Chooser {
     /// Fixed results in order. After the last one, the first alternative is taken.
     Script(Vec<u32>),
     /// A random stream of the simulator.
-    Draw(Box<ChaCha8Rng>),
+    Random(Box<ChaCha8Rng>),
 }
 
 /// The choices of one handler call: their source, and the results so far.
@@ -32,7 +32,7 @@ pub(crate) enum Chooser {
 #[derive(Debug)]
 pub struct Choices {
     pub(crate) chooser: Chooser,
-    pub(crate) made: Vec<Choice>,
+    pub(crate) recorded: Vec<Choice>,
     pub(crate) clock: Option<u64>,
     pub(crate) read_clock: bool,
     /// The virtual time of a simulated run, in microseconds.
@@ -53,15 +53,15 @@ impl Choices {
     pub fn again(taken: Vec<u32>) -> Choices {
         let chooser = Chooser::Script(taken);
         let (clock, now, descriptions) = (None, None, None);
-        Choices { chooser, made: Vec::new(), clock, read_clock: false, now, descriptions }
+        Choices { chooser, recorded: Vec::new(), clock, read_clock: false, now, descriptions }
     }
 
     /// Resets the record for the next handler call.
     #[inline]
-    pub(crate) fn begin(&mut self, clock: Option<u64>) {
+    pub(crate) fn reset(&mut self, clock: Option<u64>) {
         self.clock = clock;
         self.read_clock = false;
-        self.made.clear();
+        self.recorded.clear();
     }
 
     /// See [`Outbox::choose`](crate::Outbox::choose).
@@ -82,29 +82,29 @@ impl Choices {
 
     fn take(&mut self, n: u32, of: u32) -> u32 {
         assert!(n > 0, "a choice among no alternatives");
-        let next = self.made.len();
+        let next = self.recorded.len();
         let taken = match &mut self.chooser {
             // An out-of-range choice becomes the last alternative. Strict replay detects that.
             Chooser::Script(script) => script.get(next).copied().unwrap_or(0).min(n - 1),
-            Chooser::Draw(stream) => below(stream, u64::from(n)) as u32,
+            Chooser::Random(stream) => below(stream, u64::from(n)) as u32,
         };
-        self.made.push(Choice { taken, of });
+        self.recorded.push(Choice { taken, of });
         taken
     }
 
     /// See [`Outbox::time`](crate::Outbox::time).
     pub fn time(&mut self, known: Span) -> Span {
-        let passed = match &self.chooser {
+        let elapsed = match &self.chooser {
             Chooser::Script(script) => {
-                let at = |place| u64::from(script.get(place).copied().unwrap_or(0));
-                at(self.made.len()) | at(self.made.len() + 1) << 32
+                let choice_at = |index| u64::from(script.get(index).copied().unwrap_or(0));
+                choice_at(self.recorded.len()) | choice_at(self.recorded.len() + 1) << 32
             }
-            Chooser::Draw(_) => self.now.map_or(0, |now| now.saturating_sub(known.as_micros())),
+            Chooser::Random(_) => self.now.map_or(0, |now| now.saturating_sub(known.as_micros())),
         };
-        for taken in [passed as u32, (passed >> 32) as u32] {
-            self.made.push(Choice { taken, of: 0 });
+        for taken in [elapsed as u32, (elapsed >> 32) as u32] {
+            self.recorded.push(Choice { taken, of: 0 });
         }
-        known + Span::micros(passed)
+        known + Span::micros(elapsed)
     }
 
     /// Returns whether this step is part of a simulated run. The trace records the answer, so a
@@ -113,16 +113,16 @@ impl Choices {
         if let Chooser::Script(_) = self.chooser {
             return self.sample(2) == 1;
         }
-        self.made.push(Choice { taken: 1, of: 0 });
+        self.recorded.push(Choice { taken: 1, of: 0 });
         true
     }
 
     /// Describes a choice for traces, as words after "choosing". Once a handler has called this, a
     /// trace shows its descriptions that are not empty in place of the numbers of all its choices.
     #[doc(hidden)]
-    pub fn describe(&mut self, words: impl FnOnce() -> String) {
+    pub fn describe(&mut self, description: impl FnOnce() -> String) {
         if let Some(descriptions) = &mut self.descriptions {
-            descriptions.push(words());
+            descriptions.push(description());
         }
     }
 
@@ -136,15 +136,15 @@ impl Choices {
     /// are omitted.
     pub fn taken(&self) -> Vec<u32> {
         let matters = |choice: &Choice| choice.of > 0 || choice.taken > 0;
-        let many = self.made.iter().rposition(matters).map_or(0, |last| last + 1);
-        self.made[..many].iter().map(|choice| choice.taken).collect()
+        let len = self.recorded.iter().rposition(matters).map_or(0, |last| last + 1);
+        self.recorded[..len].iter().map(|choice| choice.taken).collect()
     }
 
     /// Returns the next combination of choices to try, or `None` after the last.
     pub(crate) fn next_script(&self) -> Option<Vec<u32>> {
         let last =
-            self.made.iter().rposition(|choice| choice.taken < choice.of.saturating_sub(1))?;
-        let kept = self.made[..last].iter().map(|choice| choice.taken);
-        Some(kept.chain([self.made[last].taken + 1]).collect())
+            self.recorded.iter().rposition(|choice| choice.taken < choice.of.saturating_sub(1))?;
+        let prefix = self.recorded[..last].iter().map(|choice| choice.taken);
+        Some(prefix.chain([self.recorded[last].taken + 1]).collect())
     }
 }

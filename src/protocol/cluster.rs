@@ -1,6 +1,6 @@
 //! The global state: the nodes and the messages in flight.
 
-use crate::protocol::mail::Mailbox;
+use crate::protocol::mailbox::Mailbox;
 use crate::protocol::node::Node;
 use crate::protocol::shared::Shared;
 use crate::protocol::{NodeId, Protocol};
@@ -23,7 +23,7 @@ pub struct World<P: Protocol> {
 /// A message in flight, with its sender and receiver.
 #[doc(alias = "Envelope")]
 #[derive(Debug)]
-pub struct Flight<'a, P: Protocol> {
+pub struct InFlightRef<'a, P: Protocol> {
     /// The sender.
     pub from: NodeId,
     /// The receiver.
@@ -34,21 +34,21 @@ pub struct Flight<'a, P: Protocol> {
 
 /// The predicate of a state constraint.
 #[derive(Clone, Debug)]
-pub enum Within<P: Protocol> {
+pub enum ConstraintPredicate<P: Protocol> {
     /// A predicate on the global state.
     World(fn(&P, &World<P>) -> bool),
     /// A predicate that must hold for every node. This is cheaper to explore.
     Nodes(fn(&P, NodeId, &Node<P>) -> bool),
 }
 
-impl<P: Protocol> Within<P> {
+impl<P: Protocol> ConstraintPredicate<P> {
     /// Returns whether `world` satisfies the predicate.
     pub(crate) fn includes(&self, protocol: &P, world: &World<P>) -> bool {
         match self {
-            Within::World(within) => within(protocol, world),
-            Within::Nodes(within) => {
+            ConstraintPredicate::World(predicate) => predicate(protocol, world),
+            ConstraintPredicate::Nodes(predicate) => {
                 let mut nodes = world.nodes.iter().enumerate();
-                nodes.all(|(at, node)| within(protocol, NodeId::at(at), node))
+                nodes.all(|(index, node)| predicate(protocol, NodeId::at(index), node))
             }
         }
     }
@@ -64,7 +64,7 @@ pub trait Rules<P: Protocol> {
     /// Whether a timing assumption applies to `timer`.
     fn is_held_back(&self, assumption: usize, timer: &P::Timer) -> bool;
     /// Whether a timing assumption makes the timers of node `me` wait for `flight`.
-    fn awaits(&self, assumption: usize, me: NodeId, flight: &Flight<'_, P>) -> bool;
+    fn awaits(&self, assumption: usize, me: NodeId, flight: &InFlightRef<'_, P>) -> bool;
     /// Returns the node that `input` is about, if the input guard reads a single node.
     fn about(&self, input: &P::Input) -> Option<NodeId>;
     /// Whether the guard allows `input`, given the node that it is about.

@@ -91,8 +91,8 @@ impl<R: Data> Disk<R> {
 
     /// Discards the first `records` records, for example after a checkpoint. The change is durable
     /// immediately, like deleting a file.
-    #[doc(alias = "discard_prefix")]
-    pub fn let_go(&mut self, records: usize) {
+    #[doc(alias = "let_go")]
+    pub fn discard_prefix(&mut self, records: usize) {
         let records = records.min(self.records.len());
         self.records.drain(..records);
         self.synced = self.synced.saturating_sub(records);
@@ -112,21 +112,21 @@ impl<R: Data> Disk<R> {
     }
 
     /// Returns the number of possible outcomes of a crash.
-    pub(crate) fn ways(&self) -> u32 {
+    pub(crate) fn crash_outcomes(&self) -> u32 {
         let unsynced = self.records.len() - self.synced;
         u32::try_from(2 * unsynced + 1).expect("a disk with that many records unsynced")
     }
 
-    /// Returns the disk after a crash with outcome number `way`. Outcome 0 keeps everything. The
+    /// Returns the disk after a crash with outcome number `outcome`. Outcome 0 keeps everything. The
     /// next ones each lose one more record. The rest repeat those, with the first lost record torn.
     ///
     /// If anything is lost, the remainder was read back from the disk and so is synced. Otherwise
     /// only the process may have died, and unsynced records stay unsynced.
-    pub(crate) fn after_crash(mut self, way: u32) -> (Disk<R>, LostWrites) {
+    pub(crate) fn after_crash(mut self, outcome: u32) -> (Disk<R>, LostWrites) {
         let unsynced = self.records.len() - self.synced;
-        let way = way as usize;
-        let lost = if way <= unsynced { way } else { way - unsynced };
-        let torn = way > unsynced;
+        let outcome = outcome as usize;
+        let lost = if outcome <= unsynced { outcome } else { outcome - unsynced };
+        let torn = outcome > unsynced;
         self.records.truncate(self.records.len() - lost);
         if torn {
             self.records.push(Written::Torn);
@@ -146,7 +146,7 @@ impl<P: Protocol> Outbox<P> {
         if let Chooser::Script(_) = self.choices.chooser {
             return self.choose(2) == 1;
         }
-        self.choices.made.push(Choice { taken: u32::from(!self.keeps_unsynced), of: 2 });
+        self.choices.recorded.push(Choice { taken: u32::from(!self.keeps_unsynced), of: 2 });
         !self.keeps_unsynced
     }
 }
@@ -158,6 +158,14 @@ pub(crate) struct LostWrites {
     pub(crate) records: u64,
     /// How many of those were torn.
     pub(crate) torn: u64,
+}
+
+// Former names.
+#[doc(hidden)]
+impl<R: Data> Disk<R> {
+    pub fn let_go(&mut self, records: usize) {
+        self.discard_prefix(records)
+    }
 }
 
 #[cfg(test)]
@@ -173,15 +181,17 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_leaves_what_was_synced_and_some_of_the_rest() {
+    fn crash_keeps_synced_records_and_a_prefix_of_the_rest() {
         use Written::{Torn, Whole};
-        let left = |synced: &[u8], unsynced: &[u8]| -> Vec<Vec<Written<u8>>> {
+        let outcomes = |synced: &[u8], unsynced: &[u8]| -> Vec<Vec<Written<u8>>> {
             let disk = disk(synced, unsynced);
-            (0..disk.ways()).map(|way| disk.clone().after_crash(way).0.records).collect()
+            (0..disk.crash_outcomes())
+                .map(|outcome| disk.clone().after_crash(outcome).0.records)
+                .collect()
         };
-        assert_eq!(left(&[1, 2], &[]), [[Whole(1), Whole(2)]], "nothing can be lost");
+        assert_eq!(outcomes(&[1, 2], &[]), [[Whole(1), Whole(2)]], "nothing can be lost");
         assert_eq!(
-            left(&[1], &[2, 3]),
+            outcomes(&[1], &[2, 3]),
             [
                 vec![Whole(1), Whole(2), Whole(3)],
                 vec![Whole(1), Whole(2)],
@@ -199,21 +209,21 @@ mod tests {
     }
 
     #[test]
-    fn what_is_let_go_is_gone_from_the_beginning() {
+    fn discard_prefix_removes_the_first_records() {
         let mut disk = disk(&[1, 2], &[3]);
-        disk.let_go(1);
+        disk.discard_prefix(1);
         assert_eq!((disk.readable().copied().collect::<Vec<_>>(), disk.synced()), (vec![2, 3], 1));
-        disk.let_go(2);
+        disk.discard_prefix(2);
         assert_eq!((disk.len(), disk.synced()), (0, 0));
-        disk.let_go(9);
+        disk.discard_prefix(9);
         assert!(disk.is_empty(), "there is no more to let go");
     }
 
     #[test]
-    fn a_sync_that_was_begun_earlier_covers_less() {
+    fn sync_to_syncs_only_a_prefix() {
         let mut disk = disk(&[1], &[2, 3]);
         disk.sync_to(2);
-        assert_eq!((disk.synced(), disk.ways()), (2, 3));
+        assert_eq!((disk.synced(), disk.crash_outcomes()), (2, 3));
         disk.sync_to(1);
         assert_eq!(disk.synced(), 2, "what is durable stays so");
         disk.sync_to(9);

@@ -3,18 +3,18 @@
 //! - `node`: a node's state and timers; the only module that calls handlers.
 //! - `raw`: a node without an engine, for unit tests.
 //! - `choices`, `time`, `disk`: nondeterminism, virtual time and storage.
-//! - `mail`, `cluster`: the messages in flight and the global state.
+//! - `mailbox`, `cluster`: the messages in flight and the global state.
 //! - `step`: the steps of a trace.
-//! - `lying`: Byzantine nodes.
+//! - `byzantine`: Byzantine nodes.
 //! - `transitions`: plain transition systems as protocols.
-//! - `foreign`: wrappers for the types of other crates.
+//! - `adapters`: wrappers for the types of other crates.
 
+pub(crate) mod adapters;
+pub(crate) mod byzantine;
 pub(crate) mod choices;
 pub(crate) mod cluster;
 pub(crate) mod disk;
-pub(crate) mod foreign;
-pub(crate) mod lying;
-pub(crate) mod mail;
+pub(crate) mod mailbox;
 pub(crate) mod node;
 pub(crate) mod raw;
 pub(crate) mod shared;
@@ -29,11 +29,11 @@ use std::hash::Hash;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::protocol::byzantine::ByzantineNodes;
 use crate::protocol::choices::Chooser;
 pub use crate::protocol::choices::{Choice, Choices};
-use crate::protocol::cluster::{Rules, Within};
+use crate::protocol::cluster::{ConstraintPredicate, Rules};
 use crate::protocol::disk::{Disk, LostWrites};
-use crate::protocol::lying::Liars;
 use crate::protocol::node::Node;
 use crate::protocol::shared::Shared;
 use crate::protocol::time::{Delay, Span};
@@ -65,29 +65,30 @@ impl NodeId {
     }
 
     /// Parses an id in exactly its printed form.
-    pub(crate) fn printed(word: &str) -> Option<NodeId> {
+    pub(crate) fn parse_exact(word: &str) -> Option<NodeId> {
         let node = NodeId(word.strip_prefix('n')?.parse().ok()?);
         (node.to_string() == word).then_some(node)
     }
 
     /// Replaces the node ids in `text` with names. An id inside a compound, such as `1.n3`, is
     /// kept.
-    pub(crate) fn renamed(text: &str, name_of: &dyn Fn(NodeId) -> String) -> String {
-        let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
-        let joins = |sign: Option<char>| matches!(sign, Some('.' | ':'));
+    pub(crate) fn replace_ids(text: &str, name_of: &dyn Fn(NodeId) -> String) -> String {
+        let is_word_char = |ch: char| ch.is_alphanumeric() || ch == '_';
+        let joins = |separator: Option<char>| matches!(separator, Some('.' | ':'));
         let (mut renamed, mut rest) = (String::new(), text);
         while !rest.is_empty() {
-            let (word, after) = rest.split_at(rest.find(|it| !is_letter(it)).unwrap_or(rest.len()));
+            let (word, after) =
+                rest.split_at(rest.find(|it| !is_word_char(it)).unwrap_or(rest.len()));
             let mut next = after.chars();
             let is_part = joins(renamed.chars().last())
-                || joins(next.next()) && next.next().is_some_and(is_letter);
-            let node = NodeId::printed(word).filter(|_| !is_part);
+                || joins(next.next()) && next.next().is_some_and(is_word_char);
+            let node = NodeId::parse_exact(word).filter(|_| !is_part);
             // A transition system has no nodes to name.
             let name = node.map(name_of).filter(|name| !name.is_empty());
             renamed += name.as_deref().unwrap_or(word);
-            let signs = after.find(is_letter).unwrap_or(after.len());
-            renamed += &after[..signs];
-            rest = &after[signs..];
+            let gap = after.find(is_word_char).unwrap_or(after.len());
+            renamed += &after[..gap];
+            rest = &after[gap..];
         }
         renamed
     }
@@ -397,7 +398,7 @@ pub trait Protocol: Data {
 
     /// Returns the Byzantine nodes, if there are any.
     #[doc(hidden)]
-    fn liars(&self) -> Option<&dyn Liars<Self>> {
+    fn liars(&self) -> Option<&dyn ByzantineNodes<Self>> {
         None
     }
 
@@ -424,13 +425,13 @@ impl Summary {
 }
 
 /// A visitor that reads and may shift the terms of a protocol; see [`Protocol::terms_in_state`].
-pub struct Terms<'a>(pub(crate) &'a mut dyn FnMut(TermCounting, u64) -> u64);
+pub struct Terms<'a>(pub(crate) &'a mut dyn FnMut(TermKind, u64) -> u64);
 
 /// Whether nodes may still increment a term.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum TermCounting {
-    On,
-    NoMore,
+pub(crate) enum TermKind {
+    Current,
+    Recorded,
 }
 
 impl Terms<'_> {
@@ -439,7 +440,7 @@ impl Terms<'_> {
     /// # Panics
     /// If the shifted term does not fit into `T`.
     pub fn current<T: Copy + Into<u64> + TryFrom<u64>>(&mut self, term: &mut T) {
-        self.see(TermCounting::On, term);
+        self.visit(TermKind::Current, term);
     }
 
     /// Visits a term that is only stored, such as that of a log entry. No node increments it, so
@@ -448,12 +449,12 @@ impl Terms<'_> {
     /// # Panics
     /// If the shifted term does not fit into `T`.
     pub fn recorded<T: Copy + Into<u64> + TryFrom<u64>>(&mut self, term: &mut T) {
-        self.see(TermCounting::NoMore, term);
+        self.visit(TermKind::Recorded, term);
     }
 
-    fn see<T: Copy + Into<u64> + TryFrom<u64>>(&mut self, counted: TermCounting, term: &mut T) {
-        let seen = (self.0)(counted, (*term).into());
-        *term = T::try_from(seen).ok().expect("a term that fits its type");
+    fn visit<T: Copy + Into<u64> + TryFrom<u64>>(&mut self, kind: TermKind, term: &mut T) {
+        let shifted = (self.0)(kind, (*term).into());
+        *term = T::try_from(shifted).ok().expect("a term that fits its type");
     }
 }
 
@@ -464,9 +465,9 @@ impl Debug for Terms<'_> {
 }
 
 /// Panics because a handler that is needed was not implemented.
-fn no_handler<P>(what: &str, handler: &str) -> ! {
+fn no_handler<P>(trigger: &str, handler: &str) -> ! {
     let protocol = std::any::type_name::<P>();
-    panic!("{what}, which has no handler: write `{handler}` in `impl Protocol for {protocol}`")
+    panic!("{trigger}, which has no handler: write `{handler}` in `impl Protocol for {protocol}`")
 }
 
 /// A protocol that runs another protocol, `Q`, inside its handlers, on the first nodes of its
@@ -553,11 +554,11 @@ pub struct Outbox<P: Protocol> {
     /// choices override this.
     pub(crate) keeps_unsynced: bool,
     /// Whether nodes record their timer delays. If not, they store [`Delay::ANY`].
-    pub(crate) keeps_lengths: bool,
+    pub(crate) keeps_delays: bool,
     /// The writes that the last crash lost.
     pub(crate) lost: LostWrites,
     /// The scenario's state constraint. Only a transition system reads it.
-    pub(crate) constraint: Option<Within<P>>,
+    pub(crate) constraint: Option<ConstraintPredicate<P>>,
     /// Whether a transition system may keep its initial states here, because the outbox starts no
     /// other.
     pub(crate) keeps_initial_states: bool,
@@ -578,7 +579,7 @@ impl<P: Protocol> Outbox<P> {
             events: Vec::new(),
             marks: Vec::new(),
             keeps_unsynced: false,
-            keeps_lengths: true,
+            keeps_delays: true,
             lost: LostWrites::default(),
             constraint: None,
             keeps_initial_states: false,
@@ -589,9 +590,9 @@ impl<P: Protocol> Outbox<P> {
 
     /// Resets the outbox for a handler call at node `me`.
     #[inline]
-    pub(crate) fn begin(&mut self, me: NodeId, clock: Option<u64>) {
+    pub(crate) fn reset(&mut self, me: NodeId, clock: Option<u64>) {
         self.me = me;
-        self.choices.begin(clock);
+        self.choices.reset(clock);
         self.sends.clear();
         self.timers.clear();
         self.events.clear();
@@ -724,10 +725,10 @@ impl<P: Protocol> Outbox<P> {
     /// Chooses one of the values; see [`choose`](Outbox::choose).
     ///
     /// # Panics
-    /// If `among` is empty.
-    pub fn pick<T: Clone>(&mut self, among: &[T]) -> T {
-        let n = u32::try_from(among.len()).expect("more alternatives than fit in 32 bits");
-        among[self.choose(n) as usize].clone()
+    /// If `values` is empty.
+    pub fn pick<T: Clone>(&mut self, values: &[T]) -> T {
+        let n = u32::try_from(values.len()).expect("more alternatives than fit in 32 bits");
+        values[self.choose(n) as usize].clone()
     }
 
     /// Appends a record to `disk`. It is not durable until it is synced.
@@ -752,16 +753,16 @@ impl<P: Protocol> Outbox<P> {
     /// Returns what a crash left of a disk; call it in [`Protocol::restart`]. If some records were
     /// unsynced, this makes a [choice](Outbox::choose).
     pub fn recover<R: Data>(&mut self, crashed: &Disk<R>) -> Disk<R> {
-        let ways = crashed.ways();
-        let way = match &self.choices.chooser {
-            _ if ways == 1 => 0,
-            Chooser::Draw(_) if self.keeps_unsynced => {
-                self.choices.made.push(Choice { taken: 0, of: ways });
+        let outcomes = crashed.crash_outcomes();
+        let outcome = match &self.choices.chooser {
+            _ if outcomes == 1 => 0,
+            Chooser::Random(_) if self.keeps_unsynced => {
+                self.choices.recorded.push(Choice { taken: 0, of: outcomes });
                 0
             }
-            Chooser::Draw(_) | Chooser::Script(_) => self.choose(ways),
+            Chooser::Random(_) | Chooser::Script(_) => self.choose(outcomes),
         };
-        let (disk, lost) = crashed.clone().after_crash(way);
+        let (disk, lost) = crashed.clone().after_crash(outcome);
         self.lost.records += lost.records;
         self.lost.torn += lost.torn;
         disk
@@ -808,17 +809,17 @@ impl<P: Protocol> Outbox<P> {
         P: Embeds<Q>,
     {
         let mut events = Vec::new();
-        let result = self.embed_telling(nodes, handler, |_, event| events.push(event));
+        let result = self.embed_with(nodes, handler, |_, event| events.push(event));
         (result, events)
     }
 
-    /// Like [`embed`](Outbox::embed), but passes each inner event to `hear`, after the inner
+    /// Like [`embed`](Outbox::embed), but passes each inner event to `on_event`, after the inner
     /// messages and timers have been added.
-    pub(crate) fn embed_telling<Q: Protocol, T>(
+    pub(crate) fn embed_with<Q: Protocol, T>(
         &mut self,
         nodes: usize,
         handler: impl FnOnce(&mut Outbox<Q>) -> T,
-        mut hear: impl FnMut(&mut Self, Q::Event),
+        mut on_event: impl FnMut(&mut Self, Q::Event),
     ) -> T
     where
         P: Embeds<Q>,
@@ -828,9 +829,9 @@ impl<P: Protocol> Outbox<P> {
             "an inner cluster of {nodes} nodes is more than there are"
         );
         assert!(self.me.index() < nodes, "{} is not in an inner cluster of {nodes}", self.me);
-        let mut within = InnerOutbox::enter(self, nodes);
-        let result = within.run(handler);
-        let mut inner = within.leave();
+        let mut guard = InnerOutbox::enter(self, nodes);
+        let result = guard.run(handler);
+        let mut inner = guard.leave();
         for (to, message) in inner.sends.drain(..) {
             self.sends.push((to, P::message_of(message)));
         }
@@ -838,7 +839,7 @@ impl<P: Protocol> Outbox<P> {
             self.timers.push((P::timer_of(timer), delay));
         }
         for event in inner.events.drain(..) {
-            hear(self, event);
+            on_event(self, event);
         }
         self.inner = Some(inner);
         result
@@ -855,14 +856,14 @@ struct InnerOutbox<'a, P: Protocol, Q: Protocol> {
 
 impl<'a, P: Protocol, Q: Protocol> InnerOutbox<'a, P, Q> {
     fn enter(outer: &'a mut Outbox<P>, nodes: usize) -> Self {
-        let kept = outer.inner.take().and_then(|inner| inner.downcast::<Outbox<Q>>().ok());
-        let kept = kept.filter(|inner| inner.cluster() == nodes);
-        let mut inner = kept.unwrap_or_else(|| Box::new(Outbox::new(nodes)));
-        inner.begin(outer.me, outer.choices.clock);
+        let cached = outer.inner.take().and_then(|inner| inner.downcast::<Outbox<Q>>().ok());
+        let cached = cached.filter(|inner| inner.cluster() == nodes);
+        let mut inner = cached.unwrap_or_else(|| Box::new(Outbox::new(nodes)));
+        inner.reset(outer.me, outer.choices.clock);
         inner.keeps_unsynced = outer.keeps_unsynced;
-        inner.keeps_lengths = outer.keeps_lengths;
+        inner.keeps_delays = outer.keeps_delays;
         inner.keeps_initial_states = outer.keeps_initial_states;
-        exchange(outer, &mut inner);
+        swap_shared(outer, &mut inner);
         InnerOutbox { outer, inner: Some(inner) }
     }
 
@@ -874,7 +875,7 @@ impl<'a, P: Protocol, Q: Protocol> InnerOutbox<'a, P, Q> {
     /// Gives back the shared parts, and returns the inner outbox.
     fn leave(mut self) -> Box<Outbox<Q>> {
         let mut inner = self.inner.take().expect("it leaves once");
-        exchange(self.outer, &mut inner);
+        swap_shared(self.outer, &mut inner);
         inner
     }
 }
@@ -882,13 +883,13 @@ impl<'a, P: Protocol, Q: Protocol> InnerOutbox<'a, P, Q> {
 impl<P: Protocol, Q: Protocol> Drop for InnerOutbox<'_, P, Q> {
     fn drop(&mut self) {
         if let Some(inner) = &mut self.inner {
-            exchange(self.outer, inner);
+            swap_shared(self.outer, inner);
         }
     }
 }
 
 /// Swaps the parts that an outer and an inner outbox share.
-fn exchange<P: Protocol, Q: Protocol>(outer: &mut Outbox<P>, inner: &mut Outbox<Q>) {
+fn swap_shared<P: Protocol, Q: Protocol>(outer: &mut Outbox<P>, inner: &mut Outbox<Q>) {
     std::mem::swap(&mut outer.choices, &mut inner.choices);
     std::mem::swap(&mut outer.marks, &mut inner.marks);
     std::mem::swap(&mut outer.lost, &mut inner.lost);

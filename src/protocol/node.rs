@@ -57,62 +57,62 @@ pub enum Occurrence<P: Protocol> {
 pub struct Panicked(pub String);
 
 impl Panicked {
-    const GOAL: &str = "the goal `";
+    const GOAL_PREFIX: &str = "the goal `";
 
     /// Attributes a panic to `goal`.
-    pub(crate) fn of_goal(goal: &str, Panicked(sentence): &Panicked) -> Panicked {
-        Panicked(format!("{}{goal}` panicked: {sentence}", Panicked::GOAL))
+    pub(crate) fn of_goal(goal: &str, Panicked(message): &Panicked) -> Panicked {
+        Panicked(format!("{}{goal}` panicked: {message}", Panicked::GOAL_PREFIX))
     }
 
     /// Returns the reason of the violation, for a panic at `node`.
     pub(crate) fn reason(&self, node: NodeId) -> String {
-        let Panicked(sentence) = self;
-        match self.is_of_handler() {
-            true => format!("{node}'s handler panicked: {sentence}"),
-            false => sentence.clone(),
+        let Panicked(message) = self;
+        match self.is_from_handler() {
+            true => format!("{node}'s handler panicked: {message}"),
+            false => message.clone(),
         }
     }
 
     /// Whether a handler panicked, as opposed to a goal.
-    pub(crate) fn is_of_handler(&self) -> bool {
-        !self.0.starts_with(Panicked::GOAL)
+    pub(crate) fn is_from_handler(&self) -> bool {
+        !self.0.starts_with(Panicked::GOAL_PREFIX)
     }
 }
 
 impl<P: Protocol> Node<P> {
-    /// Like [`begin`](Node::begin), but returns a panic as an error.
-    pub(crate) fn start(
+    /// Like [`begin`](Node::init), but returns a panic as an error.
+    pub(crate) fn try_init(
         protocol: &P,
         me: NodeId,
         clock: Option<u64>,
         out: &mut Outbox<P>,
     ) -> Result<Node<P>, Panicked> {
-        caught(|| Node::begin(protocol, me, clock, out))
+        catch_panic(|| Node::init(protocol, me, clock, out))
     }
 
     /// Starts a node, and leaves its effects in the outbox. The caller catches panics.
-    pub(crate) fn begin(
+    pub(crate) fn init(
         protocol: &P,
         me: NodeId,
         clock: Option<u64>,
         out: &mut Outbox<P>,
     ) -> Node<P> {
-        out.begin(me, clock);
-        let state = in_system(|| protocol.start(out));
+        out.reset(me, clock);
+        let state = in_user_code(|| protocol.start(out));
         let mut node = Node { state, timers: Vec::new(), up: true, clock };
         node.set_timers(out);
         node
     }
 
-    /// Like [`react`](Node::react), but returns a panic as an error.
-    pub(crate) fn happen(
+    /// Like [`handle`](Node::handle), but returns a panic as an error.
+    pub(crate) fn try_handle(
         &mut self,
         protocol: &P,
         me: NodeId,
-        what: Occurrence<P>,
+        occurrence: Occurrence<P>,
         out: &mut Outbox<P>,
     ) -> Result<(), Panicked> {
-        caught(|| self.react(protocol, me, what, out))
+        catch_panic(|| self.handle(protocol, me, occurrence, out))
     }
 
     /// Handles an occurrence. **Handlers are called in this file and nowhere else.**
@@ -121,20 +121,20 @@ impl<P: Protocol> Node<P> {
     /// caller ensures that the occurrence is possible: the node must be up, except for ticks and
     /// restarts. The caller also catches panics; a simulated run does so once for all its steps.
     #[inline]
-    pub(crate) fn react(
+    pub(crate) fn handle(
         &mut self,
         protocol: &P,
         me: NodeId,
-        what: Occurrence<P>,
+        occurrence: Occurrence<P>,
         out: &mut Outbox<P>,
     ) {
-        match what {
+        match occurrence {
             Occurrence::Message { from, message } => {
                 self.receive(protocol, me, (from, message), out);
             }
-            Occurrence::Timeout(timer) => self.wake(protocol, me, timer, out),
+            Occurrence::Timeout(timer) => self.fire_timer(protocol, me, timer, out),
             Occurrence::Input(input) => self.with_outbox(me, out, |node, out| {
-                in_system(|| protocol.on_input(&mut node.state, input, out));
+                in_user_code(|| protocol.on_input(&mut node.state, input, out));
             }),
             Occurrence::Tick => self.with_outbox(me, out, |node, _| {
                 let clock = node.clock.as_mut().expect("only nodes with a clock tick");
@@ -142,24 +142,24 @@ impl<P: Protocol> Node<P> {
             }),
             Occurrence::Crash => self.with_outbox(me, out, |node, out| {
                 if protocol.handles_crashes() {
-                    in_system(|| protocol.on_crash(&mut node.state, out));
+                    in_user_code(|| protocol.on_crash(&mut node.state, out));
                     out.timers.clear();
                 }
                 node.up = false;
                 node.timers.clear();
             }),
             Occurrence::Restart => self.with_outbox(me, out, |node, out| {
-                node.state = in_system(|| protocol.restart(&node.state, out));
+                node.state = in_user_code(|| protocol.restart(&node.state, out));
                 node.up = true;
             }),
             Occurrence::Wiped => self.with_outbox(me, out, |node, out| {
-                node.state = in_system(|| protocol.start(out));
+                node.state = in_user_code(|| protocol.start(out));
                 node.up = true;
             }),
         }
     }
 
-    /// The case of [`react`](Node::react) for a message.
+    /// The case of [`handle`](Node::handle) for a message.
     #[inline(always)]
     pub(crate) fn receive(
         &mut self,
@@ -169,29 +169,35 @@ impl<P: Protocol> Node<P> {
         out: &mut Outbox<P>,
     ) {
         self.with_outbox(me, out, |node, out| {
-            in_system(|| protocol.on_message(&mut node.state, from, message, out));
+            in_user_code(|| protocol.on_message(&mut node.state, from, message, out));
         });
     }
 
-    /// The case of [`react`](Node::react) for a timeout.
+    /// The case of [`handle`](Node::handle) for a timeout.
     #[inline(always)]
-    pub(crate) fn wake(&mut self, protocol: &P, me: NodeId, timer: P::Timer, out: &mut Outbox<P>) {
+    pub(crate) fn fire_timer(
+        &mut self,
+        protocol: &P,
+        me: NodeId,
+        timer: P::Timer,
+        out: &mut Outbox<P>,
+    ) {
         self.with_outbox(me, out, |node, out| {
             node.timers.retain(|(set, _)| *set != timer);
-            in_system(|| protocol.on_timeout(&mut node.state, timer, out));
+            in_user_code(|| protocol.on_timeout(&mut node.state, timer, out));
         });
     }
 
-    /// Resets the outbox, runs `happens`, and applies its changes to the timers.
+    /// Resets the outbox, runs `handler`, and applies its changes to the timers.
     #[inline(always)]
     fn with_outbox(
         &mut self,
         me: NodeId,
         out: &mut Outbox<P>,
-        happens: impl FnOnce(&mut Node<P>, &mut Outbox<P>),
+        handler: impl FnOnce(&mut Node<P>, &mut Outbox<P>),
     ) {
-        out.begin(me, self.clock);
-        happens(self, out);
+        out.reset(me, self.clock);
+        handler(self, out);
         if !out.timers.is_empty() {
             self.set_timers(out);
         }
@@ -204,7 +210,7 @@ impl<P: Protocol> Node<P> {
 
     /// Whether the node is up and does not defer `message`.
     #[inline]
-    pub(crate) fn takes(
+    pub(crate) fn can_receive(
         &self,
         protocol: &P,
         me: NodeId,
@@ -239,12 +245,12 @@ impl<P: Protocol> Node<P> {
     /// Applies the handler's timer changes in order, and keeps the list sorted.
     fn set_timers(&mut self, out: &Outbox<P>) {
         for (timer, delay) in &out.timers {
-            let place = self.timers.binary_search_by(|(set, _)| set.cmp(timer));
-            let delay = delay.map(|delay| if out.keeps_lengths { delay } else { Delay::ANY });
-            match (place, delay) {
-                (Ok(at), Some(delay)) => self.timers[at].1 = delay,
-                (Err(at), Some(delay)) => self.timers.insert(at, (timer.clone(), delay)),
-                (Ok(at), None) => drop(self.timers.remove(at)),
+            let found = self.timers.binary_search_by(|(set, _)| set.cmp(timer));
+            let delay = delay.map(|delay| if out.keeps_delays { delay } else { Delay::ANY });
+            match (found, delay) {
+                (Ok(index), Some(delay)) => self.timers[index].1 = delay,
+                (Err(index), Some(delay)) => self.timers.insert(index, (timer.clone(), delay)),
+                (Ok(index), None) => drop(self.timers.remove(index)),
                 (Err(_), None) => {}
             }
         }
@@ -252,14 +258,14 @@ impl<P: Protocol> Node<P> {
 }
 
 /// Calls a handler of an inner protocol from an outer handler. The outer node holds the timers of
-/// both, and is inside [`Node::react`].
-pub(crate) fn hand_on<P: Protocol>(
+/// both, and is inside [`Node::handle`].
+pub(crate) fn dispatch<P: Protocol>(
     protocol: &P,
     state: &mut P::State,
-    what: Occurrence<P>,
+    occurrence: Occurrence<P>,
     out: &mut Outbox<P>,
 ) {
-    match what {
+    match occurrence {
         Occurrence::Message { from, message } => protocol.on_message(state, from, message, out),
         Occurrence::Timeout(timer) => protocol.on_timeout(state, timer, out),
         Occurrence::Input(input) => protocol.on_input(state, input, out),
@@ -289,7 +295,7 @@ pub fn panicked_at() -> Option<(String, u32)> {
 
 /// Runs user code. A panic in it is not printed, and unwinds to the caller.
 #[inline(always)]
-pub(crate) fn in_system<T>(code: impl FnOnce() -> T) -> T {
+pub(crate) fn in_user_code<T>(code: impl FnOnce() -> T) -> T {
     // This runs twice per message, and `LocalKey::replace` is not `#[inline]`.
     let set = |now| IN_SYSTEM.try_with(|it| it.replace(now)).unwrap_or(false);
     let outer = set(true);
@@ -298,62 +304,64 @@ pub(crate) fn in_system<T>(code: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Runs `calls`, and returns a panic in user code as an error. Other panics and interrupts keep
+/// Runs `f`, and returns a panic in user code as an error. Other panics and interrupts keep
 /// unwinding. Every search and replay passes through here, so this is where they are interrupted.
-pub(crate) fn caught<T>(calls: impl FnOnce() -> T) -> Result<T, Panicked> {
+pub(crate) fn catch_panic<T>(f: impl FnOnce() -> T) -> Result<T, Panicked> {
     interrupt::poll();
     silence_panics();
     let outer = IN_SYSTEM.get();
-    panic::catch_unwind(AssertUnwindSafe(calls)).map_err(|panic| message_of(panic, outer))
+    panic::catch_unwind(AssertUnwindSafe(f)).map_err(|panic| panic_message(panic, outer))
 }
 
-/// Runs `calls`, and lets a panic in user code print its message and location as usual.
-pub(crate) fn aloud<T>(calls: impl FnOnce() -> T) -> T {
-    struct Before([bool; 2]);
-    impl Drop for Before {
+/// Runs `f`, and lets a panic in user code print its message and location as usual.
+pub(crate) fn print_panics<T>(f: impl FnOnce() -> T) -> T {
+    struct Restore([bool; 2]);
+    impl Drop for Restore {
         fn drop(&mut self) {
-            let Before([in_system, aloud]) = *self;
-            IN_SYSTEM.set(in_system);
-            ALOUD.set(aloud);
+            let Restore([in_user_code, print_panics]) = *self;
+            IN_SYSTEM.set(in_user_code);
+            ALOUD.set(print_panics);
         }
     }
-    let _before = Before([IN_SYSTEM.get(), ALOUD.replace(true)]);
-    calls()
+    let _restore = Restore([IN_SYSTEM.get(), ALOUD.replace(true)]);
+    f()
 }
 
 /// Evaluates an invariant or a goal, and returns a panic as an error.
-pub(crate) fn asked<T>(ask: impl FnOnce() -> T) -> Result<T, Panicked> {
-    caught(|| in_system(ask))
+pub(crate) fn try_user_code<T>(f: impl FnOnce() -> T) -> Result<T, Panicked> {
+    catch_panic(|| in_user_code(f))
 }
 
 /// Panics from within user code, for an error in the scenario that must not be reported as a
 /// violation.
-pub(crate) fn mistaken(sentence: &str) -> ! {
+pub(crate) fn scenario_error(message: &str) -> ! {
     IN_SYSTEM.set(false);
-    panic!("{sentence}");
+    panic!("{message}");
 }
 
 /// Installs a panic hook that silences panics in user code.
 fn silence_panics() {
-    static QUIET: Once = Once::new();
-    QUIET.call_once(|| {
-        let usual = panic::take_hook();
+    static INSTALL: Once = Once::new();
+    INSTALL.call_once(|| {
+        let default_hook = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
             if !IN_SYSTEM.get() || ALOUD.get() {
-                return usual(info);
+                return default_hook(info);
             }
-            PANICKED_AT.set(info.location().map(|at| (at.file().to_string(), at.line())));
+            PANICKED_AT.set(
+                info.location().map(|location| (location.file().to_string(), location.line())),
+            );
         }));
     });
 }
 
-fn message_of(payload: Box<dyn Any + Send>, outer: bool) -> Panicked {
+fn panic_message(payload: Box<dyn Any + Send>, outer: bool) -> Panicked {
     if !IN_SYSTEM.replace(outer) || interrupt::is_interrupt(&*payload) {
         panic::resume_unwind(payload);
     }
-    let sentence = payload
+    let message = payload
         .downcast_ref::<&str>()
-        .map(|sentence| (*sentence).to_string())
+        .map(|message| (*message).to_string())
         .or_else(|| payload.downcast_ref::<String>().cloned());
-    Panicked(sentence.unwrap_or_else(|| "a panic without a sentence".to_string()))
+    Panicked(message.unwrap_or_else(|| "a panic without a sentence".to_string()))
 }

@@ -1,7 +1,7 @@
 //! A node without an engine, for unit tests of handlers and for running on a real network.
 
 use crate::protocol::choices::Chooser;
-use crate::protocol::node::{Node, Occurrence, aloud};
+use crate::protocol::node::{Node, Occurrence, print_panics};
 use crate::protocol::time::Delay;
 use crate::protocol::{Choice, NodeId, Outbox, Protocol};
 use crate::random::{Purpose, stream};
@@ -77,7 +77,7 @@ impl<P: Protocol> RawNode<P> {
         let mut out = Outbox::new(nodes);
         // A crash keeps all writes, unless scripted choices decide differently.
         out.keeps_unsynced = true;
-        let node = aloud(|| Node::begin(&protocol, me, Some(0), &mut out));
+        let node = print_panics(|| Node::init(&protocol, me, Some(0), &mut out));
         RawNode { protocol, me, node, out }
     }
 
@@ -108,8 +108,8 @@ impl<P: Protocol> RawNode<P> {
     }
 
     /// Makes later choices random. The same seed gives the same choices.
-    pub fn draw_choices(&mut self, seed: u64) {
-        self.out.choices.chooser = Chooser::Draw(Box::new(stream(seed, 0, Purpose::Choices)));
+    pub fn sample_choices(&mut self, seed: u64) {
+        self.out.choices.chooser = Chooser::Random(Box::new(stream(seed, 0, Purpose::Choices)));
     }
 
     /// Calls [`Protocol::accepts`]. The engines send only accepted inputs.
@@ -119,7 +119,7 @@ impl<P: Protocol> RawNode<P> {
 
     /// Calls [`Protocol::defers`]. The engines do not deliver deferred messages.
     pub fn defers(&self, from: NodeId, message: &P::Message) -> bool {
-        !self.node.takes(&self.protocol, self.me, from, message)
+        !self.node.can_receive(&self.protocol, self.me, from, message)
     }
 
     /// Calls [`Protocol::start`], which resets the node to an initial state.
@@ -135,8 +135,8 @@ impl<P: Protocol> RawNode<P> {
 
     /// Crashes the node and starts it again. The effects include the messages of the crash.
     fn after_crash(&mut self, start: Occurrence<P>) -> Effects<P> {
-        let mut sent = self.react(Occurrence::Crash).sent;
-        let mut effects = self.react(start);
+        let mut sent = self.handle(Occurrence::Crash).sent;
+        let mut effects = self.handle(start);
         sent.append(&mut effects.sent);
         Effects { sent, ..effects }
     }
@@ -144,28 +144,28 @@ impl<P: Protocol> RawNode<P> {
     /// Calls [`Protocol::on_message`], whether or not the node [defers](RawNode::defers) the
     /// message.
     pub fn on_message(&mut self, from: NodeId, message: P::Message) -> Effects<P> {
-        self.react(Occurrence::Message { from, message })
+        self.handle(Occurrence::Message { from, message })
     }
 
     /// Calls [`Protocol::on_timeout`], whether or not that timer is set.
     pub fn on_timeout(&mut self, timer: P::Timer) -> Effects<P> {
-        self.react(Occurrence::Timeout(timer))
+        self.handle(Occurrence::Timeout(timer))
     }
 
     /// Calls [`Protocol::on_input`], whether or not the input is [accepted](RawNode::accepts).
     pub fn on_input(&mut self, input: P::Input) -> Effects<P> {
-        self.react(Occurrence::Input(input))
+        self.handle(Occurrence::Input(input))
     }
 
-    pub(crate) fn react(&mut self, what: Occurrence<P>) -> Effects<P> {
+    pub(crate) fn handle(&mut self, occurrence: Occurrence<P>) -> Effects<P> {
         let RawNode { protocol, me, node, out } = self;
-        aloud(|| node.react(protocol, *me, what, out));
+        print_panics(|| node.handle(protocol, *me, occurrence, out));
         let mut effects = Effects {
             sent: std::mem::take(&mut out.sends),
             timers: Vec::new(),
             cancelled: Vec::new(),
             events: std::mem::take(&mut out.events),
-            choices: std::mem::take(&mut out.choices.made),
+            choices: std::mem::take(&mut out.choices.recorded),
         };
         for (timer, delay) in out.timers.drain(..) {
             effects.timers.retain(|(earlier, _)| *earlier != timer);
@@ -179,6 +179,14 @@ impl<P: Protocol> RawNode<P> {
     }
 }
 
+// Former names.
+#[doc(hidden)]
+impl<P: Protocol> RawNode<P> {
+    pub fn draw_choices(&mut self, seed: u64) {
+        self.sample_choices(seed)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -187,9 +195,9 @@ mod tests {
 
     /// Writes its inputs to disk, and uses each other feature of the outbox once.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-    struct Clerk;
+    struct Recorder;
 
-    impl Protocol for Clerk {
+    impl Protocol for Recorder {
         type State = Disk<u64>;
         type Message = u64;
         type Timer = &'static str;
@@ -233,19 +241,19 @@ mod tests {
         }
     }
 
-    fn clerk() -> RawNode<Clerk> {
-        RawNode::new(Clerk, NodeId(1), 3)
+    fn recorder() -> RawNode<Recorder> {
+        RawNode::new(Recorder, NodeId(1), 3)
     }
 
     #[test]
-    fn a_call_returns_what_the_handler_did() {
-        let mut node = clerk();
+    fn calls_return_handler_effects() {
+        let mut node = recorder();
         assert_eq!(node.start().timers, [("wake", 1.s().into())]);
         node.set_clock(7);
-        let did = node.on_timeout("wake");
-        assert_eq!(did.sent, [(NodeId(0), 7), (NodeId(2), 7)]);
-        assert_eq!(did.timers, [("wake", (2.s()..3.s()).into())], "the last word counts");
-        assert_eq!(did.cancelled, ["nap"]);
+        let effects = node.on_timeout("wake");
+        assert_eq!(effects.sent, [(NodeId(0), 7), (NodeId(2), 7)]);
+        assert_eq!(effects.timers, [("wake", (2.s()..3.s()).into())], "the last word counts");
+        assert_eq!(effects.cancelled, ["nap"]);
         assert_eq!(
             node.on_message(NodeId(0), 1).sent,
             [],
@@ -254,29 +262,29 @@ mod tests {
     }
 
     #[test]
-    fn choices_are_given_or_drawn() {
-        let mut node = clerk();
+    fn choices_are_scripted_or_random() {
+        let mut node = recorder();
         assert_eq!(node.on_message(NodeId(0), 100).events, [100], "the first of each");
         node.set_choices(&[3, 4]);
-        let did = node.on_message(NodeId(0), 100);
-        assert_eq!(did.events, [143]);
-        assert_eq!(did.choices, [Choice { taken: 3, of: 10 }, Choice { taken: 4, of: 10 }]);
-        let drawn = |seed| {
-            let mut node = clerk();
-            node.draw_choices(seed);
+        let effects = node.on_message(NodeId(0), 100);
+        assert_eq!(effects.events, [143]);
+        assert_eq!(effects.choices, [Choice { taken: 3, of: 10 }, Choice { taken: 4, of: 10 }]);
+        let sampled = |seed| {
+            let mut node = recorder();
+            node.sample_choices(seed);
             [0; 9].map(|_| node.on_message(NodeId(0), 0).events[0])
         };
-        assert_eq!(drawn(1), drawn(1));
-        assert_ne!(drawn(1), drawn(2));
+        assert_eq!(sampled(1), sampled(1));
+        assert_ne!(sampled(1), sampled(2));
     }
 
     #[test]
-    fn a_disk_outlives_a_crash_as_far_as_choices_let_it() {
-        let mut node = clerk();
+    fn choices_decide_which_writes_survive_a_crash() {
+        let mut node = recorder();
         assert!(node.accepts(&5) && node.defers(NodeId(0), &99));
         node.on_input(5);
         assert!(!node.accepts(&5) && !node.defers(NodeId(0), &99));
-        node.draw_choices(1);
+        node.sample_choices(1);
         node.restart();
         assert_eq!(node.state().readable().collect::<Vec<_>>(), [&5], "only the process died");
         node.set_choices(&[1]);
@@ -285,8 +293,8 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_goes_on_and_the_node_can_be_asked_again() {
-        let mut node = clerk();
+    fn panic_propagates_and_node_stays_usable() {
+        let mut node = recorder();
         let call = std::panic::AssertUnwindSafe(|| node.on_message(NodeId(0), 13));
         let panic = std::panic::catch_unwind(call).expect_err("13 is no number");
         assert_eq!(panic.downcast_ref::<&str>(), Some(&"13 is no number"));

@@ -36,12 +36,12 @@ impl<T> From<Arc<T>> for Shared<T> {
 
 impl<T: Clone> Shared<T> {
     /// Converts to an owned value, which is changed in place and cloned deeply.
-    pub(crate) fn alone(self) -> Shared<T> {
+    pub(crate) fn into_owned(self) -> Shared<T> {
         match self.0 {
             Ownership::Counted(value) => {
                 Shared(Ownership::Owned(Box::new(Arc::unwrap_or_clone(value))))
             }
-            alone @ Ownership::Owned(_) => Shared(alone),
+            owned @ Ownership::Owned(_) => Shared(owned),
         }
     }
 
@@ -110,17 +110,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_what_it_holds_however_it_is_held() {
-        let (together, alone) = (Shared::new(vec![1, 2]), Shared::new(vec![1, 2]).alone());
-        assert_eq!(together, alone);
-        assert_eq!(together.cmp(&alone), Ordering::Equal);
-        assert!(Shared::new(vec![1]) < alone);
-        assert_eq!(format!("{alone:?}"), "[1, 2]");
+    fn compares_by_value_whether_shared_or_owned() {
+        let (shared, owned) = (Shared::new(vec![1, 2]), Shared::new(vec![1, 2]).into_owned());
+        assert_eq!(shared, owned);
+        assert_eq!(shared.cmp(&owned), Ordering::Equal);
+        assert!(Shared::new(vec![1]) < owned);
+        assert_eq!(format!("{owned:?}"), "[1, 2]");
     }
 
     #[test]
-    fn a_copy_does_not_see_what_is_changed_later() {
-        for mut value in [Shared::new(1), Shared::new(1).alone()] {
+    fn clone_is_unaffected_by_later_changes() {
+        for mut value in [Shared::new(1), Shared::new(1).into_owned()] {
             let copy = value.clone();
             *value.make_mut() = 2;
             assert_eq!((*copy, *value), (1, 2));

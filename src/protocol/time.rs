@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_span_prints_in_the_unit_that_suits_it_and_loses_nothing() {
+    fn span_prints_exactly_in_the_largest_unit() {
         for (span, text) in [
             (2.s(), "2s"),
             (150.ms(), "150ms"),
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delay_whose_ends_are_swapped_runs_for_its_start() {
+    fn reversed_delay_range_uses_its_start() {
         let delay = Delay::from(300.ms()..150.ms());
         assert_eq!((delay.least, delay.most), (300.ms(), 300.ms()));
     }

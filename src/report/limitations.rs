@@ -18,7 +18,7 @@ pub(crate) fn explored_notes(scenario: &AnyScenario, explored: &Exploration) -> 
     // Ignoring delays only adds schedules, so it qualifies a counterexample and not a pass.
     let protocol = &scenario.protocol;
     let is_timeout = |step: &AnyStep| match &step.act {
-        AnyAct::Timeout(timer) => scenario.lie_in(timer).is_none(),
+        AnyAct::Timeout(timer) => scenario.forgery_in(timer).is_none(),
         _ => false,
     };
     // A protocol that says what a search leaves out has its own model of time.
@@ -70,7 +70,7 @@ fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
         notes.push("recovery assumes a timely network, and stability is not checked".to_string());
     }
     if (recovers || scenario.storm.progress.is_some())
-        && scenario.node_ids().any(|node| scenario.is_liar(node))
+        && scenario.node_ids().any(|node| scenario.is_byzantine_node(node))
     {
         notes.push("liveness is checked only after Byzantine nodes fall silent".to_string());
     }

@@ -1,9 +1,9 @@
 //! The results of the engines as plain data, for printing and for JSON.
 
-pub(crate) mod found;
 pub(crate) mod limitations;
 pub(crate) mod recheck;
 mod replayed_file;
+pub(crate) mod shrinking;
 // Shared by the command line and `check-raft`.
 #[doc(hidden)]
 pub mod wording;
@@ -16,16 +16,18 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::counterexample::{Counterexample, FoundBy};
-use crate::explain::{Ending, Story};
+use crate::explain::{Ending, RenderedTrace};
 use crate::explore::coverage::Coverage;
-use crate::explore::{Exploration, Found, Searched};
-use crate::lists::inserted;
-use crate::observer::{GRACE, Observer, Undisturbed};
+use crate::explore::{Exploration, Found, SearchStats};
+use crate::lists::collect_by_insert;
+use crate::observer::{GRACE, NoObserver, Observer};
 use crate::protocol::{Protocol, Saved};
-use crate::report::found::{of_failure, of_found};
+use crate::report::shrinking::{from_failure, from_violation};
 use crate::scenario::Scenario;
 use crate::shrink::{Effort, Minimality, Stage};
-use crate::simulate::{Campaign, Failure, Guided, Kept, Later, Measured, Simulation, Tally};
+use crate::simulate::{
+    Campaign, DistinctFailure, Failure, Guided, Measured, Simulation, StallKind, Tally,
+};
 use crate::system::untyped::{AnyScenario, untyped_steps};
 use crate::verdict::{Evidence, Verdict};
 
@@ -46,7 +48,7 @@ fn verdict_of(scenario: &AnyScenario, evidence: &Evidence, checks_progress: bool
         let nothing = "anything to check, because it has no invariant and no goal";
         evidence.unreached.push(nothing.to_string());
     }
-    evidence.verdict().in_names(scenario)
+    evidence.verdict().with_node_names(scenario)
 }
 
 /// A description of the scenario that was checked.
@@ -80,8 +82,8 @@ pub struct SystemReport {
 impl SystemReport {
     /// Describes a scenario.
     pub fn of<P: Protocol>(scenario: &Scenario<P>) -> SystemReport {
-        let invariant = |held: &crate::scenario::invariant::Invariant<P>| {
-            (held.name.to_string(), held.sentence.to_string(), held.kind().as_str().to_string())
+        let invariant = |it: &crate::scenario::invariant::Invariant<P>| {
+            (it.name.to_string(), it.sentence.to_string(), it.kind().as_str().to_string())
         };
         SystemReport {
             model: scenario.model.clone(),
@@ -98,8 +100,8 @@ impl SystemReport {
                 .map(|goal| (goal.name.to_string(), goal.sentence.to_string()))
                 .collect(),
             progress: scenario.storm.progress.as_ref().map(|goal| {
-                let within = scenario.storm.healed.to_string();
-                (goal.name.to_string(), goal.sentence.to_string(), within)
+                let timeout = scenario.storm.healed.to_string();
+                (goal.name.to_string(), goal.sentence.to_string(), timeout)
             }),
         }
     }
@@ -155,7 +157,7 @@ pub struct ExploreReport {
     /// The waypoints that were passed, with the length of the path to each.
     pub waypoints: Vec<(String, usize)>,
     /// Statistics of the search.
-    pub searched: Searched,
+    pub searched: SearchStats,
     /// The coverage, if it was requested and the search collects it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub coverage: Option<Coverage>,
@@ -171,7 +173,7 @@ impl ExploreReport {
         observer: &mut dyn Observer,
     ) -> ExploreReport {
         ExploreReport::new(
-            &scenario.saved_system(),
+            &scenario.erased_saved(),
             &explored.clone().map_steps(untyped_steps),
             observer,
         )
@@ -184,7 +186,7 @@ impl ExploreReport {
     ) -> ExploreReport {
         let owned = |name: &&'static str| (*name).to_string();
         let mut counterexample = |found: &Found| {
-            let (restored, file) = of_found(scenario, explored, found, observer);
+            let (restored, file) = from_violation(scenario, explored, found, observer);
             CounterexampleReport::new(&restored, &file, observer)
         };
         ExploreReport {
@@ -198,12 +200,14 @@ impl ExploreReport {
             completed: explored.completed,
             cut: explored.cut.iter().map(|bound| scenario.bound_in_words(*bound)).collect(),
             goals: explored.goals.iter().map(|(name, depth)| (owned(name), *depth)).collect(),
-            marks: inserted(explored.marks.iter().map(|(mark, times)| (owned(mark), *times))),
+            marks: collect_by_insert(
+                explored.marks.iter().map(|(mark, times)| (owned(mark), *times)),
+            ),
             quiet: explored.quiet,
-            recovers: explored.recovers.iter().map(|(name, most)| (owned(name), *most)).collect(),
+            recovers: explored.recovers.iter().map(|(name, max)| (owned(name), *max)).collect(),
             recovery: explored.recovery.clone(),
             untested: limitations::explored_notes(scenario, explored),
-            waypoints: explored.waypoints.iter().map(|(name, leg)| (owned(name), *leg)).collect(),
+            waypoints: explored.waypoints.iter().map(|(name, len)| (owned(name), *len)).collect(),
             searched: explored.searched.clone(),
             coverage: explored.coverage.clone(),
             counterexamples: explored.found.iter().map(&mut counterexample).collect(),
@@ -304,7 +308,7 @@ impl SimulateReport {
         observer: &mut dyn Observer,
     ) -> SimulateReport {
         let (system, simulated) =
-            (scenario.saved_system(), simulated.clone().map_steps(untyped_steps));
+            (scenario.erased_saved(), simulated.clone().map_steps(untyped_steps));
         SimulateReport::new(&system, campaign, &simulated, effort, observer)
     }
 
@@ -350,13 +354,13 @@ impl SimulateReport {
 
 impl FailureReport {
     /// Builds a report from what a campaign file records about a failed run.
-    pub(crate) fn noted(seed: u64, kept: Kept) -> FailureReport {
-        let Kept { run, invariant, reason, alike } = kept;
+    pub(crate) fn from_saved(seed: u64, distinct: DistinctFailure) -> FailureReport {
+        let DistinctFailure { run, invariant, reason, alike: count } = distinct;
         FailureReport {
             run,
             invariant,
             reason,
-            alike,
+            alike: count,
             seed,
             plan: String::new(),
             toml: None,
@@ -374,18 +378,18 @@ fn failure_report(
     effort: Option<Effort>,
     observer: &mut dyn Observer,
 ) -> FailureReport {
-    let kept = Kept {
+    let distinct = DistinctFailure {
         run: failure.run,
         invariant: failure.violation.invariant.clone(),
-        reason: scenario.in_names(&failure.violation.reason),
+        reason: scenario.with_node_names(&failure.violation.reason),
         alike: failure.alike,
     };
     let mut report = FailureReport {
         plan: failure.plan.to_string(),
         steps: failure.trace.len(),
-        ..FailureReport::noted(failure.seed, kept)
+        ..FailureReport::from_saved(failure.seed, distinct)
     };
-    if let Some(found) = of_failure(scenario, failure, effort, observer) {
+    if let Some(found) = from_failure(scenario, failure, effort, observer) {
         (report.tries, report.stages) = (found.tries, found.stages);
         report.counterexample =
             Some(CounterexampleReport::new(&found.scenario, &found.file, observer));
@@ -413,20 +417,20 @@ pub struct CounterexampleReport {
     pub plan: Option<String>,
     /// What happens to the stalled run with ten times the timeout.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub later: Option<Later>,
+    pub later: Option<StallKind>,
     /// A hint that the scenario, rather than the protocol, may be at fault.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
     /// The text of its file. If it cannot be saved, this is empty and `hint` says why.
     pub file: String,
     /// The rendered trace.
-    pub story: Story,
+    pub story: RenderedTrace,
 }
 
 impl CounterexampleReport {
     /// Builds the report of a counterexample, by replaying it in `scenario`.
     pub fn of<P: Saved>(scenario: &Scenario<P>, file: &Counterexample<P>) -> CounterexampleReport {
-        CounterexampleReport::new(&scenario.saved_system(), &file.untyped(), &Undisturbed)
+        CounterexampleReport::new(&scenario.erased_saved(), &file.untyped(), &NoObserver)
     }
 
     pub(crate) fn new(
@@ -435,8 +439,8 @@ impl CounterexampleReport {
         observer: &dyn Observer,
     ) -> CounterexampleReport {
         let rendered =
-            observer.interrupt(GRACE).run(|| (file.hint(scenario), file.story(scenario)));
-        let (hint, story) = rendered.unwrap_or_else(|why| {
+            observer.interrupt(GRACE).run(|| (file.hint(scenario), file.render(scenario)));
+        let (hint, trace) = rendered.unwrap_or_else(|why| {
             let hint =
                 format!("its steps are not shown ({why}); `explain` shows them from the file");
             (Some(hint), unrendered(scenario, file))
@@ -447,7 +451,7 @@ impl CounterexampleReport {
         };
         CounterexampleReport {
             invariant: file.invariant.clone(),
-            reason: scenario.in_names(&file.reason),
+            reason: scenario.with_node_names(&file.reason),
             steps: file.steps_taken(),
             nodes: file.nodes,
             minimality: file.minimality.clone(),
@@ -456,14 +460,14 @@ impl CounterexampleReport {
             later: file.run.as_ref().map(|run| run.later),
             hint,
             file: text,
-            story,
+            story: trace,
         }
     }
 }
 
 /// Returns a story that leaves out every step, without replaying the file.
-fn unrendered(scenario: &AnyScenario, file: &Counterexample) -> Story {
-    Story {
+fn unrendered(scenario: &AnyScenario, file: &Counterexample) -> RenderedTrace {
+    RenderedTrace {
         model: scenario.model.clone(),
         scenario: scenario.name.clone(),
         bug: scenario.bug.clone(),
@@ -477,8 +481,8 @@ fn unrendered(scenario: &AnyScenario, file: &Counterexample) -> Story {
         ending: Ending::Breaks {
             step: 0,
             invariant: file.invariant.clone(),
-            sentence: scenario.sentence_of(&file.invariant).unwrap_or_default().to_string(),
-            reason: scenario.in_names(&file.reason),
+            sentence: scenario.description_of(&file.invariant).unwrap_or_default().to_string(),
+            reason: scenario.with_node_names(&file.reason),
         },
     }
 }

@@ -5,19 +5,21 @@ use std::time::Duration;
 
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found, Limits, explore};
-use crate::observer::{LooksOnly, Observer};
+use crate::observer::{Observer, ProgressOnly};
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, NO_PANIC, Violation};
-use crate::shrink::Standing;
-use crate::shrink::standing::{around, contains, is_led_to, may_depend_on_samples, walk_near};
+use crate::shrink::FixStatus;
+use crate::shrink::fix_status::{
+    bounded_by, contains, has_cause, may_depend_on_samples, walk_near,
+};
 use crate::simulate::{Campaign, Rerun, RunId, simulate};
 use crate::system::behaviour::{LivenessViolation, UNFAIR_TO_SPEC};
 use crate::system::replay::{Replay, replay};
-use crate::system::starts::starts_in;
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::{Evidence, Omission};
-use crate::words::many;
+use crate::words::pluralize;
 
 /// A simulation makes this many times the runs that first found the violation,
 const RUNS_FACTOR: u64 = 20;
@@ -26,7 +28,7 @@ const DEFAULT_RUNS: (u64, u64) = (1_000, 100_000);
 /// The default state limit of a search.
 const DEFAULT_STATES: usize = 1_000_000;
 /// The most walks that are sampled near the saved trace.
-const MOST_WALKS: u64 = 1_000;
+const MAX_WALKS: u64 = 1_000;
 
 /// How hard to look for a violation that its saved counterexample no longer shows.
 ///
@@ -96,24 +98,24 @@ pub(crate) fn recheck(
     (restored, declared): (&AnyScenario, &AnyScenario),
     effort: &Recheck,
     observer: &mut dyn Observer,
-) -> (Option<Standing>, Evidence) {
+) -> (Option<FixStatus>, Evidence) {
     let unchecked =
         |why| Evidence { omitted: vec![Omission::Unchecked(why)], ..Evidence::default() };
     // The choices in a file mean what they meant to the scheduler that saved it.
     let rescheduled =
         with_scheduler_of(file, restored).filter(|_| !matches!(replay, Replay::Breaks { .. }));
-    let again = rescheduled.as_ref().map(|scenario| file.replay(scenario));
-    if let Some(Replay::Breaks { steps, violation }) = again {
-        let reason = declared.in_names(&violation.reason);
+    let replayed = rescheduled.as_ref().map(|scenario| file.replay(scenario));
+    if let Some(Replay::Breaks { steps, violation }) = replayed {
+        let reason = declared.with_node_names(&violation.reason);
         let covered =
             format!("it still violates `{}` with the file's scheduler", violation.invariant);
-        let steps = steps.saturating_sub(starts_in(&file.steps));
-        let standing = Standing::StillBreaks { steps, reason: reason.clone() };
+        let steps = steps.saturating_sub(initial_step_count(&file.steps));
+        let status = FixStatus::StillBreaks { steps, reason: reason.clone() };
         let violation = Some(Violation { reason, ..violation });
-        return (Some(standing), Evidence { violation, covered, ..Evidence::default() });
+        return (Some(status), Evidence { violation, covered, ..Evidence::default() });
     }
     let (restored, replay) =
-        (rescheduled.as_ref().unwrap_or(restored), again.as_ref().unwrap_or(replay));
+        (rescheduled.as_ref().unwrap_or(restored), replayed.as_ref().unwrap_or(replay));
     let mut stale = None;
     match replay {
         Replay::Breaks { violation, .. } => {
@@ -123,13 +125,14 @@ pub(crate) fn recheck(
             return (None, Evidence { covered: "as saved".to_string(), ..Evidence::default() });
         }
         Replay::RanToEnd => {}
-        Replay::WentAnotherWay(detour) => {
-            let (step, why) = (format!("step {} ({})", detour.at + 1, detour.step), &detour.why);
+        Replay::WentAnotherWay(divergence) => {
+            let (step, why) =
+                (format!("step {} ({})", divergence.at + 1, divergence.step), &divergence.why);
             if file.run.is_some() {
                 return (None, unchecked(format!("does not reach `{}`: {why}", file.invariant)));
             } else if file.breaks_nothing() {
                 return (None, unchecked(format!("{step} cannot happen any more: {why}")));
-            } else if !is_led_to(&file.steps, detour.at) {
+            } else if !has_cause(&file.steps, divergence.at) {
                 stale = Some(format!(
                     "the file is stale: {step} cannot happen, and nothing before leads \
                      to it; find the violation again, or remove the file"
@@ -137,34 +140,35 @@ pub(crate) fn recheck(
             }
         }
     }
-    let (restored, declared) = (&watching(restored, file), &watching(declared, file));
+    let (restored, declared) =
+        (&with_only_invariant(restored, file), &with_only_invariant(declared, file));
     let interrupt = observer.interrupt(Duration::ZERO);
-    let mut hunt = Hunt::new(file, (restored, declared), effort, observer);
+    let mut rechecker = Rechecker::new(file, (restored, declared), effort, observer);
     let end = interrupt.run(|| match &file.run {
-        Some(run) => hunt.after_stalled_run(run),
-        None => hunt.after_trace(),
+        Some(run) => rechecker.after_stalled_run(run),
+        None => rechecker.after_trace(),
     });
-    let end = end.unwrap_or_else(|why| Break(HuntEnd::Blocked(Omission::Stopped(why))));
+    let end = end.unwrap_or_else(|why| Break(RecheckEnd::Blocked(Omission::Stopped(why))));
     match (end, stale) {
-        (Break(HuntEnd::Found { violation, .. }), Some(why)) if !hunt.is_near_trace => {
+        (Break(RecheckEnd::Found { violation, .. }), Some(why)) if !rechecker.is_near_trace => {
             let Violation { invariant, reason } = violation;
             let why = format!("{why}. The scenario still violates `{invariant}`: {reason}");
-            (Some(Standing::Stale), unchecked(why))
+            (Some(FixStatus::Stale), unchecked(why))
         }
-        (Break(HuntEnd::Found { violation, steps, place }), _) => {
-            let reason = declared.in_names(&violation.reason);
-            let standing = Standing::StillBreaks { steps, reason: reason.clone() };
+        (Break(RecheckEnd::Found { violation, steps, context }), _) => {
+            let reason = declared.with_node_names(&violation.reason);
+            let status = FixStatus::StillBreaks { steps, reason: reason.clone() };
             let violation = Some(Violation { reason, ..violation });
-            (Some(standing), Evidence { violation, covered: place, ..Evidence::default() })
+            (Some(status), Evidence { violation, covered: context, ..Evidence::default() })
         }
-        (Break(HuntEnd::Blocked(omission)), _) => {
-            let (omitted, covered) = (vec![omission], hunt.covered());
+        (Break(RecheckEnd::Blocked(omission)), _) => {
+            let (omitted, covered) = (vec![omission], rechecker.covered());
             (None, Evidence { omitted, covered, ..Evidence::default() })
         }
-        (Continue(()), Some(why)) if hunt.unproved.is_some() => {
-            (Some(Standing::Stale), unchecked(why))
+        (Continue(()), Some(why)) if rechecker.unproved.is_some() => {
+            (Some(FixStatus::Stale), unchecked(why))
         }
-        (Continue(()), _) => hunt.conclude(),
+        (Continue(()), _) => rechecker.conclude(),
     }
 }
 
@@ -175,24 +179,24 @@ fn with_scheduler_of(file: &Counterexample, scenario: &AnyScenario) -> Option<An
 }
 
 /// Returns the scenario with only the file's invariant.
-fn watching(scenario: &AnyScenario, file: &Counterexample) -> AnyScenario {
+fn with_only_invariant(scenario: &AnyScenario, file: &Counterexample) -> AnyScenario {
     let mut scenario = scenario.clone();
     // Other invariants and goals may look at the lengths of timers, which depends on the invariants.
-    scenario.lengths_told = scenario.outbox().keeps_lengths;
+    scenario.lengths_told = scenario.outbox().keeps_delays;
     scenario.invariants.retain(|invariant| invariant.name == file.invariant);
     scenario
 }
 
 /// Why looking for a violation ended early.
-enum HuntEnd {
-    /// It is still there. `place` is a clause that says in which run.
-    Found { violation: Violation, steps: usize, place: String },
+enum RecheckEnd {
+    /// It is still there. `context` is a clause that says in which run.
+    Found { violation: Violation, steps: usize, context: String },
     /// Something prevented an answer, and accepting a sample would not help.
     Blocked(Omission),
 }
 
 /// What has been done so far to find a violation again.
-struct Hunt<'a> {
+struct Rechecker<'a> {
     file: &'a Counterexample,
     restored: &'a AnyScenario,
     declared: &'a AnyScenario,
@@ -213,14 +217,14 @@ struct Hunt<'a> {
     unreached: Option<Vec<String>>,
 }
 
-impl<'a> Hunt<'a> {
+impl<'a> Rechecker<'a> {
     fn new(
         file: &'a Counterexample,
         (restored, declared): (&'a AnyScenario, &'a AnyScenario),
         effort: &'a Recheck,
         observer: &'a mut dyn Observer,
-    ) -> Hunt<'a> {
-        Hunt {
+    ) -> Rechecker<'a> {
+        Rechecker {
             file,
             restored,
             declared,
@@ -236,15 +240,15 @@ impl<'a> Hunt<'a> {
         }
     }
 
-    fn after_trace(&mut self) -> ControlFlow<HuntEnd> {
-        let Hunt { file, restored, declared, .. } = *self;
+    fn after_trace(&mut self) -> ControlFlow<RecheckEnd> {
+        let Rechecker { file, restored, declared, .. } = *self;
         let trace = &file.steps;
         let mut is_cut = false;
-        if let Some(whole) = self.search(declared, "the whole scenario")? {
-            is_cut = whole.cuts_behaviours();
-            self.reached_all_but(whole.evidence.unreached);
+        if let Some(full) = self.search(declared, "the whole scenario")? {
+            is_cut = full.cuts_behaviours();
+            self.intersect_unreached(full.evidence.unreached);
         }
-        if self.is_about_liveness() {
+        if self.is_liveness() {
             return self.after_lasso(is_cut);
         }
         let same_cluster = (declared.nodes, declared.links) == (restored.nodes, restored.links);
@@ -255,7 +259,7 @@ impl<'a> Hunt<'a> {
         }
         if self.unproved.is_some() || !is_same || !contains(declared, trace) {
             self.is_near_trace = true;
-            let mut bounded = around(restored, trace);
+            let mut bounded = bounded_by(restored, trace);
             if file.invariant != NO_PANIC {
                 bounded.goals.clear();
             }
@@ -264,12 +268,12 @@ impl<'a> Hunt<'a> {
                 self.unproved.get_or_insert("no search could contain the trace".to_string());
             }
             if self.unproved.is_some() {
-                let walks = self.runs().min(MOST_WALKS);
+                let walks = self.runs().min(MAX_WALKS);
                 let Ok(walked) = walk_near(&bounded, trace, &file.invariant, walks) else {
                     let invariant = file.invariant.clone();
                     let why = "near the saved trace, a sampled schedule had not recovered at its \
                                limit (Calm::timeouts for each node)";
-                    return Break(HuntEnd::Blocked(Omission::Recovery {
+                    return Break(RecheckEnd::Blocked(Omission::Recovery {
                         invariant,
                         why: why.to_string(),
                     }));
@@ -277,7 +281,7 @@ impl<'a> Hunt<'a> {
                 if let Some((steps, _)) = walked {
                     self.confirm(&steps)?;
                     let why = "a walk violates the invariant only within the trace's own budget";
-                    return Break(HuntEnd::Blocked(Omission::Unchecked(why.to_string())));
+                    return Break(RecheckEnd::Blocked(Omission::Unchecked(why.to_string())));
                 }
                 self.sampled += walks;
             }
@@ -292,11 +296,11 @@ impl<'a> Hunt<'a> {
 
     /// Looks for a lasso beyond the scenario's bounds, after a search within them has found none.
     /// `is_cut` is whether the depth limit or the state constraint excluded a step.
-    fn after_lasso(&mut self, is_cut: bool) -> ControlFlow<HuntEnd> {
-        let Hunt { file, declared, .. } = *self;
+    fn after_lasso(&mut self, is_cut: bool) -> ControlFlow<RecheckEnd> {
+        let Rechecker { file, declared, .. } = *self;
         if let Some(why) = &self.unproved {
             let why = format!("{why}, and a sample cannot check liveness");
-            return Break(HuntEnd::Blocked(Omission::liveness(&file.invariant, &why)));
+            return Break(RecheckEnd::Blocked(Omission::liveness(&file.invariant, &why)));
         }
         let mut unbounded = Scenario { depth: None, boundary: None, ..declared.clone() };
         let other_prefix = unbounded.prefix.take_if(|(_, steps)| !file.steps.starts_with(steps));
@@ -333,8 +337,8 @@ impl<'a> Hunt<'a> {
     }
 
     /// Returns whether the file violates a temporal property, or the fairness of a specification.
-    fn is_about_liveness(&self) -> bool {
-        let Hunt { file, declared, .. } = *self;
+    fn is_liveness(&self) -> bool {
+        let Rechecker { file, declared, .. } = *self;
         declared.find_invariant(&file.invariant).is_some_and(|it| {
             it.kind() == InvariantKind::Temporal
                 || it.refinement().is_some() && file.reason.starts_with(UNFAIR_TO_SPEC)
@@ -344,20 +348,20 @@ impl<'a> Hunt<'a> {
     /// Returns whether the trace may depend on samples. A fix can change what its steps choose, so it is
     /// also replayed with the file's own configuration of the protocol.
     fn is_beyond_search(&self) -> bool {
-        let Hunt { file, restored, .. } = *self;
+        let Rechecker { file, restored, .. } = *self;
         file.found_by != FoundBy::Explore
             && may_depend_on_samples(restored, &file.steps)
             && may_depend_on_samples(&restored.clone().configured(&file.protocol), &file.steps)
     }
 
-    fn after_stalled_run(&mut self, run: &Rerun) -> ControlFlow<HuntEnd> {
+    fn after_stalled_run(&mut self, run: &Rerun) -> ControlFlow<RecheckEnd> {
         let goal = &self.file.invariant;
         self.unproved = Some("a search cannot check progress within a time".to_string());
         // Any change to the protocol may have shifted the random numbers that the stall depended on.
         if let Some((run, violation)) = run.still_failing(self.restored, goal) {
-            let place =
+            let context =
                 format!("its plan still fails `{goal}` with the random choices of run {}", run.run);
-            return Break(HuntEnd::Found { violation, steps: run.steps as usize, place });
+            return Break(RecheckEnd::Found { violation, steps: run.steps as usize, context });
         }
         self.sampled += Rerun::REPETITIONS;
         self.simulate(match self.file.found_by {
@@ -379,13 +383,13 @@ impl<'a> Hunt<'a> {
     fn search(
         &mut self,
         scenario: &AnyScenario,
-        what: &'static str,
-    ) -> ControlFlow<HuntEnd, Option<Exploration>> {
+        scope: &'static str,
+    ) -> ControlFlow<RecheckEnd, Option<Exploration>> {
         let invariant = &self.file.invariant;
         let explored = match self.explore(scenario) {
             Ok(explored) => explored,
             Err(why) => {
-                self.unproved.get_or_insert(format!("{what} cannot be searched ({why})"));
+                self.unproved.get_or_insert(format!("{scope} cannot be searched ({why})"));
                 return Continue(None);
             }
         };
@@ -396,7 +400,7 @@ impl<'a> Hunt<'a> {
                 .any(|kind| scenario.has_invariant(kind));
             if self.is_near_trace && recovery {
                 self.confirm(&found.trace)?;
-                let why = format!("the invariant is violated only within {what}");
+                let why = format!("the invariant is violated only within {scope}");
                 self.unproved.get_or_insert(why);
                 return Continue(None);
             }
@@ -411,16 +415,17 @@ impl<'a> Hunt<'a> {
         // Near a trace only safety matters, and its timer bounds rule out a check of fairness.
         let is_complete = self.is_near_trace && explored.exhausted;
         if let Some(omission) = explored.evidence.omitted.first().filter(|_| !is_complete) {
-            self.unproved.get_or_insert(format!("the search of {what} is incomplete ({omission})"));
+            self.unproved
+                .get_or_insert(format!("the search of {scope} is incomplete ({omission})"));
             return Continue(None);
         }
         self.states += explored.states as u64;
-        self.proved.push(what);
+        self.proved.push(scope);
         Continue(Some(explored))
     }
 
     /// Ends the hunt if these steps violate the invariant outside the trace's own budget too.
-    fn confirm(&self, steps: &[AnyStep]) -> ControlFlow<HuntEnd> {
+    fn confirm(&self, steps: &[AnyStep]) -> ControlFlow<RecheckEnd> {
         match replay(self.restored, steps, Some(&self.file.invariant)) {
             Replay::Breaks { steps: taken, violation } => {
                 Break(found_in(&steps[..taken], violation))
@@ -430,7 +435,7 @@ impl<'a> Hunt<'a> {
     }
 
     /// Simulates the declared scenario, and the file's cluster unless that is only a smaller one.
-    fn simulate(&mut self, seed: u64) -> ControlFlow<HuntEnd> {
+    fn simulate(&mut self, seed: u64) -> ControlFlow<RecheckEnd> {
         let (declared, restored, invariant) = (self.declared, self.restored, &self.file.invariant);
         let differs = restored.nodes > declared.nodes || restored.links != declared.links;
         let campaign = Campaign {
@@ -440,39 +445,39 @@ impl<'a> Hunt<'a> {
             ..Campaign::new(self.runs(), seed)
         };
         for scenario in std::iter::once(declared).chain(differs.then_some(restored)) {
-            let simulated = match simulate(scenario, &campaign, &mut LooksOnly(self.observer)) {
+            let simulated = match simulate(scenario, &campaign, &mut ProgressOnly(self.observer)) {
                 Ok(simulated) => simulated,
-                Err(why) => return Break(HuntEnd::Blocked(Omission::Unchecked(why))),
+                Err(why) => return Break(RecheckEnd::Blocked(Omission::Unchecked(why))),
             };
             if let Some(failure) = simulated.failure {
                 let (violation, run) = (failure.violation, RunId::of(failure.run));
                 if violation.invariant != *invariant {
                     return Break(masked_by(&violation.invariant, &violation.reason));
                 }
-                let place = format!("{run} of seed {seed} still violates `{invariant}`");
-                return Break(HuntEnd::Found { violation, steps: failure.trace.len(), place });
+                let context = format!("{run} of seed {seed} still violates `{invariant}`");
+                return Break(RecheckEnd::Found { violation, steps: failure.trace.len(), context });
             }
             self.sampled += simulated.runs;
             for omission in simulated.evidence.omitted {
                 match omission {
-                    Omission::Stopped(_) => return Break(HuntEnd::Blocked(omission)),
+                    Omission::Stopped(_) => return Break(RecheckEnd::Blocked(omission)),
                     _ => self.omitted.push(omission),
                 }
             }
-            self.reached_all_but(simulated.evidence.unreached);
+            self.intersect_unreached(simulated.evidence.unreached);
         }
         Continue(())
     }
 
     /// Ends the hunt at a limit on time or memory, or a signal. Only the limit on states leads to a sample.
-    fn check_interrupt(&self) -> ControlFlow<HuntEnd> {
+    fn check_interrupt(&self) -> ControlFlow<RecheckEnd> {
         match self.observer.interrupt(Duration::ZERO).reason() {
-            Some(why) => Break(HuntEnd::Blocked(Omission::Stopped(why))),
+            Some(why) => Break(RecheckEnd::Blocked(Omission::Stopped(why))),
             None => Continue(()),
         }
     }
 
-    fn reached_all_but(&mut self, mut unreached: Vec<String>) {
+    fn intersect_unreached(&mut self, mut unreached: Vec<String>) {
         if let Some(before) = &self.unreached {
             unreached.retain(|goal| before.contains(goal));
         }
@@ -485,28 +490,28 @@ impl<'a> Hunt<'a> {
             FoundBy::Simulate { run, .. } => RunId::of(run).timed().saturating_add(1),
             FoundBy::Explore | FoundBy::Hand => 0,
         };
-        let (least, most) = DEFAULT_RUNS;
-        self.effort.runs.unwrap_or(needed.saturating_mul(RUNS_FACTOR).clamp(least, most))
+        let (min, max) = DEFAULT_RUNS;
+        self.effort.runs.unwrap_or(needed.saturating_mul(RUNS_FACTOR).clamp(min, max))
     }
 
     fn covered(&self) -> String {
         let mut parts = Vec::new();
         if !self.proved.is_empty() {
-            let (what, states) = (self.proved.join(" and "), many(self.states, "state"));
-            parts.push(format!("exhaustively within {what} ({states})"));
+            let (scope, states) = (self.proved.join(" and "), pluralize(self.states, "state"));
+            parts.push(format!("exhaustively within {scope} ({states})"));
         }
         if self.sampled > 0 || parts.is_empty() {
-            parts.push(format!("in {}", many(self.sampled, "sampled run")));
+            parts.push(format!("in {}", pluralize(self.sampled, "sampled run")));
         }
         parts.join(", and ")
     }
 
     /// Returns the result of a hunt that found nothing.
-    fn conclude(self) -> (Option<Standing>, Evidence) {
+    fn conclude(self) -> (Option<FixStatus>, Evidence) {
         let (covered, unreached) = (self.covered(), self.unreached.unwrap_or_default());
         let mut evidence = Evidence { covered, unreached, ..Evidence::default() };
         let Some(why) = self.unproved else {
-            return (Some(Standing::Fixed { states: self.states }), evidence);
+            return (Some(FixStatus::Fixed { states: self.states }), evidence);
         };
         if !self.omitted.is_empty() {
             evidence.omitted = self.omitted;
@@ -517,19 +522,22 @@ impl<'a> Hunt<'a> {
             let why = format!("only a sample says that `{invariant}` is fixed: {why}");
             evidence.omitted.push(Omission::Pruned(why));
         }
-        (Some(Standing::FixedAsDrawn { runs: self.sampled }), evidence)
+        (Some(FixStatus::FixedAsDrawn { runs: self.sampled }), evidence)
     }
 }
 
-fn found_in(trace: &[AnyStep], violation: Violation) -> HuntEnd {
-    let steps = trace.len() - starts_in(trace);
-    let place =
-        format!("another run of {} still violates `{}`", many(steps, "step"), violation.invariant);
-    HuntEnd::Found { violation, steps, place }
+fn found_in(trace: &[AnyStep], violation: Violation) -> RecheckEnd {
+    let steps = trace.len() - initial_step_count(trace);
+    let context = format!(
+        "another run of {} still violates `{}`",
+        pluralize(steps, "step"),
+        violation.invariant
+    );
+    RecheckEnd::Found { violation, steps, context }
 }
 
 /// A handler that panics, or is not deterministic, hides whatever would have happened after it.
-fn masked_by(invariant: &str, reason: &str) -> HuntEnd {
+fn masked_by(invariant: &str, reason: &str) -> RecheckEnd {
     let why = format!("a violation of `{invariant}` may hide it: {reason}");
-    HuntEnd::Blocked(Omission::Unchecked(why))
+    RecheckEnd::Blocked(Omission::Unchecked(why))
 }

@@ -3,14 +3,14 @@
 use serde::Serialize;
 
 use crate::counterexample::Counterexample;
-use crate::observer::{Observer, Undisturbed};
+use crate::observer::{NoObserver, Observer};
 use crate::protocol::Saved;
 use crate::report::is_false;
 use crate::report::recheck::{Recheck, recheck};
 use crate::scenario::Scenario;
-use crate::shrink::Standing;
+use crate::shrink::FixStatus;
 use crate::system::replay::Replay;
-use crate::system::starts::starts_in;
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Verdict;
 
@@ -36,7 +36,7 @@ pub struct ReplayReport {
     pub outcome: ReplayOutcome,
     /// What looking for the violation again found, if the replay does not show it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub standing: Option<Standing>,
+    pub standing: Option<FixStatus>,
     /// The verdict on the file. It holds only if the violation was shown to be gone.
     pub result: Verdict,
 }
@@ -73,8 +73,8 @@ impl ReplayReport {
     /// Replays a file in a scenario. If that violates nothing, looks for the violation again with
     /// [`Recheck::QUICK`].
     pub fn of<P: Saved>(file: &Counterexample<P>, scenario: &Scenario<P>) -> ReplayReport {
-        let system = scenario.system();
-        ReplayReport::new(&file.untyped(), &system, &system, &Recheck::QUICK, &mut Undisturbed)
+        let system = scenario.erased();
+        ReplayReport::new(&file.untyped(), &system, &system, &Recheck::QUICK, &mut NoObserver)
     }
 
     /// `scenario` has the cluster and links of the file, and `declared` has its own.
@@ -86,25 +86,25 @@ impl ReplayReport {
         observer: &mut dyn Observer,
     ) -> ReplayReport {
         let replay = file.replay(scenario);
-        let (standing, evidence) = recheck(file, &replay, (scenario, declared), effort, observer);
+        let (status, evidence) = recheck(file, &replay, (scenario, declared), effort, observer);
         let invariant = match &replay {
             Replay::Breaks { violation, .. } => &violation.invariant,
             Replay::RanToEnd | Replay::WentAnotherWay(_) => &file.invariant,
         };
         let invariant = invariant.clone();
-        let starts = starts_in(&file.steps);
+        let starts = initial_step_count(&file.steps);
         let outcome = match replay {
             Replay::Breaks { steps, violation } => ReplayOutcome::Breaks {
                 after: steps.saturating_sub(starts),
                 as_recorded: file.is_as_recorded(steps, &violation),
-                reason: scenario.in_names(&violation.reason),
+                reason: scenario.with_node_names(&violation.reason),
             },
             Replay::RanToEnd => ReplayOutcome::RanToEnd,
-            Replay::WentAnotherWay(detour) => ReplayOutcome::WentAnotherWay {
-                at: (detour.at + 1).saturating_sub(starts),
-                step: detour.step.to_string(),
-                why: detour.why,
-                enabled: detour.enabled.iter().map(ToString::to_string).collect(),
+            Replay::WentAnotherWay(divergence) => ReplayOutcome::WentAnotherWay {
+                at: (divergence.at + 1).saturating_sub(starts),
+                step: divergence.step.to_string(),
+                why: divergence.why,
+                enabled: divergence.enabled.iter().map(ToString::to_string).collect(),
             },
         };
         ReplayReport {
@@ -115,8 +115,8 @@ impl ReplayReport {
             steps: file.steps_taken(),
             of_run: file.run.is_some(),
             outcome,
-            standing,
-            result: evidence.verdict().in_names(scenario),
+            standing: status,
+            result: evidence.verdict().with_node_names(scenario),
         }
     }
 }

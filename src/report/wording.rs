@@ -33,7 +33,7 @@ pub fn is_exploration_budget(bound: &str, assumptions: &[String]) -> bool {
     // A simulation without clients of its own sends the inputs of the exploration.
     let has_clients = assumptions.last().is_some_and(|last| last.starts_with("up to "));
     bound.split(", ").all(is_fault)
-        || timeouts.iter().any(|sign| bound.contains(sign))
+        || timeouts.iter().any(|phrase| bound.contains(phrase))
         || (has_clients && bound.ends_with(" in all"))
 }
 
@@ -98,14 +98,14 @@ pub fn why(why: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::Firing;
+    use crate::settings::TimerBound;
     use crate::{Faults, Links, NodeId};
 
     #[test]
     fn the_engines_own_descriptions_are_recognised() {
         let turns = |nodes: &[usize]| {
             let nodes = nodes.iter().map(|&node| NodeId::at(node)).collect();
-            format!("elections fire {}", Firing::Turns(nodes))
+            format!("elections fire {}", TimerBound::Turns(nodes))
         };
         let links = format!("3 nodes; {}", Links::Set.in_words());
         assert_eq!(
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn other_sentences_are_kept() {
+    fn unknown_bounds_are_unchanged() {
         let own = ["after a crash: no writes", "clocks at rest", "no faults"].map(String::from);
         assert_eq!(bounds(&own), own);
     }

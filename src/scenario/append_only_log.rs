@@ -30,8 +30,8 @@ impl AppendOnlyLog {
     /// Returns the mapping that makes each [`ReplicaEvent::Committed`] visible.
     pub fn mapping<P: Protocol<Event = ReplicaEvent>>() -> Mapping<P, AppendOnlyLog> {
         let commit_of = |observed: &Observed<'_, P>| match *observed {
-            Observed::Event { event: &ReplicaEvent::Committed { place, entry }, .. } => {
-                Some(Commit { index: place, entry })
+            Observed::Event { event: &ReplicaEvent::Committed { place: index, entry }, .. } => {
+                Some(Commit { index, entry })
             }
             _ => None,
         };

@@ -53,23 +53,23 @@ impl fmt::Display for Faults {
             (self.drops, "drop", "drops"),
             (self.duplicates, "duplicate", "duplicates"),
         ];
-        let said: Vec<String> = kinds
+        let parts: Vec<String> = kinds
             .iter()
             .filter(|(count, ..)| *count > 0)
-            .map(|(count, one, many)| match *count {
-                1 => format!("1 {one}"),
-                Faults::ANY => format!("any number of {many}"),
-                count => format!("{count} {many}"),
+            .map(|(count, singular, plural)| match *count {
+                1 => format!("1 {singular}"),
+                Faults::ANY => format!("any number of {plural}"),
+                count => format!("{count} {plural}"),
             })
             .collect();
-        write!(f, "{}", if said.is_empty() { "no faults".to_string() } else { said.join(", ") })
+        write!(f, "{}", if parts.is_empty() { "no faults".to_string() } else { parts.join(", ") })
     }
 }
 
 /// How often a group of timers may fire in exploration; see [`Scenario::timer`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Firing {
+pub enum TimerBound {
     /// Any number of times.
     Any,
     /// At most this many times, across the cluster.
@@ -79,13 +79,13 @@ pub enum Firing {
 }
 
 /// Formats as `at most 2 times` or `in turns at n0, n1`.
-impl fmt::Display for Firing {
+impl fmt::Display for TimerBound {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Firing::Any => write!(f, "any number of times"),
-            Firing::Times(1) => write!(f, "at most once"),
-            Firing::Times(times) => write!(f, "at most {times} times"),
-            Firing::Turns(turns) => {
+            TimerBound::Any => write!(f, "any number of times"),
+            TimerBound::Times(1) => write!(f, "at most once"),
+            TimerBound::Times(times) => write!(f, "at most {times} times"),
+            TimerBound::Turns(turns) => {
                 let turns: Vec<String> = turns.iter().map(NodeId::to_string).collect();
                 write!(f, "in turns at {}", turns.join(", "))
             }
@@ -96,7 +96,7 @@ impl fmt::Display for Firing {
 /// How much of each budget has been used. This is part of the explored state.
 #[doc(alias = "budget")]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Ledger {
+pub struct BudgetUsage {
     /// The number of faults so far.
     pub faults: Faults,
     /// The number of inputs that each client has sent.
@@ -132,17 +132,17 @@ pub enum Bound {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Charge {
     /// It uses no budget, so no bound forbids it.
-    Nothing,
+    Free,
     /// It counts towards a limit. The order of such steps does not matter.
     Counted,
     /// The order matters: earlier steps determine which may come next.
-    InTurn,
+    Ordered,
 }
 
-impl Ledger {
+impl BudgetUsage {
     /// Returns the initial value, with no budget used.
-    pub(crate) fn open<P: Protocol>(scenario: &Scenario<P>) -> Ledger {
-        Ledger {
+    pub(crate) fn new<P: Protocol>(scenario: &Scenario<P>) -> BudgetUsage {
+        BudgetUsage {
             faults: Faults::NONE,
             lanes: vec![0; scenario.lanes.len()],
             timers: vec![0; scenario.timers.len()],
@@ -151,24 +151,24 @@ impl Ledger {
 
     /// Returns how `step` counts, regardless of what has been used.
     pub(crate) fn charge<P: Protocol>(scenario: &Scenario<P>, step: &Step<P>) -> Charge {
-        let fault = |most: u16| if most == Faults::ANY { Charge::Nothing } else { Charge::Counted };
+        let fault = |max: u16| if max == Faults::ANY { Charge::Free } else { Charge::Counted };
         let allowed = &scenario.faults;
         match &step.act {
-            Act::Deliver { .. } | Act::Tick => Charge::Nothing,
+            Act::Deliver { .. } | Act::Tick => Charge::Free,
             Act::Drop { .. } => fault(allowed.drops),
             Act::Duplicate { .. } => fault(allowed.duplicates),
             Act::Crash => fault(allowed.crashes),
             Act::Restart => fault(allowed.restarts),
             Act::Wiped => fault(allowed.wipes),
-            Act::Input { .. } => Charge::InTurn,
+            Act::Input { .. } => Charge::Ordered,
             Act::Timeout(timer) => {
                 let rules = scenario.timers.iter().filter(|rule| rule.of.include(timer));
                 let charges = rules.map(|rule| match rule.firing {
-                    Firing::Any => Charge::Nothing,
-                    Firing::Times(_) => Charge::Counted,
-                    Firing::Turns(_) => Charge::InTurn,
+                    TimerBound::Any => Charge::Free,
+                    TimerBound::Times(_) => Charge::Counted,
+                    TimerBound::Turns(_) => Charge::Ordered,
                 });
-                charges.max().unwrap_or(Charge::Nothing)
+                charges.max().unwrap_or(Charge::Free)
             }
         }
     }
@@ -181,16 +181,16 @@ impl Ledger {
         &self,
         scenario: &Scenario<P>,
         step: &Step<P>,
-    ) -> Result<Option<Ledger>, Bound> {
-        if Ledger::charge(scenario, step) == Charge::Nothing {
+    ) -> Result<Option<BudgetUsage>, Bound> {
+        if BudgetUsage::charge(scenario, step) == Charge::Free {
             return Ok(None);
         }
         let allowed = &scenario.faults;
-        let mut ledger = self.clone();
-        let spent = &mut ledger.faults;
-        let spend = |count: &mut u16, most: u16, bound: Bound| match most {
+        let mut usage = self.clone();
+        let spent = &mut usage.faults;
+        let spend = |count: &mut u16, max: u16, bound: Bound| match max {
             Faults::ANY => Ok(()),
-            most if *count < most => {
+            max if *count < max => {
                 *count += 1;
                 Ok(())
             }
@@ -206,20 +206,20 @@ impl Ledger {
             Act::Restart => spend(&mut spent.restarts, allowed.restarts, Bound::Restarts)?,
             Act::Wiped => spend(&mut spent.wipes, allowed.wipes, Bound::Wipes)?,
             Act::Input { client, .. } => {
-                if let Some(given) = ledger.lanes.get_mut(usize::from(client.0)) {
+                if let Some(sent) = usage.lanes.get_mut(usize::from(client.0)) {
                     // A long run may send more inputs than any script has.
-                    *given = given.saturating_add(1);
+                    *sent = sent.saturating_add(1);
                 }
             }
             Act::Timeout(timer) => {
-                for (rule, fired) in ledger.timers.iter_mut().enumerate() {
+                for (rule, fired) in usage.timers.iter_mut().enumerate() {
                     let limit = &scenario.timers[rule];
                     if limit.of.include(timer) {
                         let so_far = usize::from(*fired);
                         let fires = match &limit.firing {
-                            Firing::Any => continue,
-                            Firing::Times(times) => *fired < *times,
-                            Firing::Turns(turns) => turns.get(so_far) == Some(&step.node),
+                            TimerBound::Any => continue,
+                            TimerBound::Times(times) => *fired < *times,
+                            TimerBound::Turns(turns) => turns.get(so_far) == Some(&step.node),
                         };
                         if !fires {
                             return Err(Bound::Timer(rule));
@@ -229,6 +229,6 @@ impl Ledger {
                 }
             }
         }
-        Ok((ledger != *self).then_some(ledger))
+        Ok((usage != *self).then_some(usage))
     }
 }

@@ -1,21 +1,21 @@
 //! Deprecated builder methods. Each keeps its original behaviour.
 
-use splitbrain_invariants::Held;
+use splitbrain_invariants::InvariantResult;
 
-use crate::protocol::cluster::{Flight, Nodes, World};
+use crate::protocol::cluster::{InFlightRef, Nodes, World};
 use crate::protocol::node::Node;
 use crate::protocol::time::Span;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::invariant::Invariant;
-use crate::scenario::storm::{FaultKinds, Storm};
+use crate::scenario::simulation::{FaultKinds, SimulationConfig};
 use crate::scenario::{Scenario, To};
 
 /// Deprecated methods.
 impl<P: Protocol> Scenario<P> {
     /// Like [`constraint`](Scenario::constraint), but silently replaces an earlier constraint.
     #[deprecated(since = "0.1.1", note = "use `constraint`")]
-    pub fn boundary(self, sentence: &'static str, within: fn(&P, &World<P>) -> bool) -> Self {
-        Scenario { boundary: None, ..self }.constraint(sentence, within)
+    pub fn boundary(self, description: &'static str, predicate: fn(&P, &World<P>) -> bool) -> Self {
+        Scenario { boundary: None, ..self }.constraint(description, predicate)
     }
 
     /// Like [`node_constraint`](Scenario::node_constraint), but silently replaces an earlier
@@ -23,16 +23,16 @@ impl<P: Protocol> Scenario<P> {
     #[deprecated(since = "0.1.1", note = "use `node_constraint`")]
     pub fn node_boundary(
         self,
-        sentence: &'static str,
-        within: fn(&P, NodeId, &Node<P>) -> bool,
+        description: &'static str,
+        predicate: fn(&P, NodeId, &Node<P>) -> bool,
     ) -> Self {
-        Scenario { boundary: None, ..self }.node_constraint(sentence, within)
+        Scenario { boundary: None, ..self }.node_constraint(description, predicate)
     }
 
     /// Like [`input_guard`](Scenario::input_guard), but silently replaces an earlier guard.
     #[deprecated(since = "0.1.1", note = "use `input_guard`")]
-    pub fn inputs_if(self, offered: fn(&Nodes<P>, NodeId, &P::Input) -> bool) -> Self {
-        Scenario { offered: None, ..self }.input_guard(offered)
+    pub fn inputs_if(self, guard: fn(&Nodes<P>, NodeId, &P::Input) -> bool) -> Self {
+        Scenario { offered: None, ..self }.input_guard(guard)
     }
 
     /// Like [`input_guard_about`](Scenario::input_guard_about), but silently replaces an earlier
@@ -40,17 +40,17 @@ impl<P: Protocol> Scenario<P> {
     #[deprecated(since = "0.1.1", note = "use `input_guard_about`")]
     pub fn inputs_about_if(
         self,
-        whom: fn(&P::Input) -> NodeId,
-        offered: fn(&P::Input, &Node<P>) -> bool,
+        subject: fn(&P::Input) -> NodeId,
+        guard: fn(&P::Input, &Node<P>) -> bool,
     ) -> Self {
-        Scenario { offered: None, ..self }.input_guard_about(whom, offered)
+        Scenario { offered: None, ..self }.input_guard_about(subject, guard)
     }
 
     /// Like [`global_input_guard`](Scenario::global_input_guard), but silently replaces an earlier
     /// guard.
     #[deprecated(since = "0.1.1", note = "use `global_input_guard`")]
-    pub fn inputs_in_world_if(self, offered: fn(&World<P>, NodeId, &P::Input) -> bool) -> Self {
-        Scenario { offered: None, ..self }.global_input_guard(offered)
+    pub fn inputs_in_world_if(self, guard: fn(&World<P>, NodeId, &P::Input) -> bool) -> Self {
+        Scenario { offered: None, ..self }.global_input_guard(guard)
     }
 
     /// The old name of [`keep_timer_delays`](Scenario::keep_timer_delays).
@@ -64,11 +64,11 @@ impl<P: Protocol> Scenario<P> {
     #[deprecated(since = "0.1.1", note = "use `timers_wait_for`")]
     pub fn patient(
         self,
-        sentence: &'static str,
+        description: &'static str,
         of: fn(&P::Timer) -> bool,
-        awaits: fn(NodeId, &Flight<'_, P>) -> bool,
+        awaits: fn(NodeId, &InFlightRef<'_, P>) -> bool,
     ) -> Self {
-        self.timers_wait_for(sentence, of, awaits)
+        self.timers_wait_for(description, of, awaits)
     }
 
     /// Like [`client`](Scenario::client), but simulated clients send each input once, unless the
@@ -92,10 +92,10 @@ impl<P: Protocol> Scenario<P> {
     #[deprecated(since = "0.1.1", note = "use `input_guard_about`")]
     pub fn offered_about(
         self,
-        whom: fn(&P::Input) -> NodeId,
-        offered: fn(&P::Input, &Node<P>) -> bool,
+        subject: fn(&P::Input) -> NodeId,
+        guard: fn(&P::Input, &Node<P>) -> bool,
     ) -> Self {
-        Scenario { offered: None, ..self }.input_guard_about(whom, offered)
+        Scenario { offered: None, ..self }.input_guard_about(subject, guard)
     }
 }
 
@@ -105,21 +105,21 @@ impl<P: Protocol> Invariant<P> {
     #[deprecated(since = "0.1.1", note = "use `Invariant::quiescent`")]
     pub fn quiet(
         name: &'static str,
-        sentence: &'static str,
-        check: fn(&P, &Nodes<P>) -> Held,
+        description: &'static str,
+        check: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        Invariant::quiescent(name, sentence, check)
+        Invariant::quiescent(name, description, check)
     }
 
     /// The old name of [`converges`](Invariant::converges).
     #[deprecated(since = "0.1.1", note = "use `Invariant::converges`")]
     pub fn settles(
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         within: Span,
-        well: fn(&P, &Nodes<P>) -> Held,
+        recovered: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        Invariant::converges(name, sentence, within, well)
+        Invariant::converges(name, description, within, recovered)
     }
 
     /// Returns the [`kind`](Invariant::kind) as a string.
@@ -130,15 +130,15 @@ impl<P: Protocol> Invariant<P> {
 }
 
 /// Deprecated methods.
-impl<P: Protocol> Storm<P> {
-    /// Like [`fault_kinds`](Storm::fault_kinds), but also stops clients from repeating their
-    /// inputs, unless [`repeats`](Storm::repeats) is set.
+impl<P: Protocol> SimulationConfig<P> {
+    /// Like [`fault_kinds`](SimulationConfig::fault_kinds), but also stops clients from repeating their
+    /// inputs, unless [`repeats`](SimulationConfig::repeats) is set.
     #[deprecated(
         since = "0.1.1",
         note = "use `fault_kinds`; add `.repeats(false)` if clients must send each input once"
     )]
     pub fn kinds(self, kinds: FaultKinds) -> Self {
-        Storm { kinds, named: true, ..self }
+        SimulationConfig { kinds, named: true, ..self }
     }
 }
 
@@ -178,7 +178,7 @@ mod tests {
     }
 
     /// Each old method admits three states, and each new one two.
-    fn check_replacement(old: &[Builder], new: &[Builder], refusal: &str) {
+    fn check_replacement(old: &[Builder], new: &[Builder], expected: &str) {
         let states = |scenario: Scenario<Counter>| scenario.explore().covered.states;
         for first in new {
             assert_eq!(states(first(counter())), 2);
@@ -188,13 +188,13 @@ mod tests {
             for second in new {
                 let panic = std::panic::catch_unwind(|| drop(second(first(counter()))));
                 let message = panic.expect_err("refused").downcast::<String>().expect("a message");
-                assert!(message.contains(refusal), "{message}");
+                assert!(message.contains(expected), "{message}");
             }
         }
     }
 
     #[test]
-    fn a_second_constraint_is_refused_where_a_boundary_replaced_the_first() {
+    fn second_constraint_panics_except_in_deprecated_methods() {
         check_replacement(
             &[
                 |it| it.boundary("below 3", |_, world| world.nodes[0].state < 3),
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_input_guard_is_refused_where_the_old_methods_replaced_the_first() {
+    fn second_input_guard_panics_except_in_deprecated_methods() {
         check_replacement(
             &[
                 |it| it.inputs_if(|nodes, _, ()| nodes[0].state < 2),
@@ -228,24 +228,25 @@ mod tests {
     }
 
     #[test]
-    fn only_the_old_way_of_setting_fault_kinds_stops_clients_from_repeating() {
-        let (storm, none) = (|| Storm::default().lasts(5.s(), 0.s()), FaultKinds::NONE);
-        let covered = |storm| counter().storm(storm).simulate(10, 1).covered;
-        let once = covered(storm().kinds(none));
+    fn only_deprecated_kinds_stops_clients_from_repeating() {
+        let (config, none) = (|| SimulationConfig::default().lasts(5.s(), 0.s()), FaultKinds::NONE);
+        let covered = |config| counter().storm(config).simulate(10, 1).covered;
+        let once = covered(config().kinds(none));
         assert!((1..=50).contains(&once.requests), "{once:?}");
-        assert_eq!(covered(storm().fault_kinds(none).repeats(false)), once);
-        assert_eq!(covered(storm().repeats(false).fault_kinds(none)), once);
+        assert_eq!(covered(config().fault_kinds(none).repeats(false)), once);
+        assert_eq!(covered(config().repeats(false).fault_kinds(none)), once);
 
-        let repeated = covered(storm().fault_kinds(none));
+        let repeated = covered(config().fault_kinds(none));
         assert!(repeated.requests > 50, "{repeated:?}");
-        assert_eq!(covered(storm().kinds(none).repeats(true)), repeated);
-        assert_eq!(counter().storm(storm().fault_kinds(none)).storm_kinds(), none);
+        assert_eq!(covered(config().kinds(none).repeats(true)), repeated);
+        assert_eq!(counter().storm(config().fault_kinds(none)).storm_kinds(), none);
         assert!(!counter().lane([(To::Any, ())]).repeats());
     }
 
     #[test]
     fn the_number_of_simulated_clients_is_reported_as_a_maximum() {
-        let scenario = counter().storm(Storm::default().clients(6, |_, _, _| Some((To::Any, ()))));
+        let scenario =
+            counter().storm(SimulationConfig::default().clients(6, |_, _, _| Some((To::Any, ()))));
         assert_eq!(scenario.runs_in_words()[1..], ["up to 6 clients"]);
         assert_eq!(counter().runs_in_words().len(), 1, "scripted clients are not generated");
     }

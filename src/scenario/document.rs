@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::marker::PhantomData;
 
-use splitbrain_invariants::broken;
+use splitbrain_invariants::violated;
 
-use crate::protocol::foreign::{Keyed, Machine, Replayed};
+use crate::protocol::adapters::{Keyed, Machine, Replayed};
 use crate::protocol::{Data, NodeId, Nothing, Outbox, Protocol};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{Goal, Invariant};
@@ -17,7 +17,7 @@ use crate::scenario::rules::To;
 ///
 /// ```
 /// use splitbrain::NodeId;
-/// use splitbrain::foreign::{Document, documents};
+/// use splitbrain::adapters::{Document, documents};
 ///
 /// /// The characters typed so far, in order of arrival.
 /// struct Typed(String);
@@ -81,14 +81,16 @@ pub fn documents<D: Document>(name: &str, edits: &[&[D::Edit]]) -> Scenario<Docu
             "strong-convergence",
             "Copies that have heard of the same edits show the same.",
             |_, nodes| {
-                for (at, one) in nodes.iter().enumerate() {
-                    let (one, others) = (one.state.view(), nodes[..at].iter().enumerate());
-                    for (before, other) in others {
+                for (index, one) in nodes.iter().enumerate() {
+                    let (one, others) = (one.state.view(), nodes[..index].iter().enumerate());
+                    for (earlier, other) in others {
                         let other = other.state.view();
                         if one.heard == other.heard && one.view != other.view {
-                            let (at, before) = (NodeId::at(at), NodeId::at(before));
+                            let (index, earlier) = (NodeId::at(index), NodeId::at(earlier));
                             let (one, other) = (&one.view, &other.view);
-                            return broken(format!("{before} shows {other:?}, and {at} {one:?}"));
+                            return violated(format!(
+                                "{earlier} shows {other:?}, and {index} {one:?}"
+                            ));
                         }
                     }
                 }
@@ -96,8 +98,8 @@ pub fn documents<D: Document>(name: &str, edits: &[&[D::Edit]]) -> Scenario<Docu
             },
         ))
         .goal(Goal::nodes("in-step", "All copies have heard of the same edits.", |_, nodes| {
-            let heard = &nodes[0].state.view().heard;
-            !heard.is_empty() && nodes.iter().all(|node| node.state.view().heard == *heard)
+            let applied = &nodes[0].state.view().heard;
+            !applied.is_empty() && nodes.iter().all(|node| node.state.view().heard == *applied)
         }));
     // A document keeps all its edits, so repeating them would make runs slow.
     scenario.storm = scenario.storm.repeats(false);
@@ -118,7 +120,7 @@ pub struct Edited<E, C> {
     pub change: C,
 }
 
-type SentChanges<D> = Keyed<Edited<<D as Document>::Edit, <D as Document>::Change>>;
+type EditMessage<D> = Keyed<Edited<<D as Document>::Edit, <D as Document>::Change>>;
 
 /// An event at a replica.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -142,44 +144,44 @@ pub struct Seen<V> {
 pub struct Copied<D> {
     me: NodeId,
     document: D,
-    heard: BTreeSet<(NodeId, u32)>,
+    applied: BTreeSet<(NodeId, u32)>,
 }
 
 impl<D: Document> Machine for Copied<D> {
     type Start = NodeId;
-    type Event = Happens<D::Edit, SentChanges<D>>;
-    type Answer = Option<SentChanges<D>>;
+    type Event = Happens<D::Edit, EditMessage<D>>;
+    type Answer = Option<EditMessage<D>>;
     type View = Seen<D::View>;
 
     fn start(&me: &NodeId) -> Self {
-        Copied { me, document: D::open(me), heard: BTreeSet::new() }
+        Copied { me, document: D::open(me), applied: BTreeSet::new() }
     }
 
-    fn step(&mut self, event: &Self::Event) -> Option<SentChanges<D>> {
+    fn step(&mut self, event: &Self::Event) -> Option<EditMessage<D>> {
         match event {
             Happens::Edit(edit) => {
                 let change = self.document.edit(edit)?;
-                let own = self.heard.iter().filter(|(who, _)| *who == self.me).count();
+                let own = self.applied.iter().filter(|(author, _)| *author == self.me).count();
                 let by = (self.me, own as u32 + 1);
-                self.heard.insert(by);
+                self.applied.insert(by);
                 Some(Keyed::new(Edited { by, edit: edit.clone(), change }))
             }
             Happens::Receive(edited) => {
                 self.document.receive(&edited.change);
-                self.heard.insert(edited.by);
+                self.applied.insert(edited.by);
                 None
             }
         }
     }
 
     fn view(&self) -> Seen<D::View> {
-        Seen { view: self.document.view(), heard: self.heard.clone() }
+        Seen { view: self.document.view(), heard: self.applied.clone() }
     }
 }
 
 impl<D: Document> Protocol for Documents<D> {
     type State = Replayed<Copied<D>>;
-    type Message = SentChanges<D>;
+    type Message = EditMessage<D>;
     type Timer = Nothing;
     type Input = D::Edit;
     type Event = Nothing;
@@ -188,19 +190,19 @@ impl<D: Document> Protocol for Documents<D> {
         Replayed::new(out.me())
     }
 
-    fn on_input(&self, copy: &mut Self::State, edit: D::Edit, out: &mut Outbox<Self>) {
-        if let Some(sent) = copy.step(Happens::Edit(edit)) {
-            out.broadcast(sent);
+    fn on_input(&self, replica: &mut Self::State, edit: D::Edit, out: &mut Outbox<Self>) {
+        if let Some(message) = replica.step(Happens::Edit(edit)) {
+            out.broadcast(message);
         }
     }
 
     fn on_message(
         &self,
-        copy: &mut Self::State,
+        replica: &mut Self::State,
         _: NodeId,
-        sent: SentChanges<D>,
+        message: EditMessage<D>,
         _: &mut Outbox<Self>,
     ) {
-        copy.step(Happens::Receive(sent));
+        replica.step(Happens::Receive(message));
     }
 }

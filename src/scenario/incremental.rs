@@ -8,80 +8,82 @@ use crate::protocol::{Embeds, NodeId, Protocol};
 use crate::scenario::invariant::{Invariant, Scope, nodes_in};
 
 impl<P: Protocol> Invariant<P> {
-    /// Adds an incremental check. Given that the invariant held before one node changed, `still`
+    /// Adds an incremental check. Given that the invariant held before one node changed, `check`
     /// returns `true` if it certainly still holds. On `false`, the full check runs.
     ///
-    /// For an invariant on pairs of nodes, `still` needs to check only the pairs with the changed
+    /// For an invariant on pairs of nodes, `check` needs to check only the pairs with the changed
     /// node. A `true` is occasionally verified with the full check.
     ///
     /// # Panics
     /// If the invariant was not created with [`Invariant::node`] or [`Invariant::nodes`]. A run
     /// panics if it finds that a `true` was wrong.
-    #[doc(alias = "incremental")]
-    pub fn still(self, still: fn(&P, &Nodes<P>, NodeId) -> bool) -> Invariant<P> {
-        self.quicker(Begins::new(still))
+    #[doc(alias = "still")]
+    pub fn incremental(self, check: fn(&P, &Nodes<P>, NodeId) -> bool) -> Invariant<P> {
+        self.with_incremental(CheckFactory::new(check))
     }
 
-    /// Like [`still`](Invariant::still), with a cache of type `N`. This helps when a state is large
+    /// Like [`check`](Invariant::incremental), with a cache of type `N`. This helps when a state is large
     /// and changes little. Each run starts with `N::default()`.
     ///
     /// The cache is not part of the explored state and must not affect the result. Record in it
-    /// what has been verified, not what has happened: `still` is not called for every step.
+    /// what has been verified, not what has happened: `check` is not called for every step.
     ///
     /// # Panics
     /// If the invariant was not created with [`Invariant::node`] or [`Invariant::nodes`].
-    pub fn still_noting<N: Default + Send + 'static>(
+    pub fn incremental_with<N: Default + Send + 'static>(
         self,
-        still: fn(&mut N, &P, &Nodes<P>, NodeId) -> bool,
+        check: fn(&mut N, &P, &Nodes<P>, NodeId) -> bool,
     ) -> Invariant<P> {
-        self.quicker(Begins::noting(still))
+        self.with_incremental(CheckFactory::with_cache(check))
     }
 
-    fn quicker(mut self, begins: Begins<P>) -> Invariant<P> {
+    fn with_incremental(mut self, factory: CheckFactory<P>) -> Invariant<P> {
         let of_nodes = matches!(self.scope, Scope::Node(_) | Scope::Nodes(_));
         assert!(of_nodes, "`{}` is not an invariant of nodes", self.name);
-        self.still = Some(begins);
+        self.incremental = Some(factory);
         self
     }
 }
 
 /// An incremental check, with the cache of one run.
-pub(crate) trait Quicker<P: Protocol>: Send {
+pub(crate) trait IncrementalCheck<P: Protocol>: Send {
     /// Whether the invariant certainly holds after the node `changed` has changed.
     fn holds(&mut self, protocol: &P, nodes: &Nodes<P>, changed: NodeId) -> bool;
 }
 
-impl<P: Protocol, F: FnMut(&P, &Nodes<P>, NodeId) -> bool + Send> Quicker<P> for F {
+impl<P: Protocol, F: FnMut(&P, &Nodes<P>, NodeId) -> bool + Send> IncrementalCheck<P> for F {
     fn holds(&mut self, protocol: &P, nodes: &Nodes<P>, changed: NodeId) -> bool {
         self(protocol, nodes, changed)
     }
 }
 
 /// Creates an incremental check with an empty cache for each run.
-pub(crate) struct Begins<P: Protocol>(Arc<dyn Fn() -> Box<dyn Quicker<P>> + Send + Sync>);
+pub(crate) struct CheckFactory<P: Protocol>(
+    Arc<dyn Fn() -> Box<dyn IncrementalCheck<P>> + Send + Sync>,
+);
 
-impl<P: Protocol> Begins<P> {
+impl<P: Protocol> CheckFactory<P> {
     /// Wraps a check that has no cache.
-    pub(crate) fn new(still: fn(&P, &Nodes<P>, NodeId) -> bool) -> Begins<P> {
-        Begins(Arc::new(move || Box::new(still)))
+    pub(crate) fn new(check: fn(&P, &Nodes<P>, NodeId) -> bool) -> CheckFactory<P> {
+        CheckFactory(Arc::new(move || Box::new(check)))
     }
 
     /// Wraps a check whose cache starts as `N::default()`.
-    pub(crate) fn noting<N: Default + Send + 'static>(
-        still: fn(&mut N, &P, &Nodes<P>, NodeId) -> bool,
-    ) -> Begins<P> {
-        Begins(Arc::new(move || {
-            let mut notes = N::default();
+    pub(crate) fn with_cache<N: Default + Send + 'static>(
+        check: fn(&mut N, &P, &Nodes<P>, NodeId) -> bool,
+    ) -> CheckFactory<P> {
+        CheckFactory(Arc::new(move || {
+            let mut cache = N::default();
             Box::new(move |protocol: &P, nodes: &Nodes<P>, changed: NodeId| {
-                still(&mut notes, protocol, nodes, changed)
+                check(&mut cache, protocol, nodes, changed)
             })
         }))
     }
 
     /// Returns the same check for a protocol that embeds this one.
-    pub(crate) fn seen_through<O: Embeds<P>>(self) -> Begins<O> {
-        Begins(Arc::new(move || {
-            let mut inner = self.begin();
+    pub(crate) fn lift<O: Embeds<P>>(self) -> CheckFactory<O> {
+        CheckFactory(Arc::new(move || {
+            let mut inner = self.create();
             Box::new(move |outer: &O, nodes: &Nodes<O>, changed: NodeId| {
                 let nodes = nodes_in(nodes);
                 changed.index() < nodes.len() && inner.holds(outer.inner(), &nodes, changed)
@@ -90,19 +92,34 @@ impl<P: Protocol> Begins<P> {
     }
 
     /// Returns the check for a new run.
-    pub(crate) fn begin(&self) -> Box<dyn Quicker<P>> {
+    pub(crate) fn create(&self) -> Box<dyn IncrementalCheck<P>> {
         (self.0)()
     }
 }
 
-impl<P: Protocol> Clone for Begins<P> {
+impl<P: Protocol> Clone for CheckFactory<P> {
     fn clone(&self) -> Self {
-        Begins(Arc::clone(&self.0))
+        CheckFactory(Arc::clone(&self.0))
     }
 }
 
-impl<P: Protocol> Debug for Begins<P> {
+impl<P: Protocol> Debug for CheckFactory<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Begins")
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<P: Protocol> Invariant<P> {
+    pub fn still(self, check: fn(&P, &Nodes<P>, NodeId) -> bool) -> Invariant<P> {
+        self.incremental(check)
+    }
+
+    pub fn still_noting<N: Default + Send + 'static>(
+        self,
+        check: fn(&mut N, &P, &Nodes<P>, NodeId) -> bool,
+    ) -> Invariant<P> {
+        self.incremental_with(check)
     }
 }

@@ -6,16 +6,16 @@ use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use splitbrain_invariants::{Broken, Held, broken};
+use splitbrain_invariants::{InvariantError, InvariantResult, violated};
 
 use crate::protocol::cluster::{Nodes, World};
 use crate::protocol::node::{Node, Panicked};
 use crate::protocol::shared::Shared;
 use crate::protocol::time::Span;
 use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol};
-use crate::scenario::calm::{Calm, RecoveryRules};
 use crate::scenario::function_id::FunctionId;
-use crate::scenario::incremental::Begins;
+use crate::scenario::incremental::CheckFactory;
+use crate::scenario::recovery::{RecoveryConfig, RecoveryRules};
 use crate::scenario::refinement::{AbstractState, RefinementKind};
 use crate::scenario::temporal::{Claims, InnerLiveness, LivenessProperty};
 
@@ -81,7 +81,7 @@ pub enum Observed<'a, P: Protocol> {
 /// A property that must hold; see [`Scenario::invariant`](crate::Scenario::invariant).
 ///
 /// Every constructor takes a short name, a one-sentence description for reports, and a function
-/// that returns [`Held`]: `Ok(())`, or [`broken`] with the reason. Use the first constructor in
+/// that returns [`InvariantResult`]: `Ok(())`, or [`violated`] with the reason. Use the first constructor in
 /// this list that can express the property:
 ///
 /// - [`node`](Invariant::node): safety of each node on its own.
@@ -102,7 +102,7 @@ pub struct Invariant<P: Protocol> {
     /// The check and what it reads, which determines its cost.
     pub(crate) scope: Scope<P>,
     /// An incremental check for when a single node has changed.
-    pub(crate) still: Option<Begins<P>>,
+    pub(crate) incremental: Option<CheckFactory<P>>,
     /// The user's predicate on states. A checkpoint vouches only for the one that was checked.
     pub(crate) predicate: FunctionId,
     /// Whether states outside the state constraint are exempt.
@@ -154,30 +154,34 @@ impl InvariantKind {
 /// The check of an invariant. Each function is the user's, or a wrapper that applies it to an
 /// embedded protocol.
 pub(crate) enum Scope<P: Protocol> {
-    Node(Arc<OfNode<P, Held>>),
-    Nodes(Arc<OfNodes<P, Held>>),
-    World(Arc<OfWorld<P, Held>>),
-    Quiet(Arc<OfNodes<P, Held>>),
-    Settles(Span, Arc<OfNodes<P, Held>>),
-    Recovers(RecoveryRules, Arc<OfNodes<P, Held>>),
+    Node(Arc<NodeFn<P, InvariantResult>>),
+    Nodes(Arc<NodesFn<P, InvariantResult>>),
+    World(Arc<WorldFn<P, InvariantResult>>),
+    Quiescent(Arc<NodesFn<P, InvariantResult>>),
+    Converges(Span, Arc<NodesFn<P, InvariantResult>>),
+    Recovers(RecoveryRules, Arc<NodesFn<P, InvariantResult>>),
     Temporal(Arc<dyn LivenessProperty<P>>),
     History(Box<dyn Monitor<P>>),
 }
 
 /// Functions of one node, of all nodes, of the global state, and of an observation.
-pub(crate) type OfNode<P, T> = dyn Fn(&P, NodeId, &Node<P>) -> T + Send + Sync;
-pub(crate) type OfNodes<P, T> = dyn Fn(&P, &Nodes<P>) -> T + Send + Sync;
-pub(crate) type OfWorld<P, T> = dyn Fn(&P, &World<P>) -> T + Send + Sync;
-pub(crate) type OfObserved<P, T> = dyn Fn(&P, &Observed<'_, P>) -> T + Send + Sync;
+pub(crate) type NodeFn<P, T> = dyn Fn(&P, NodeId, &Node<P>) -> T + Send + Sync;
+pub(crate) type NodesFn<P, T> = dyn Fn(&P, &Nodes<P>) -> T + Send + Sync;
+pub(crate) type WorldFn<P, T> = dyn Fn(&P, &World<P>) -> T + Send + Sync;
+pub(crate) type ObservedFn<P, T> = dyn Fn(&P, &Observed<'_, P>) -> T + Send + Sync;
 
 impl<P: Protocol> Invariant<P> {
-    pub(crate) fn of(name: &'static str, sentence: &'static str, scope: Scope<P>) -> Invariant<P> {
+    pub(crate) fn new(
+        name: &'static str,
+        description: &'static str,
+        scope: Scope<P>,
+    ) -> Invariant<P> {
         let predicate = FunctionId::default();
         Invariant {
             name,
-            sentence,
+            sentence: description,
             scope,
-            still: None,
+            incremental: None,
             predicate,
             only_within_constraint: false,
             ignores_responses: false,
@@ -185,17 +189,18 @@ impl<P: Protocol> Invariant<P> {
     }
 
     /// Records the address of the user's predicate.
-    pub(super) fn calling(self, address: usize) -> Invariant<P> {
+    pub(super) fn with_predicate(self, address: usize) -> Invariant<P> {
         Invariant { predicate: FunctionId::at(address), ..self }
     }
 
     /// Creates an invariant of each node on its own. It is checked whenever a node changes.
     pub fn node(
         name: &'static str,
-        sentence: &'static str,
-        check: fn(&P, NodeId, &Node<P>) -> Held,
+        description: &'static str,
+        check: fn(&P, NodeId, &Node<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        Invariant::of(name, sentence, Scope::Node(Arc::new(check))).calling(check as usize)
+        Invariant::new(name, description, Scope::Node(Arc::new(check)))
+            .with_predicate(check as usize)
     }
 
     /// Creates an invariant of all nodes together, including those that are down. It does not see
@@ -203,10 +208,11 @@ impl<P: Protocol> Invariant<P> {
     #[doc(alias = "always")]
     pub fn nodes(
         name: &'static str,
-        sentence: &'static str,
-        check: fn(&P, &Nodes<P>) -> Held,
+        description: &'static str,
+        check: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        Invariant::of(name, sentence, Scope::Nodes(Arc::new(check))).calling(check as usize)
+        Invariant::new(name, description, Scope::Nodes(Arc::new(check)))
+            .with_predicate(check as usize)
     }
 
     /// Creates an invariant of the global state: the nodes and the messages in flight. This is the
@@ -214,10 +220,11 @@ impl<P: Protocol> Invariant<P> {
     #[doc(alias = "global")]
     pub fn world(
         name: &'static str,
-        sentence: &'static str,
-        check: fn(&P, &World<P>) -> Held,
+        description: &'static str,
+        check: fn(&P, &World<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        Invariant::of(name, sentence, Scope::World(Arc::new(check))).calling(check as usize)
+        Invariant::new(name, description, Scope::World(Arc::new(check)))
+            .with_predicate(check as usize)
     }
 
     /// Creates an invariant that is checked only in quiescent states: those in which no running
@@ -229,8 +236,8 @@ impl<P: Protocol> Invariant<P> {
     #[doc(alias = "deadlock")]
     pub fn quiescent(
         name: &'static str,
-        sentence: &'static str,
-        check: fn(&P, &Nodes<P>) -> Held,
+        description: &'static str,
+        check: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
         let unless_working = move |protocol: &P, nodes: &Nodes<P>| {
             let mut timers = nodes.iter().flat_map(|node| &node.timers);
@@ -239,12 +246,12 @@ impl<P: Protocol> Invariant<P> {
                 false => check(protocol, nodes),
             }
         };
-        Invariant::of(name, sentence, Scope::Quiet(Arc::new(unless_working)))
-            .calling(check as usize)
+        Invariant::new(name, description, Scope::Quiescent(Arc::new(unless_working)))
+            .with_predicate(check as usize)
     }
 
     /// Creates a limited liveness property: from every reachable combination of node states, *one*
-    /// fair, timed run without further faults must reach a state in which `well` holds, within
+    /// fair, timed run without further faults must reach a state in which `recovered` holds, within
     /// `within` of virtual time.
     ///
     /// This is weaker than "eventually", because other schedules are not tried;
@@ -264,18 +271,19 @@ impl<P: Protocol> Invariant<P> {
     #[doc(alias = "convergence")]
     pub fn converges(
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         within: Span,
-        well: fn(&P, &Nodes<P>) -> Held,
+        recovered: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        Invariant::of(name, sentence, Scope::Settles(within, Arc::new(well))).calling(well as usize)
+        Invariant::new(name, description, Scope::Converges(within, Arc::new(recovered)))
+            .with_predicate(recovered as usize)
     }
 
     /// Creates a liveness property: faults may stop at any moment, and from then on *every*
-    /// schedule must reach a state in which `well` holds. It need not hold afterwards.
+    /// schedule must reach a state in which `recovered` holds. It need not hold afterwards.
     ///
     /// After faults stop, the messages in flight are delivered in any order, no node crashes, and a
-    /// timer fires only when no message can be delivered; [`Calm`] sets the fairness among timers.
+    /// timer fires only when no message can be delivered; [`RecoveryConfig`] sets the fairness among timers.
     /// Clients send nothing, nodes that are down restart if the scenario allows restarts, and a
     /// perfect failure detector reports.
     ///
@@ -290,12 +298,12 @@ impl<P: Protocol> Invariant<P> {
     #[doc(alias("eventually", "liveness", "leads to"))]
     pub fn recovers(
         name: &'static str,
-        sentence: &'static str,
-        calm: Calm,
-        well: fn(&P, &Nodes<P>) -> Held,
+        description: &'static str,
+        config: RecoveryConfig,
+        recovered: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        let rules = RecoveryRules { calm, despite_loss: false };
-        Invariant::of(name, sentence, Scope::Recovers(rules, Arc::new(well)))
+        let rules = RecoveryRules { config, despite_loss: false };
+        Invariant::new(name, description, Scope::Recovers(rules, Arc::new(recovered)))
     }
 
     /// Like [`recovers`](Invariant::recovers), but also under message loss, whatever the scenario's
@@ -306,12 +314,12 @@ impl<P: Protocol> Invariant<P> {
     /// assumes [`lost_only_when_down`](crate::Scenario::lost_only_when_down).
     pub fn recovers_despite_loss(
         name: &'static str,
-        sentence: &'static str,
-        calm: Calm,
-        well: fn(&P, &Nodes<P>) -> Held,
+        description: &'static str,
+        config: RecoveryConfig,
+        recovered: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        let rules = RecoveryRules { calm, despite_loss: true };
-        Invariant::of(name, sentence, Scope::Recovers(rules, Arc::new(well)))
+        let rules = RecoveryRules { config, despite_loss: true };
+        Invariant::new(name, description, Scope::Recovers(rules, Arc::new(recovered)))
     }
 
     /// Creates an invariant of the history. `project` receives each [`Observed`] in order, updates
@@ -323,16 +331,16 @@ impl<P: Protocol> Invariant<P> {
     #[doc(alias("record_msg_in", "record_msg_out"))]
     pub fn history<M: Data>(
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         monitor: M,
-        project: fn(&mut M, &Observed<'_, P>) -> Held,
+        project: fn(&mut M, &Observed<'_, P>) -> InvariantResult,
     ) -> Invariant<P> {
         compile_linearizability_search();
         let monitor = Projection { monitor, project };
         let ignores_responses = std::any::type_name::<M>().contains("LinearizableRequests<");
         Invariant {
             ignores_responses,
-            ..Invariant::of(name, sentence, Scope::History(Box::new(monitor)))
+            ..Invariant::new(name, description, Scope::History(Box::new(monitor)))
         }
     }
 
@@ -362,24 +370,29 @@ impl<P: Protocol> Invariant<P> {
             Scope::Node(check) => Scope::Node(Arc::new(move |outer: &O, me, node: &Node<O>| {
                 O::node_in(node).map_or(Ok(()), |node| check(outer.inner(), me, &node))
             })),
-            Scope::Nodes(check) => Scope::Nodes(look_through(check)),
-            Scope::Quiet(check) => Scope::Quiet(look_through(check)),
-            Scope::Settles(within, well) => Scope::Settles(within, look_through(well)),
-            Scope::Recovers(rules, well) => Scope::Recovers(rules, look_through(well)),
+            Scope::Nodes(check) => Scope::Nodes(lift_check(check)),
+            Scope::Quiescent(check) => Scope::Quiescent(lift_check(check)),
+            Scope::Converges(within, recovered) => Scope::Converges(within, lift_check(recovered)),
+            Scope::Recovers(rules, recovered) => Scope::Recovers(rules, lift_check(recovered)),
             Scope::World(check) => {
                 Scope::World(Arc::new(move |outer: &O, world| check(outer.inner(), &inner(world))))
             }
             Scope::Temporal(inner) => Scope::Temporal(Arc::new(InnerLiveness::<O, P>::new(inner))),
-            Scope::History(monitor) => Scope::History(Box::new(Through { monitor, inner })),
+            Scope::History(monitor) => Scope::History(Box::new(LiftedMonitor { monitor, inner })),
         };
         let Invariant {
-            name, sentence, predicate, only_within_constraint, ignores_responses, ..
+            name,
+            sentence: description,
+            predicate,
+            only_within_constraint,
+            ignores_responses,
+            ..
         } = self;
         Invariant {
             name,
-            sentence,
+            sentence: description,
             scope,
-            still: None,
+            incremental: None,
             predicate,
             only_within_constraint,
             ignores_responses,
@@ -403,8 +416,8 @@ impl<P: Protocol> Invariant<P> {
             Scope::Node(_) => InvariantKind::Node,
             Scope::Nodes(_) => InvariantKind::Nodes,
             Scope::World(_) => InvariantKind::World,
-            Scope::Quiet(_) => InvariantKind::Quiescent,
-            Scope::Settles(..) => InvariantKind::Converges,
+            Scope::Quiescent(_) => InvariantKind::Quiescent,
+            Scope::Converges(..) => InvariantKind::Converges,
             Scope::Recovers(..) => InvariantKind::Recovers,
             Scope::Temporal(_) => InvariantKind::Temporal,
             Scope::History(_) => InvariantKind::History,
@@ -426,11 +439,11 @@ impl<P: Protocol> Clone for Scope<P> {
             Scope::Node(check) => Scope::Node(Arc::clone(check)),
             Scope::Nodes(check) => Scope::Nodes(Arc::clone(check)),
             Scope::World(check) => Scope::World(Arc::clone(check)),
-            Scope::Quiet(check) => Scope::Quiet(Arc::clone(check)),
-            Scope::Settles(within, well) => Scope::Settles(*within, Arc::clone(well)),
-            Scope::Recovers(rules, well) => Scope::Recovers(*rules, Arc::clone(well)),
+            Scope::Quiescent(check) => Scope::Quiescent(Arc::clone(check)),
+            Scope::Converges(within, recovered) => Scope::Converges(*within, Arc::clone(recovered)),
+            Scope::Recovers(rules, recovered) => Scope::Recovers(*rules, Arc::clone(recovered)),
             Scope::Temporal(property) => Scope::Temporal(Arc::clone(property)),
-            Scope::History(monitor) => Scope::History(monitor.copied()),
+            Scope::History(monitor) => Scope::History(monitor.clone_box()),
         }
     }
 }
@@ -441,8 +454,8 @@ impl<P: Protocol> Debug for Scope<P> {
             Scope::Node(_) => "Node",
             Scope::Nodes(_) => "Nodes",
             Scope::World(_) => "World",
-            Scope::Quiet(_) => "Quiet",
-            Scope::Settles(..) => "Settles",
+            Scope::Quiescent(_) => "Quiet",
+            Scope::Converges(..) => "Settles",
             Scope::Recovers(..) => "Recovers",
             Scope::Temporal(_) => "Temporal",
             Scope::History(_) => "History",
@@ -461,109 +474,111 @@ pub struct Goal<P: Protocol> {
     pub name: &'static str,
     /// The description, such as "A leader is elected."
     pub sentence: &'static str,
-    pub(crate) sign: Sign<P>,
+    pub(crate) condition: GoalCondition<P>,
     /// The user's predicate. A checkpoint vouches only for the one that was checked.
     pub(crate) predicate: FunctionId,
 }
 
 /// The predicate of a goal.
-pub(crate) enum Sign<P: Protocol> {
-    Nodes(Arc<OfNodes<P, bool>>),
-    Seen(Arc<OfObserved<P, bool>>),
+pub(crate) enum GoalCondition<P: Protocol> {
+    Nodes(Arc<NodesFn<P, bool>>),
+    Observed(Arc<ObservedFn<P, bool>>),
 }
 
-impl<P: Protocol> Clone for Sign<P> {
+impl<P: Protocol> Clone for GoalCondition<P> {
     fn clone(&self) -> Self {
         match self {
-            Sign::Nodes(reached) => Sign::Nodes(Arc::clone(reached)),
-            Sign::Seen(reached) => Sign::Seen(Arc::clone(reached)),
+            GoalCondition::Nodes(reached) => GoalCondition::Nodes(Arc::clone(reached)),
+            GoalCondition::Observed(reached) => GoalCondition::Observed(Arc::clone(reached)),
         }
     }
 }
 
-impl<P: Protocol> Debug for Sign<P> {
+impl<P: Protocol> Debug for GoalCondition<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Sign::Nodes(_) => "Nodes",
-            Sign::Seen(_) => "Seen",
+            GoalCondition::Nodes(_) => "Nodes",
+            GoalCondition::Observed(_) => "Seen",
         })
     }
 }
 
 impl<P: Protocol> Goal<P> {
     /// Creates a goal. `address` is that of the user's predicate.
-    pub(super) fn of(
+    pub(super) fn new(
         name: &'static str,
-        sentence: &'static str,
-        sign: Sign<P>,
+        description: &'static str,
+        condition: GoalCondition<P>,
         address: usize,
     ) -> Goal<P> {
-        Goal { name, sentence, sign, predicate: FunctionId::at(address) }
+        Goal { name, sentence: description, condition, predicate: FunctionId::at(address) }
     }
 
     /// Creates a goal that is reached when `reached` holds for the nodes together.
     pub fn nodes(
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         reached: fn(&P, &Nodes<P>) -> bool,
     ) -> Goal<P> {
-        Goal::of(name, sentence, Sign::Nodes(Arc::new(reached)), reached as usize)
+        Goal::new(name, description, GoalCondition::Nodes(Arc::new(reached)), reached as usize)
     }
 
     /// Creates a goal that is reached when `reached` holds for an input, event, crash or restart.
     pub fn seen(
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         reached: fn(&P, &Observed<'_, P>) -> bool,
     ) -> Goal<P> {
-        Goal::of(name, sentence, Sign::Seen(Arc::new(reached)), reached as usize)
+        Goal::new(name, description, GoalCondition::Observed(Arc::new(reached)), reached as usize)
     }
 
     /// Creates a goal that is reached when some node emits a matching event: `|event|
     /// matches!(event, Event::Elected { .. })`.
     pub fn event(
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         reached: fn(&P::Event) -> bool,
     ) -> Goal<P> {
-        let seen = move |_: &P, observed: &Observed<'_, P>| match observed {
+        let matches = move |_: &P, observed: &Observed<'_, P>| match observed {
             Observed::Event { event, .. } => reached(event),
             Observed::Input { .. } | Observed::Crash { .. } | Observed::Restart { .. } => false,
         };
-        Goal::of(name, sentence, Sign::Seen(Arc::new(seen)), reached as usize)
+        Goal::new(name, description, GoalCondition::Observed(Arc::new(matches)), reached as usize)
     }
 
     /// Creates a goal that is reached when some node matches, whether it is up or down: `|node|
     /// node.state.leads()`.
     pub fn node(
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         reached: fn(&Node<P>) -> bool,
     ) -> Goal<P> {
-        let shows = move |_: &P, nodes: &Nodes<P>| nodes.iter().any(|node| reached(node));
-        Goal::of(name, sentence, Sign::Nodes(Arc::new(shows)), reached as usize)
+        let matches = move |_: &P, nodes: &Nodes<P>| nodes.iter().any(|node| reached(node));
+        Goal::new(name, description, GoalCondition::Nodes(Arc::new(matches)), reached as usize)
     }
 
     /// Lifts the goal to a protocol that [embeds](Embeds) this one.
     pub fn seen_through<O: Embeds<P>>(self) -> Goal<O> {
-        let sign = match self.sign {
-            Sign::Nodes(reached) => Sign::Nodes(Arc::new(move |outer: &O, nodes: &Nodes<O>| {
-                reached(outer.inner(), &nodes_in(nodes))
-            })),
-            Sign::Seen(reached) => {
-                Sign::Seen(Arc::new(move |outer: &O, observed: &Observed<'_, O>| {
+        let condition = match self.condition {
+            GoalCondition::Nodes(reached) => {
+                GoalCondition::Nodes(Arc::new(move |outer: &O, nodes: &Nodes<O>| {
+                    reached(outer.inner(), &nodes_in(nodes))
+                }))
+            }
+            GoalCondition::Observed(reached) => {
+                GoalCondition::Observed(Arc::new(move |outer: &O, observed: &Observed<'_, O>| {
                     observed_in(observed).is_some_and(|observed| reached(outer.inner(), &observed))
                 }))
             }
         };
-        Goal { name: self.name, sentence: self.sentence, sign, predicate: self.predicate }
+        Goal { name: self.name, sentence: self.sentence, condition, predicate: self.predicate }
     }
 }
 
 /// Lifts a check on the nodes of an inner protocol to the outer one.
-pub(crate) fn look_through<O: Embeds<P>, P: Protocol>(
-    check: Arc<OfNodes<P, Held>>,
-) -> Arc<OfNodes<O, Held>> {
+pub(crate) fn lift_check<O: Embeds<P>, P: Protocol>(
+    check: Arc<NodesFn<P, InvariantResult>>,
+) -> Arc<NodesFn<O, InvariantResult>> {
     Arc::new(move |outer: &O, nodes: &Nodes<O>| check(outer.inner(), &nodes_in(nodes)))
 }
 
@@ -601,13 +616,13 @@ fn observed_in<'a, O: Embeds<P>, P: Protocol>(outer: &Observed<'a, O>) -> Option
 
 /// A type-erased history invariant: a monitor and its projection.
 pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
-    fn see(&mut self, observed: &Observed<'_, P>) -> Held;
-    fn copied(&self) -> Box<dyn Monitor<P>>;
-    fn compare(&self, other: &dyn Monitor<P>) -> Ordering;
-    fn same(&self, other: &dyn Monitor<P>) -> bool;
-    fn digest(&self, hasher: &mut dyn Hasher);
+    fn observe(&mut self, observed: &Observed<'_, P>) -> InvariantResult;
+    fn clone_box(&self) -> Box<dyn Monitor<P>>;
+    fn dyn_cmp(&self, other: &dyn Monitor<P>) -> Ordering;
+    fn dyn_eq(&self, other: &dyn Monitor<P>) -> bool;
+    fn dyn_hash(&self, hasher: &mut dyn Hasher);
     /// Whether the monitor has state that can change.
-    fn remembers(&self) -> bool;
+    fn is_stateful(&self) -> bool;
     fn as_any(&self) -> &dyn Any;
     /// Returns what the monitor reads, if it checks a refinement.
     fn refinement(&self) -> Option<RefinementKind> {
@@ -626,7 +641,7 @@ pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
         None
     }
     /// Observes an action of a transition system. Only [`RefinementKind::Actions`] needs this call.
-    fn see_action(&mut self, _: &P::Timer) -> Held {
+    fn observe_action(&mut self, _: &P::Timer) -> InvariantResult {
         Ok(())
     }
     /// Whether it has observed a visible action of a specification. Comparisons ignore this.
@@ -638,7 +653,7 @@ pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
 /// A monitor and the function that feeds observations to it.
 struct Projection<P: Protocol, M> {
     monitor: M,
-    project: fn(&mut M, &Observed<'_, P>) -> Held,
+    project: fn(&mut M, &Observed<'_, P>) -> InvariantResult,
 }
 
 impl<P: Protocol, M: Data> Projection<P, M> {
@@ -656,22 +671,22 @@ impl<P: Protocol, M: Data> Debug for Projection<P, M> {
 }
 
 impl<P: Protocol, M: Data> Monitor<P> for Projection<P, M> {
-    fn see(&mut self, observed: &Observed<'_, P>) -> Held {
+    fn observe(&mut self, observed: &Observed<'_, P>) -> InvariantResult {
         (self.project)(&mut self.monitor, observed)
     }
-    fn copied(&self) -> Box<dyn Monitor<P>> {
+    fn clone_box(&self) -> Box<dyn Monitor<P>> {
         Box::new(Projection { monitor: self.monitor.clone(), project: self.project })
     }
-    fn compare(&self, other: &dyn Monitor<P>) -> Ordering {
+    fn dyn_cmp(&self, other: &dyn Monitor<P>) -> Ordering {
         self.monitor.cmp(Self::downcast(other))
     }
-    fn same(&self, other: &dyn Monitor<P>) -> bool {
+    fn dyn_eq(&self, other: &dyn Monitor<P>) -> bool {
         self.monitor == *Self::downcast(other)
     }
-    fn digest(&self, mut hasher: &mut dyn Hasher) {
+    fn dyn_hash(&self, mut hasher: &mut dyn Hasher) {
         self.monitor.hash(&mut hasher);
     }
-    fn remembers(&self) -> bool {
+    fn is_stateful(&self) -> bool {
         size_of::<M>() > 0
     }
     fn as_any(&self) -> &dyn Any {
@@ -680,13 +695,13 @@ impl<P: Protocol, M: Data> Monitor<P> for Projection<P, M> {
 }
 
 /// A monitor of an inner protocol, lifted to the outer one.
-struct Through<O: Protocol, P: Protocol> {
+struct LiftedMonitor<O: Protocol, P: Protocol> {
     monitor: Box<dyn Monitor<P>>,
     /// Converts the global state for a refinement mapping.
     inner: fn(&World<O>) -> World<P>,
 }
 
-impl<O: Embeds<P>, P: Protocol> Through<O, P> {
+impl<O: Embeds<P>, P: Protocol> LiftedMonitor<O, P> {
     /// Downcasts another state of the same monitor.
     fn downcast(other: &dyn Monitor<O>) -> &dyn Monitor<P> {
         let other: &Self = other.as_any().downcast_ref().expect("monitors of one invariant");
@@ -694,30 +709,30 @@ impl<O: Embeds<P>, P: Protocol> Through<O, P> {
     }
 }
 
-impl<O: Protocol, P: Protocol> Debug for Through<O, P> {
+impl<O: Protocol, P: Protocol> Debug for LiftedMonitor<O, P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.monitor.fmt(f)
     }
 }
 
-impl<O: Embeds<P>, P: Protocol> Monitor<O> for Through<O, P> {
-    fn see(&mut self, observed: &Observed<'_, O>) -> Held {
-        observed_in(observed).map_or(Ok(()), |observed| self.monitor.see(&observed))
+impl<O: Embeds<P>, P: Protocol> Monitor<O> for LiftedMonitor<O, P> {
+    fn observe(&mut self, observed: &Observed<'_, O>) -> InvariantResult {
+        observed_in(observed).map_or(Ok(()), |observed| self.monitor.observe(&observed))
     }
-    fn copied(&self) -> Box<dyn Monitor<O>> {
-        Box::new(Through { monitor: self.monitor.copied(), inner: self.inner })
+    fn clone_box(&self) -> Box<dyn Monitor<O>> {
+        Box::new(LiftedMonitor { monitor: self.monitor.clone_box(), inner: self.inner })
     }
-    fn compare(&self, other: &dyn Monitor<O>) -> Ordering {
-        self.monitor.compare(Self::downcast(other))
+    fn dyn_cmp(&self, other: &dyn Monitor<O>) -> Ordering {
+        self.monitor.dyn_cmp(Self::downcast(other))
     }
-    fn same(&self, other: &dyn Monitor<O>) -> bool {
-        self.monitor.same(Self::downcast(other))
+    fn dyn_eq(&self, other: &dyn Monitor<O>) -> bool {
+        self.monitor.dyn_eq(Self::downcast(other))
     }
-    fn digest(&self, hasher: &mut dyn Hasher) {
-        self.monitor.digest(hasher);
+    fn dyn_hash(&self, hasher: &mut dyn Hasher) {
+        self.monitor.dyn_hash(hasher);
     }
-    fn remembers(&self) -> bool {
-        self.monitor.remembers()
+    fn is_stateful(&self) -> bool {
+        self.monitor.is_stateful()
     }
     fn refinement(&self) -> Option<RefinementKind> {
         self.monitor.refinement()
@@ -728,8 +743,8 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for Through<O, P> {
     fn fairness<'a>(&'a self, outer: &'a O) -> Option<Box<dyn Claims + 'a>> {
         self.monitor.fairness(outer.inner())
     }
-    fn see_action(&mut self, action: &O::Timer) -> Held {
-        O::timer_in(action).map_or(Ok(()), |action| self.monitor.see_action(&action))
+    fn observe_action(&mut self, action: &O::Timer) -> InvariantResult {
+        O::timer_in(action).map_or(Ok(()), |action| self.monitor.observe_action(&action))
     }
     fn has_seen_action(&self) -> bool {
         self.monitor.has_seen_action()
@@ -740,59 +755,61 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for Through<O, P> {
 }
 
 /// Treats a panic in an invariant as a violation.
-pub(crate) fn held(said: Result<Held, Panicked>) -> Held {
-    said.unwrap_or_else(|Panicked(sentence)| broken(format!("its check panicked: {sentence}")))
+pub(crate) fn panic_as_violation(result: Result<InvariantResult, Panicked>) -> InvariantResult {
+    result.unwrap_or_else(|Panicked(description)| {
+        violated(format!("its check panicked: {description}"))
+    })
 }
 
 /// A running monitor, and its violation once there is one.
 #[derive(Debug)]
-pub struct Watch<P: Protocol> {
+pub struct MonitorState<P: Protocol> {
     pub(crate) monitor: Box<dyn Monitor<P>>,
-    pub(crate) broken: Option<Broken>,
+    pub(crate) violation: Option<InvariantError>,
 }
 
-impl<P: Protocol> Watch<P> {
+impl<P: Protocol> MonitorState<P> {
     /// Feeds one observation to the monitor, unless it has already failed. The caller catches
     /// panics.
     #[inline]
-    pub(crate) fn see(&mut self, observed: &Observed<'_, P>) {
-        if self.broken.is_none() {
-            self.broken = self.monitor.see(observed).err();
+    pub(crate) fn observe(&mut self, observed: &Observed<'_, P>) {
+        if self.violation.is_none() {
+            self.violation = self.monitor.observe(observed).err();
         }
     }
 }
 
 // These traits cannot be derived for a boxed monitor. They use only its value.
 
-impl<P: Protocol> Clone for Watch<P> {
+impl<P: Protocol> Clone for MonitorState<P> {
     fn clone(&self) -> Self {
-        Watch { monitor: self.monitor.copied(), broken: self.broken.clone() }
+        MonitorState { monitor: self.monitor.clone_box(), violation: self.violation.clone() }
     }
 }
 
-impl<P: Protocol> PartialEq for Watch<P> {
+impl<P: Protocol> PartialEq for MonitorState<P> {
     fn eq(&self, other: &Self) -> bool {
-        self.broken == other.broken && self.monitor.same(&*other.monitor)
+        self.violation == other.violation && self.monitor.dyn_eq(&*other.monitor)
     }
 }
 
-impl<P: Protocol> Eq for Watch<P> {}
+impl<P: Protocol> Eq for MonitorState<P> {}
 
-impl<P: Protocol> PartialOrd for Watch<P> {
+impl<P: Protocol> PartialOrd for MonitorState<P> {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl<P: Protocol> Ord for Watch<P> {
+impl<P: Protocol> Ord for MonitorState<P> {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.monitor.compare(&*other.monitor).then_with(|| self.broken.cmp(&other.broken))
+        self.monitor.dyn_cmp(&*other.monitor).then_with(|| self.violation.cmp(&other.violation))
     }
 }
 
-impl<P: Protocol> Hash for Watch<P> {
+impl<P: Protocol> Hash for MonitorState<P> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.monitor.digest(hasher);
-        self.broken.hash(hasher);
+        self.monitor.dyn_hash(hasher);
+        self.violation.hash(hasher);
     }
 }

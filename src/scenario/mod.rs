@@ -4,46 +4,47 @@
 //! - `budget`: how many faults and timeouts exploration allows.
 //! - `invariant`: invariants and goals; `incremental`: faster checks for simulation.
 //! - `refinement`: mappings to a specification; `append_only_log`: a ready-made specification.
-//! - `calm`: the assumptions after faults stop.
-//! - `storm`: the fault and workload settings of a simulation.
-//! - `liars`: Byzantine nodes.
+//! - `recovery`: the assumptions after faults stop.
+//! - `simulation`: the fault and workload settings of a simulation.
+//! - `byzantine`: Byzantine nodes.
 //! - `replica`, `document`: ready-made checks for replicated logs and CRDTs.
 //! - `states`: the builder methods for transition systems; `temporal`: their liveness properties.
 
 pub(crate) mod append_only_log;
 pub(crate) mod budget;
-pub(crate) mod calm;
+pub(crate) mod byzantine;
 mod deprecated;
 pub(crate) mod document;
 pub(crate) mod function_id;
 pub(crate) mod incremental;
 pub(crate) mod invariant;
-pub(crate) mod liars;
+pub(crate) mod recovery;
 pub(crate) mod refinement;
 pub(crate) mod replica;
 pub(crate) mod rules;
+pub(crate) mod simulation;
 pub(crate) mod states;
 mod step_monitor;
-pub(crate) mod storm;
 pub(crate) mod temporal;
 
 use std::collections::BTreeMap;
 
 use crate::lists::SharedSort;
 use crate::names::choose_among;
-use crate::protocol::cluster::{Flight, Nodes, World};
-use crate::protocol::mail::Links;
+use crate::protocol::cluster::{InFlightRef, Nodes, World};
+use crate::protocol::mailbox::Links;
 use crate::protocol::node::Node;
 use crate::protocol::step::Step;
 use crate::protocol::time::Span;
 use crate::protocol::{ClientId, NodeId, Outbox, Protocol};
-use crate::scenario::budget::{Bound, Faults, Firing};
+use crate::scenario::budget::{Bound, Faults, TimerBound};
 use crate::scenario::invariant::{DETERMINISTIC, Goal, Invariant, InvariantKind, NO_PANIC};
-use crate::scenario::storm::Storm;
-use crate::words::many;
+use crate::scenario::simulation::SimulationConfig;
+use crate::words::pluralize;
 
 pub use rules::{
-    Boundary, Clocks, Lane, Offered, Patience, TimerRule, Timers, To, Waypoint, Within,
+    ClientScript, Clocks, ConstraintPredicate, InputGuard, StateConstraint, TimerRule, Timers,
+    TimingAssumption, To, Waypoint,
 };
 
 /// A system to check: a protocol, a cluster, a workload, the allowed faults, invariants, goals and
@@ -84,15 +85,15 @@ pub struct Scenario<P: Protocol> {
     /// Bounds on timeouts in exploration. A timer without a rule fires any number of times.
     pub timers: Vec<TimerRule<P>>,
     /// Timing assumptions; see [`Scenario::timers_wait_for`].
-    pub patience: Vec<Patience<P>>,
+    pub patience: Vec<TimingAssumption<P>>,
     /// The client scripts. Each client sends its inputs in order, concurrently with the others.
-    pub lanes: Vec<Lane<P>>,
+    pub lanes: Vec<ClientScript<P>>,
     /// Set by the deprecated `lane`: simulated clients send each input once, unless
-    /// [`Storm::repeats`] is set.
+    /// [`SimulationConfig::repeats`] is set.
     #[doc(hidden)]
     pub asked_once: bool,
     /// The input guard, if any; see [`Scenario::input_guard`].
-    pub offered: Option<Offered<P>>,
+    pub offered: Option<InputGuard<P>>,
     /// The fault budget of exploration. It also sets the default kinds of fault in simulation.
     pub faults: Faults,
     /// The nodes that may crash; all of them if `None`.
@@ -108,13 +109,13 @@ pub struct Scenario<P: Protocol> {
     /// The maximum depth of exploration; unlimited if `None`.
     pub depth: Option<u32>,
     /// The state constraint, if any; see [`Scenario::constraint`].
-    pub boundary: Option<Boundary<P>>,
+    pub boundary: Option<StateConstraint<P>>,
     /// A description and a list of steps. Exploration starts after these steps.
     pub prefix: Option<(&'static str, Vec<Step<P>>)>,
     /// Intermediate targets of exploration; see [`Scenario::waypoint`].
     pub waypoints: Vec<Waypoint<P>>,
     /// The fault and workload settings of simulation.
-    pub storm: Storm<P>,
+    pub storm: SimulationConfig<P>,
 }
 
 impl<P: Protocol> Scenario<P> {
@@ -151,7 +152,7 @@ impl<P: Protocol> Scenario<P> {
             boundary: None,
             prefix: None,
             waypoints: Vec::new(),
-            storm: Storm::default(),
+            storm: SimulationConfig::default(),
         }
     }
 
@@ -177,9 +178,9 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Allows the shrinker to reduce the cluster to `least` nodes. By default it keeps all nodes.
-    pub fn shrinks_to(mut self, least: usize) -> Self {
-        self.least_nodes = least.clamp(1, self.nodes);
+    /// Allows the shrinker to reduce the cluster to `min` nodes. By default it keeps all nodes.
+    pub fn shrinks_to(mut self, min: usize) -> Self {
+        self.least_nodes = min.clamp(1, self.nodes);
         self
     }
 
@@ -187,37 +188,46 @@ impl<P: Protocol> Scenario<P> {
     /// the bound `name`.
     ///
     /// Without a bound, a timer that starts a new term makes the state space infinite:
-    /// `.timer("elections", |timer| *timer == Timer::Election, Firing::Times(2))`.
-    pub fn timer(mut self, name: &'static str, of: fn(&P::Timer) -> bool, firing: Firing) -> Self {
-        self.timers.push(TimerRule { name: name.to_string(), of: self.but_no_lies(of), firing });
+    /// `.timer("elections", |timer| *timer == Timer::Election, TimerBound::Times(2))`.
+    pub fn timer(
+        mut self,
+        name: &'static str,
+        of: fn(&P::Timer) -> bool,
+        firing: TimerBound,
+    ) -> Self {
+        self.timers.push(TimerRule {
+            name: name.to_string(),
+            of: self.countable_timers(of),
+            firing,
+        });
         self
     }
 
     /// Adds a timing assumption: the timers for which `of` returns `true` do not fire at a node
     /// while `awaits` returns `true` for that node and some message in flight.
     ///
-    /// `sentence` describes the assumption and is printed with every verdict.
+    /// `description` describes the assumption and is printed with every verdict.
     pub fn timers_wait_for(
         mut self,
-        sentence: &'static str,
+        description: &'static str,
         of: fn(&P::Timer) -> bool,
-        awaits: fn(NodeId, &Flight<'_, P>) -> bool,
+        awaits: fn(NodeId, &InFlightRef<'_, P>) -> bool,
     ) -> Self {
-        self.patience.push(Patience { sentence, of, awaits });
+        self.patience.push(TimingAssumption { sentence: description, of, awaits });
         self
     }
 
     /// Adds a client that sends these inputs in order, each to the given node or to any.
     ///
     /// In exploration the client sends each input once. In simulation it starts again after the
-    /// last one, unless [`Storm::repeats`] is set to `false`.
+    /// last one, unless [`SimulationConfig::repeats`] is set to `false`.
     pub fn client(mut self, inputs: impl IntoIterator<Item = (To, P::Input)>) -> Self {
         // A loop, for the reason that `lists::each` gives.
-        let mut lane = Lane { inputs: Vec::new() };
+        let mut script = ClientScript { inputs: Vec::new() };
         for input in inputs {
-            lane.inputs.push(input);
+            script.inputs.push(input);
         }
-        self.lanes.push(lane);
+        self.lanes.push(script);
         self
     }
 
@@ -229,11 +239,11 @@ impl<P: Protocol> Scenario<P> {
     #[doc(alias("enabling condition", "precondition"))]
     #[track_caller]
     pub fn input_guard(self, guard: fn(&Nodes<P>, NodeId, &P::Input) -> bool) -> Self {
-        self.with_guard(Offered::Nodes(guard))
+        self.with_guard(InputGuard::Nodes(guard))
     }
 
     /// Like [`input_guard`](Scenario::input_guard), but `guard` sees only the node that the input
-    /// is about, which `whom` returns. This is cheaper to explore.
+    /// is about, which `subject` returns. This is cheaper to explore.
     ///
     /// Use it for a perfect failure detector, whose report on a node is possible only while that
     /// node is down.
@@ -244,10 +254,10 @@ impl<P: Protocol> Scenario<P> {
     #[track_caller]
     pub fn input_guard_about(
         self,
-        whom: fn(&P::Input) -> NodeId,
+        subject: fn(&P::Input) -> NodeId,
         guard: fn(&P::Input, &Node<P>) -> bool,
     ) -> Self {
-        self.with_guard(Offered::About(whom, guard))
+        self.with_guard(InputGuard::About(subject, guard))
     }
 
     /// Like [`input_guard`](Scenario::input_guard), but `guard` sees the global state, including
@@ -259,11 +269,11 @@ impl<P: Protocol> Scenario<P> {
     /// If the scenario already has an input guard.
     #[track_caller]
     pub fn global_input_guard(self, guard: fn(&World<P>, NodeId, &P::Input) -> bool) -> Self {
-        self.with_guard(Offered::World(guard))
+        self.with_guard(InputGuard::World(guard))
     }
 
     #[track_caller]
-    fn with_guard(mut self, guard: Offered<P>) -> Self {
+    fn with_guard(mut self, guard: InputGuard<P>) -> Self {
         assert!(
             self.offered.is_none(),
             "the scenario `{}` already has an input guard: join the conditions in one guard, or \
@@ -277,8 +287,8 @@ impl<P: Protocol> Scenario<P> {
     /// Sets the fault budget of exploration. The default is [`Faults::NONE`].
     ///
     /// Simulation ignores the numbers. It injects each kind of fault that the budget allows, any
-    /// number of times, unless [`Storm::fault_kinds`] is set; see
-    /// [`storm_kinds`](Scenario::storm_kinds).
+    /// number of times, unless [`SimulationConfig::fault_kinds`] is set; see
+    /// [`simulated_faults`](Scenario::simulated_faults).
     pub fn faults(mut self, faults: Faults) -> Self {
         self.faults = faults;
         self
@@ -293,7 +303,7 @@ impl<P: Protocol> Scenario<P> {
     /// Assumes that only messages to nodes that are down can be lost, as in a network with bounded
     /// delay. With a budget of drops, the messages to a crashed node can then disappear.
     ///
-    /// The assumption also applies to simulation, so [`Storm::fault_kinds`] must not include loss
+    /// The assumption also applies to simulation, so [`SimulationConfig::fault_kinds`] must not include loss
     /// or partitions.
     pub fn lost_only_when_down(mut self) -> Self {
         self.lost_only_when_down = true;
@@ -326,20 +336,27 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Sets the state constraint, like TLC's `CONSTRAINT`. `sentence` describes it in reports.
+    /// Sets the state constraint, like TLC's `CONSTRAINT`. `description` describes it in reports.
     ///
-    /// A global state for which `within` returns `false` is checked against the invariants, but is
+    /// A global state for which `predicate` returns `false` is checked against the invariants, but is
     /// neither counted nor expanded. A simulated run ends in such a state.
     ///
     /// # Panics
     /// If the scenario already has a state constraint. Join the conditions with `&&`.
     #[doc(alias("state constraint", "within_boundary"))]
     #[track_caller]
-    pub fn constraint(self, sentence: &'static str, within: fn(&P, &World<P>) -> bool) -> Self {
-        self.with_constraint(Boundary { sentence, within: Within::World(within) })
+    pub fn constraint(
+        self,
+        description: &'static str,
+        predicate: fn(&P, &World<P>) -> bool,
+    ) -> Self {
+        self.with_constraint(StateConstraint {
+            sentence: description,
+            within: ConstraintPredicate::World(predicate),
+        })
     }
 
-    /// Like [`constraint`](Scenario::constraint), but `within` must hold for each node separately.
+    /// Like [`constraint`](Scenario::constraint), but `predicate` must hold for each node separately.
     /// This is cheaper to explore.
     ///
     /// A transition system is a single node: `|_, _, node| node.state < 9`.
@@ -349,15 +366,18 @@ impl<P: Protocol> Scenario<P> {
     #[track_caller]
     pub fn node_constraint(
         self,
-        sentence: &'static str,
-        within: fn(&P, NodeId, &Node<P>) -> bool,
+        description: &'static str,
+        predicate: fn(&P, NodeId, &Node<P>) -> bool,
     ) -> Self {
-        self.with_constraint(Boundary { sentence, within: Within::Nodes(within) })
+        self.with_constraint(StateConstraint {
+            sentence: description,
+            within: ConstraintPredicate::Nodes(predicate),
+        })
     }
 
     #[track_caller]
-    fn with_constraint(mut self, constraint: Boundary<P>) -> Self {
-        if let Some(Boundary { sentence: first, .. }) = self.boundary {
+    fn with_constraint(mut self, constraint: StateConstraint<P>) -> Self {
+        if let Some(StateConstraint { sentence: first, .. }) = self.boundary {
             panic!(
                 "the scenario `{}` already has the state constraint \"{first}\": join it with \
                  \"{}\" in one constraint, or set `boundary` to `None` to replace it",
@@ -378,14 +398,18 @@ impl<P: Protocol> Scenario<P> {
     /// `true`, and continues from there.
     ///
     /// This can find deep bugs. It skips all other paths, so finding none is inconclusive.
-    pub fn waypoint(mut self, sentence: &'static str, reached: fn(&P, &Nodes<P>) -> bool) -> Self {
-        self.waypoints.push(Waypoint { sentence, reached });
+    pub fn waypoint(
+        mut self,
+        description: &'static str,
+        reached: fn(&P, &Nodes<P>) -> bool,
+    ) -> Self {
+        self.waypoints.push(Waypoint { sentence: description, reached });
         self
     }
 
     /// Sets the fault and workload settings of simulation.
-    pub fn storm(mut self, storm: Storm<P>) -> Self {
-        self.storm = storm;
+    pub fn simulation(mut self, simulation: SimulationConfig<P>) -> Self {
+        self.storm = simulation;
         self
     }
 
@@ -400,32 +424,32 @@ impl<P: Protocol> Scenario<P> {
         (0..self.nodes).map(NodeId::at)
     }
 
-    /// Returns the name of `node` in traces. A [Byzantine](Scenario::with_liars) node is marked:
+    /// Returns the name of `node` in traces. A [Byzantine](Scenario::with_byzantine) node is marked:
     /// `n0 (liar)`.
     pub fn node_name(&self, node: NodeId) -> String {
         let name = self.names.get(node.index());
         let name = name.map_or_else(|| node.to_string(), |name| (*name).to_string());
-        if self.is_liar(node) { name + " (liar)" } else { name }
+        if self.is_byzantine_node(node) { name + " (liar)" } else { name }
     }
 
     /// Replaces the node ids in `text` with their names, which invariants do not know.
-    pub(crate) fn in_names(&self, text: &str) -> String {
-        NodeId::renamed(text, &|node| self.node_name(node))
+    pub(crate) fn with_node_names(&self, text: &str) -> String {
+        NodeId::replace_ids(text, &|node| self.node_name(node))
     }
 
     /// Looks up nodes by name.
     ///
     /// # Errors
     /// If a name is unknown, or if exactly one node is named.
-    pub(crate) fn nodes_called(&self, names: &[String]) -> Result<Vec<NodeId>, String> {
-        let is_called =
+    pub(crate) fn nodes_named(&self, names: &[String]) -> Result<Vec<NodeId>, String> {
+        let has_name =
             |node: &NodeId, name: &String| [node.to_string(), self.node_name(*node)].contains(name);
-        let is_unknown = |name: &&String| !self.node_ids().any(|node| is_called(&node, name));
+        let is_unknown = |name: &&String| !self.node_ids().any(|node| has_name(&node, name));
         if let Some(name) = names.iter().find(is_unknown) {
             let all: Vec<String> = self.node_ids().map(|node| self.node_name(node)).collect();
             return Err(format!("there is no node `{name}`; the nodes are {}", all.join(", ")));
         }
-        let nodes = self.node_ids().filter(|node| names.iter().any(|name| is_called(node, name)));
+        let nodes = self.node_ids().filter(|node| names.iter().any(|name| has_name(node, name)));
         let nodes: Vec<NodeId> = nodes.collect();
         match nodes[..] {
             [only] => Err(format!("only {only} is named: name two or more nodes")),
@@ -441,30 +465,30 @@ impl<P: Protocol> Scenario<P> {
     /// Returns the names of all properties that can be violated: the invariants, the progress goal
     /// of simulation, [`NO_PANIC`] and [`DETERMINISTIC`].
     #[doc(alias = "properties")]
-    pub fn promises(&self) -> Vec<&'static str> {
+    pub fn property_names(&self) -> Vec<&'static str> {
         let own = self.invariants.iter().map(|invariant| invariant.name);
         let progress = self.storm.progress.iter().map(|goal| goal.name);
         own.chain(progress).chain([NO_PANIC, DETERMINISTIC]).collect()
     }
 
-    /// Checks that the scenario has a [property](Scenario::promises) called `name`.
+    /// Checks that the scenario has a [property](Scenario::property_names) called `name`.
     ///
     /// # Errors
     /// An error message that lists the known names.
-    pub(crate) fn promised(&self, name: &str) -> Result<(), String> {
-        let promises = self.promises();
-        if promises.contains(&name) {
+    pub(crate) fn require_property(&self, name: &str) -> Result<(), String> {
+        let names = self.property_names();
+        if names.contains(&name) {
             return Ok(());
         }
-        let whose = match self.model == self.name {
+        let label = match self.model == self.name {
             true => self.name.clone(),
             false => format!("{} {}", self.model, self.name),
         };
-        Err(format!("`{whose}` has no invariant `{name}`; {}", choose_among(&promises, name)))
+        Err(format!("`{label}` has no invariant `{name}`; {}", choose_among(&names, name)))
     }
 
-    /// Returns the description of the [property](Scenario::promises) called `name`.
-    pub fn sentence_of(&self, name: &str) -> Option<&'static str> {
+    /// Returns the description of the [property](Scenario::property_names) called `name`.
+    pub fn description_of(&self, name: &str) -> Option<&'static str> {
         match name {
             NO_PANIC => Some("No handler and no goal panics."),
             DETERMINISTIC => {
@@ -488,38 +512,38 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Returns the names of the history invariants, in the order of their monitors.
-    pub(crate) fn histories(&self) -> impl Iterator<Item = &'static str> {
+    pub(crate) fn history_names(&self) -> impl Iterator<Item = &'static str> {
         self.invariants.iter().filter(|it| it.kind() == InvariantKind::History).map(|it| it.name)
     }
 
     /// Whether anything reads the messages in flight: an invariant, an input guard, a timing
     /// assumption, the state constraint, or a recovery check on set links that cannot lose them
     /// all.
-    pub(crate) fn looks_at_mail(&self) -> bool {
+    pub(crate) fn reads_messages(&self) -> bool {
         self.invariants.iter().any(Invariant::reads_messages)
-            || self.offers_by_mail()
+            || self.guard_reads_messages()
             || !self.patience.is_empty()
-            || self.has_world_boundary()
+            || self.has_global_constraint()
             || self.links == Links::Set
-                && !self.loses_freely()
+                && !self.allows_implicit_loss()
                 && self.has_invariant(InvariantKind::Recovers)
     }
 
     /// Whether an invariant that is checked in each state depends on the messages in flight.
-    pub(crate) fn judges_mail(&self) -> bool {
-        self.has_invariant(InvariantKind::World) || self.waits_for_quiet().is_some()
+    pub(crate) fn checks_messages(&self) -> bool {
+        self.has_invariant(InvariantKind::World) || self.quiescent_invariant().is_some()
     }
 
     /// Whether the input guard reads the messages in flight.
-    pub(crate) fn offers_by_mail(&self) -> bool {
-        matches!(self.offered, Some(Offered::World(_)))
+    pub(crate) fn guard_reads_messages(&self) -> bool {
+        matches!(self.offered, Some(InputGuard::World(_)))
     }
 
     /// Returns the name of the first invariant that is checked only in quiescent states.
-    pub(crate) fn waits_for_quiet(&self) -> Option<&'static str> {
+    pub(crate) fn quiescent_invariant(&self) -> Option<&'static str> {
         let waits = |invariant: &&Invariant<P>| match invariant.kind() {
             InvariantKind::Quiescent => true,
-            InvariantKind::Converges => !self.loses_freely(),
+            InvariantKind::Converges => !self.allows_implicit_loss(),
             _ => false,
         };
         self.invariants.iter().find(waits).map(|invariant| invariant.name)
@@ -527,14 +551,15 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether the scenario allows a message to stay undelivered forever while others are
     /// delivered, which is equivalent to losing it.
-    pub(crate) fn loses_freely(&self) -> bool {
+    pub(crate) fn allows_implicit_loss(&self) -> bool {
         self.links != Links::Fifo && self.patience.is_empty() && !self.lost_only_when_down
     }
 
     /// Whether `converges` must not lose a message to a node that is down, because it waits for
     /// the restart.
     pub(crate) fn delivers_after_restart(&self) -> bool {
-        let may_lose = self.loses_freely() || self.faults.drops > 0 || self.links == Links::Set;
+        let may_lose =
+            self.allows_implicit_loss() || self.faults.drops > 0 || self.links == Links::Set;
         self.faults.restarts > 0 && !may_lose
     }
 
@@ -544,16 +569,16 @@ impl<P: Protocol> Scenario<P> {
         if nodes == self.nodes {
             return smaller;
         }
-        let there = |node: &NodeId| node.index() < nodes;
+        let exists = |node: &NodeId| node.index() < nodes;
         smaller.nodes = nodes;
         smaller.names.truncate(nodes);
-        smaller.clocks.of.retain(there);
+        smaller.clocks.of.retain(exists);
         if let Some(may_crash) = &mut smaller.may_crash {
-            may_crash.retain(there);
+            may_crash.retain(exists);
         }
-        for lane in &mut smaller.lanes {
-            lane.inputs.retain(|(to, _)| match to {
-                To::Node(node) => there(node),
+        for script in &mut smaller.lanes {
+            script.inputs.retain(|(to, _)| match to {
+                To::Node(node) => exists(node),
                 To::Any => true,
             });
         }
@@ -564,9 +589,10 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Whether the state constraint reads the global state.
-    pub(crate) fn has_world_boundary(&self) -> bool {
-        let boundary = self.boundary.as_ref();
-        boundary.is_some_and(|boundary| matches!(boundary.within, Within::World(_)))
+    pub(crate) fn has_global_constraint(&self) -> bool {
+        let constraint = self.boundary.as_ref();
+        constraint
+            .is_some_and(|constraint| matches!(constraint.within, ConstraintPredicate::World(_)))
     }
 
     /// Returns an empty outbox for exploration. It discards timer delays unless a check needs them,
@@ -576,24 +602,25 @@ impl<P: Protocol> Scenario<P> {
             matches!(invariant.kind(), InvariantKind::Converges | InvariantKind::Recovers)
         };
         let mut out = Outbox::new(self.nodes);
-        out.keeps_lengths = self.lengths_told || self.invariants.iter().any(is_timed);
+        out.keeps_delays = self.lengths_told || self.invariants.iter().any(is_timed);
         out.constraint = self.constraint_predicate();
         out
     }
 
     /// Whether `node` may crash. A Byzantine node need not, because it can stay silent.
     pub(crate) fn can_crash(&self, node: NodeId) -> bool {
-        self.may_crash.as_ref().is_none_or(|nodes| nodes.contains(&node)) && !self.is_liar(node)
+        self.may_crash.as_ref().is_none_or(|nodes| nodes.contains(&node))
+            && !self.is_byzantine_node(node)
     }
 
     /// Returns the initial reading of the clock of `node`, if it has one.
-    pub(crate) fn first_clock(&self, node: NodeId) -> Option<u64> {
+    pub(crate) fn initial_clock(&self, node: NodeId) -> Option<u64> {
         self.clocks.of.contains(&node).then_some(0)
     }
 
-    /// Returns the next input of `client` after it has sent `given` inputs.
-    pub(crate) fn next_input(&self, client: ClientId, given: u16) -> Option<&(To, P::Input)> {
-        self.lanes.get(usize::from(client.0))?.inputs.get(usize::from(given))
+    /// Returns the next input of `client` after it has sent `sent` inputs.
+    pub(crate) fn next_input(&self, client: ClientId, sent: u16) -> Option<&(To, P::Input)> {
+        self.lanes.get(usize::from(client.0))?.inputs.get(usize::from(sent))
     }
 
     /// Describes `bound` for a report.
@@ -607,7 +634,7 @@ impl<P: Protocol> Scenario<P> {
             Bound::Duplicates => format!("duplicates ≤ {}", self.faults.duplicates),
             Bound::Clocks => format!("clocks ≤ {}", self.clocks.until),
             Bound::Boundary => {
-                self.boundary.as_ref().map_or("", |boundary| boundary.sentence).to_string()
+                self.boundary.as_ref().map_or("", |constraint| constraint.sentence).to_string()
             }
             Bound::Depth => format!("depth ≤ {}", self.depth.unwrap_or(u32::MAX)),
         }
@@ -620,14 +647,18 @@ impl<P: Protocol> Scenario<P> {
     /// faults.
     pub fn runs_in_words(&self) -> Vec<String> {
         let bounds = self.in_words().into_iter().enumerate();
-        let ends = |bound: &String| self.boundary.as_ref().is_some_and(|it| it.sentence == bound);
-        let liars = self.liars_in_words();
-        let bind = bounds.filter(|(place, bound)| {
-            *place == 0 || liars.contains(bound) || bound.starts_with("assuming") || ends(bound)
+        let is_constraint =
+            |bound: &String| self.boundary.as_ref().is_some_and(|it| it.sentence == bound);
+        let byzantine = self.describe_byzantine();
+        let relevant = bounds.filter(|(index, bound)| {
+            *index == 0
+                || byzantine.contains(bound)
+                || bound.starts_with("assuming")
+                || is_constraint(bound)
         });
-        let lines = bind.map(|(_, bound)| bound.replace(", each message at most once", ""));
-        let clients = || format!("up to {}", many(self.storm.clients, "client"));
-        lines.chain(self.storm.says_requests().then(clients)).collect()
+        let lines = relevant.map(|(_, bound)| bound.replace(", each message at most once", ""));
+        let clients = || format!("up to {}", pluralize(self.storm.clients, "client"));
+        lines.chain(self.storm.generates_requests().then(clients)).collect()
     }
 
     /// Describes the bounds and assumptions of an exploration, one per line.
@@ -637,11 +668,11 @@ impl<P: Protocol> Scenario<P> {
         let mut lines = match is_system {
             true => vec!["a transition system".to_string()],
             false => vec![
-                format!("{}; {}", many(self.nodes, "node"), self.links.in_words()),
-                self.inputs_in_words(),
+                format!("{}; {}", pluralize(self.nodes, "node"), self.links.in_words()),
+                self.describe_inputs(),
             ],
         };
-        lines.extend(self.liars_in_words());
+        lines.extend(self.describe_byzantine());
         lines.extend(self.protocol.leaves_out());
         lines.extend(self.protocol.assumes().map(|assumed| format!("assuming {assumed}")));
         lines.extend(self.timers.iter().map(TimerRule::in_words));
@@ -660,28 +691,30 @@ impl<P: Protocol> Scenario<P> {
             let (nodes, apart) = (nodes.join(", "), self.clocks.apart);
             lines.push(format!(
                 "clocks at {nodes}, up to {}, assumed at most {apart} apart",
-                many(self.clocks.until, "tick")
+                pluralize(self.clocks.until, "tick")
             ));
         }
         lines.extend(self.depth.map(|depth| format!("depth ≤ {depth}")));
-        lines.extend(self.boundary.as_ref().map(|boundary| boundary.sentence.to_string()));
+        lines.extend(self.boundary.as_ref().map(|constraint| constraint.sentence.to_string()));
         lines.extend(
             self.prefix
                 .as_ref()
-                .map(|(name, steps)| format!("after {}: {name}", many(steps.len(), "step"))),
+                .map(|(name, steps)| format!("after {}: {name}", pluralize(steps.len(), "step"))),
         );
-        lines.extend(self.waypoints.iter().map(|way| format!("by way of: {}", way.sentence)));
+        lines.extend(
+            self.waypoints.iter().map(|waypoint| format!("by way of: {}", waypoint.sentence)),
+        );
         lines
     }
 
-    fn inputs_in_words(&self) -> String {
-        let inputs: usize = self.lanes.iter().map(|lane| lane.inputs.len()).sum();
+    fn describe_inputs(&self) -> String {
+        let inputs: usize = self.lanes.iter().map(|script| script.inputs.len()).sum();
         match inputs {
             0 => "no inputs".to_string(),
             _ => format!(
                 "{} with {} in all",
-                many(self.lanes.len(), "client"),
-                many(inputs, "input")
+                pluralize(self.lanes.len(), "client"),
+                pluralize(inputs, "input")
             ),
         }
     }
@@ -691,18 +724,18 @@ impl<P: Protocol> Scenario<P> {
     /// # Errors
     /// An error message that names the problem and how to fix it.
     pub fn validate(&self) -> Result<(), String> {
-        self.asks_no_liar()?;
-        let beyond = |node: &NodeId| node.index() >= self.nodes;
-        let bound_beyond =
-            self.lanes.iter().flat_map(|lane| &lane.inputs).find_map(|(to, _)| match to {
-                To::Node(node) if beyond(node) => Some(*node),
+        self.check_no_byzantine_inputs()?;
+        let out_of_range = |node: &NodeId| node.index() >= self.nodes;
+        let bad_target =
+            self.lanes.iter().flat_map(|script| &script.inputs).find_map(|(to, _)| match to {
+                To::Node(node) if out_of_range(node) => Some(*node),
                 To::Node(_) | To::Any => None,
             });
         let last = NodeId::at(self.nodes - 1);
-        if let Some(node) = bound_beyond {
+        if let Some(node) = bad_target {
             return Err(format!("an input is bound to {node}, but the cluster ends at {last}"));
         }
-        if let Some(node) = self.clocks.of.iter().find(|node| beyond(node)) {
+        if let Some(node) = self.clocks.of.iter().find(|node| out_of_range(node)) {
             return Err(format!("{node} is given a clock, but the cluster ends at {last}"));
         }
         if self.clocks.of.len() > 1 && self.clocks.apart == 0 {
@@ -727,7 +760,7 @@ impl<P: Protocol> Scenario<P> {
                         .to_string(),
                 );
             }
-            if let Some(quiet) = self
+            if let Some(quiescent) = self
                 .invariants
                 .iter()
                 .find(|invariant| invariant.kind() == InvariantKind::Quiescent)
@@ -735,7 +768,7 @@ impl<P: Protocol> Scenario<P> {
                 return Err(format!(
                     "`{}` is checked only in quiescent states, which set links never reach: \
                      use unordered or FIFO links",
-                    quiet.name
+                    quiescent.name
                 ));
             }
         }
@@ -747,7 +780,7 @@ impl<P: Protocol> Scenario<P> {
                 goal.name
             ));
         }
-        let mut names = self.promises();
+        let mut names = self.property_names();
         names.shared_sort();
         match names.windows(2).find(|pair| pair[0] == pair[1]) {
             Some(pair) if self.progress_named(pair[0]).is_some() => Err(format!(
@@ -757,5 +790,25 @@ impl<P: Protocol> Scenario<P> {
             Some(pair) => Err(format!("two invariants are called `{}`: rename one", pair[0])),
             None => Ok(()),
         }
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<P: Protocol> Scenario<P> {
+    pub fn storm(self, storm: SimulationConfig<P>) -> Self {
+        self.simulation(storm)
+    }
+
+    pub fn sentence_of(&self, name: &str) -> Option<&'static str> {
+        self.description_of(name)
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<P: Protocol> Scenario<P> {
+    pub fn promises(&self) -> Vec<&'static str> {
+        self.property_names()
     }
 }

@@ -11,10 +11,10 @@ use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::{Arc, OnceLock};
 
-use splitbrain_invariants::{Held, broken};
+use splitbrain_invariants::{InvariantResult, violated};
 
 use crate::protocol::cluster::{Nodes, World};
-use crate::protocol::node::mistaken;
+use crate::protocol::node::scenario_error;
 use crate::protocol::transitions::Transitions;
 use crate::protocol::{Data, Protocol};
 use crate::scenario::Scenario;
@@ -35,11 +35,11 @@ use crate::scenario::step_monitor::StepMonitor;
 #[doc(alias("refinement mapping", "abstraction function", "INSTANCE"))]
 pub struct Mapping<P: Protocol, S: Transitions> {
     name: &'static str,
-    sentence: &'static str,
-    form: MappingForm<P, S>,
+    description: &'static str,
+    kind: MappingKind<P, S>,
 }
 
-enum MappingForm<P: Protocol, S: Transitions> {
+enum MappingKind<P: Protocol, S: Transitions> {
     /// A function of the state of a transition system.
     State(fn(&P, &P::State) -> S::State),
     /// Creates the monitor for a specification.
@@ -69,9 +69,9 @@ impl RefinementKind {
 }
 
 impl<P: Protocol, S: Transitions> Mapping<P, S> {
-    fn of(form: MappingForm<P, S>) -> Self {
-        let sentence = "Every behaviour is one that the specification allows.";
-        Mapping { name: "refinement", sentence, form }
+    fn new(kind: MappingKind<P, S>) -> Self {
+        let description = "Every behaviour is one that the specification allows.";
+        Mapping { name: "refinement", description, kind }
     }
 
     fn of_states<H: Data>(
@@ -79,7 +79,7 @@ impl<P: Protocol, S: Transitions> Mapping<P, S> {
         (history, record): (H, fn(&mut H, &Observed<'_, P>)),
         map: impl Fn(&P, &World<P>, &H) -> S::State + Send + Sync + 'static,
     ) -> Self {
-        Mapping::of(MappingForm::Monitor(Box::new(move |spec| {
+        Mapping::new(MappingKind::Monitor(Box::new(move |spec| {
             Box::new(StateMapping {
                 kind,
                 spec: Specification::new(spec),
@@ -91,7 +91,7 @@ impl<P: Protocol, S: Transitions> Mapping<P, S> {
     }
 
     fn of_traces(visible: Visible<P, S>, is_visible: fn(&S::Action) -> bool) -> Self {
-        Mapping::of(MappingForm::Monitor(Box::new(move |spec| {
+        Mapping::new(MappingKind::Monitor(Box::new(move |spec| {
             let possible = with_hidden_steps(&spec, is_visible, spec.first());
             let spec = Arc::new(spec);
             Box::new(TraceInclusion { spec, visible, is_visible, possible, has_seen_action: false })
@@ -159,15 +159,15 @@ impl<P: Protocol, S: Transitions> Mapping<P, S> {
     /// Sets the name and the description of the invariant. The default name is `refinement`, so a
     /// second refinement of a scenario needs this.
     #[must_use]
-    pub fn named(self, name: &'static str, sentence: &'static str) -> Self {
-        Mapping { name, sentence, ..self }
+    pub fn named(self, name: &'static str, description: &'static str) -> Self {
+        Mapping { name, description, ..self }
     }
 }
 
 impl<T: Transitions, S: Transitions> Mapping<T, S> {
     /// Creates a mapping from the state of a transition system, like `INSTANCE S WITH …` in TLA+.
     pub fn state(map: fn(&T, &T::State) -> S::State) -> Self {
-        Mapping::of(MappingForm::State(map))
+        Mapping::new(MappingKind::State(map))
     }
 
     /// Like [`events`](Mapping::events), for a transition system: `action_of` receives each action
@@ -232,15 +232,15 @@ impl<P: Protocol> Scenario<P> {
     /// ```
     #[doc(alias("implements", "INSTANCE", "refinement"))]
     pub fn refines<S: Transitions>(self, spec: S, mapping: Mapping<P, S>) -> Self {
-        let Mapping { name, sentence, form } = mapping;
-        let monitor: Box<dyn Monitor<P>> = match form {
-            MappingForm::State(map) => {
+        let Mapping { name, description, kind } = mapping;
+        let monitor: Box<dyn Monitor<P>> = match kind {
+            MappingKind::State(map) => {
                 let wrap = |spec, state| Box::new(SpecState::<S> { spec, state }) as _;
                 Box::new(StepMonitor::of_refinement(spec, map, wrap))
             }
-            MappingForm::Monitor(monitor) => monitor(spec),
+            MappingKind::Monitor(monitor) => monitor(spec),
         };
-        self.invariant(Invariant::of(name, sentence, Scope::History(monitor)))
+        self.invariant(Invariant::new(name, description, Scope::History(monitor)))
     }
 
     /// Whether the scenario has a refinement that maps states.
@@ -257,21 +257,21 @@ impl<P: Protocol> Scenario<P> {
 /// A type-erased state of a specification.
 pub(crate) trait AbstractState: Any + Send + Sync {
     /// Checks that this is an initial state.
-    fn check_initial(&self) -> Held;
+    fn check_initial(&self) -> InvariantResult;
     /// Checks that one step leads from this state to `next`.
-    fn check_step(&self, next: &dyn AbstractState) -> Held;
-    /// Whether [`check_step`](Self::check_step) may read what `same` ignores, like a predicate on
+    fn check_step(&self, next: &dyn AbstractState) -> InvariantResult;
+    /// Whether [`check_step`](Self::check_step) may read what `dyn_eq` ignores, like a predicate on
     /// the steps of a system with a view. It must then see every step, even one between equal states.
     fn sees_every_step(&self) -> bool {
         false
     }
-    fn same(&self, other: &dyn AbstractState) -> bool;
-    fn digest(&self, hasher: &mut dyn Hasher);
+    fn dyn_eq(&self, other: &dyn AbstractState) -> bool;
+    fn dyn_hash(&self, hasher: &mut dyn Hasher);
 }
 
 impl PartialEq for dyn AbstractState {
     fn eq(&self, other: &Self) -> bool {
-        self.same(other)
+        self.dyn_eq(other)
     }
 }
 
@@ -279,7 +279,7 @@ impl Eq for dyn AbstractState {}
 
 impl Hash for dyn AbstractState {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.digest(hasher);
+        self.dyn_hash(hasher);
     }
 }
 
@@ -308,21 +308,21 @@ impl<S: Transitions> SpecState<S> {
 }
 
 impl<S: Transitions> AbstractState for SpecState<S> {
-    fn check_initial(&self) -> Held {
+    fn check_initial(&self) -> InvariantResult {
         let (state, Specification { system, initial }) = (&self.state, &*self.spec);
         if initial.get_or_init(|| system.first().into_iter().collect()).contains(state) {
             return Ok(());
         }
         let initial = system.first();
         let initial = initial.iter().map(|it| (format!("{it:?}"), format!("{it:?}")));
-        broken(format!(
+        violated(format!(
             "the initial state maps to {state:?}, which is not an initial state of the \
              specification; closest initial states: {}",
             closest(&format!("{state:?}"), initial.collect())
         ))
     }
 
-    fn check_step(&self, next: &dyn AbstractState) -> Held {
+    fn check_step(&self, next: &dyn AbstractState) -> InvariantResult {
         let (before, after) = (&self.state, Self::state_in(next));
         let steps = self.spec.system.successors(before);
         if steps.iter().any(|(_, allowed)| allowed == after) {
@@ -331,23 +331,23 @@ impl<S: Transitions> AbstractState for SpecState<S> {
         let steps = steps.iter().filter(|(_, next)| next != before).map(|(action, next)| {
             (format!("{next:?}"), format!("{} to {next:?}", self.spec.system.in_words(action)))
         });
-        broken(format!(
+        violated(format!(
             "the last step changes the abstract state from {before:?} to {after:?}, which the \
              specification does not allow; closest allowed steps: {}",
             closest(&format!("{after:?}"), steps.collect())
         ))
     }
 
-    fn same(&self, other: &dyn AbstractState) -> bool {
+    fn dyn_eq(&self, other: &dyn AbstractState) -> bool {
         self.state == *Self::state_in(other)
     }
 
-    fn digest(&self, mut hasher: &mut dyn Hasher) {
+    fn dyn_hash(&self, mut hasher: &mut dyn Hasher) {
         self.state.hash(&mut hasher);
     }
 }
 
-type MapsWorld<P, H, T> = dyn Fn(&P, &World<P>, &H) -> T + Send + Sync;
+type MapFn<P, H, T> = dyn Fn(&P, &World<P>, &H) -> T + Send + Sync;
 
 /// The monitor of a mapping of states. Its own state is the history variable.
 #[derive(Clone)]
@@ -356,7 +356,7 @@ struct StateMapping<P: Protocol, S: Transitions, H> {
     spec: Arc<Specification<S>>,
     history: H,
     record: fn(&mut H, &Observed<'_, P>),
-    map: Arc<MapsWorld<P, H, S::State>>,
+    map: Arc<MapFn<P, H, S::State>>,
 }
 
 impl<P: Protocol, S: Transitions, H: Data> Debug for StateMapping<P, S, H> {
@@ -371,23 +371,23 @@ fn downcast<P: Protocol, M: Monitor<P>>(other: &dyn Monitor<P>) -> &M {
 }
 
 impl<P: Protocol, S: Transitions, H: Data> Monitor<P> for StateMapping<P, S, H> {
-    fn see(&mut self, observed: &Observed<'_, P>) -> Held {
+    fn observe(&mut self, observed: &Observed<'_, P>) -> InvariantResult {
         (self.record)(&mut self.history, observed);
         Ok(())
     }
-    fn copied(&self) -> Box<dyn Monitor<P>> {
+    fn clone_box(&self) -> Box<dyn Monitor<P>> {
         Box::new(self.clone())
     }
-    fn compare(&self, other: &dyn Monitor<P>) -> Ordering {
+    fn dyn_cmp(&self, other: &dyn Monitor<P>) -> Ordering {
         self.history.cmp(&downcast::<P, Self>(other).history)
     }
-    fn same(&self, other: &dyn Monitor<P>) -> bool {
+    fn dyn_eq(&self, other: &dyn Monitor<P>) -> bool {
         self.history == downcast::<P, Self>(other).history
     }
-    fn digest(&self, mut hasher: &mut dyn Hasher) {
+    fn dyn_hash(&self, mut hasher: &mut dyn Hasher) {
         self.history.hash(&mut hasher);
     }
-    fn remembers(&self) -> bool {
+    fn is_stateful(&self) -> bool {
         true
     }
     fn as_any(&self) -> &dyn Any {
@@ -422,7 +422,7 @@ struct TraceInclusion<P: Protocol, S: Transitions> {
 }
 
 /// The most states that trace inclusion tracks at once.
-const MOST_POSSIBLE: usize = 100_000;
+const MAX_POSSIBLE: usize = 100_000;
 
 /// Returns `states`, and all that hidden actions lead to from them.
 fn with_hidden_steps<S: Transitions>(
@@ -441,9 +441,9 @@ fn with_hidden_steps<S: Transitions>(
             states.extend(hidden.map(|(_, next)| next));
         }
         reached.insert(state);
-        if reached.len() > MOST_POSSIBLE {
-            mistaken(&format!(
-                "the specification may be in more than {MOST_POSSIBLE} states at once: bound its \
+        if reached.len() > MAX_POSSIBLE {
+            scenario_error(&format!(
+                "the specification may be in more than {MAX_POSSIBLE} states at once: bound its \
                  hidden actions, make more of them visible, or write a mapping of states"
             ));
         }
@@ -452,16 +452,16 @@ fn with_hidden_steps<S: Transitions>(
 }
 
 impl<P: Protocol, S: Transitions> TraceInclusion<P, S> {
-    fn take(&mut self, action: &S::Action) -> Held {
+    fn take(&mut self, action: &S::Action) -> InvariantResult {
         if !(self.is_visible)(action) {
-            mistaken(&format!(
+            scenario_error(&format!(
                 "the mapping returns the action {action:?}, which its `is_visible` calls hidden"
             ));
         }
         let steps = self.possible.iter().flat_map(|state| self.spec.successors(state));
         let next: Vec<_> = steps.filter(|(it, _)| it == action).map(|(_, next)| next).collect();
         if next.is_empty() {
-            return broken(self.refusal(action));
+            return violated(self.explain_rejection(action));
         }
         self.possible = with_hidden_steps(&*self.spec, self.is_visible, next);
         self.has_seen_action = true;
@@ -469,14 +469,14 @@ impl<P: Protocol, S: Transitions> TraceInclusion<P, S> {
     }
 
     /// Explains why the specification cannot take `action`.
-    fn refusal(&self, action: &S::Action) -> String {
+    fn explain_rejection(&self, action: &S::Action) -> String {
         let enabled = self.possible.iter().flat_map(|state| self.spec.enabled(state));
         let allowed: BTreeSet<_> = enabled.filter(self.is_visible).collect();
         let allowed = allowed.iter().map(|it| (self.spec.in_words(it), self.spec.in_words(it)));
-        let shown = self.possible.iter().take(SHOWN).map(|state| format!("{state:?}"));
+        let shown = self.possible.iter().take(MAX_SHOWN).map(|state| format!("{state:?}"));
         let mut states = shown.collect::<Vec<_>>().join(" or ");
-        if self.possible.len() > SHOWN {
-            states += &format!(" or {} more", self.possible.len() - SHOWN);
+        if self.possible.len() > MAX_SHOWN {
+            states += &format!(" or {} more", self.possible.len() - MAX_SHOWN);
         }
         let action = self.spec.in_words(action);
         format!(
@@ -495,30 +495,30 @@ impl<P: Protocol, S: Transitions> Debug for TraceInclusion<P, S> {
 }
 
 impl<P: Protocol, S: Transitions> Monitor<P> for TraceInclusion<P, S> {
-    fn see(&mut self, observed: &Observed<'_, P>) -> Held {
+    fn observe(&mut self, observed: &Observed<'_, P>) -> InvariantResult {
         let Visible::Events(action_of) = self.visible else { return Ok(()) };
         action_of(observed).map_or(Ok(()), |action| self.take(&action))
     }
-    fn see_action(&mut self, action: &P::Timer) -> Held {
+    fn observe_action(&mut self, action: &P::Timer) -> InvariantResult {
         let Visible::Actions(action_of) = self.visible else { return Ok(()) };
         action_of(action).map_or(Ok(()), |action| self.take(&action))
     }
     fn has_seen_action(&self) -> bool {
         self.has_seen_action
     }
-    fn copied(&self) -> Box<dyn Monitor<P>> {
+    fn clone_box(&self) -> Box<dyn Monitor<P>> {
         Box::new(self.clone())
     }
-    fn compare(&self, other: &dyn Monitor<P>) -> Ordering {
+    fn dyn_cmp(&self, other: &dyn Monitor<P>) -> Ordering {
         self.possible.cmp(&downcast::<P, Self>(other).possible)
     }
-    fn same(&self, other: &dyn Monitor<P>) -> bool {
+    fn dyn_eq(&self, other: &dyn Monitor<P>) -> bool {
         self.possible == downcast::<P, Self>(other).possible
     }
-    fn digest(&self, mut hasher: &mut dyn Hasher) {
+    fn dyn_hash(&self, mut hasher: &mut dyn Hasher) {
         self.possible.hash(&mut hasher);
     }
-    fn remembers(&self) -> bool {
+    fn is_stateful(&self) -> bool {
         true
     }
     fn as_any(&self) -> &dyn Any {
@@ -533,17 +533,17 @@ impl<P: Protocol, S: Transitions> Monitor<P> for TraceInclusion<P, S> {
 }
 
 /// The number of alternatives that a failure shows.
-const SHOWN: usize = 3;
+const MAX_SHOWN: usize = 3;
 
-/// Lists the alternatives that are most like `wanted`. Each is given as the text to compare and the
+/// Lists the alternatives that are most like `target`. Each is given as the text to compare and the
 /// text to show.
 #[inline]
-fn closest(wanted: &str, mut alternatives: Vec<(String, String)>) -> String {
+fn closest(target: &str, mut alternatives: Vec<(String, String)>) -> String {
     if alternatives.is_empty() {
         return "none".to_string();
     }
-    alternatives.sort_by_cached_key(|(text, _)| distance(wanted, text));
-    let shown: Vec<&str> = alternatives.iter().take(SHOWN).map(|(_, it)| it.as_str()).collect();
+    alternatives.sort_by_cached_key(|(text, _)| distance(target, text));
+    let shown: Vec<&str> = alternatives.iter().take(MAX_SHOWN).map(|(_, it)| it.as_str()).collect();
     match alternatives.len() - shown.len() {
         0 => shown.join("; "),
         more => format!("{} (and {more} more)", shown.join("; ")),

@@ -1,14 +1,16 @@
 //! Invariants of leader-based replicated logs, for any protocol that exposes a [`Replica`] view.
 
-use splitbrain_invariants::{Agreement, Held, LeaderCompleteness, broken, common_prefix};
+use splitbrain_invariants::{
+    Agreement, InvariantResult, LeaderCompleteness, common_prefix, violated,
+};
 
-use crate::protocol::foreign::{Keyed, Machine, Replayed};
+use crate::protocol::adapters::{Keyed, Machine, Replayed};
 use crate::protocol::{NodeId, Outbox, Protocol};
 use crate::scenario::invariant::{Goal, Invariant, Observed};
 
 /// A node's view of a replicated log.
 ///
-/// To use [`log_invariants`], implement [`Shows`] for the state, and call [`tell`](Replica::tell)
+/// To use [`log_invariants`], implement [`AsReplica`] for the state, and call [`emit_changes`](Replica::emit_changes)
 /// at the end of each handler.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Replica {
@@ -24,24 +26,24 @@ pub struct Replica {
 }
 
 /// A state that can be viewed as a [`Replica`].
-pub trait Shows {
+pub trait AsReplica {
     /// Returns the current view.
     fn replica(&self) -> Replica;
 }
 
-impl<T: Shows> Shows for Keyed<T> {
+impl<T: AsReplica> AsReplica for Keyed<T> {
     fn replica(&self) -> Replica {
         T::replica(self)
     }
 }
 
-impl<M: Machine<View: Shows>> Shows for Replayed<M> {
+impl<M: Machine<View: AsReplica>> AsReplica for Replayed<M> {
     fn replica(&self) -> Replica {
         self.view().replica()
     }
 }
 
-impl Shows for Replica {
+impl AsReplica for Replica {
     fn replica(&self) -> Replica {
         self.clone()
     }
@@ -67,13 +69,17 @@ pub enum ReplicaEvent {
 impl Replica {
     /// Emits an event for each change since `before`: a new leadership, and newly committed
     /// entries. Call it at the end of each handler.
-    #[doc(alias = "emit_changes")]
-    pub fn tell<P: Protocol<Event = ReplicaEvent>>(&self, before: &Replica, out: &mut Outbox<P>) {
+    #[doc(alias = "tell")]
+    pub fn emit_changes<P: Protocol<Event = ReplicaEvent>>(
+        &self,
+        before: &Replica,
+        out: &mut Outbox<P>,
+    ) {
         if self.leads && !(before.leads && before.term == self.term) {
             out.emit(ReplicaEvent::Leads { term: self.term });
         }
         let new = (1..).zip(&self.log).take(self.committed).skip(before.committed);
-        new.for_each(|(place, &entry)| out.emit(ReplicaEvent::Committed { place, entry }));
+        new.for_each(|(index, &entry)| out.emit(ReplicaEvent::Committed { place: index, entry }));
     }
 }
 
@@ -82,7 +88,7 @@ impl Replica {
 ///
 /// They are from Figure 3 of *In Search of an Understandable Consensus Algorithm* (Ongaro and
 /// Ousterhout, 2014).
-pub fn log_invariants<P: Protocol<State: Shows, Event = ReplicaEvent>>() -> [Invariant<P>; 4] {
+pub fn log_invariants<P: Protocol<State: AsReplica, Event = ReplicaEvent>>() -> [Invariant<P>; 4] {
     [election_safety(), log_matching(), leader_completeness(), state_machine_safety()]
 }
 
@@ -102,50 +108,54 @@ fn election_safety<P: Protocol<Event = ReplicaEvent>>() -> Invariant<P> {
 }
 
 /// Two logs that have the same term at an index are equal up to that index.
-fn log_matching<P: Protocol<State: Shows>>() -> Invariant<P> {
+fn log_matching<P: Protocol<State: AsReplica>>() -> Invariant<P> {
     Invariant::nodes(
         "log-matching",
         "Two logs with an entry of the same place and term are equal up to there.",
         |_, nodes| {
             let logs: Vec<_> = nodes.iter().map(|node| node.state.replica().log).collect();
-            for (at, log) in logs.iter().enumerate() {
-                logs[..at].iter().try_for_each(|other| match_up(other, log))?;
+            for (index, log) in logs.iter().enumerate() {
+                logs[..index].iter().try_for_each(|other| check_logs_match(other, log))?;
             }
             Ok(())
         },
     )
 }
 
-fn match_up(one: &[u64], other: &[u64]) -> Held {
-    let parted = common_prefix(one, other);
-    let met = one.iter().zip(other).skip(parted).position(|(one, other)| one == other);
-    match met {
-        Some(behind) => broken(format!(
+fn check_logs_match(one: &[u64], other: &[u64]) -> InvariantResult {
+    let common = common_prefix(one, other);
+    let next_match = one.iter().zip(other).skip(common).position(|(one, other)| one == other);
+    match next_match {
+        Some(offset) => violated(format!(
             "two logs have the same entry {} and part at entry {}: {one:?} and {other:?}",
-            parted + behind + 1,
-            parted + 1
+            common + offset + 1,
+            common + 1
         )),
         None => Ok(()),
     }
 }
 
 /// An entry committed in one term is in the log of every leader of a later term.
-fn leader_completeness<P: Protocol<State: Shows, Event = ReplicaEvent>>() -> Invariant<P> {
+fn leader_completeness<P: Protocol<State: AsReplica, Event = ReplicaEvent>>() -> Invariant<P> {
     Invariant::history(
         "leader-completeness",
         "An entry committed in one term is in the log of every leader of a later term.",
         LeaderCompleteness::<usize, u64, u64>::new(),
         |committed, observed| match observed {
-            Observed::Event { event: ReplicaEvent::Committed { place, entry }, state, .. } => {
+            Observed::Event {
+                event: ReplicaEvent::Committed { place: index, entry },
+                state,
+                ..
+            } => {
                 let Replica { term, leads, .. } = state.replica();
                 if leads {
-                    committed.commit(place, entry, &term);
+                    committed.commit(index, entry, &term);
                 }
                 Ok(())
             }
             Observed::Event { node, event: ReplicaEvent::Leads { term }, state } => {
                 let log = state.replica().log;
-                committed.lead(node, term, |place, entry| log.get(place - 1) == Some(entry))
+                committed.lead(node, term, |index, entry| log.get(index - 1) == Some(entry))
             }
             _ => Ok(()),
         },
@@ -159,8 +169,8 @@ pub fn state_machine_safety<P: Protocol<Event = ReplicaEvent>>() -> Invariant<P>
         "No two nodes ever know different entries to be committed at the same place of the log.",
         Agreement::<usize, u64>::new(),
         |committed, observed| match observed {
-            Observed::Event { event: ReplicaEvent::Committed { place, entry }, .. } => {
-                committed.agree_named("place", "committed entry", *place, *entry)
+            Observed::Event { event: ReplicaEvent::Committed { place: index, entry }, .. } => {
+                committed.agree_named("place", "committed entry", *index, *entry)
             }
             _ => Ok(()),
         },
@@ -174,19 +184,31 @@ pub fn something_committed<P: Protocol<Event = ReplicaEvent>>() -> Goal<P> {
     })
 }
 
+// Former names.
+#[doc(hidden)]
+impl Replica {
+    pub fn tell<P: Protocol<Event = ReplicaEvent>>(&self, before: &Replica, out: &mut Outbox<P>) {
+        self.emit_changes(before, out)
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+pub use self::AsReplica as Shows;
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn logs_that_part_do_not_meet_again() {
+    fn diverged_logs_must_not_match_later() {
         for (one, other, matches) in [
             (&[1, 1, 2][..], &[1, 1][..], true),
             (&[1, 2], &[1, 3], true),
             (&[1, 3], &[2, 3], false),
             (&[1, 1, 4], &[1, 2, 4], false),
         ] {
-            assert_eq!(match_up(one, other).is_ok(), matches, "{one:?} and {other:?}");
+            assert_eq!(check_logs_match(one, other).is_ok(), matches, "{one:?} and {other:?}");
         }
     }
 }

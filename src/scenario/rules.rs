@@ -3,18 +3,18 @@
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
-pub use crate::protocol::cluster::Within;
-use crate::protocol::cluster::{Flight, Nodes, World};
+pub use crate::protocol::cluster::ConstraintPredicate;
+use crate::protocol::cluster::{InFlightRef, Nodes, World};
 use crate::protocol::node::Node;
 use crate::protocol::time::{Span, Units};
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Scenario;
-use crate::scenario::budget::Firing;
+use crate::scenario::budget::TimerBound;
 
 /// An input guard: the condition under which a client may send an input.
-#[doc(alias = "InputGuard")]
+#[doc(alias = "Offered")]
 #[derive(Clone)]
-pub enum Offered<P: Protocol> {
+pub enum InputGuard<P: Protocol> {
     /// Reads all nodes; see [`Scenario::input_guard`].
     Nodes(fn(&Nodes<P>, NodeId, &P::Input) -> bool),
     /// Reads the node that the input is about; see [`Scenario::input_guard_about`].
@@ -23,12 +23,12 @@ pub enum Offered<P: Protocol> {
     World(fn(&World<P>, NodeId, &P::Input) -> bool),
 }
 
-impl<P: Protocol> Debug for Offered<P> {
+impl<P: Protocol> Debug for InputGuard<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Offered::Nodes(_) => "given all nodes",
-            Offered::About(..) => "given the node they are about",
-            Offered::World(_) => "given the whole world",
+            InputGuard::Nodes(_) => "given all nodes",
+            InputGuard::About(..) => "given the node they are about",
+            InputGuard::World(_) => "given the whole world",
         })
     }
 }
@@ -41,15 +41,15 @@ pub struct TimerRule<P: Protocol> {
     /// The timers that it counts.
     pub of: Timers<P>,
     /// How often they may fire.
-    pub firing: Firing,
+    pub firing: TimerBound,
 }
 
 impl<P: Protocol> TimerRule<P> {
     /// Describes the rule: `elections fire at most 2 times`.
     pub fn in_words(&self) -> String {
         match self.firing {
-            Firing::Times(0) => format!("{} never fire", self.name),
-            Firing::Any | Firing::Times(_) | Firing::Turns(_) => {
+            TimerBound::Times(0) => format!("{} never fire", self.name),
+            TimerBound::Any | TimerBound::Times(_) | TimerBound::Turns(_) => {
                 format!("{} fire {}", self.name, self.firing)
             }
         }
@@ -57,7 +57,7 @@ impl<P: Protocol> TimerRule<P> {
 }
 
 /// A predicate on timers that wraps one of another protocol.
-type OfTimer<P> = Arc<dyn Fn(&<P as Protocol>::Timer) -> bool + Send + Sync>;
+type TimerPredicate<P> = Arc<dyn Fn(&<P as Protocol>::Timer) -> bool + Send + Sync>;
 
 /// Which timers a rule counts.
 #[derive(Clone)]
@@ -68,36 +68,36 @@ pub enum Timers<P: Protocol> {
     Exactly(P::Timer),
     /// The timers for which a wrapped predicate returns `true`.
     #[doc(hidden)]
-    Seen(OfTimer<P>),
+    Seen(TimerPredicate<P>),
 }
 
 impl<P: Protocol> Timers<P> {
     /// Returns whether the rule counts `timer`.
     pub fn include(&self, timer: &P::Timer) -> bool {
         match self {
-            Timers::Like(is_one) => is_one(timer),
+            Timers::Like(matches) => matches(timer),
             Timers::Exactly(name) => name == timer,
-            Timers::Seen(is_one) => is_one(timer),
+            Timers::Seen(matches) => matches(timer),
         }
     }
 }
 
 /// A timing assumption; see [`Scenario::timers_wait_for`].
-#[doc(alias = "TimingAssumption")]
+#[doc(alias = "Patience")]
 #[derive(Clone)]
-pub struct Patience<P: Protocol> {
+pub struct TimingAssumption<P: Protocol> {
     /// The description, which is printed with every verdict.
     pub sentence: &'static str,
     /// Selects the timers that have to wait.
     pub of: fn(&P::Timer) -> bool,
     /// Returns whether the timers of a node wait for this message in flight.
-    pub awaits: fn(NodeId, &Flight<'_, P>) -> bool,
+    pub awaits: fn(NodeId, &InFlightRef<'_, P>) -> bool,
 }
 
 /// The script of one client; see [`Scenario::client`].
-#[doc(alias = "ClientScript")]
+#[doc(alias = "Lane")]
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Lane<P: Protocol> {
+pub struct ClientScript<P: Protocol> {
     /// The inputs in order, each with its target.
     pub inputs: Vec<(To, P::Input)>,
 }
@@ -142,16 +142,16 @@ impl Clocks {
 }
 
 /// A state constraint; see [`Scenario::constraint`].
-#[doc(alias = "StateConstraint")]
+#[doc(alias = "Boundary")]
 #[derive(Clone)]
-pub struct Boundary<P: Protocol> {
+pub struct StateConstraint<P: Protocol> {
     /// The description, which is printed with every verdict.
     pub sentence: &'static str,
     /// The predicate.
-    pub within: Within<P>,
+    pub within: ConstraintPredicate<P>,
 }
 
-impl<P: Protocol> Boundary<P> {
+impl<P: Protocol> StateConstraint<P> {
     /// Returns whether `world` satisfies the constraint.
     pub fn includes(&self, protocol: &P, world: &World<P>) -> bool {
         self.within.includes(protocol, world)
@@ -183,14 +183,19 @@ impl<P: Protocol> Scenario<P> {
         match self.protocol.rules() {
             Some(rules) => rules.is_held_back(assumption, timer),
             None => {
-                let is_timeout = self.lie_in(timer).is_none() && !self.protocol.is_work(timer);
+                let is_timeout = self.forgery_in(timer).is_none() && !self.protocol.is_work(timer);
                 is_timeout && (self.patience[assumption].of)(timer)
             }
         }
     }
 
     /// Whether a timing assumption makes the timers of node `me` wait for `flight`.
-    pub(crate) fn awaits(&self, assumption: usize, me: NodeId, flight: &Flight<'_, P>) -> bool {
+    pub(crate) fn awaits(
+        &self,
+        assumption: usize,
+        me: NodeId,
+        flight: &InFlightRef<'_, P>,
+    ) -> bool {
         match self.protocol.rules() {
             Some(rules) => rules.awaits(assumption, me, flight),
             None => (self.patience[assumption].awaits)(me, flight),
@@ -198,60 +203,63 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Returns the node that `input` is about, if the input guard reads a single node.
-    pub(crate) fn about(&self, input: &P::Input) -> Option<NodeId> {
+    pub(crate) fn input_subject(&self, input: &P::Input) -> Option<NodeId> {
         match (&self.offered, self.protocol.rules()) {
-            (Some(Offered::About(..)), Some(rules)) => rules.about(input),
-            (Some(Offered::About(whom, _)), None) => Some(whom(input)),
-            (Some(Offered::Nodes(_) | Offered::World(_)) | None, _) => None,
+            (Some(InputGuard::About(..)), Some(rules)) => rules.about(input),
+            (Some(InputGuard::About(subject, _)), None) => Some(subject(input)),
+            (Some(InputGuard::Nodes(_) | InputGuard::World(_)) | None, _) => None,
         }
     }
 
     /// Whether the guard allows `input`, given the node that it is about.
-    pub(crate) fn offers_about(&self, input: &P::Input, node: &Node<P>) -> bool {
+    pub(crate) fn guard_allows_about(&self, input: &P::Input, node: &Node<P>) -> bool {
         match (self.protocol.rules(), &self.offered) {
             (Some(rules), _) => rules.offers_about(input, node),
-            (None, Some(Offered::About(_, offered))) => offered(input, node),
-            (None, Some(Offered::Nodes(_) | Offered::World(_)) | None) => {
+            (None, Some(InputGuard::About(_, guard))) => guard(input, node),
+            (None, Some(InputGuard::Nodes(_) | InputGuard::World(_)) | None) => {
                 unreachable!("the input guard is not about one node")
             }
         }
     }
 
     /// Whether the guard allows sending `input` to node `me`.
-    pub(crate) fn offers(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool {
+    pub(crate) fn guard_allows(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool {
         match (&self.offered, self.protocol.rules()) {
             (None, _) => true,
-            (Some(Offered::About(..)), _) => {
-                let about = self.about(input).and_then(|node| world.nodes.get(node.index()));
-                about.is_some_and(|node| self.offers_about(input, node))
+            (Some(InputGuard::About(..)), _) => {
+                let about =
+                    self.input_subject(input).and_then(|node| world.nodes.get(node.index()));
+                about.is_some_and(|node| self.guard_allows_about(input, node))
             }
             (Some(_), Some(rules)) => rules.offers(world, me, input),
-            (Some(Offered::Nodes(offered)), None) => offered(&world.nodes, me, input),
-            (Some(Offered::World(offered)), None) => offered(world, me, input),
+            (Some(InputGuard::Nodes(guard)), None) => guard(&world.nodes, me, input),
+            (Some(InputGuard::World(guard)), None) => guard(world, me, input),
         }
     }
 
     /// Returns the predicate of the state constraint, if there is one.
-    pub(crate) fn constraint_predicate(&self) -> Option<Within<P>> {
-        self.boundary.as_ref().map(|boundary| boundary.within.clone())
+    pub(crate) fn constraint_predicate(&self) -> Option<ConstraintPredicate<P>> {
+        self.boundary.as_ref().map(|constraint| constraint.within.clone())
     }
 
     /// Whether `node` satisfies the per-node constraint, if there is one.
     pub(crate) fn includes_node(&self, me: NodeId, node: &Node<P>) -> bool {
-        match (self.boundary.as_ref().map(|boundary| &boundary.within), self.protocol.rules()) {
-            (Some(Within::Nodes(_)), Some(rules)) => rules.includes_node(me, node),
-            (Some(Within::Nodes(within)), None) => within(&self.protocol, me, node),
-            (Some(Within::World(_)) | None, _) => true,
+        match (self.boundary.as_ref().map(|constraint| &constraint.within), self.protocol.rules()) {
+            (Some(ConstraintPredicate::Nodes(_)), Some(rules)) => rules.includes_node(me, node),
+            (Some(ConstraintPredicate::Nodes(predicate)), None) => {
+                predicate(&self.protocol, me, node)
+            }
+            (Some(ConstraintPredicate::World(_)) | None, _) => true,
         }
     }
 
     /// Whether `world` satisfies the state constraint.
     pub(crate) fn includes(&self, world: &World<P>) -> bool {
-        match (self.boundary.as_ref().map(|boundary| &boundary.within), self.protocol.rules()) {
-            (Some(Within::World(_)), Some(rules)) => rules.includes(world),
-            (Some(Within::World(within)), None) => within(&self.protocol, world),
+        match (self.boundary.as_ref().map(|constraint| &constraint.within), self.protocol.rules()) {
+            (Some(ConstraintPredicate::World(_)), Some(rules)) => rules.includes(world),
+            (Some(ConstraintPredicate::World(predicate)), None) => predicate(&self.protocol, world),
             (None, _) => true,
-            (Some(Within::Nodes(_)), _) => {
+            (Some(ConstraintPredicate::Nodes(_)), _) => {
                 self.node_ids().zip(&world.nodes).all(|(me, node)| self.includes_node(me, node))
             }
         }
@@ -272,13 +280,13 @@ impl<P: Protocol> Debug for TimerRule<P> {
     }
 }
 
-impl<P: Protocol> Debug for Patience<P> {
+impl<P: Protocol> Debug for TimingAssumption<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.sentence)
     }
 }
 
-impl<P: Protocol> Debug for Boundary<P> {
+impl<P: Protocol> Debug for StateConstraint<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.sentence)
     }

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use splitbrain_invariants::{Held, broken};
+use splitbrain_invariants::{InvariantResult, violated};
 
 use crate::protocol::cluster::Nodes;
 use crate::protocol::transitions::Transitions;
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{Goal, Invariant, Scope, Sign};
-use crate::scenario::storm::FaultKinds;
+use crate::scenario::invariant::{Goal, GoalCondition, Invariant, Scope};
+use crate::scenario::simulation::FaultKinds;
 
 /// The reason of a deadlock, before the state.
 pub(crate) const DEADLOCK: &str = "no action is enabled in ";
@@ -26,36 +26,41 @@ impl<T: Transitions> Scenario<T> {
     pub fn always(
         self,
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         holds: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
         let check = move |system: &T, state: &T::State| match holds(system, state) {
             true => Ok(()),
-            false => broken(format!("it is not so in {state:?}")),
+            false => violated(format!("it is not so in {state:?}")),
         };
-        self.invariant(of_states(name, sentence, check).calling(holds as usize))
+        self.invariant(state_invariant(name, description, check).with_predicate(holds as usize))
     }
 
     /// Like [`always`](Scenario::always), but `check` gives a reason for a violation: `broken("the
     /// jugs hold 4 gallons")`.
-    pub fn always_held(
+    pub fn always_ok(
         self,
         name: &'static str,
-        sentence: &'static str,
-        check: fn(&T, &T::State) -> Held,
+        description: &'static str,
+        check: fn(&T, &T::State) -> InvariantResult,
     ) -> Scenario<T> {
-        self.invariant(of_states(name, sentence, check).calling(check as usize))
+        self.invariant(state_invariant(name, description, check).with_predicate(check as usize))
     }
 
     /// Adds a goal: `reached` must return `true` in some reachable state.
     pub fn sometimes(
         self,
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         reached: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        let sign = move |system: &T, nodes: &Nodes<T>| reached(system, &nodes[0].state);
-        self.goal(Goal::of(name, sentence, Sign::Nodes(Arc::new(sign)), reached as usize))
+        let condition = move |system: &T, nodes: &Nodes<T>| reached(system, &nodes[0].state);
+        self.goal(Goal::new(
+            name,
+            description,
+            GoalCondition::Nodes(Arc::new(condition)),
+            reached as usize,
+        ))
     }
 
     /// Adds the invariant `no-deadlock`: some action is enabled in every state. As in TLC, states
@@ -65,21 +70,34 @@ impl<T: Transitions> Scenario<T> {
     /// instead.
     #[doc(alias = "CHECK_DEADLOCK")]
     pub fn never_deadlocks(self) -> Scenario<T> {
-        let sentence = "Some action is enabled in every state.";
+        let description = "Some action is enabled in every state.";
         let check = |system: &T, state: &T::State| match system.enabled(state).is_empty() {
-            true => broken(format!("{DEADLOCK}{state:?}")),
+            true => violated(format!("{DEADLOCK}{state:?}")),
             false => Ok(()),
         };
-        let invariant = of_states("no-deadlock", sentence, check);
+        let invariant = state_invariant("no-deadlock", description, check);
         self.invariant(Invariant { only_within_constraint: true, ..invariant })
     }
 }
 
-fn of_states<T: Transitions>(
+fn state_invariant<T: Transitions>(
     name: &'static str,
-    sentence: &'static str,
-    check: impl Fn(&T, &T::State) -> Held + Send + Sync + 'static,
+    description: &'static str,
+    check: impl Fn(&T, &T::State) -> InvariantResult + Send + Sync + 'static,
 ) -> Invariant<T> {
     let scope = Scope::Node(Arc::new(move |system: &T, _, node| check(system, &node.state)));
-    Invariant::of(name, sentence, scope)
+    Invariant::new(name, description, scope)
+}
+
+// Former names.
+#[doc(hidden)]
+impl<T: Transitions> Scenario<T> {
+    pub fn always_held(
+        self,
+        name: &'static str,
+        description: &'static str,
+        check: fn(&T, &T::State) -> InvariantResult,
+    ) -> Scenario<T> {
+        self.always_ok(name, description, check)
+    }
 }

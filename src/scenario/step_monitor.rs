@@ -10,7 +10,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::{Arc, OnceLock};
 
-use splitbrain_invariants::{Held, broken};
+use splitbrain_invariants::{InvariantResult, violated};
 
 use crate::protocol::Protocol;
 use crate::protocol::cluster::World;
@@ -19,7 +19,7 @@ use crate::protocol::transitions::{Transitions, merged_successors};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{Invariant, Monitor, Observed, Scope};
 use crate::scenario::refinement::{AbstractState, RefinementKind, Specification};
-use crate::scenario::temporal::{Claim, ClaimForm, Claims, LivenessProperty, state_of};
+use crate::scenario::temporal::{Claim, ClaimKind, Claims, LivenessProperty, state_of};
 
 impl<T: Transitions> Scenario<T> {
     /// Adds the safety property `[][holds]_vars`: `holds` must return `true` for the states before
@@ -31,7 +31,7 @@ impl<T: Transitions> Scenario<T> {
     pub fn always_step(
         self,
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         holds: fn(&T, &T::State, &T::State) -> bool,
     ) -> Scenario<T> {
         let map = move |system: &T, state: &T::State| -> Box<dyn AbstractState> {
@@ -39,7 +39,7 @@ impl<T: Transitions> Scenario<T> {
             Box::new(StateBeforeStep { system, state, holds, merged: OnceLock::new() })
         };
         let monitor = StepMonitor { map: Arc::new(map), fairness: None };
-        self.invariant(Invariant::of(name, sentence, Scope::History(Box::new(monitor))))
+        self.invariant(Invariant::new(name, description, Scope::History(Box::new(monitor))))
     }
 }
 
@@ -59,18 +59,18 @@ impl<T: Transitions> StateBeforeStep<T> {
 }
 
 impl<T: Transitions> AbstractState for StateBeforeStep<T> {
-    fn check_initial(&self) -> Held {
+    fn check_initial(&self) -> InvariantResult {
         Ok(())
     }
 
-    fn check_step(&self, next: &dyn AbstractState) -> Held {
+    fn check_step(&self, next: &dyn AbstractState) -> InvariantResult {
         let (before, after) = (&self.state, Self::state_in(next));
         let merged = self.merged.get_or_init(|| merged_successors(&self.system, before));
         for after in std::iter::once(after).chain(merged.iter().filter(|it| *it == after)) {
             // Under a view, only `Debug` shows whether a hidden part has changed.
             let stutters = before == after && format!("{before:?}") == format!("{after:?}");
             if !stutters && !(self.holds)(&self.system, before, after) {
-                return broken(format!("it is false of the step from {before:?} to {after:?}"));
+                return violated(format!("it is false of the step from {before:?} to {after:?}"));
             }
         }
         Ok(())
@@ -80,21 +80,21 @@ impl<T: Transitions> AbstractState for StateBeforeStep<T> {
         true
     }
 
-    fn same(&self, other: &dyn AbstractState) -> bool {
+    fn dyn_eq(&self, other: &dyn AbstractState) -> bool {
         self.state == *Self::state_in(other)
     }
 
-    fn digest(&self, mut hasher: &mut dyn Hasher) {
+    fn dyn_hash(&self, mut hasher: &mut dyn Hasher) {
         self.state.hash(&mut hasher);
     }
 }
 
-type MapsState<P> = dyn Fn(&P, &<P as Protocol>::State) -> Box<dyn AbstractState> + Send + Sync;
+type StateMapFn<P> = dyn Fn(&P, &<P as Protocol>::State) -> Box<dyn AbstractState> + Send + Sync;
 
 /// A monitor without state, for a property that reads only the state of a transition system.
 #[derive(Clone)]
 pub(super) struct StepMonitor<P: Protocol> {
-    map: Arc<MapsState<P>>,
+    map: Arc<StateMapFn<P>>,
     fairness: Option<Arc<dyn LivenessProperty<P>>>,
 }
 
@@ -127,21 +127,21 @@ impl<P: Protocol> fmt::Debug for StepMonitor<P> {
 }
 
 impl<P: Protocol> Monitor<P> for StepMonitor<P> {
-    fn see(&mut self, _: &Observed<'_, P>) -> Held {
+    fn observe(&mut self, _: &Observed<'_, P>) -> InvariantResult {
         Ok(())
     }
-    fn copied(&self) -> Box<dyn Monitor<P>> {
+    fn clone_box(&self) -> Box<dyn Monitor<P>> {
         Box::new(self.clone())
     }
-    fn compare(&self, _: &dyn Monitor<P>) -> Ordering {
+    fn dyn_cmp(&self, _: &dyn Monitor<P>) -> Ordering {
         Ordering::Equal
     }
-    fn same(&self, _: &dyn Monitor<P>) -> bool {
+    fn dyn_eq(&self, _: &dyn Monitor<P>) -> bool {
         true
     }
-    fn digest(&self, _: &mut dyn Hasher) {}
+    fn dyn_hash(&self, _: &mut dyn Hasher) {}
     /// The engines track whether its abstract state ever changes.
-    fn remembers(&self) -> bool {
+    fn is_stateful(&self) -> bool {
         true
     }
     fn as_any(&self) -> &dyn Any {
@@ -167,7 +167,13 @@ struct SpecFairness<P: Protocol, S: Transitions> {
 impl<P: Protocol, S: Transitions> LivenessProperty<P> for SpecFairness<P, S> {
     fn claims<'a>(&'a self, system: &'a P) -> Box<dyn Claims + 'a> {
         let conditions = self.spec.system.fairness();
-        Box::new(SpecClaims { of: self, system, conditions, mapped: None, fair_steps: Vec::new() })
+        Box::new(SpecClaims {
+            fairness: self,
+            system,
+            conditions,
+            mapped: None,
+            fair_steps: Vec::new(),
+        })
     }
 }
 
@@ -175,7 +181,7 @@ impl<P: Protocol, S: Transitions> LivenessProperty<P> for SpecFairness<P, S> {
 /// enabled is decided in the specification, at the mapped state. A step of the implementation takes
 /// the action if it changes the mapped state as the action can.
 struct SpecClaims<'a, P: Protocol, S: Transitions> {
-    of: &'a SpecFairness<P, S>,
+    fairness: &'a SpecFairness<P, S>,
     system: &'a P,
     conditions: Vec<Fairness<'a, S>>,
     /// The mapping of the state that was labelled last.
@@ -186,7 +192,7 @@ struct SpecClaims<'a, P: Protocol, S: Transitions> {
 
 impl<P: Protocol, S: Transitions> SpecClaims<'_, P, S> {
     fn list_fair_steps(&mut self, mapped: &S::State) {
-        let (spec, conditions) = (&self.of.spec.system, &self.conditions);
+        let (spec, conditions) = (&self.fairness.spec.system, &self.conditions);
         self.fair_steps.clear();
         // Listing the actions is much cheaper than evaluating their effects.
         let is_fair = |action| conditions.iter().any(|it| (it.includes)(mapped, action));
@@ -195,9 +201,9 @@ impl<P: Protocol, S: Transitions> SpecClaims<'_, P, S> {
             return;
         }
         for (action, next) in spec.successors(mapped) {
-            for (at, condition) in conditions.iter().enumerate() {
+            for (index, condition) in conditions.iter().enumerate() {
                 if next != *mapped && (condition.includes)(mapped, &action) {
-                    self.fair_steps.push((at, next.clone()));
+                    self.fair_steps.push((index, next.clone()));
                 }
             }
         }
@@ -207,20 +213,20 @@ impl<P: Protocol, S: Transitions> SpecClaims<'_, P, S> {
 impl<P: Protocol, S: Transitions> Claims for SpecClaims<'_, P, S> {
     fn list(&self) -> Vec<Claim> {
         let claim = |Fairness { action, .. }: &Fairness<'_, S>| Claim {
-            form: if action.is_strong { ClaimForm::StronglyFair } else { ClaimForm::WeaklyFair },
+            kind: if action.is_strong { ClaimKind::StronglyFair } else { ClaimKind::WeaklyFair },
             label: action.to_string(),
         };
         self.conditions.iter().map(claim).collect()
     }
 
     fn label_state(&mut self, state: &dyn Any, label: &mut dyn FnMut(bool, bool)) {
-        let mapped = (self.of.map)(self.system, state_of::<P>(state));
+        let mapped = (self.fairness.map)(self.system, state_of::<P>(state));
         if self.mapped.as_ref() != Some(&mapped) {
             self.list_fair_steps(&mapped);
             self.mapped = Some(mapped);
         }
-        for (at, condition) in self.conditions.iter().enumerate() {
-            let is_enabled = self.fair_steps.iter().any(|(of, _)| *of == at);
+        for (index, condition) in self.conditions.iter().enumerate() {
+            let is_enabled = self.fair_steps.iter().any(|(of, _)| *of == index);
             match condition.action.is_strong {
                 true => label(is_enabled, false),
                 false => label(true, !is_enabled),
@@ -230,8 +236,11 @@ impl<P: Protocol, S: Transitions> Claims for SpecClaims<'_, P, S> {
 
     fn label_step(&mut self, next: &dyn Any, responds: &mut dyn FnMut(usize)) {
         if !self.fair_steps.is_empty() {
-            let next = (self.of.map)(self.system, state_of::<P>(next));
-            self.fair_steps.iter().filter(|(_, to)| *to == next).for_each(|(at, _)| responds(*at));
+            let next = (self.fairness.map)(self.system, state_of::<P>(next));
+            self.fair_steps
+                .iter()
+                .filter(|(_, to)| *to == next)
+                .for_each(|(index, _)| responds(*index));
         }
     }
 }

@@ -25,23 +25,23 @@ pub struct Temporal<'a, T: Transitions> {
 type StatePredicate<'a, T> = dyn Fn(&<T as Transitions>::State) -> bool + 'a;
 
 impl<'a, T: Transitions> Temporal<'a, T> {
-    fn new(form: ClaimForm, condition: Box<StatePredicate<'a, T>>) -> Self {
-        Temporal { claim: Claim { form, label: String::new() }, left: None, condition }
+    fn new(kind: ClaimKind, condition: Box<StatePredicate<'a, T>>) -> Self {
+        Temporal { claim: Claim { kind, label: String::new() }, left: None, condition }
     }
 
     /// Creates `<>holds`: the condition holds in some state.
     pub fn eventually(holds: impl Fn(&T::State) -> bool + 'a) -> Self {
-        Temporal::new(ClaimForm::Eventually, Box::new(holds))
+        Temporal::new(ClaimKind::Eventually, Box::new(holds))
     }
 
     /// Creates `[]<>holds`: the condition holds infinitely often.
     pub fn always_eventually(holds: impl Fn(&T::State) -> bool + 'a) -> Self {
-        Temporal::new(ClaimForm::AlwaysEventually, Box::new(holds))
+        Temporal::new(ClaimKind::AlwaysEventually, Box::new(holds))
     }
 
     /// Creates `<>[]holds`: from some state on, the condition holds forever.
     pub fn eventually_always(holds: impl Fn(&T::State) -> bool + 'a) -> Self {
-        Temporal::new(ClaimForm::EventuallyAlways, Box::new(holds))
+        Temporal::new(ClaimKind::EventuallyAlways, Box::new(holds))
     }
 
     /// Creates `left ~> right`: whenever `left` holds, `right` holds then or later. If `left` never
@@ -52,7 +52,7 @@ impl<'a, T: Transitions> Temporal<'a, T> {
     ) -> Self {
         Temporal {
             left: Some(Box::new(left)),
-            ..Temporal::new(ClaimForm::LeadsTo, Box::new(right))
+            ..Temporal::new(ClaimKind::LeadsTo, Box::new(right))
         }
     }
 
@@ -76,10 +76,10 @@ impl<T: Transitions> Scenario<T> {
     pub fn eventually(
         self,
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         holds: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        self.formulas(name, sentence, move |system| {
+        self.formulas(name, description, move |system| {
             vec![Temporal::eventually(move |state| holds(system, state))]
         })
     }
@@ -89,10 +89,10 @@ impl<T: Transitions> Scenario<T> {
     pub fn always_eventually(
         self,
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         holds: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        self.formulas(name, sentence, move |system| {
+        self.formulas(name, description, move |system| {
             vec![Temporal::always_eventually(move |state| holds(system, state))]
         })
     }
@@ -103,10 +103,10 @@ impl<T: Transitions> Scenario<T> {
     pub fn eventually_always(
         self,
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         holds: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        self.formulas(name, sentence, move |system| {
+        self.formulas(name, description, move |system| {
             vec![Temporal::eventually_always(move |state| holds(system, state))]
         })
     }
@@ -117,11 +117,11 @@ impl<T: Transitions> Scenario<T> {
     pub fn leads_to(
         self,
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         left: fn(&T, &T::State) -> bool,
         right: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        self.formulas(name, sentence, move |system| {
+        self.formulas(name, description, move |system| {
             let (left, right) = (move |it: &_| left(system, it), move |it: &_| right(system, it));
             vec![Temporal::leads_to(left, right)]
         })
@@ -192,19 +192,23 @@ impl<T: Transitions> Scenario<T> {
     pub fn temporal(
         self,
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         formulas: fn(&T) -> Vec<Temporal<'_, T>>,
     ) -> Scenario<T> {
-        self.formulas(name, sentence, formulas)
+        self.formulas(name, description, formulas)
     }
 
     fn formulas(
         self,
         name: &'static str,
-        sentence: &'static str,
+        description: &'static str,
         formulas: impl Fn(&T) -> Vec<Temporal<'_, T>> + Send + Sync + 'static,
     ) -> Scenario<T> {
-        self.invariant(Invariant::of(name, sentence, Scope::Temporal(Arc::new(Formulas(formulas)))))
+        self.invariant(Invariant::new(
+            name,
+            description,
+            Scope::Temporal(Arc::new(Formulas(formulas))),
+        ))
     }
 }
 
@@ -214,8 +218,8 @@ impl<P: Protocol> Scenario<P> {
     pub(crate) fn temporal_names(&self, only: Option<&str>) -> Vec<&'static str> {
         let mut names = Vec::new();
         for invariant in &self.invariants {
-            let is_asked = only.is_none_or(|only| only == invariant.name);
-            if is_asked && invariant.has_claims(&self.protocol) {
+            let is_selected = only.is_none_or(|only| only == invariant.name);
+            if is_selected && invariant.has_claims(&self.protocol) {
                 names.push(invariant.name);
             }
         }
@@ -245,17 +249,17 @@ impl<P: Protocol> Invariant<P> {
 ///
 /// It labels some states as *requests*, and some states and steps as *responses*. A behaviour that
 /// ends in a loop violates it if the loop has no response, and either has a request or is entered
-/// with one [pending](ClaimForm::is_pending).
+/// with one [pending](ClaimKind::is_pending).
 #[derive(Clone, Debug)]
 pub(crate) struct Claim {
-    pub(crate) form: ClaimForm,
+    pub(crate) kind: ClaimKind,
     /// The values of its parameters, or the name of a specification's fair action. May be empty.
     pub(crate) label: String,
 }
 
 /// The temporal operator of a [`Claim`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum ClaimForm {
+pub(crate) enum ClaimKind {
     /// One request is pending at the start. The condition responds.
     Eventually,
     /// The left side requests, and the right side responds.
@@ -272,21 +276,21 @@ pub(crate) enum ClaimForm {
     StronglyFair,
 }
 
-impl ClaimForm {
+impl ClaimKind {
     /// Whether even a single request needs a response, and not only infinitely many.
-    pub(crate) fn remembers(self) -> bool {
-        matches!(self, ClaimForm::Eventually | ClaimForm::LeadsTo)
+    pub(crate) fn tracks_pending(self) -> bool {
+        matches!(self, ClaimKind::Eventually | ClaimKind::LeadsTo)
     }
 
     /// Whether steps can be responses.
     pub(crate) fn reads_steps(self) -> bool {
-        matches!(self, ClaimForm::WeaklyFair | ClaimForm::StronglyFair)
+        matches!(self, ClaimKind::WeaklyFair | ClaimKind::StronglyFair)
     }
 
     /// Returns whether a request is pending in a state, given whether one was before.
     #[inline]
     pub(crate) fn is_pending(self, was_pending: bool, requests: bool, responds: bool) -> bool {
-        self.remembers() && (was_pending || requests) && !responds
+        self.tracks_pending() && (was_pending || requests) && !responds
     }
 }
 
@@ -331,9 +335,9 @@ impl<T: Transitions> Claims for Vec<Temporal<'_, T>> {
         let state = state_of::<T>(state);
         for Temporal { claim, left, condition } in &*self {
             let holds = condition(state);
-            match claim.form {
-                ClaimForm::AlwaysEventually => label(true, holds),
-                ClaimForm::EventuallyAlways => label(!holds, false),
+            match claim.kind {
+                ClaimKind::AlwaysEventually => label(true, holds),
+                ClaimKind::EventuallyAlways => label(!holds, false),
                 _ => label(left.as_ref().is_some_and(|left| left(state)), holds),
             }
         }

@@ -14,17 +14,17 @@
 //!
 //! Use [`shrink`] for a trace, and [`shrink_run`] for a run that fails to make progress.
 
-mod fit;
+pub(crate) mod fix_status;
+mod lenient;
 mod run;
-mod shorter;
-pub(crate) mod standing;
+mod search;
 mod steps;
 mod system;
 mod targets;
 mod windows;
 
+pub use fix_status::FixStatus;
 pub use run::ShrunkRun;
-pub use standing::Standing;
 
 use std::time::Duration;
 
@@ -36,11 +36,11 @@ use crate::protocol::Protocol;
 use crate::protocol::step::Step;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{NO_PANIC, Violation};
-use crate::shrink::fit::{Following, Rewriting, Texts};
+use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy};
 use crate::simulate::{Failure, Plan};
 use crate::system::behaviour::LivenessViolation;
 use crate::system::replay::{Replay, replay};
-use crate::system::starts::starts_in;
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{
     AnyProtocol, AnyScenario, AnyStep, Value, typed_steps, untyped_steps,
 };
@@ -138,7 +138,7 @@ pub fn shrink<P: Protocol>(
     effort: Effort,
     observer: &mut dyn Observer,
 ) -> Result<Shrunk<P>, String> {
-    let (system, trace) = (scenario.system(), untyped_steps(trace));
+    let (system, trace) = (scenario.erased(), untyped_steps(trace));
     let shrunk = shrink_trace(&system, &trace, invariant, origin, effort, observer)?;
     Ok(shrunk.typed(scenario))
 }
@@ -158,7 +158,7 @@ pub fn shrink_run<P: Protocol>(
     effort: Effort,
     observer: &mut dyn Observer,
 ) -> Result<ShrunkRun<P>, String> {
-    let shrunk = run::shrink(&scenario.system(), origin, invariant, effort, observer)?;
+    let shrunk = run::shrink(&scenario.erased(), origin, invariant, effort, observer)?;
     Ok(shrunk.typed(scenario))
 }
 
@@ -174,61 +174,61 @@ fn shrink_trace(
     let violation = match replayed.map_err(|why| format!("its replay was interrupted: {why}"))? {
         Replay::Breaks { violation, .. } => violation,
         Replay::RanToEnd => return Err(format!("the trace does not break `{invariant}`")),
-        Replay::WentAnotherWay(detour) => {
+        Replay::WentAnotherWay(divergence) => {
             return Err(format!(
                 "step {} of the trace ({}) cannot happen: {}",
-                detour.at + 1,
-                detour.step,
-                detour.why
+                divergence.at + 1,
+                divergence.step,
+                divergence.why
             ));
         }
     };
-    let mut work = Shrinker::new(scenario, trace.to_vec(), violation, effort, observer);
-    let minimality = work.until_interrupted(|work| {
+    let mut shrinker = Shrinker::new(scenario, trace.to_vec(), violation, effort, observer);
+    let minimality = shrinker.until_interrupted(|shrinker| {
         // Removing steps would break the loop of a lasso, and exploration finds a short one.
         if LivenessViolation::of(scenario, trace, Some(invariant)).is_some() {
-            work.stage("found");
+            shrinker.stage("found");
             return Minimality::AsFound;
         }
-        work.keep_first_failure();
-        work.stage("found");
-        work.fewer_nodes();
-        work.stage("scenario");
-        if let Some(origin) = origin.filter(|_| work.scenario.nodes == scenario.nodes) {
-            system::simpler_plan(work, origin);
-            work.stage("fault plan");
+        shrinker.keep_first_failure();
+        shrinker.stage("found");
+        shrinker.remove_nodes();
+        shrinker.stage("scenario");
+        if let Some(origin) = origin.filter(|_| shrinker.scenario.nodes == scenario.nodes) {
+            system::simplify_plan(shrinker, origin);
+            shrinker.stage("fault plan");
         }
-        let minimality = work.shorten();
+        let minimality = shrinker.shorten();
         if matches!(minimality, Minimality::Shortest { .. }) {
-            shorter::without_samples(work);
+            search::without_samples(shrinker);
         }
-        work.put_in_order();
+        shrinker.reorder();
         minimality
     });
     let trace_before = trace.len();
     Ok(Shrunk {
         // Restore the invariants and goals that shrinking removed.
-        scenario: scenario.with_nodes(work.scenario.nodes),
-        trace: work.failing,
-        violation: work.violation,
+        scenario: scenario.with_nodes(shrinker.scenario.nodes),
+        trace: shrinker.failing,
+        violation: shrinker.violation,
         minimality,
         before: trace_before,
-        tries: work.tries,
-        stages: work.stages,
+        tries: shrinker.tries,
+        stages: shrinker.stages,
     })
 }
 
 /// Something that can be shrunk: a trace or a run.
-trait Failing: Sized {
+trait Shrinkable: Sized {
     /// Returns the number of steps.
     fn steps(&self) -> usize;
 
     /// Tries to reproduce the failure in `smaller` by removing nodes. On success, keeps the result
     /// and returns true.
-    fn fails_without(work: &mut Shrinker<'_, Self>, smaller: &AnyScenario) -> bool;
+    fn try_fewer_nodes(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario) -> bool;
 
     /// Keeps `run`, from a smaller cluster, if it fails in the same way. Returns whether it does.
-    fn take(work: &mut Shrinker<'_, Self>, smaller: &AnyScenario, run: Failure) -> bool;
+    fn take(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario, run: Failure) -> bool;
 }
 
 /// The state of shrinking.
@@ -237,7 +237,7 @@ struct Shrinker<'a, F> {
     failing: F,
     violation: Violation,
     /// Cached `Debug` output of messages.
-    texts: Texts<Value>,
+    cache: DebugCache<Value>,
     tries: u64,
     effort: Effort,
     observer: &'a mut dyn Observer,
@@ -247,7 +247,7 @@ struct Shrinker<'a, F> {
 
 type TraceShrinker<'a> = Shrinker<'a, Vec<AnyStep>>;
 
-impl<'a, F: Failing> Shrinker<'a, F> {
+impl<'a, F: Shrinkable> Shrinker<'a, F> {
     fn new(
         scenario: &AnyScenario,
         failing: F,
@@ -255,9 +255,9 @@ impl<'a, F: Failing> Shrinker<'a, F> {
         effort: Effort,
         observer: &'a mut dyn Observer,
     ) -> Self {
-        let (scenario, texts, stages) = (scenario.clone(), Texts::new(), Vec::new());
+        let (scenario, cache, stages) = (scenario.clone(), DebugCache::new(), Vec::new());
         let (tries, stopped) = (0, false);
-        Shrinker { scenario, failing, violation, texts, tries, effort, observer, stopped, stages }
+        Shrinker { scenario, failing, violation, cache, tries, effort, observer, stopped, stages }
     }
 
     /// Runs `stages` and returns their result, or [`Minimality::AsFound`] if the observer ends
@@ -276,7 +276,7 @@ impl<'a, F: Failing> Shrinker<'a, F> {
     }
 
     /// Returns whether the effort is spent or the observer has stopped shrinking.
-    fn spent(&mut self) -> bool {
+    fn is_exhausted(&mut self) -> bool {
         let progress = Progress::Shrinking { tries: self.tries, steps: self.failing.steps() };
         self.stopped = self.stopped || self.observer.look(&progress).is_some();
         self.stopped || self.tries >= self.effort.tries
@@ -293,18 +293,18 @@ impl TraceShrinker<'_> {
     /// Repeats the step, pair, window and search stages while they make progress.
     fn shorten(&mut self) -> Minimality {
         loop {
-            steps::leave_out_chunks(self);
+            steps::remove_chunks(self);
             steps::keep_causal_past(self);
             self.stage("steps");
-            steps::leave_out_pairs(self);
+            steps::remove_pairs(self);
             self.stage("pairs");
             windows::replace(self);
             self.stage("windows");
             let before = self.failing.len();
-            let minimality = shorter::shorter(self);
+            let minimality = search::shorter(self);
             self.stage("search");
             let done = minimality != Minimality::LocallyMinimal || self.failing.len() == before;
-            if done || self.spent() {
+            if done || self.is_exhausted() {
                 return minimality;
             }
         }
@@ -313,23 +313,24 @@ impl TraceShrinker<'_> {
     /// Returns whether a trace that fails within its own budget also fails in the full scenario.
     /// Behaviour after faults stop depends on whether restarts are allowed and on the client
     /// scripts.
-    fn breaks(&self, trace: &[AnyStep]) -> bool {
+    fn still_fails(&self, trace: &[AnyStep]) -> bool {
         match replay(&self.scenario, trace, Some(&self.violation.invariant)) {
             Replay::Breaks { steps, violation } => {
-                steps == trace.len() && fit::same_kind(&self.scenario, &violation, &self.violation)
+                steps == trace.len()
+                    && lenient::same_kind(&self.scenario, &violation, &self.violation)
             }
             Replay::RanToEnd | Replay::WentAnotherWay(_) => false,
         }
     }
 
     /// Reorders the steps for readability, keeping the same failure and budget.
-    fn put_in_order(&mut self) {
-        let bounded = shorter::within_budget_of(&self.scenario, &self.failing);
-        let fixed = starts_in(&self.failing);
+    fn reorder(&mut self) {
+        let bounded = search::within_budget_of(&self.scenario, &self.failing);
+        let fixed = initial_step_count(&self.failing);
         match steadiest(&bounded, &self.failing, fixed, &self.violation) {
             Some((trace, violation))
-                if fit::same_kind(&self.scenario, &violation, &self.violation)
-                    && self.breaks(&trace) =>
+                if lenient::same_kind(&self.scenario, &violation, &self.violation)
+                    && self.still_fails(&trace) =>
             {
                 (self.failing, self.violation) = (trace, violation);
             }
@@ -340,37 +341,37 @@ impl TraceShrinker<'_> {
     /// Replays a candidate leniently and keeps it if it still fails and is shorter. Returns whether
     /// it was kept.
     fn attempt(&mut self, scenario: &AnyScenario, steps: &[AnyStep]) -> bool {
-        let mut has_picked = true;
-        for &rewriting in self.rewritings() {
+        let mut was_ambiguous = true;
+        for &strategy in self.strategies() {
             self.tries += 1;
-            if !has_picked {
+            if !was_ambiguous {
                 // Another strategy would give the same result. Count the try anyway, so that this
                 // shortcut does not change how far the effort reaches.
                 continue;
             }
-            let mut following = Following::new(scenario, rewriting, &mut self.texts);
-            match fit::fails(scenario, steps, &self.violation, &mut following) {
+            let mut replayer = Replayer::new(scenario, strategy, &mut self.cache);
+            match lenient::fails(scenario, steps, &self.violation, &mut replayer) {
                 Some((trace, violation)) if trace.len() < self.failing.len() => {
                     (self.failing, self.violation) = (trace, violation);
                     return true;
                 }
-                Some(_) | None => has_picked = following.has_picked,
+                Some(_) | None => was_ambiguous = replayer.was_ambiguous,
             }
         }
         false
     }
 
     /// Returns the rewriting strategies to try: all of them once the trace is short.
-    fn rewritings(&self) -> &'static [Rewriting] {
-        let many = if self.failing.len() <= 200 { 3 } else { 1 };
-        &Rewriting::ALL[..many]
+    fn strategies(&self) -> &'static [RewriteStrategy] {
+        let count = if self.failing.len() <= 200 { 3 } else { 1 };
+        &RewriteStrategy::ALL[..count]
     }
 
     /// Truncates the trace at the failure, and removes all other invariants from the scenario.
     fn keep_first_failure(&mut self) {
-        let sought = &self.violation.invariant;
-        self.scenario.invariants.retain(|invariant| invariant.name == *sought);
-        if sought != NO_PANIC {
+        let target = &self.violation.invariant;
+        self.scenario.invariants.retain(|invariant| invariant.name == *target);
+        if target != NO_PANIC {
             self.scenario.goals.clear();
         }
         let (scenario, trace) = (self.scenario.clone(), self.failing.clone());
@@ -380,16 +381,16 @@ impl TraceShrinker<'_> {
 
 impl Origin {
     /// Returns the origin of run `run` of a campaign with `seed`, with its sampled plan.
-    pub fn drawn<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Origin {
+    pub fn sampled<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Origin {
         Origin { seed, run, plan: crate::simulate::plan_of(scenario, seed, run) }
     }
 }
 
 impl Shrunk {
-    /// Converts to the protocol of `given`, with the reduced number of nodes.
-    pub(crate) fn typed<P: Protocol>(self, given: &Scenario<P>) -> Shrunk<P> {
+    /// Converts to the protocol of `original`, with the reduced number of nodes.
+    pub(crate) fn typed<P: Protocol>(self, original: &Scenario<P>) -> Shrunk<P> {
         Shrunk {
-            scenario: given.with_nodes(self.scenario.nodes),
+            scenario: original.with_nodes(self.scenario.nodes),
             trace: typed_steps(&self.trace),
             violation: self.violation,
             minimality: self.minimality,
@@ -401,10 +402,10 @@ impl Shrunk {
 }
 
 impl ShrunkRun {
-    /// Converts to the protocol of `given`, with the reduced number of nodes.
-    pub(crate) fn typed<P: Protocol>(self, given: &Scenario<P>) -> ShrunkRun<P> {
+    /// Converts to the protocol of `original`, with the reduced number of nodes.
+    pub(crate) fn typed<P: Protocol>(self, original: &Scenario<P>) -> ShrunkRun<P> {
         ShrunkRun {
-            scenario: given.with_nodes(self.scenario.nodes),
+            scenario: original.with_nodes(self.scenario.nodes),
             run: self.run,
             violation: self.violation,
             minimality: self.minimality,
@@ -414,3 +415,15 @@ impl ShrunkRun {
         }
     }
 }
+
+// Former names.
+#[doc(hidden)]
+impl Origin {
+    pub fn drawn<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Origin {
+        Self::sampled(scenario, seed, run)
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+pub use self::FixStatus as Standing;

@@ -11,8 +11,8 @@ use crate::protocol::Protocol;
 use crate::protocol::time::Span;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::Violation;
-use crate::shrink::{Effort, Failing, Minimality, Origin, Shrinker, Stage};
-use crate::simulate::{Failure, Later, Plan, PlanTree, Rerun, RunId, TimedFault};
+use crate::shrink::{Effort, Minimality, Origin, Shrinkable, Shrinker, Stage};
+use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, StallKind, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 
 /// A shrunk run, with statistics.
@@ -43,59 +43,59 @@ pub(super) fn shrink(
     observer: &mut dyn Observer,
 ) -> Result<ShrunkRun, String> {
     let Origin { seed, run, plan } = origin;
-    let again = || Rerun::failing(scenario, plan, (*seed, *run), invariant);
-    let again = observer.interrupt(GRACE).run(again);
-    let Some((run, violation)) = again.map_err(|why| format!("its run was interrupted: {why}"))?
+    let rerun = || Rerun::failing(scenario, plan, (*seed, *run), invariant);
+    let rerun = observer.interrupt(GRACE).run(rerun);
+    let Some((run, violation)) = rerun.map_err(|why| format!("its run was interrupted: {why}"))?
     else {
         return Err(format!("{} of seed {seed} does not break `{invariant}`", RunId::of(*run)));
     };
-    let most = effort.tries / 100;
-    let (before, runs) = (run.steps as usize, effort.runs.min(most / 4));
-    let effort = Effort { tries: most, runs, ..effort };
-    let mut work = Shrinker::new(scenario, run, violation, effort, observer);
-    let minimality = work.until_interrupted(|work| {
-        work.stage("found");
-        work.failing.later = work.failing.later(scenario, invariant);
-        work.fewer_nodes();
-        work.stage("scenario");
-        work.effort.tries = work.tries.saturating_add(most);
-        work.simplify();
-        work.failing.later = work.failing.later(&work.scenario, invariant);
-        work.stage("fault plan");
+    let max_runs = effort.tries / 100;
+    let (before, runs) = (run.steps as usize, effort.runs.min(max_runs / 4));
+    let effort = Effort { tries: max_runs, runs, ..effort };
+    let mut shrinker = Shrinker::new(scenario, run, violation, effort, observer);
+    let minimality = shrinker.until_interrupted(|shrinker| {
+        shrinker.stage("found");
+        shrinker.failing.later = shrinker.failing.later(scenario, invariant);
+        shrinker.remove_nodes();
+        shrinker.stage("scenario");
+        shrinker.effort.tries = shrinker.tries.saturating_add(max_runs);
+        shrinker.simplify();
+        shrinker.failing.later = shrinker.failing.later(&shrinker.scenario, invariant);
+        shrinker.stage("fault plan");
         Minimality::LocallyMinimal
     });
     // Only `Stuck` is checked again for each simpler run.
-    if minimality == Minimality::AsFound && work.failing.later != Later::Stuck {
-        work.failing.later = Later::Unknown;
+    if minimality == Minimality::AsFound && shrinker.failing.later != StallKind::Stuck {
+        shrinker.failing.later = StallKind::Unknown;
     }
     Ok(ShrunkRun {
-        scenario: work.scenario,
-        run: work.failing,
-        violation: work.violation,
+        scenario: shrinker.scenario,
+        run: shrinker.failing,
+        violation: shrinker.violation,
         minimality,
         before,
-        tries: work.tries,
-        stages: work.stages,
+        tries: shrinker.tries,
+        stages: shrinker.stages,
     })
 }
 
 /// The number of other random streams with which each plan is tried.
 const OTHER_STREAMS: u64 = 10;
 
-impl Failing for Rerun {
+impl Shrinkable for Rerun {
     fn steps(&self) -> usize {
         self.steps as usize
     }
 
-    fn fails_without(work: &mut Shrinker<'_, Self>, smaller: &AnyScenario) -> bool {
-        let without = work.failing.plan.among(smaller.nodes);
-        work.attempt(smaller, without)
+    fn try_fewer_nodes(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario) -> bool {
+        let plan = shrinker.failing.plan.restricted_to(smaller.nodes);
+        shrinker.attempt(smaller, plan)
     }
 
-    fn take(work: &mut Shrinker<'_, Self>, smaller: &AnyScenario, run: Failure) -> bool {
-        let (streams, goal) = ((run.seed, run.run), &work.violation.invariant);
+    fn take(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario, run: Failure) -> bool {
+        let (streams, goal) = ((run.seed, run.run), &shrinker.violation.invariant);
         let failing = Rerun::failing(smaller, &run.plan, streams, goal);
-        failing.is_some_and(|failing| work.keep(smaller, failing))
+        failing.is_some_and(|failing| shrinker.keep(smaller, failing))
     }
 }
 
@@ -107,14 +107,14 @@ impl Shrinker<'_, Rerun> {
             let before = self.failing.plan.clone();
             let mut tree = PlanTree::new(before.clone());
             let mut more = tree.simplify();
-            while more && !self.spent() {
+            while more && !self.is_exhausted() {
                 more = match self.attempt(&scenario, tree.current()) {
                     true => tree.simplify(),
                     false => tree.try_another(),
                 };
             }
             self.shorten_fault_phase(&scenario);
-            if self.failing.plan == before || self.spent() {
+            if self.failing.plan == before || self.is_exhausted() {
                 return;
             }
         }
@@ -126,7 +126,10 @@ impl Shrinker<'_, Rerun> {
             let first = self.failing.plan.faults.iter().map(|timed| timed.at).min();
             let by = first.map_or(Span::ZERO, |first| first / by);
             let earlier = self.failing.plan.earlier(by);
-            if earlier != self.failing.plan && !self.spent() && self.attempt(scenario, earlier) {
+            if earlier != self.failing.plan
+                && !self.is_exhausted()
+                && self.attempt(scenario, earlier)
+            {
                 break;
             }
         }
@@ -135,14 +138,14 @@ impl Shrinker<'_, Rerun> {
             false => timed.at + timed.lasts,
         };
         let ends = self.failing.plan.faults.iter().map(end).max();
-        let mut least = ends.unwrap_or(Span::millis(1)).as_micros();
+        let mut low = ends.unwrap_or(Span::millis(1)).as_micros();
         // Bisect between a length that may be too short and one known to fail, to a millisecond.
-        while least < self.failing.plan.stormy.as_micros() && !self.spent() {
-            let shorter = Plan { stormy: Span::micros(least), ..self.failing.plan.clone() };
+        while low < self.failing.plan.stormy.as_micros() && !self.is_exhausted() {
+            let shorter = Plan { stormy: Span::micros(low), ..self.failing.plan.clone() };
             if self.attempt(scenario, shorter) {
                 return;
             }
-            least += (self.failing.plan.stormy.as_micros() - least) / 2 + 1_000;
+            low += (self.failing.plan.stormy.as_micros() - low) / 2 + 1_000;
         }
     }
 
@@ -150,8 +153,11 @@ impl Shrinker<'_, Rerun> {
     /// timing matters as much as the faults. Returns whether it was kept.
     fn attempt(&mut self, scenario: &AnyScenario, plan: Plan) -> bool {
         // A fault shorter than a millisecond makes a fragile, unconvincing counterexample.
-        let is_thin = |plan: &Plan| plan.faults.iter().any(|timed| timed.lasts < Span::millis(1));
-        if plan.fits(scenario).is_err() || is_thin(&plan) && !is_thin(&self.failing.plan) {
+        let has_tiny_fault =
+            |plan: &Plan| plan.faults.iter().any(|timed| timed.lasts < Span::millis(1));
+        if plan.validate_for(scenario).is_err()
+            || has_tiny_fault(&plan) && !has_tiny_fault(&self.failing.plan)
+        {
             return false;
         }
         let Rerun { seed, run, .. } = self.failing;
@@ -162,7 +168,7 @@ impl Shrinker<'_, Rerun> {
             if failing.is_some_and(|failing| self.keep(scenario, failing)) {
                 return true;
             }
-            if self.spent() {
+            if self.is_exhausted() {
                 return false;
             }
         }
@@ -171,8 +177,8 @@ impl Shrinker<'_, Rerun> {
 
     /// Keeps a failing run. If the current run is stuck, the new one must be stuck too.
     fn keep(&mut self, scenario: &AnyScenario, (run, violation): (Rerun, Violation)) -> bool {
-        let is_stuck = self.failing.later == Later::Stuck;
-        if is_stuck && run.later(scenario, &self.violation.invariant) != Later::Stuck {
+        let is_stuck = self.failing.later == StallKind::Stuck;
+        if is_stuck && run.later(scenario, &self.violation.invariant) != StallKind::Stuck {
             return false;
         }
         (self.failing, self.violation) = (Rerun { later: self.failing.later, ..run }, violation);

@@ -1,32 +1,32 @@
 //! Removes steps: in chunks, singly, by causality, and in pairs.
 
-use crate::explain::Moment;
-use crate::explain::causes::{causes, contradicting, led_to};
-use crate::explain::telling::Teller;
+use crate::explain::RenderedStep;
+use crate::explain::causes::{causal_past, causes, conflicting_steps};
+use crate::explain::renderer::Renderer;
 use crate::shrink::TraceShrinker;
-use crate::system::replay::unwatched;
-use crate::system::starts::starts_in;
+use crate::system::replay::without_monitors;
+use crate::system::starts::initial_step_count;
 
 /// Keeps only the causal past of the conflicting steps or, failing that, of all steps that emitted
 /// events. This helps little before chunks are removed, because in a long exchange nearly every
 /// step precedes the later ones causally.
-pub(super) fn keep_causal_past(work: &mut TraceShrinker<'_>) {
-    let scenario = work.scenario.clone();
-    let bare = unwatched(&scenario);
-    let begun = starts_in(&work.failing);
-    let mut teller = Teller::new(&bare, &work.failing).wordless();
+pub(super) fn keep_causal_past(shrinker: &mut TraceShrinker<'_>) {
+    let scenario = shrinker.scenario.clone();
+    let unmonitored = without_monitors(&scenario);
+    let starts = initial_step_count(&shrinker.failing);
+    let mut renderer = Renderer::new(&unmonitored, &shrinker.failing).skip_diffs();
     // The last step may panic, but is still recorded.
-    let _ = work.failing[begun..].iter().try_for_each(|step| teller.take(step));
-    let moments: Vec<&Moment> = teller.steps.iter().collect();
+    let _ = shrinker.failing[starts..].iter().try_for_each(|step| renderer.take(step));
+    let rendered: Vec<&RenderedStep> = renderer.steps.iter().collect();
     let nodes: Vec<String> = scenario.node_ids().map(|node| node.to_string()).collect();
-    let causes = causes(&moments);
-    let proof = contradicting(&moments, &nodes, &work.violation.reason);
-    let heard = moments.iter().filter(|moment| !moment.events.is_empty());
-    for these in [proof, heard.map(|moment| moment.number).collect()] {
-        let led = led_to(&causes, (1..=begun).chain(these).chain([work.failing.len()]));
-        let steps = (1..).zip(&work.failing).filter(|(number, _)| led.contains(number));
+    let causes = causes(&rendered);
+    let conflicts = conflicting_steps(&rendered, &nodes, &shrinker.violation.reason);
+    let emitting = rendered.iter().filter(|it| !it.events.is_empty());
+    for roots in [conflicts, emitting.map(|it| it.number).collect()] {
+        let past = causal_past(&causes, (1..=starts).chain(roots).chain([shrinker.failing.len()]));
+        let steps = (1..).zip(&shrinker.failing).filter(|(number, _)| past.contains(number));
         let steps: Vec<_> = steps.map(|(_, step)| step.clone()).collect();
-        if steps.len() < work.failing.len() && work.attempt(&scenario, &steps) {
+        if steps.len() < shrinker.failing.len() && shrinker.attempt(&scenario, &steps) {
             return;
         }
     }
@@ -34,24 +34,24 @@ pub(super) fn keep_causal_past(work: &mut TraceShrinker<'_>) {
 
 /// Delta debugging (Zeller & Hildebrandt, TSE 2002): removes ever smaller chunks, from the end
 /// backwards, until no single step can be removed.
-pub(super) fn leave_out_chunks(work: &mut TraceShrinker<'_>) {
-    let scenario = work.scenario.clone();
-    let mut chunk = (work.failing.len() / 2).max(1);
+pub(super) fn remove_chunks(shrinker: &mut TraceShrinker<'_>) {
+    let scenario = shrinker.scenario.clone();
+    let mut chunk = (shrinker.failing.len() / 2).max(1);
     loop {
         let mut shorter = false;
-        let mut end = work.failing.len();
-        while end > 0 && !work.spent() {
+        let mut end = shrinker.failing.len();
+        while end > 0 && !shrinker.is_exhausted() {
             let start = end.saturating_sub(chunk);
-            let mut steps = work.failing.clone();
+            let mut steps = shrinker.failing.clone();
             steps.drain(start..end);
-            if work.attempt(&scenario, &steps) {
+            if shrinker.attempt(&scenario, &steps) {
                 shorter = true;
-                end = start.min(work.failing.len());
+                end = start.min(shrinker.failing.len());
             } else {
                 end = start;
             }
         }
-        if work.spent() || chunk == 1 && !shorter {
+        if shrinker.is_exhausted() || chunk == 1 && !shorter {
             return;
         }
         if !shorter || chunk > 1 {
@@ -61,21 +61,21 @@ pub(super) fn leave_out_chunks(work: &mut TraceShrinker<'_>) {
 }
 
 /// The longest trace in which pairs are tried, since their number is quadratic.
-const PAIRS_UP_TO: usize = 120;
+const MAX_LEN_FOR_PAIRS: usize = 120;
 
 /// Removes pairs of steps until no pair can be removed.
-pub(super) fn leave_out_pairs(work: &mut TraceShrinker<'_>) {
-    let scenario = work.scenario.clone();
-    'again: while work.failing.len() <= PAIRS_UP_TO {
-        for second in (1..work.failing.len()).rev() {
+pub(super) fn remove_pairs(shrinker: &mut TraceShrinker<'_>) {
+    let scenario = shrinker.scenario.clone();
+    'again: while shrinker.failing.len() <= MAX_LEN_FOR_PAIRS {
+        for second in (1..shrinker.failing.len()).rev() {
             for first in (0..second).rev() {
-                if work.spent() {
+                if shrinker.is_exhausted() {
                     return;
                 }
-                let mut steps = work.failing.clone();
+                let mut steps = shrinker.failing.clone();
                 steps.remove(second);
                 steps.remove(first);
-                if work.attempt(&scenario, &steps) {
+                if shrinker.attempt(&scenario, &steps) {
                     continue 'again;
                 }
             }

@@ -2,18 +2,18 @@
 
 use proptest::strategy::ValueTree;
 
-use crate::observer::LooksOnly;
+use crate::observer::ProgressOnly;
 use crate::protocol::NodeId;
-use crate::shrink::fit::same_kind;
+use crate::shrink::lenient::same_kind;
 use crate::shrink::targets::Targets;
-use crate::shrink::{Failing, Origin, Shrinker, TraceShrinker};
+use crate::shrink::{Origin, Shrinkable, Shrinker, TraceShrinker};
 use crate::simulate::{Campaign, Failure, PlanTree, record, simulate};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
-impl<F: Failing> Shrinker<'_, F> {
+impl<F: Shrinkable> Shrinker<'_, F> {
     /// Finds the smallest cluster that still fails, by removing nodes from the counterexample or by
     /// simulating the smaller cluster.
-    pub(super) fn fewer_nodes(&mut self) {
+    pub(super) fn remove_nodes(&mut self) {
         // A specification may describe exactly this many nodes, so a smaller cluster could violate
         // it without any bug.
         let violated = self.scenario.find_invariant(&self.violation.invariant);
@@ -22,11 +22,13 @@ impl<F: Failing> Shrinker<'_, F> {
         }
         for nodes in self.scenario.least_nodes..self.scenario.nodes {
             let smaller = self.scenario.with_nodes(nodes);
-            if F::fails_without(self, &smaller) || !self.spent() && self.found_again(&smaller) {
+            if F::try_fewer_nodes(self, &smaller)
+                || !self.is_exhausted() && self.reproduce_in(&smaller)
+            {
                 self.scenario = smaller;
                 return;
             }
-            if self.spent() {
+            if self.is_exhausted() {
                 return;
             }
         }
@@ -34,46 +36,47 @@ impl<F: Failing> Shrinker<'_, F> {
 
     /// Simulates the smaller cluster, and keeps its first failing run if that fails in the same
     /// way.
-    fn found_again(&mut self, smaller: &AnyScenario) -> bool {
+    fn reproduce_in(&mut self, smaller: &AnyScenario) -> bool {
         let only = Some(self.violation.invariant.clone());
         let runs = self.effort.runs.min(self.effort.tries - self.tries);
         let campaign = Campaign { only, ..Campaign::new(runs, 1) };
-        let found = simulate(smaller, &campaign, &mut LooksOnly(self.observer)).ok();
+        let found = simulate(smaller, &campaign, &mut ProgressOnly(self.observer)).ok();
         self.tries += found.as_ref().map_or(0, |found| found.runs);
         found.and_then(|found| found.failure).is_some_and(|run| F::take(self, smaller, run))
     }
 }
 
-impl Failing for Vec<AnyStep> {
+impl Shrinkable for Vec<AnyStep> {
     fn steps(&self) -> usize {
         self.len()
     }
 
     /// Tries every subset of nodes of the right size.
-    fn fails_without(work: &mut Shrinker<'_, Self>, smaller: &AnyScenario) -> bool {
-        let all = work.scenario.nodes;
+    fn try_fewer_nodes(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario) -> bool {
+        let all = shrinker.scenario.nodes;
         if all > 12 {
             return false;
         }
-        let stay = |set: &u32| set.count_ones() as usize == smaller.nodes;
-        let targets = Targets::of(&work.scenario, &work.failing);
-        (0..1_u32 << all).filter(stay).any(|set| {
-            let steps = among(&work.failing, set, &targets);
-            !work.spent() && work.attempt(smaller, &steps)
+        let has_size = |set: &u32| set.count_ones() as usize == smaller.nodes;
+        let targets = Targets::of(&shrinker.scenario, &shrinker.failing);
+        (0..1_u32 << all).filter(has_size).any(|set| {
+            let steps = restrict_to(&shrinker.failing, set, &targets);
+            !shrinker.is_exhausted() && shrinker.attempt(smaller, &steps)
         })
     }
 
-    fn take(work: &mut Shrinker<'_, Self>, _: &AnyScenario, run: Failure) -> bool {
-        let fails = run.replays && same_kind(&work.scenario, &run.violation, &work.violation);
+    fn take(shrinker: &mut Shrinker<'_, Self>, _: &AnyScenario, run: Failure) -> bool {
+        let fails =
+            run.replays && same_kind(&shrinker.scenario, &run.violation, &shrinker.violation);
         if fails {
-            (work.failing, work.violation) = (run.trace, run.violation);
+            (shrinker.failing, shrinker.violation) = (run.trace, run.violation);
         }
         fails
     }
 }
 
 /// Returns the steps that involve only nodes in `set`, with the nodes renumbered.
-fn among(steps: &[AnyStep], set: u32, targets: &Targets) -> Vec<AnyStep> {
+fn restrict_to(steps: &[AnyStep], set: u32, targets: &Targets) -> Vec<AnyStep> {
     let stays = |node: NodeId| set & (1 << node.0) != 0;
     let renumbered = |node: NodeId| NodeId((set & ((1 << node.0) - 1)).count_ones() as u8);
     let mut kept = Vec::new();
@@ -107,20 +110,21 @@ fn among(steps: &[AnyStep], set: u32, targets: &Targets) -> Vec<AnyStep> {
 }
 
 /// Simplifies the run's plan while it fails in the same way, and keeps the shortest trace.
-pub(super) fn simpler_plan(work: &mut TraceShrinker<'_>, origin: &Origin) {
-    let scenario = work.scenario.clone();
+pub(super) fn simplify_plan(shrinker: &mut TraceShrinker<'_>, origin: &Origin) {
+    let scenario = shrinker.scenario.clone();
     let streams = (origin.seed, origin.run);
     let mut tree = PlanTree::new(origin.plan.clone());
     let mut more = tree.simplify();
-    while more && !work.spent() {
-        work.tries += 1;
-        let only = Some(work.violation.invariant.as_str());
+    while more && !shrinker.is_exhausted() {
+        shrinker.tries += 1;
+        let only = Some(shrinker.violation.invariant.as_str());
         let (outcome, trace) = record(&scenario, &tree.current(), streams, only);
-        let failed = outcome.violation.filter(|found| same_kind(&scenario, found, &work.violation));
+        let failed =
+            outcome.violation.filter(|found| same_kind(&scenario, found, &shrinker.violation));
         match failed {
             Some(violation) => {
-                if trace.len() < work.failing.len() {
-                    (work.failing, work.violation) = (trace, violation);
+                if trace.len() < shrinker.failing.len() {
+                    (shrinker.failing, shrinker.violation) = (trace, violation);
                 }
                 more = tree.simplify();
             }

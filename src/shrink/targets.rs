@@ -18,8 +18,8 @@ pub(super) struct Targets(BTreeMap<(ClientId, Value), Vec<To>>);
 impl Targets {
     pub(super) fn of(scenario: &AnyScenario, trace: &[AnyStep]) -> Targets {
         let mut known: BTreeMap<(ClientId, Value), Vec<To>> = BTreeMap::new();
-        for (lane, client) in scenario.lanes.iter().zip(0..) {
-            for (to, input) in &lane.inputs {
+        for (script, client) in scenario.lanes.iter().zip(0..) {
+            for (to, input) in &script.inputs {
                 known.entry((ClientId(client), input.clone())).or_default().push(*to);
             }
         }

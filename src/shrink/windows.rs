@@ -2,26 +2,26 @@
 
 use std::collections::BTreeSet;
 
-use crate::lists::inserted;
+use crate::lists::collect_by_insert;
 use crate::shrink::TraceShrinker;
-use crate::shrink::fit::{Following, Rewriting, Texts, fails_from};
-use crate::shrink::shorter::within_budget_of;
-use crate::system::situation::Situation;
-use crate::system::starts::{Start, starts_in};
+use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, fails_from};
+use crate::shrink::search::within_budget_of;
+use crate::system::search_state::SearchState;
+use crate::system::starts::{Start, initial_step_count};
 use crate::system::untyped::{AnyScenario, AnyStep, Value};
 
 /// The longest window that is replaced.
-const WIDEST: usize = 4;
+const MAX_WIDTH: usize = 4;
 
 /// The state limit of the search for one window's replacement.
-const MOST_SITUATIONS: usize = 1_500;
+const MAX_STATES: usize = 1_500;
 
 /// Replaces windows of two to four steps by fewer, as long as that helps.
-pub(super) fn replace(work: &mut TraceShrinker<'_>) {
+pub(super) fn replace(shrinker: &mut TraceShrinker<'_>) {
     let mut width = 2;
-    while width <= WIDEST {
-        let shorter = replace_some(work, width);
-        if work.spent() {
+    while width <= MAX_WIDTH {
+        let shorter = replace_some(shrinker, width);
+        if shrinker.is_exhausted() {
             return;
         }
         width = if shorter { 2 } else { width + 1 };
@@ -29,61 +29,67 @@ pub(super) fn replace(work: &mut TraceShrinker<'_>) {
 }
 
 /// Replaces the first window of `width` steps that can be shortened. Returns whether there was one.
-fn replace_some(work: &mut TraceShrinker<'_>, width: usize) -> bool {
-    let mut texts = std::mem::replace(&mut work.texts, Texts::new());
-    let replaced = replace_one(work, width, &mut texts);
-    work.texts = texts;
+fn replace_some(shrinker: &mut TraceShrinker<'_>, width: usize) -> bool {
+    let mut cache = std::mem::replace(&mut shrinker.cache, DebugCache::new());
+    let replaced = replace_one(shrinker, width, &mut cache);
+    shrinker.cache = cache;
     replaced
 }
 
-fn replace_one(work: &mut TraceShrinker<'_>, width: usize, texts: &mut Texts<Value>) -> bool {
-    let scenario = within_budget_of(&work.scenario, &work.failing);
+fn replace_one(
+    shrinker: &mut TraceShrinker<'_>,
+    width: usize,
+    cache: &mut DebugCache<Value>,
+) -> bool {
+    let scenario = within_budget_of(&shrinker.scenario, &shrinker.failing);
     let mut out = scenario.outbox();
-    let mut following = Following::new(&scenario, Rewriting::MostSimilar, texts);
-    let mut here = Start::of_trace(&scenario, &work.failing).here;
-    for start in starts_in(&work.failing)..work.failing.len().saturating_sub(width - 1) {
-        let rest = work.failing[start + width..].to_vec();
-        let path = work.failing[..start].to_vec();
-        for (steps, there) in detours(&scenario, &here, width - 1) {
-            if work.spent() {
+    let mut replayer = Replayer::new(&scenario, RewriteStrategy::MostSimilar, cache);
+    let mut state = Start::of_trace(&scenario, &shrinker.failing).state;
+    for start in
+        initial_step_count(&shrinker.failing)..shrinker.failing.len().saturating_sub(width - 1)
+    {
+        let rest = shrinker.failing[start + width..].to_vec();
+        let path = shrinker.failing[..start].to_vec();
+        for (steps, current) in reachable_within(&scenario, &state, width - 1) {
+            if shrinker.is_exhausted() {
                 return false;
             }
-            work.tries += 1;
+            shrinker.tries += 1;
             let taken: Vec<AnyStep> = path.iter().cloned().chain(steps).collect();
-            let like = &work.violation;
+            let target = &shrinker.violation;
             if let Some((trace, violation)) =
-                fails_from(&scenario, (there, taken), &rest, like, &mut following)
-                && trace.len() < work.failing.len()
-                && work.breaks(&trace)
+                fails_from(&scenario, (current, taken), &rest, target, &mut replayer)
+                && trace.len() < shrinker.failing.len()
+                && shrinker.still_fails(&trace)
             {
-                (work.failing, work.violation) = (trace, violation);
+                (shrinker.failing, shrinker.violation) = (trace, violation);
                 return true;
             }
         }
-        here.take(&scenario, &work.failing[start].clone(), &mut out);
+        state.take(&scenario, &shrinker.failing[start].clone(), &mut out);
     }
     false
 }
 
-/// Returns the states within `most` steps of `here`, nearest first, each with a shortest path.
-fn detours(
+/// Returns the states within `max_steps` steps of `state`, nearest first, each with a shortest path.
+fn reachable_within(
     scenario: &AnyScenario,
-    here: &Situation,
-    most: usize,
-) -> Vec<(Vec<AnyStep>, Situation)> {
+    state: &SearchState,
+    max_steps: usize,
+) -> Vec<(Vec<AnyStep>, SearchState)> {
     let mut out = scenario.outbox();
-    let mut known: BTreeSet<Situation> = inserted([here.clone()]);
-    let mut found = vec![(Vec::new(), here.clone())];
+    let mut visited: BTreeSet<SearchState> = collect_by_insert([state.clone()]);
+    let mut found = vec![(Vec::new(), state.clone())];
     let mut next = 0;
-    while next < found.len() && found.len() < MOST_SITUATIONS {
-        let (path, there) = found[next].clone();
+    while next < found.len() && found.len() < MAX_STATES {
+        let (path, current) = found[next].clone();
         next += 1;
-        if path.len() >= most {
+        if path.len() >= max_steps {
             break;
         }
-        for act in there.acts(scenario, &mut BTreeSet::new()) {
-            there.outcomes(scenario, &act, &mut out, |step, after, _| {
-                if known.insert(after.clone()) {
+        for act in current.acts(scenario, &mut BTreeSet::new()) {
+            current.outcomes(scenario, &act, &mut out, |step, after, _| {
+                if visited.insert(after.clone()) {
                     found.push((path.iter().cloned().chain([step]).collect(), after));
                 }
             });

@@ -6,37 +6,37 @@
 use std::sync::Arc;
 
 use crate::protocol::choices::Chooser;
-use crate::protocol::cluster::{Flight, World};
-use crate::protocol::mail::Letter;
+use crate::protocol::cluster::{InFlightRef, World};
+use crate::protocol::mailbox::Envelope;
 use crate::protocol::node::{Node, Occurrence, Panicked};
 use crate::protocol::shared::Shared;
 use crate::protocol::step::{Act, Step};
 use crate::protocol::{NodeId, Outbox, Protocol};
 use crate::scenario::Scenario;
-use crate::words::many;
+use crate::words::pluralize;
 
 impl<P: Protocol> World<P> {
     /// Returns an initial global state by starting every node in order.
     ///
-    /// `taken` gives the choices that each node makes as it starts. `seen` is called with each
+    /// `choices` gives the choices that each node makes as it starts. `on_start` is called with each
     /// started node and its outbox.
-    pub(crate) fn first(
+    pub(crate) fn initial(
         scenario: &Scenario<P>,
-        taken: impl Fn(NodeId) -> Vec<u32>,
+        choices: impl Fn(NodeId) -> Vec<u32>,
         out: &mut Outbox<P>,
-        mut seen: impl FnMut(NodeId, &Node<P>, &Outbox<P>),
+        mut on_start: impl FnMut(NodeId, &Node<P>, &Outbox<P>),
     ) -> Result<World<P>, (NodeId, Panicked)> {
         let mut world = World {
             nodes: Vec::with_capacity(scenario.nodes),
             mail: scenario.node_ids().map(|_| Arc::default()).collect(),
         };
         for me in scenario.node_ids() {
-            out.choices.chooser = Chooser::Script(taken(me));
-            let node = Node::start(&scenario.protocol, me, scenario.first_clock(me), out)
+            out.choices.chooser = Chooser::Script(choices(me));
+            let node = Node::try_init(&scenario.protocol, me, scenario.initial_clock(me), out)
                 .map_err(|panicked| (me, panicked))?;
-            seen(me, &node, out);
+            on_start(me, &node, out);
             world.nodes.push(Shared::new(node));
-            world.post(scenario, me, out);
+            world.enqueue(scenario, me, out);
         }
         Ok(world)
     }
@@ -51,9 +51,9 @@ impl<P: Protocol> World<P> {
         let Some(node) = self.nodes.get(me.index()) else {
             return Err(format!("the cluster has no {me}: it ends at n{}", self.nodes.len() - 1));
         };
-        let up = || when(node.up, || format!("{me} is down"));
+        let up = || ensure(node.up, || format!("{me} is down"));
         let in_mailbox = |from: NodeId, message: &P::Message| {
-            self.mail[me.index()].ready(scenario.links, from, message).ok_or_else(|| {
+            self.mail[me.index()].get_deliverable(scenario.links, from, message).ok_or_else(|| {
                 format!("{message:?} from {from} is not in {me}'s mailbox, ready to arrive")
             })
         };
@@ -61,13 +61,13 @@ impl<P: Protocol> World<P> {
             Act::Deliver { from, message } => {
                 up()?;
                 let message = in_mailbox(*from, message)?;
-                match node.takes(&scenario.protocol, me, *from, message) {
+                match node.can_receive(&scenario.protocol, me, *from, message) {
                     true => Ok(()),
                     false => Err(format!("{me} defers {message:?} from {from} now")),
                 }
             }
             Act::Drop { from, message } => {
-                when(!(node.up && scenario.lost_only_when_down), || {
+                ensure(!(node.up && scenario.lost_only_when_down), || {
                     format!("{me} is up, and messages are lost only at nodes that are down")
                 })?;
                 in_mailbox(*from, message).map(drop)
@@ -78,7 +78,7 @@ impl<P: Protocol> World<P> {
                     !step.choices.is_empty()
                         && scenario.protocol.optional_timers(&node.state).contains(timer)
                 };
-                when(node.up && (node.has_set(timer) || is_optional()), || {
+                ensure(node.up && (node.has_set(timer) || is_optional()), || {
                     // If the timer's meaning depends on the state, its name alone is not
                     // informative.
                     let by_state = node.up && scenario.protocol.action(timer).is_none();
@@ -87,40 +87,42 @@ impl<P: Protocol> World<P> {
                         _ => format!("{timer:?} is not set at {me}"),
                     }
                 })?;
-                match self.holds_back(scenario, me, timer) {
-                    Some(sentence) => Err(format!("{timer:?} is held back at {me}: {sentence}")),
+                match self.blocking_assumption(scenario, me, timer) {
+                    Some(assumption) => {
+                        Err(format!("{timer:?} is held back at {me}: {assumption}"))
+                    }
                     None => Ok(()),
                 }
             }
             Act::Input { input, .. } => {
                 up()?;
-                when(scenario.offers(self, me, input), || {
+                ensure(scenario.guard_allows(self, me, input), || {
                     format!("{input:?} is not offered at {me} now")
                 })?;
-                when(node.accepts(&scenario.protocol, me, input), || {
+                ensure(node.accepts(&scenario.protocol, me, input), || {
                     format!("{me} does not accept {input:?} now")
                 })
             }
             Act::Tick => {
-                when(node.clock.is_some(), || format!("{me} has no clock"))?;
-                when(self.may_tick(scenario, me), || {
-                    let apart = many(scenario.clocks.apart, "tick");
+                ensure(node.clock.is_some(), || format!("{me} has no clock"))?;
+                ensure(self.may_tick(scenario, me), || {
+                    let skew = pluralize(scenario.clocks.apart, "tick");
                     format!(
-                        "{me}'s clock is {apart} ahead of the slowest, which is the assumed maximum"
+                        "{me}'s clock is {skew} ahead of the slowest, which is the assumed maximum"
                     )
                 })
             }
             Act::Crash => {
-                when(scenario.can_crash(me), || format!("{me} may not crash in this scenario"))?;
+                ensure(scenario.can_crash(me), || format!("{me} may not crash in this scenario"))?;
                 up()
             }
-            Act::Restart | Act::Wiped => when(!node.up, || format!("{me} is up")),
+            Act::Restart | Act::Wiped => ensure(!node.up, || format!("{me} is up")),
         }
     }
 
     /// Returns the description of the timing assumption that keeps `timer` from firing at node
     /// `me`, if there is one.
-    pub(crate) fn holds_back(
+    pub(crate) fn blocking_assumption(
         &self,
         scenario: &Scenario<P>,
         me: NodeId,
@@ -130,10 +132,11 @@ impl<P: Protocol> World<P> {
         rules
             .into_iter()
             .find(|&rule| {
-                self.mail.iter().enumerate().any(|(to, mail)| {
-                    mail.letters().iter().any(|letter| {
+                self.mail.iter().enumerate().any(|(to, mailbox)| {
+                    mailbox.envelopes().iter().any(|envelope| {
                         let to = NodeId::at(to);
-                        let flight = Flight { from: letter.from, to, message: &letter.message };
+                        let flight =
+                            InFlightRef { from: envelope.from, to, message: &envelope.message };
                         scenario.awaits(rule, me, &flight)
                     })
                 })
@@ -145,7 +148,7 @@ impl<P: Protocol> World<P> {
     /// the system, not a budget.
     pub(crate) fn may_tick(&self, scenario: &Scenario<P>, me: NodeId) -> bool {
         let Some(now) = self.nodes[me.index()].clock else { return false };
-        let others = self.nodes.iter().enumerate().filter(|(at, _)| *at != me.index());
+        let others = self.nodes.iter().enumerate().filter(|(index, _)| *index != me.index());
         let slowest = others.filter_map(|(_, node)| node.clock).min();
         slowest.is_none_or(|slowest| now < slowest.saturating_add(scenario.clocks.apart))
     }
@@ -158,57 +161,66 @@ impl<P: Protocol> World<P> {
         out: &mut Outbox<P>,
     ) -> Result<(), Panicked> {
         let me = step.node;
-        let at = me.index();
+        let index = me.index();
         let links = scenario.links;
         let Some(mut occurrence) = step.act.occurrence() else {
-            out.begin(me, None);
-            let mail = Arc::make_mut(&mut self.mail[at]);
+            out.reset(me, None);
+            let mailbox = Arc::make_mut(&mut self.mail[index]);
             match &step.act {
-                Act::Drop { from, message } => mail.take(links, *from, message),
-                Act::Duplicate { from, message } => mail.copy(links, *from, message),
+                Act::Drop { from, message } => mailbox.take(links, *from, message),
+                Act::Duplicate { from, message } => mailbox.duplicate(links, *from, message),
                 act => unreachable!("{act} happens to its node"),
             };
             return Ok(());
         };
         if let Occurrence::Message { from, message } = &mut occurrence {
-            let mail = Arc::make_mut(&mut self.mail[at]);
-            let sent = mail.ready(links, *from, message).cloned();
+            let mailbox = Arc::make_mut(&mut self.mail[index]);
+            let sent = mailbox.get_deliverable(links, *from, message).cloned();
             *message = sent.expect("only possible steps are applied");
-            mail.take(links, *from, message);
+            mailbox.take(links, *from, message);
         }
-        let node = self.nodes[at].make_mut();
-        node.happen(&scenario.protocol, me, occurrence, out)?;
-        self.post(scenario, me, out);
+        let node = self.nodes[index].make_mut();
+        node.try_handle(&scenario.protocol, me, occurrence, out)?;
+        self.enqueue(scenario, me, out);
         Ok(())
     }
 
     /// Puts the messages that a handler sent into their receivers' mailboxes, in order.
-    pub(super) fn post(&mut self, scenario: &Scenario<P>, me: NodeId, out: &Outbox<P>) {
+    pub(super) fn enqueue(&mut self, scenario: &Scenario<P>, me: NodeId, out: &Outbox<P>) {
         for (to, message) in &out.sends {
-            let mail = &mut self.mail[to.index()];
-            Arc::make_mut(mail).put(scenario.links, me, message.clone());
+            let mailbox = &mut self.mail[to.index()];
+            Arc::make_mut(mailbox).insert(scenario.links, me, message.clone());
         }
     }
 
     /// Returns whether the system is quiescent: no message is in flight to a node that is up.
     /// [Deferred](Protocol::defers) messages count as in flight.
-    #[doc(alias = "quiescent", alias = "is_quiescent")]
-    pub fn is_quiet(&self) -> bool {
-        self.nodes.iter().zip(&self.mail).all(|(node, mail)| !node.up || mail.is_empty())
+    #[doc(alias = "quiescent", alias = "is_quiet")]
+    pub fn is_quiescent(&self) -> bool {
+        self.nodes.iter().zip(&self.mail).all(|(node, mailbox)| !node.up || mailbox.is_empty())
     }
 
     /// Returns whether no node has work left, and every message to a node that is up is deferred.
-    pub(crate) fn is_at_rest(&self, scenario: &Scenario<P>) -> bool {
-        scenario.node_ids().zip(self.nodes.iter().zip(&self.mail)).all(|(me, (node, mail))| {
-            let takes = |letter: &Letter<P::Message>| {
-                node.takes(&scenario.protocol, me, letter.from, &letter.message)
+    pub(crate) fn is_idle(&self, scenario: &Scenario<P>) -> bool {
+        scenario.node_ids().zip(self.nodes.iter().zip(&self.mail)).all(|(me, (node, mailbox))| {
+            let can_receive = |envelope: &Envelope<P::Message>| {
+                node.can_receive(&scenario.protocol, me, envelope.from, &envelope.message)
             };
-            !mail.deliverable(scenario.links).any(takes) && !node.is_working(&scenario.protocol)
+            !mailbox.deliverable(scenario.links).any(can_receive)
+                && !node.is_working(&scenario.protocol)
         })
     }
 }
 
 /// Turns a condition into a result, building the error message only on failure.
-fn when(holds: bool, otherwise: impl FnOnce() -> String) -> Result<(), String> {
-    if holds { Ok(()) } else { Err(otherwise()) }
+fn ensure(holds: bool, error: impl FnOnce() -> String) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(error()) }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<P: Protocol> World<P> {
+    pub fn is_quiet(&self) -> bool {
+        self.is_quiescent()
+    }
 }

@@ -6,15 +6,15 @@
 //! loops is fair and violates the property.
 
 use crate::protocol::Protocol;
-use crate::protocol::node::{Panicked, asked};
+use crate::protocol::node::{Panicked, try_user_code};
 use crate::protocol::transitions::fair_actions::FairAction;
 use crate::protocol::transitions::stored_states::StoredStates;
-use crate::scenario::invariant::{Violation, held};
-use crate::scenario::temporal::ClaimForm;
+use crate::scenario::invariant::{Violation, panic_as_violation};
+use crate::scenario::temporal::ClaimKind;
 use crate::system::labels::{ClaimLabels, LabelRows, Labeller, LoopLabels, has_bit};
-use crate::system::replay::follow_all;
-use crate::system::situation::Situation;
-use crate::system::starts::{Start, starts_in};
+use crate::system::replay::replay_all;
+use crate::system::search_state::SearchState;
+use crate::system::starts::{Start, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::verdict::Omission;
 
@@ -40,16 +40,16 @@ impl LivenessViolation {
         let invariant =
             scenario.find_invariant(name).filter(|it| it.has_claims(&scenario.protocol))?;
         // A step that a specification does not allow is reported instead of its fairness.
-        let is_safe = |end: Situation| end.violation(scenario, None, Some(name)).is_none();
-        if invariant.refinement().is_some() && !follow_all(scenario, trace).is_ok_and(is_safe) {
+        let is_safe = |end: SearchState| end.violation(scenario, None, Some(name)).is_none();
+        if invariant.refinement().is_some() && !replay_all(scenario, trace).is_ok_and(is_safe) {
             return None;
         }
         let (prefix, reason) = match LabelledTrace::of(scenario, trace, &[name]) {
             Ok(labelled) => {
                 let (prefix, reason) = labelled?.first_violation()?;
-                (Some(starts_in(trace) + prefix), reason)
+                (Some(initial_step_count(trace) + prefix), reason)
             }
-            Err(panicked) => (None, held(Err(panicked)).err()?.to_string()),
+            Err(panicked) => (None, panic_as_violation(Err(panicked)).err()?.to_string()),
         };
         let violation = Violation { invariant: name.to_string(), reason };
         Some(LivenessViolation { violation, prefix })
@@ -76,7 +76,7 @@ impl<'a> LabelledTrace<'a> {
         trace: &[AnyStep],
         names: &[&str],
     ) -> Result<Option<Self>, Panicked> {
-        let start = Start::of_trace(scenario, trace).here;
+        let start = Start::of_trace(scenario, trace).state;
         let (Some(system), [node]) = (scenario.protocol.as_transitions(), &start.world.nodes[..])
         else {
             return Ok(None);
@@ -85,19 +85,19 @@ impl<'a> LabelledTrace<'a> {
         let mut expander = system.expander(&state);
         let mut stored = StoredStates::new(&*expander, true);
         expander.begin_with(&mut stored, state.as_any());
-        let labeller = asked(|| Labeller::new(scenario, names, &mut *expander))?;
+        let labeller = try_user_code(|| Labeller::new(scenario, names, &mut *expander))?;
         let (states, steps) = (labeller.state.empty(), labeller.steps.empty());
         let mut labelled = LabelledTrace { labeller, numbers: Vec::new(), states, steps };
-        let (mut rest, mut at, mut count) = (trace[starts_in(trace)..].iter(), 0, 1);
+        let (mut rest, mut index, mut count) = (trace[initial_step_count(trace)..].iter(), 0, 1);
         loop {
-            let Ok(Some(successors)) = asked(|| expander.expand(&stored, at)) else {
+            let Ok(Some(successors)) = try_user_code(|| expander.expand(&stored, index)) else {
                 return Ok(None);
             };
-            asked(|| labelled.labeller.label(&mut *expander, &stored, successors))?;
-            labelled.numbers.push(at);
+            try_user_code(|| labelled.labeller.label(&mut *expander, &stored, successors))?;
+            labelled.numbers.push(index);
             labelled.states.push(labelled.labeller.state.row(0));
             let Some(step) = rest.next() else { return Ok(Some(labelled)) };
-            expander.read(stored.list(), stored.place(at), state.as_any_mut());
+            expander.read(stored.list(), stored.offset(index), state.as_any_mut());
             let actions = system.node(&state).timers;
             let is_step = |successor: &usize| {
                 let (action, choices) = expander.step_to(*successor);
@@ -106,7 +106,7 @@ impl<'a> LabelledTrace<'a> {
             };
             let Some(successor) = (0..successors).find(is_step) else { return Ok(None) };
             labelled.steps.push(labelled.labeller.steps.row(successor));
-            at = stored.number_of(&*expander, successor).unwrap_or_else(|| {
+            index = stored.number_of(&*expander, successor).unwrap_or_else(|| {
                 stored.store(&mut *expander, successor);
                 count += 1;
                 count - 1
@@ -134,35 +134,36 @@ impl<'a> LabelledTrace<'a> {
         let Labeller { fair, claims, .. } = &self.labeller;
         let pending: Vec<Option<usize>> = claims.iter().map(|it| self.pending_since(it)).collect();
         let last = self.numbers.len() - 1;
-        let (mut round, mut neglected, mut first) = (self.labeller.empty_loop(), Vec::new(), None);
+        let (mut cycle, mut neglected, mut first) = (self.labeller.empty_loop(), Vec::new(), None);
         for start in (0..=last).rev() {
-            round.add_state(self.states.row(start));
+            cycle.add_state(self.states.row(start));
             if start < last {
-                round.add_step(self.steps.row(start));
+                cycle.add_step(self.steps.row(start));
             }
-            round.list_neglected(fair, &mut neglected);
+            cycle.list_neglected(fair, &mut neglected);
             if self.numbers[start] != self.numbers[last] || !neglected.is_empty() {
                 continue;
             }
             let violated = claims.iter().zip(&pending).find(|(claim, pending)| {
-                (pending.is_some() || claim.requests(&round.somewhere))
-                    && !claim.responds(&round.somewhere)
-                    && !claim.step_responds(&round.taken)
+                (pending.is_some() || claim.requests(&cycle.in_any))
+                    && !claim.responds(&cycle.in_any)
+                    && !claim.step_responds(&cycle.taken)
             });
             if let Some((claim, since)) = violated {
                 let ending = match last - start {
-                    0 => format!("the behaviour stutters forever {}", after(last)),
+                    0 => format!("the behaviour stutters forever {}", describe_position(last)),
                     _ => format!("steps {} to {last} repeat forever", start + 1),
                 };
-                let (what, fairness) = (unmet(claim, *since), fairness_in_words(fair, &round));
-                first = Some((start, format!("{what}: {ending}; {fairness}")));
+                let (failure, fairness) =
+                    (describe_failure(claim, *since), describe_fairness(fair, &cycle));
+                first = Some((start, format!("{failure}: {ending}; {fairness}")));
             }
         }
         first
     }
 }
 
-fn after(steps: usize) -> String {
+fn describe_position(steps: usize) -> String {
     match steps {
         0 => "in the initial state".to_string(),
         _ => format!("after step {steps}"),
@@ -170,37 +171,37 @@ fn after(steps: usize) -> String {
 }
 
 /// Describes how a claim fails. `since` is the state of its pending request.
-fn unmet(claim: &ClaimLabels, since: Option<usize>) -> String {
+fn describe_failure(claim: &ClaimLabels, since: Option<usize>) -> String {
     let label = &claim.claim.label;
-    let what = match claim.claim.form {
-        ClaimForm::Eventually => "the condition never holds".to_string(),
-        ClaimForm::LeadsTo => format!(
+    let failure = match claim.claim.kind {
+        ClaimKind::Eventually => "the condition never holds".to_string(),
+        ClaimKind::LeadsTo => format!(
             "the left side holds {}, and the right side never follows",
-            after(since.unwrap_or(0))
+            describe_position(since.unwrap_or(0))
         ),
-        ClaimForm::AlwaysEventually => "the condition eventually stays false".to_string(),
-        ClaimForm::EventuallyAlways => "the condition is false infinitely often".to_string(),
-        ClaimForm::WeaklyFair => {
+        ClaimKind::AlwaysEventually => "the condition eventually stays false".to_string(),
+        ClaimKind::EventuallyAlways => "the condition is false infinitely often".to_string(),
+        ClaimKind::WeaklyFair => {
             return format!("{UNFAIR_TO_SPEC} {label} stays enabled, but is not taken");
         }
-        ClaimForm::StronglyFair => {
+        ClaimKind::StronglyFair => {
             return format!(
                 "{UNFAIR_TO_SPEC} {label} is enabled infinitely often, but is not taken"
             );
         }
     };
-    if label.is_empty() { what } else { format!("for {label}, {what}") }
+    if label.is_empty() { failure } else { format!("for {label}, {failure}") }
 }
 
 /// Says why a fair loop is fair: it takes each fair action, or disables it.
-fn fairness_in_words(fair: &[FairAction], round: &LoopLabels) -> String {
+fn describe_fairness(fair: &[FairAction], cycle: &LoopLabels) -> String {
     if fair.is_empty() {
         return "the system declares no fairness".to_string();
     }
     let mut groups =
         [("taken", Vec::new()), ("disabled", Vec::new()), ("disabled at times", vec![])];
-    for (at, action) in fair.iter().enumerate() {
-        let group = match (has_bit(&round.taken, at), has_bit(&round.somewhere, at)) {
+    for (index, action) in fair.iter().enumerate() {
+        let group = match (has_bit(&cycle.taken, index), has_bit(&cycle.in_any, index)) {
             (true, _) => 0,
             (false, false) => 1,
             (false, true) => 2,
@@ -209,13 +210,13 @@ fn fairness_in_words(fair: &[FairAction], round: &LoopLabels) -> String {
     }
     let groups = groups.iter().filter(|(_, actions)| !actions.is_empty());
     let groups: Vec<String> =
-        groups.map(|(how, all)| format!("{how}: {}", all.join(", "))).collect();
+        groups.map(|(status, all)| format!("{status}: {}", all.join(", "))).collect();
     format!("fair actions {}", groups.join("; "))
 }
 
 impl Omission {
     /// Returns the omission for a liveness property that was neither proved nor refuted.
-    pub(crate) fn liveness(name: &str, why: &str) -> Omission {
-        Omission::Unchecked(format!("the liveness property `{name}` is undecided: {why}"))
+    pub(crate) fn liveness(name: &str, reason: &str) -> Omission {
+        Omission::Unchecked(format!("the liveness property `{name}` is undecided: {reason}"))
     }
 }

@@ -1,48 +1,49 @@
 //! Invariant checking in simulation. Each step evaluates only the invariants that it can affect,
 //! incrementally where possible.
 
-use splitbrain_invariants::Held;
+use splitbrain_invariants::InvariantResult;
 
 use crate::protocol::cluster::World;
-use crate::protocol::node::{asked, mistaken};
+use crate::protocol::node::{scenario_error, try_user_code};
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Scenario;
-use crate::scenario::incremental::{Begins, Quicker};
-use crate::scenario::invariant::{Invariant, Scope, Watch, held};
-use crate::system::settle::settles;
-use crate::system::situation::Look;
+use crate::scenario::incremental::{CheckFactory, IncrementalCheck};
+use crate::scenario::invariant::{Invariant, MonitorState, Scope, panic_as_violation};
+use crate::system::convergence::check_converges;
+use crate::system::search_state::CheckScope;
 
 /// The invariants of a scenario, grouped by when they are checked.
 pub(crate) struct Checks<'a, P: Protocol> {
     /// Checked after every step.
     always: Vec<Check<'a, P>>,
     /// Checked when no message can be delivered.
-    quiet: Vec<&'a Invariant<P>>,
+    quiescent: Vec<&'a Invariant<P>>,
     /// Checked in states from which the protocol must converge.
-    settling: Vec<&'a Invariant<P>>,
+    convergence: Vec<&'a Invariant<P>>,
 }
 
 /// An invariant that is checked after every step.
 struct Check<'a, P: Protocol> {
     invariant: &'a Invariant<P>,
     /// Its incremental check, if it has one.
-    quicker: Option<Box<dyn Quicker<P>>>,
+    incremental: Option<Box<dyn IncrementalCheck<P>>>,
     /// How often the incremental check has passed.
     passes: u32,
 }
 
 impl<'a, P: Protocol> Checks<'a, P> {
     /// Creates the checks for a new run.
-    pub(crate) fn begin(scenario: &'a Scenario<P>) -> Checks<'a, P> {
-        let mut checks = Checks { always: Vec::new(), quiet: Vec::new(), settling: Vec::new() };
+    pub(crate) fn new(scenario: &'a Scenario<P>) -> Checks<'a, P> {
+        let mut checks =
+            Checks { always: Vec::new(), quiescent: Vec::new(), convergence: Vec::new() };
         for invariant in &scenario.invariants {
-            let quicker = invariant.still.as_ref().map(Begins::begin);
+            let incremental = invariant.incremental.as_ref().map(CheckFactory::create);
             match &invariant.scope {
                 Scope::Node(_) | Scope::Nodes(_) | Scope::World(_) => {
-                    checks.always.push(Check { invariant, quicker, passes: 0 });
+                    checks.always.push(Check { invariant, incremental, passes: 0 });
                 }
-                Scope::Quiet(_) => checks.quiet.push(invariant),
-                Scope::Settles(..) => checks.settling.push(invariant),
+                Scope::Quiescent(_) => checks.quiescent.push(invariant),
+                Scope::Converges(..) => checks.convergence.push(invariant),
                 // The run checks it when its faults stop.
                 Scope::Recovers(..) => {}
                 // No run can check it, and the campaign reports that.
@@ -61,36 +62,39 @@ impl<'a, P: Protocol> Checks<'a, P> {
         &mut self,
         scenario: &Scenario<P>,
         world: &World<P>,
-        watches: &[Watch<P>],
-        look: Look,
+        monitors: &[MonitorState<P>],
+        scope: CheckScope,
     ) -> bool {
-        (look.same || self.always.iter_mut().all(|check| check.still_holds(scenario, world, look)))
-            && (!look.quiet || self.quiet.iter().all(|quiet| holds(quiet, scenario, world, None)))
-            && (!look.settling || self.settling.iter().all(|end| holds(end, scenario, world, None)))
-            && (!look.heard || watches.iter().all(|watch| watch.broken.is_none()))
+        (scope.unchanged
+            || self.always.iter_mut().all(|check| check.still_holds(scenario, world, scope)))
+            && (!scope.quiescent
+                || self.quiescent.iter().all(|quiescent| holds(quiescent, scenario, world, None)))
+            && (!scope.must_converge
+                || self.convergence.iter().all(|invariant| holds(invariant, scenario, world, None)))
+            && (!scope.observed || monitors.iter().all(|monitor| monitor.violation.is_none()))
     }
 }
 
 impl<P: Protocol> Check<'_, P> {
     #[inline]
-    fn still_holds(&mut self, scenario: &Scenario<P>, world: &World<P>, look: Look) -> bool {
-        let Check { invariant, quicker, passes } = self;
-        if let (Some(quicker), Some(changed)) = (quicker, look.changed)
-            && quicker.holds(&scenario.protocol, &world.nodes, changed)
+    fn still_holds(&mut self, scenario: &Scenario<P>, world: &World<P>, scope: CheckScope) -> bool {
+        let Check { invariant, incremental, passes } = self;
+        if let (Some(incremental), Some(changed)) = (incremental, scope.changed)
+            && incremental.holds(&scenario.protocol, &world.nodes, changed)
         {
             *passes = passes.wrapping_add(1);
             // Cross-check often enough to expose a wrong incremental check, and rarely enough to be
             // cheap.
-            let is_tried = passes.is_power_of_two() || passes.is_multiple_of(1_024);
-            if is_tried && !holds(invariant, scenario, world, look.changed) {
-                mistaken(&format!(
+            let cross_check = passes.is_power_of_two() || passes.is_multiple_of(1_024);
+            if cross_check && !holds(invariant, scenario, world, scope.changed) {
+                scenario_error(&format!(
                     "the incremental check of `{}` passes, but the full check fails",
                     invariant.name
                 ));
             }
             return true;
         }
-        holds(invariant, scenario, world, look.changed)
+        holds(invariant, scenario, world, scope.changed)
     }
 }
 
@@ -101,27 +105,27 @@ fn holds<P: Protocol>(
     world: &World<P>,
     changed: Option<NodeId>,
 ) -> bool {
-    says(invariant, scenario, world, changed).is_ok()
+    evaluate(invariant, scenario, world, changed).is_ok()
 }
 
 /// Evaluates an invariant in a global state. `changed` is the node that changed last, or `None` for
 /// all nodes. History, recovery and liveness invariants are checked elsewhere.
-pub(crate) fn asked_now<P: Protocol>(
+pub(crate) fn check_invariant<P: Protocol>(
     invariant: &Invariant<P>,
     scenario: &Scenario<P>,
     world: &World<P>,
     changed: Option<NodeId>,
-) -> Held {
-    held(asked(|| says(invariant, scenario, world, changed)))
+) -> InvariantResult {
+    panic_as_violation(try_user_code(|| evaluate(invariant, scenario, world, changed)))
 }
 
 #[inline]
-fn says<P: Protocol>(
+fn evaluate<P: Protocol>(
     invariant: &Invariant<P>,
     scenario: &Scenario<P>,
     world: &World<P>,
     changed: Option<NodeId>,
-) -> Held {
+) -> InvariantResult {
     let (protocol, nodes) = (&scenario.protocol, &world.nodes);
     match (&invariant.scope, changed) {
         _ if invariant.only_within_constraint && !scenario.includes(world) => Ok(()),
@@ -129,9 +133,11 @@ fn says<P: Protocol>(
         (Scope::Node(check), None) => {
             scenario.node_ids().try_for_each(|me| check(protocol, me, &nodes[me.index()]))
         }
-        (Scope::Nodes(check) | Scope::Quiet(check), _) => check(protocol, nodes),
+        (Scope::Nodes(check) | Scope::Quiescent(check), _) => check(protocol, nodes),
         (Scope::World(check), _) => check(protocol, world),
-        (Scope::Settles(within, well), _) => settles(scenario, nodes, *within, well),
+        (Scope::Converges(within, predicate), _) => {
+            check_converges(scenario, nodes, *within, predicate)
+        }
         (Scope::Recovers(..) | Scope::Temporal(_) | Scope::History(_), _) => Ok(()),
     }
 }

@@ -6,7 +6,7 @@
 use crate::protocol::transitions::fair_actions::FairAction;
 use crate::protocol::transitions::state_expander::StateExpander;
 use crate::protocol::transitions::stored_states::StoredStates;
-use crate::scenario::temporal::{Claim, ClaimForm, Claims};
+use crate::scenario::temporal::{Claim, ClaimKind, Claims};
 use crate::system::untyped::AnyScenario;
 
 /// Returns a bit of a row.
@@ -38,8 +38,8 @@ impl LabelRows {
     }
 
     #[inline]
-    pub(crate) fn row(&self, at: usize) -> &[u8] {
-        &self.bytes[at * self.width..][..self.width]
+    pub(crate) fn row(&self, index: usize) -> &[u8] {
+        &self.bytes[index * self.width..][..self.width]
     }
 
     #[inline]
@@ -101,13 +101,13 @@ impl ClaimLabels {
 
     /// Whether a request is pending before the initial state.
     pub(crate) fn starts_pending(&self) -> bool {
-        self.claim.form == ClaimForm::Eventually
+        self.claim.kind == ClaimKind::Eventually
     }
 
     /// Returns whether a request is pending in a state, given whether one was before.
     #[inline]
     pub(crate) fn is_pending(&self, was_pending: bool, state: &[u8]) -> bool {
-        self.claim.form.is_pending(was_pending, self.requests(state), self.responds(state))
+        self.claim.kind.is_pending(was_pending, self.requests(state), self.responds(state))
     }
 }
 
@@ -137,7 +137,7 @@ impl<'a> Labeller<'a> {
         for invariant in scenario.invariants.iter().filter(|it| names.contains(&it.name)) {
             let Some(own) = invariant.claims(&scenario.protocol) else { continue };
             let list = own.list();
-            let reads_steps = list.iter().any(|claim| claim.form.reads_steps());
+            let reads_steps = list.iter().any(|claim| claim.kind.reads_steps());
             properties.push((own, reads_steps.then_some(step_bits)));
             for claim in list {
                 let (state_bit, step_bit) = (state_bits, reads_steps.then_some(step_bits));
@@ -192,32 +192,32 @@ impl<'a> Labeller<'a> {
     /// Returns the labels of a loop without states.
     pub(crate) fn empty_loop(&self) -> LoopLabels {
         let (state, step) = (self.state.width, self.steps.width);
-        LoopLabels { somewhere: vec![0; state], everywhere: vec![!0; state], taken: vec![0; step] }
+        LoopLabels { in_any: vec![0; state], in_all: vec![!0; state], taken: vec![0; step] }
     }
 }
 
 /// The combined labels of the states and steps of a loop.
 pub(crate) struct LoopLabels {
     /// The labels that some state has.
-    pub(crate) somewhere: Vec<u8>,
+    pub(crate) in_any: Vec<u8>,
     /// The labels that all states have.
-    everywhere: Vec<u8>,
+    in_all: Vec<u8>,
     /// The labels that some step has.
     pub(crate) taken: Vec<u8>,
 }
 
 impl LoopLabels {
     pub(crate) fn clear(&mut self) {
-        self.somewhere.fill(0);
-        self.everywhere.fill(!0);
+        self.in_any.fill(0);
+        self.in_all.fill(!0);
         self.taken.fill(0);
     }
 
     #[inline]
     pub(crate) fn add_state(&mut self, row: &[u8]) {
-        for (at, byte) in row.iter().enumerate() {
-            self.somewhere[at] |= byte;
-            self.everywhere[at] &= byte;
+        for (index, byte) in row.iter().enumerate() {
+            self.in_any[index] |= byte;
+            self.in_all[index] &= byte;
         }
     }
 
@@ -231,10 +231,10 @@ impl LoopLabels {
     /// Replaces `neglected` with the indices of the fair actions to which the loop is unfair.
     pub(crate) fn list_neglected(&self, fair: &[FairAction], neglected: &mut Vec<usize>) {
         neglected.clear();
-        for (at, action) in fair.iter().enumerate() {
-            let enabled = if action.is_strong { &self.somewhere } else { &self.everywhere };
-            if has_bit(enabled, at) && !has_bit(&self.taken, at) {
-                neglected.push(at);
+        for (index, action) in fair.iter().enumerate() {
+            let enabled = if action.is_strong { &self.in_any } else { &self.in_all };
+            if has_bit(enabled, index) && !has_bit(&self.taken, index) {
+                neglected.push(index);
             }
         }
     }

@@ -1,126 +1,126 @@
 //! Passes steps and events to the monitors of history invariants, and to goals.
 
-use crate::protocol::node::{Node, Panicked, asked};
+use crate::protocol::node::{Node, Panicked, try_user_code};
 use crate::protocol::step::{Act, Step};
 use crate::protocol::{NodeId, Outbox, Protocol};
-use crate::scenario::invariant::{Goal, Observed, Sign, Watch, held};
+use crate::scenario::invariant::{Goal, GoalCondition, MonitorState, Observed, panic_as_violation};
 
 /// What was observed during a step, apart from the resulting state.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Shown {
+pub(crate) struct Observations {
     /// The indices of the goals that an observation reached.
     pub(crate) goals: Vec<usize>,
     /// The marks that the handler hit.
     pub(crate) marks: Vec<&'static str>,
     /// The indices of the monitors whose refinement mapping changed its value.
-    pub(crate) moved: Vec<usize>,
+    pub(crate) changed: Vec<usize>,
     /// The first panic of a goal.
     pub(crate) panicked: Option<Panicked>,
     /// The index of the monitor or goal that is running. Goals are numbered after the monitors.
-    pub(crate) sees: Option<usize>,
+    pub(crate) running: Option<usize>,
 }
 
 /// The monitors and goals of one run or one state.
-pub(crate) struct Audience<'a, P: Protocol> {
+pub(crate) struct Dispatcher<'a, P: Protocol> {
     protocol: &'a P,
     goals: &'a [Goal<P>],
-    watches: &'a mut [Watch<P>],
-    shown: &'a mut Shown,
+    monitors: &'a mut [MonitorState<P>],
+    observations: &'a mut Observations,
     /// By index: whether a goal can be skipped. Goals beyond the end are not skipped.
     reached: &'a [bool],
     /// Whether panics are caught here.
-    catches: bool,
+    catches_panics: bool,
 }
 
-impl<'a, P: Protocol> Audience<'a, P> {
+impl<'a, P: Protocol> Dispatcher<'a, P> {
     pub(crate) fn new(
         protocol: &'a P,
         goals: &'a [Goal<P>],
-        watches: &'a mut [Watch<P>],
-        shown: &'a mut Shown,
+        monitors: &'a mut [MonitorState<P>],
+        observations: &'a mut Observations,
     ) -> Self {
-        Audience { protocol, goals, watches, shown, reached: &[], catches: true }
+        Dispatcher { protocol, goals, monitors, observations, reached: &[], catches_panics: true }
     }
 
     /// Configures it for a simulated run, which skips the goals in `reached`. The caller catches
-    /// panics once for all steps, and passes them to [`blame`](Audience::blame).
-    pub(crate) fn having_reached(self, reached: &'a [bool]) -> Self {
-        Audience { reached, catches: false, ..self }
+    /// panics once for all steps, and passes them to [`attribute_panic`](Dispatcher::attribute_panic).
+    pub(crate) fn for_simulation(self, reached: &'a [bool]) -> Self {
+        Dispatcher { reached, catches_panics: false, ..self }
     }
 
     /// Observes a step that has just happened, and then the events that its handler emitted.
-    pub(crate) fn attend(&mut self, step: &Step<P>, node: &Node<P>, out: &Outbox<P>) {
+    pub(crate) fn observe_step(&mut self, step: &Step<P>, node: &Node<P>, out: &Outbox<P>) {
         let (me, state) = (step.node, &node.state);
         match &step.act {
             Act::Input { client, input } => {
-                self.see(&Observed::Input { node: me, client: *client, input, state });
+                self.observe(&Observed::Input { node: me, client: *client, input, state });
             }
-            Act::Crash => self.see(&Observed::Crash { node: me, state }),
-            Act::Restart => self.see(&Observed::Restart { node: me, wiped: false, state }),
-            Act::Wiped => self.see(&Observed::Restart { node: me, wiped: true, state }),
+            Act::Crash => self.observe(&Observed::Crash { node: me, state }),
+            Act::Restart => self.observe(&Observed::Restart { node: me, wiped: false, state }),
+            Act::Wiped => self.observe(&Observed::Restart { node: me, wiped: true, state }),
             Act::Deliver { .. }
             | Act::Drop { .. }
             | Act::Duplicate { .. }
             | Act::Timeout(_)
             | Act::Tick => {}
         }
-        self.hear(me, node, out);
+        self.observe_events(me, node, out);
     }
 
     /// Observes the events that a handler emitted, in order.
     #[inline]
-    pub(crate) fn hear(&mut self, me: NodeId, node: &Node<P>, out: &Outbox<P>) {
+    pub(crate) fn observe_events(&mut self, me: NodeId, node: &Node<P>, out: &Outbox<P>) {
         for event in &out.events {
-            self.see(&Observed::Event { node: me, event, state: &node.state });
+            self.observe(&Observed::Event { node: me, event, state: &node.state });
         }
     }
 
     /// Passes one observation to all monitors and goals.
     #[inline]
-    pub(crate) fn see(&mut self, observed: &Observed<'_, P>) {
-        if !self.catches {
-            return self.see_from(0, observed);
+    pub(crate) fn observe(&mut self, observed: &Observed<'_, P>) {
+        if !self.catches_panics {
+            return self.observe_from(0, observed);
         }
         let mut first = 0;
-        while let Err(panicked) = asked(|| self.see_from(first, observed)) {
-            first = self.blame(&panicked) + 1;
+        while let Err(panicked) = try_user_code(|| self.observe_from(first, observed)) {
+            first = self.attribute_panic(&panicked) + 1;
         }
     }
 
     /// Passes an observation to the monitors and then the goals, starting at index `first`.
     #[inline]
-    fn see_from(&mut self, first: usize, observed: &Observed<'_, P>) {
-        let monitors = self.watches.len();
-        for (index, watch) in (first..).zip(&mut self.watches[first.min(monitors)..]) {
-            self.shown.sees = Some(index);
-            watch.see(observed);
+    fn observe_from(&mut self, first: usize, observed: &Observed<'_, P>) {
+        let count = self.monitors.len();
+        for (index, monitor) in (first..).zip(&mut self.monitors[first.min(count)..]) {
+            self.observations.running = Some(index);
+            monitor.observe(observed);
         }
-        let first = first.saturating_sub(monitors);
+        let first = first.saturating_sub(count);
         for (index, goal) in (first..).zip(&self.goals[first..]) {
-            if let Sign::Seen(reached) = &goal.sign
+            if let GoalCondition::Observed(reached) = &goal.condition
                 && !self.reached.get(index).is_some_and(|reached| *reached)
             {
-                self.shown.sees = Some(monitors + index);
+                self.observations.running = Some(count + index);
                 if reached(self.protocol, observed) {
-                    self.shown.goals.push(index);
+                    self.observations.goals.push(index);
                 }
             }
         }
-        self.shown.sees = None;
+        self.observations.running = None;
     }
 
     /// Attributes a panic to the monitor or goal that was running, and returns its index. A panic
     /// in a monitor violates its invariant.
-    pub(crate) fn blame(&mut self, panicked: &Panicked) -> usize {
-        let who = self.shown.sees.take().expect("someone was seeing something");
-        match self.watches.get_mut(who) {
-            Some(watch) => watch.broken = held(Err(panicked.clone())).err(),
+    pub(crate) fn attribute_panic(&mut self, panicked: &Panicked) -> usize {
+        let index = self.observations.running.take().expect("someone was seeing something");
+        match self.monitors.get_mut(index) {
+            Some(monitor) => monitor.violation = panic_as_violation(Err(panicked.clone())).err(),
             None => {
-                let goal = &self.goals[who - self.watches.len()];
+                let goal = &self.goals[index - self.monitors.len()];
                 let panicked = Panicked::of_goal(goal.name, panicked);
-                self.shown.panicked.get_or_insert(panicked);
+                self.observations.panicked.get_or_insert(panicked);
             }
         }
-        who
+        index
     }
 }

@@ -9,16 +9,16 @@ use crate::protocol::step::Step;
 use crate::protocol::{Outbox, Protocol};
 use crate::random::{Purpose, below, stream};
 use crate::scenario::Scenario;
-use crate::scenario::budget::{Faults, Firing};
+use crate::scenario::budget::{Faults, TimerBound};
 use crate::scenario::invariant::{DETERMINISTIC, Violation};
-use crate::system::answer::Answer;
 use crate::system::behaviour::LivenessViolation;
-use crate::system::situation::Situation;
-use crate::system::starts::{Start, can_try_all, starts_in};
+use crate::system::handler_result::Answer;
+use crate::system::search_state::SearchState;
+use crate::system::starts::{Start, check_start_count, initial_step_count};
 use crate::system::untyped::{
     AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps, untyped_steps,
 };
-use crate::words::many;
+use crate::words::pluralize;
 
 /// The result of replaying a trace.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -33,13 +33,13 @@ pub enum Replay<P: Protocol = AnyProtocol> {
     /// Every step was taken, and the invariant held throughout.
     RanToEnd,
     /// A step was not enabled, so the system diverged from the trace.
-    WentAnotherWay(Box<Detour<P>>),
+    WentAnotherWay(Box<ReplayDivergence<P>>),
 }
 
 /// The point at which a replay diverged from its trace.
 #[doc(alias = "divergence")]
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Detour<P: Protocol = AnyProtocol> {
+pub struct ReplayDivergence<P: Protocol = AnyProtocol> {
     /// The zero-based index of the step that could not happen.
     pub at: usize,
     /// The step.
@@ -62,57 +62,63 @@ pub fn replay<P: Protocol>(
     steps: &[Step<P>],
     invariant: Option<&str>,
 ) -> Replay<P> {
-    replay_watching(&scenario.system(), &untyped_steps(steps), invariant, &mut |_, _| {}).typed()
+    replay_with(&scenario.erased(), &untyped_steps(steps), invariant, &mut |_, _| {}).typed()
 }
 
-/// Like [`replay`], but calls `watch` with each state and the step that led to it.
-pub(crate) fn replay_watching(
+/// Like [`replay`], but calls `on_state` with each state and the step that led to it.
+pub(crate) fn replay_with(
     scenario: &AnyScenario,
     steps: &[AnyStep],
     invariant: Option<&str>,
-    watch: &mut dyn FnMut(Option<&AnyStep>, &Situation),
+    on_state: &mut dyn FnMut(Option<&AnyStep>, &SearchState),
 ) -> Replay {
     let mut out = scenario.outbox();
-    let begun = starts_in(steps);
-    let mut here = match Start::exactly(scenario, steps) {
-        Ok(start) => start.here,
-        Err((at, why)) => {
-            let all = can_try_all(scenario).map_or(Vec::new(), |()| Start::all(scenario));
+    let initial_steps = initial_step_count(steps);
+    let mut state = match Start::from_trace_strict(scenario, steps) {
+        Ok(start) => start.state,
+        Err((index, reason)) => {
+            let all = check_start_count(scenario).map_or(Vec::new(), |()| Start::all(scenario));
             let enabled = distinct(all.into_iter().flat_map(|start| start.steps));
-            let step = steps[at].clone();
-            return Replay::WentAnotherWay(Box::new(Detour { at, step, why, enabled }));
-        }
-    };
-    let sought = |here: &Situation, changed| here.violation(scenario, changed, invariant);
-    watch(None, &here);
-    if let Some(violation) = sought(&here, None) {
-        return Replay::Breaks { steps: begun, violation };
-    }
-    for (at, step) in steps.iter().enumerate().skip(begun) {
-        // Nondeterminism shows only when a handler is called twice.
-        let before = (invariant == Some(DETERMINISTIC)).then(|| here.clone());
-        if let Err(why) = go_on(scenario, &mut here, step, &mut out) {
-            let before = follow_all(scenario, &steps[..at]).unwrap_or(here);
-            let enabled = possible_acts(scenario, &before);
-            return Replay::WentAnotherWay(Box::new(Detour {
-                at,
-                step: step.clone(),
-                why,
+            let step = steps[index].clone();
+            return Replay::WentAnotherWay(Box::new(ReplayDivergence {
+                at: index,
+                step,
+                why: reason,
                 enabled,
             }));
         }
-        watch(Some(step), &here);
-        if let Some(mut again) = before {
-            let first = answered(&here, step, &out);
-            again.take(scenario, step, &mut out);
-            let second = answered(&again, step, &out);
+    };
+    let find_violation =
+        |state: &SearchState, changed| state.violation(scenario, changed, invariant);
+    on_state(None, &state);
+    if let Some(violation) = find_violation(&state, None) {
+        return Replay::Breaks { steps: initial_steps, violation };
+    }
+    for (index, step) in steps.iter().enumerate().skip(initial_steps) {
+        // Nondeterminism shows only when a handler is called twice.
+        let before = (invariant == Some(DETERMINISTIC)).then(|| state.clone());
+        if let Err(reason) = step_in_place(scenario, &mut state, step, &mut out) {
+            let before = replay_all(scenario, &steps[..index]).unwrap_or(state);
+            let enabled = enabled_steps(scenario, &before);
+            return Replay::WentAnotherWay(Box::new(ReplayDivergence {
+                at: index,
+                step: step.clone(),
+                why: reason,
+                enabled,
+            }));
+        }
+        on_state(Some(step), &state);
+        if let Some(mut repeated) = before {
+            let first = handler_result(&state, step, &out);
+            repeated.take(scenario, step, &mut out);
+            let second = handler_result(&repeated, step, &out);
             if first != second {
-                let violation = Violation::of_purity(step, &first.beside(&second));
-                return Replay::Breaks { steps: at + 1, violation };
+                let violation = Violation::nondeterminism(step, &first.diff(&second));
+                return Replay::Breaks { steps: index + 1, violation };
             }
         }
-        if let Some(violation) = sought(&here, Some(step.node)) {
-            return Replay::Breaks { steps: at + 1, violation };
+        if let Some(violation) = find_violation(&state, Some(step.node)) {
+            return Replay::Breaks { steps: index + 1, violation };
         }
     }
     if let Some(LivenessViolation { violation, .. }) =
@@ -121,46 +127,46 @@ pub(crate) fn replay_watching(
         return Replay::Breaks { steps: steps.len(), violation };
     }
     // Faults stop at the end of the trace.
-    match here.lost(scenario, invariant) {
+    match state.recovery_violation(scenario, invariant) {
         Some((violation, _)) => Replay::Breaks { steps: steps.len(), violation },
         None => Replay::RanToEnd,
     }
 }
 
-/// Returns the result of the handler call that led to `here`.
-fn answered(here: &Situation, step: &AnyStep, out: &AnyOutbox) -> Answer {
-    let panicked = here.panicked.as_ref().map(|(_, panicked)| panicked);
-    Answer::of(&here.world.nodes[step.node.index()], panicked, out)
+/// Returns the result of the handler call that led to `state`.
+fn handler_result(state: &SearchState, step: &AnyStep, out: &AnyOutbox) -> Answer {
+    let panicked = state.panicked.as_ref().map(|(_, panicked)| panicked);
+    Answer::capture(&state.world.nodes[step.node.index()], panicked, out)
 }
 
-/// Takes a step exactly as recorded. If it cannot happen, returns the reason and leaves `here`
+/// Takes a step exactly as recorded. If it cannot happen, returns the reason and leaves `state`
 /// unchanged.
-pub(crate) fn follow<P: Protocol>(
+pub(crate) fn try_step<P: Protocol>(
     scenario: &Scenario<P>,
-    here: &mut Situation<P>,
+    state: &mut SearchState<P>,
     step: &Step<P>,
     out: &mut Outbox<P>,
 ) -> Result<(), String> {
-    let mut next = here.clone();
-    go_on(scenario, &mut next, step, out)?;
-    *here = next;
+    let mut next = state.clone();
+    step_in_place(scenario, &mut next, step, out)?;
+    *state = next;
     Ok(())
 }
 
-/// Like [`follow`], but may leave `here` changed on failure.
-pub(crate) fn go_on<P: Protocol>(
+/// Like [`try_step`], but may leave `state` changed on failure.
+pub(crate) fn step_in_place<P: Protocol>(
     scenario: &Scenario<P>,
-    here: &mut Situation<P>,
+    state: &mut SearchState<P>,
     step: &Step<P>,
     out: &mut Outbox<P>,
 ) -> Result<(), String> {
-    if let Some((node, _)) = &here.panicked {
+    if let Some((node, _)) = &state.panicked {
         return Err(format!("{node}'s handler panicked before it"));
     }
-    here.world.possible(scenario, step)?;
-    here.take(scenario, step, out);
+    state.world.possible(scenario, step)?;
+    state.take(scenario, step, out);
     let taken: Vec<u32> = out.choices.taken();
-    if here.panicked.is_none() && taken != step.choices {
+    if state.panicked.is_none() && taken != step.choices {
         return Err(format!(
             "its handler chooses {taken:?}, but the step records {:?}",
             step.choices
@@ -171,7 +177,7 @@ pub(crate) fn go_on<P: Protocol>(
 
 /// Returns the enabled steps, ignoring budgets. Faults are limited to the kinds that the scenario
 /// allows.
-pub(crate) fn possible_acts(scenario: &AnyScenario, here: &Situation) -> Vec<AnyStep> {
+pub(crate) fn enabled_steps(scenario: &AnyScenario, state: &SearchState) -> Vec<AnyStep> {
     let mut unbounded = scenario.clone();
     let any = |allowed: u16| if allowed > 0 { Faults::ANY } else { 0 };
     let Faults { crashes, restarts, wipes, drops, duplicates } = scenario.faults;
@@ -184,9 +190,9 @@ pub(crate) fn possible_acts(scenario: &AnyScenario, here: &Situation) -> Vec<Any
     };
     unbounded.clocks.until = u64::MAX;
     for rule in &mut unbounded.timers {
-        rule.firing = Firing::Any;
+        rule.firing = TimerBound::Any;
     }
-    here.acts(&unbounded, &mut BTreeSet::new())
+    state.acts(&unbounded, &mut BTreeSet::new())
 }
 
 /// Returns the steps of the scenario's prefix, after checking that they can happen.
@@ -197,14 +203,14 @@ pub(crate) fn prefix(scenario: &AnyScenario) -> Result<Vec<AnyStep>, String> {
         Replay::Breaks { steps, violation } => Err(format!(
             "the prefix `{name}` breaks `{}` after {}: {}",
             violation.invariant,
-            many(steps, "step"),
+            pluralize(steps, "step"),
             violation.reason
         )),
-        Replay::WentAnotherWay(detour) => Err(format!(
+        Replay::WentAnotherWay(divergence) => Err(format!(
             "step {} of the prefix `{name}` ({}) cannot happen: {}",
-            detour.at + 1,
-            detour.step,
-            detour.why
+            divergence.at + 1,
+            divergence.step,
+            divergence.why
         )),
     }
 }
@@ -213,27 +219,27 @@ pub(crate) fn prefix(scenario: &AnyScenario) -> Result<Vec<AnyStep>, String> {
 ///
 /// # Errors
 /// Returns the reason why a step cannot happen.
-pub fn follow_all<P: Protocol>(
+pub fn replay_all<P: Protocol>(
     scenario: &Scenario<P>,
     steps: &[Step<P>],
-) -> Result<Situation<P>, String> {
+) -> Result<SearchState<P>, String> {
     let mut out = scenario.outbox();
-    let mut here = Start::exactly(scenario, steps).map_err(|(_, why)| why)?.here;
-    let mut rest = steps[starts_in(steps)..].iter();
-    rest.try_for_each(|step| go_on(scenario, &mut here, step, &mut out))?;
-    Ok(here)
+    let mut state = Start::from_trace_strict(scenario, steps).map_err(|(_, reason)| reason)?.state;
+    let mut rest = steps[initial_step_count(steps)..].iter();
+    rest.try_for_each(|step| step_in_place(scenario, &mut state, step, &mut out))?;
+    Ok(state)
 }
 
 /// Returns the scenario without invariants and goals, whose monitors take much memory in a long
 /// run.
-pub(crate) fn unwatched<P: Protocol>(scenario: &Scenario<P>) -> Scenario<P> {
+pub(crate) fn without_monitors<P: Protocol>(scenario: &Scenario<P>) -> Scenario<P> {
     let mut bare = scenario.clone();
     bare.invariants.clear();
     bare.goals.clear();
     bare
 }
 
-/// Generates a random walk of up to `most` steps from one of the initial states.
+/// Generates a random walk of up to `max` steps from one of the initial states.
 ///
 /// Each step is sampled uniformly from the enabled steps that the budgets allow. `seed` and `run`
 /// determine the result. The walk ends early if no step is enabled.
@@ -241,61 +247,66 @@ pub(crate) fn unwatched<P: Protocol>(scenario: &Scenario<P>) -> Scenario<P> {
 pub fn walk<P: Protocol>(
     scenario: &Scenario<P>,
     (seed, run): (u64, u64),
-    most: usize,
+    max: usize,
 ) -> Vec<Step<P>> {
-    typed_steps(&walked(&scenario.system(), (seed, run), most))
+    typed_steps(&random_walk(&scenario.erased(), (seed, run), max))
 }
 
-fn walked(scenario: &AnyScenario, (seed, run): (u64, u64), most: usize) -> Vec<AnyStep> {
-    let mut random = stream(seed, run, Purpose::Run);
+fn random_walk(scenario: &AnyScenario, (seed, run): (u64, u64), max: usize) -> Vec<AnyStep> {
+    let mut rng = stream(seed, run, Purpose::Run);
     let mut out = scenario.outbox();
     let first = |_| vec![Start::of_trace(scenario, &[])];
-    let mut starts = can_try_all(scenario).map_or_else(first, |()| Start::all(scenario));
+    let mut starts = check_start_count(scenario).map_or_else(first, |()| Start::all(scenario));
     let index = match starts.len() {
         1 => 0,
-        several => below(&mut random, several as u64) as usize,
+        count => below(&mut rng, count as u64) as usize,
     };
-    let Start { mut steps, mut here, .. } = starts.swap_remove(index);
-    let most = most + steps.len();
-    while steps.len() < most
-        && let Some((step, after)) = drawn_step(scenario, &here, &mut random, &mut out)
+    let Start { mut steps, mut state, .. } = starts.swap_remove(index);
+    let max = max + steps.len();
+    while steps.len() < max
+        && let Some((step, after)) = sample_step(scenario, &state, &mut rng, &mut out)
     {
         steps.push(step);
-        here = after;
+        state = after;
     }
     steps
 }
 
 /// Samples a step uniformly from the enabled steps that the budgets allow, and returns it with the
 /// next state. Returns `None` if there is no such step.
-pub(crate) fn drawn_step(
+pub(crate) fn sample_step(
     scenario: &AnyScenario,
-    here: &Situation,
-    random: &mut ChaCha8Rng,
+    state: &SearchState,
+    rng: &mut ChaCha8Rng,
     out: &mut AnyOutbox,
-) -> Option<(AnyStep, Situation)> {
+) -> Option<(AnyStep, SearchState)> {
     let mut next = Vec::new();
-    for act in here.acts(scenario, &mut BTreeSet::new()) {
-        here.outcomes(scenario, &act, out, |step, after, _| next.push((step, after)));
+    for act in state.acts(scenario, &mut BTreeSet::new()) {
+        state.outcomes(scenario, &act, out, |step, after, _| next.push((step, after)));
     }
-    let within = |after: &Situation| after.panicked.is_some() || scenario.includes(&after.world);
+    let within = |after: &SearchState| after.panicked.is_some() || scenario.includes(&after.world);
     next.retain(|(_, after)| within(after));
     match next.len() {
         0 => None,
-        possible => Some(next.swap_remove(below(random, possible as u64) as usize)),
+        possible => Some(next.swap_remove(below(rng, possible as u64) as usize)),
     }
 }
 
 impl Replay {
     pub(crate) fn typed<P: Protocol>(self) -> Replay<P> {
-        let one = |step: AnyStep| typed_steps(&[step]).remove(0);
+        let convert = |step: AnyStep| typed_steps(&[step]).remove(0);
         match self {
             Replay::Breaks { steps, violation } => Replay::Breaks { steps, violation },
             Replay::RanToEnd => Replay::RanToEnd,
-            Replay::WentAnotherWay(detour) => {
-                let Detour { at, step, why, enabled } = *detour;
+            Replay::WentAnotherWay(divergence) => {
+                let ReplayDivergence { at: index, step, why: reason, enabled } = *divergence;
                 let enabled = typed_steps(&enabled);
-                Replay::WentAnotherWay(Box::new(Detour { at, step: one(step), why, enabled }))
+                Replay::WentAnotherWay(Box::new(ReplayDivergence {
+                    at: index,
+                    step: convert(step),
+                    why: reason,
+                    enabled,
+                }))
             }
         }
     }

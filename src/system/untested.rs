@@ -2,48 +2,49 @@
 
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{InvariantKind, Watch};
-use crate::system::situation::first_watches;
+use crate::scenario::invariant::{InvariantKind, MonitorState};
+use crate::system::search_state::initial_monitors;
 
 /// Tracks the monitors that are still in their initial state, by index among the history
 /// invariants.
 #[derive(Debug)]
-pub(crate) struct Unmoved<P: Protocol> {
-    first: Vec<Watch<P>>,
-    pub(crate) left: Vec<usize>,
+pub(crate) struct UnchangedMonitors<P: Protocol> {
+    initial: Vec<MonitorState<P>>,
+    pub(crate) indices: Vec<usize>,
 }
 
-impl<P: Protocol> Unmoved<P> {
+impl<P: Protocol> UnchangedMonitors<P> {
     /// Starts with every monitor that has state.
-    pub(crate) fn first(scenario: &Scenario<P>) -> Unmoved<P> {
-        let first = first_watches(scenario);
-        let left = (0..first.len()).filter(|&at| first[at].monitor.remembers()).collect();
-        Unmoved { first, left }
+    pub(crate) fn initial(scenario: &Scenario<P>) -> UnchangedMonitors<P> {
+        let initial = initial_monitors(scenario);
+        let indices =
+            (0..initial.len()).filter(|&index| initial[index].monitor.is_stateful()).collect();
+        UnchangedMonitors { initial, indices }
     }
 
     /// Removes the monitors that have left their initial state, or observed a visible action. A
     /// refinement mapping counts as moved only when its abstract state changes, which
     /// [`remove`](Self::remove) records.
-    pub(crate) fn look(&mut self, watches: &[Watch<P>]) {
-        let first = &self.first;
-        self.left.retain(|&at| {
-            !watches[at].monitor.has_seen_action()
-                && (watches[at] == first[at] || first[at].monitor.maps_states())
+    pub(crate) fn update(&mut self, monitors: &[MonitorState<P>]) {
+        let initial = &self.initial;
+        self.indices.retain(|&index| {
+            !monitors[index].monitor.has_seen_action()
+                && (monitors[index] == initial[index] || initial[index].monitor.maps_states())
         });
     }
 
     /// Removes these monitors.
-    pub(crate) fn remove(&mut self, moved: &[usize]) {
-        self.left.retain(|at| !moved.contains(at));
+    pub(crate) fn remove(&mut self, changed: &[usize]) {
+        self.indices.retain(|index| !changed.contains(index));
     }
 }
 
-/// Returns warnings about what may not have been tested. `unmoved` lists the monitors that never
-/// changed. `came_to_rest` is whether a delivery ever made the system quiescent.
+/// Returns warnings about what may not have been tested. `unchanged` lists the monitors that never
+/// changed. `was_quiescent` is whether a delivery ever made the system quiescent.
 pub(crate) fn untested<P: Protocol>(
     scenario: &Scenario<P>,
-    unmoved: &[usize],
-    came_to_rest: bool,
+    unchanged: &[usize],
+    was_quiescent: bool,
 ) -> Vec<String> {
     let mut untested = Vec::new();
     if scenario.invariants.is_empty() {
@@ -53,14 +54,14 @@ pub(crate) fn untested<P: Protocol>(
     let refines = |name| scenario.find_invariant(name).is_some_and(|it| it.refinement().is_some());
     if scenario.goals.is_empty()
         && scenario.storm.progress.is_none()
-        && !scenario.histories().any(refines)
+        && !scenario.history_names().any(refines)
         && !scenario.has_invariant(InvariantKind::Temporal)
     {
         let hint =
             "there is no goal: a protocol that does nothing would pass, too (Scenario::goal)";
         untested.push(hint.to_string());
     }
-    let idle = scenario.histories().enumerate().filter(|(at, _)| unmoved.contains(at));
+    let idle = scenario.history_names().enumerate().filter(|(index, _)| unchanged.contains(index));
     let idle: Vec<&str> = idle.map(|(_, name)| name).filter(|name| !refines(name)).collect();
     match &idle[..] {
         [] => {}
@@ -70,7 +71,7 @@ pub(crate) fn untested<P: Protocol>(
             several.join(", ")
         )),
     }
-    if let Some(name) = scenario.waits_for_quiet().filter(|_| !came_to_rest) {
+    if let Some(name) = scenario.quiescent_invariant().filter(|_| !was_quiescent) {
         untested.push(format!(
             "{name} is checked only in quiescent states, and no delivery led to a new one"
         ));

@@ -5,26 +5,26 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use crate::counterexample::Counterexample;
-use crate::explain::Story;
+use crate::explain::RenderedTrace;
 use crate::explore::{Limits, explore};
 use crate::protocol::{Protocol, Saved};
-use crate::report::found::{of_failure, of_found};
 use crate::report::limitations::{blocked_timers, explored_notes, simulated_notes, stall_note};
+use crate::report::shrinking::{from_failure, from_violation};
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
 use crate::shrink::Effort;
 use crate::simulate::{Campaign, RunId, Sampler, Tally, simulate_with};
 use crate::system::refinement::{CheckedBy, is_safety_only};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
-use crate::testing::failure::failure_in_words;
+use crate::testing::failure::failure_message;
 use crate::testing::memory::cores;
-use crate::testing::watch::CheckWatch;
+use crate::testing::watch::TestObserver;
 use crate::verdict::Verdict;
 
 /// How much of a scenario a check covered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
-pub struct Covered {
+pub struct CheckSize {
     /// The number of distinct states; 0 for a simulation.
     pub states: usize,
     /// The number of transitions; 0 for a simulation.
@@ -46,7 +46,7 @@ pub struct Covered {
 /// or read its statistics:
 ///
 /// ```
-/// # use splitbrain::{Held, Invariant, Nothing, NodeId, Outbox, Protocol, Scenario, Units};
+/// # use splitbrain::{InvariantResult, Invariant, Nothing, NodeId, Outbox, Protocol, Scenario, Units};
 /// # use splitbrain::serde::{Deserialize, Serialize};
 /// # #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 /// # #[serde(crate = "splitbrain::serde")]
@@ -58,7 +58,7 @@ pub struct Covered {
 /// #     fn on_message(&self, _: &mut bool, _: NodeId, m: Nothing, _: &mut Outbox<Self>) { match m {} }
 /// #     fn on_timeout(&self, rung: &mut bool, (): (), _: &mut Outbox<Self>) { *rung = true }
 /// # }
-/// # let any = |_: &Bell, _, _: &splitbrain::Node<Bell>| -> Held { Ok(()) };
+/// # let any = |_: &Bell, _, _: &splitbrain::Node<Bell>| -> InvariantResult { Ok(()) };
 /// # let scenario = Scenario::new("bells", Bell, 2).invariant(Invariant::node("any", "Any.", any));
 /// // Two nodes, each with a bell that rings once.
 /// let explored = scenario.explore().covered;
@@ -72,7 +72,7 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     /// The verdict.
     pub verdict: Verdict,
     /// How much the check covered.
-    pub covered: Covered,
+    pub covered: CheckSize,
     /// The first violation after shrinking, and the scenario in which it replays. That scenario may
     /// have fewer nodes.
     pub counterexample: Option<(Scenario<P>, Counterexample<P>)>,
@@ -109,7 +109,9 @@ impl<P: Saved> Scenario<P> {
     /// When the scenario is invalid.
     #[track_caller]
     pub fn explore_within(&self, time: Duration) -> Checked<P> {
-        explored(&self.saved_system(), time).unwrap_or_else(|why| panic!("{why}")).typed(self)
+        run_exploration(&self.erased_saved(), time)
+            .unwrap_or_else(|why| panic!("{why}"))
+            .typed(self)
     }
 
     /// Simulates `runs` random runs on all cores, stops at the first failure, and shrinks it. The
@@ -135,8 +137,8 @@ impl<P: Saved> Scenario<P> {
     /// When the scenario is invalid.
     #[track_caller]
     pub fn simulate_within(&self, runs: u64, seed: u64, time: Duration) -> Checked<P> {
-        let simulated = simulated(&self.saved_system(), (runs, seed), Sampler::Both, time);
-        simulated.unwrap_or_else(|why| panic!("{why}")).typed(self)
+        let result = run_simulation(&self.erased_saved(), (runs, seed), Sampler::Both, time);
+        result.unwrap_or_else(|why| panic!("{why}")).typed(self)
     }
 
     /// Like [`simulate`](Scenario::simulate), but makes only the kinds of run that `sampler`
@@ -146,23 +148,25 @@ impl<P: Saved> Scenario<P> {
     /// When the scenario is invalid.
     #[track_caller]
     pub fn simulate_with(&self, runs: u64, seed: u64, sampler: Sampler) -> Checked<P> {
-        let simulated = simulated(&self.saved_system(), (runs, seed), sampler, Duration::MAX);
-        simulated.unwrap_or_else(|why| panic!("{why}")).typed(self)
+        let result = run_simulation(&self.erased_saved(), (runs, seed), sampler, Duration::MAX);
+        result.unwrap_or_else(|why| panic!("{why}")).typed(self)
     }
 }
 
-fn explored(scenario: &AnyScenario, time: Duration) -> Result<Checked, String> {
-    let mut watch = CheckWatch::within(&scenario.name, time);
-    let bytes = CheckWatch::allowed().map(|bytes| bytes as usize);
+fn run_exploration(scenario: &AnyScenario, time: Duration) -> Result<Checked, String> {
+    let mut observer = TestObserver::with_time_limit(&scenario.name, time);
+    let bytes = TestObserver::memory_limit().map(|bytes| bytes as usize);
     let limits = Limits { bytes, threads: cores(), ..Limits::default() };
-    let explored = explore(scenario, &limits, &mut watch).map_err(|why| scenario.invalid(&why))?;
+    let explored =
+        explore(scenario, &limits, &mut observer).map_err(|why| scenario.invalid(&why))?;
     let found = explored.found.first();
-    let counterexample = found.map(|found| of_found(scenario, &explored, found, &mut watch));
-    let covered = Covered {
+    let counterexample =
+        found.map(|found| from_violation(scenario, &explored, found, &mut observer));
+    let covered = CheckSize {
         states: explored.states,
         transitions: explored.transitions,
         depth: explored.depth(),
-        ..Covered::default()
+        ..CheckSize::default()
     };
     let mut caveats = safety_only(scenario, CheckedBy::Exploration);
     caveats.extend(blocked_timers(scenario));
@@ -186,30 +190,30 @@ fn explored(scenario: &AnyScenario, time: Duration) -> Result<Checked, String> {
     })
 }
 
-fn simulated(
+fn run_simulation(
     scenario: &AnyScenario,
     (runs, seed): (u64, u64),
     sampler: Sampler,
     time: Duration,
 ) -> Result<Checked, String> {
     let campaign = Campaign { threads: cores(), ..Campaign::new(runs, seed) };
-    let mut watch = CheckWatch::within(&scenario.name, time);
-    let simulated = simulate_with(scenario, &campaign, sampler, &mut watch)
+    let mut observer = TestObserver::with_time_limit(&scenario.name, time);
+    let simulated = simulate_with(scenario, &campaign, sampler, &mut observer)
         .map_err(|why| scenario.invalid(&why))?;
     let states = scenario.protocol.affordable_states().unwrap_or(50_000);
     let effort = Some(Effort { states, ..Effort::default() });
     let failure = simulated.failure.as_ref();
-    let found = failure.and_then(|failure| of_failure(scenario, failure, effort, &mut watch));
+    let found = failure.and_then(|failure| from_failure(scenario, failure, effort, &mut observer));
     let counterexample = found.map(|found| (found.scenario, found.file));
     let is_paced = failure.is_some_and(|failure| RunId::of(failure.run).is_paced());
     let preempted = (is_paced && sampler == Sampler::Both).then_some(((runs, seed), time));
     let Tally { steps, requests, .. } = simulated.tally;
-    let covered = Covered {
+    let covered = CheckSize {
         runs: simulated.runs,
         paced_runs: simulated.paced.runs,
         steps,
         requests,
-        ..Covered::default()
+        ..CheckSize::default()
     };
     let verdict = simulated_verdict(scenario, &simulated);
     let untested = match counterexample {
@@ -217,8 +221,8 @@ fn simulated(
         Some(_) => Vec::from_iter(stall_note(scenario, &simulated)),
         None => simulated_notes(scenario, &campaign, &simulated),
     };
-    let mut system = scenario.storm_in_words(&simulated.tally);
-    if watch.gave_up {
+    let mut system = scenario.describe_simulation(&simulated.tally);
+    if observer.shrink_timed_out {
         system.push_str(
             "; shrinking reached its time limit, so the counterexample may not be minimal",
         );
@@ -244,15 +248,15 @@ fn safety_only(scenario: &AnyScenario, by: CheckedBy) -> Vec<String> {
 }
 
 impl AnyScenario {
-    fn storm_in_words(&self, tally: &Tally) -> String {
+    fn describe_simulation(&self, tally: &Tally) -> String {
         let healed = match &self.storm.progress {
             Some(goal) => format!(", then up to {} for `{}`", self.storm.healed, goal.name),
             None => String::new(),
         };
-        let (name, stormy) = (&self.name, self.storm.stormy);
-        let words = self.runs_in_words().join("; ");
-        let kinds = tally.occurred().in_words();
-        format!("{name}, simulated: {words}; faults for up to {stormy}: {kinds}{healed}")
+        let (name, fault_phase) = (&self.name, self.storm.stormy);
+        let assumptions = self.runs_in_words().join("; ");
+        let kinds = tally.occurred().describe();
+        format!("{name}, simulated: {assumptions}; faults for up to {fault_phase}: {kinds}{healed}")
     }
 
     fn headline(&self) -> String {
@@ -265,13 +269,13 @@ impl AnyScenario {
 }
 
 impl Checked {
-    fn typed<P: Protocol>(self, given: &Scenario<P>) -> Checked<P> {
+    fn typed<P: Protocol>(self, original: &Scenario<P>) -> Checked<P> {
         let typed = |(scenario, file): (AnyScenario, Counterexample)| {
-            (given.with_nodes(scenario.nodes), file.typed())
+            (original.with_nodes(scenario.nodes), file.typed())
         };
         let counterexample = self.counterexample.map(typed);
         let Checked { verdict, covered, system, untested, caveats, preempted, .. } = self;
-        let scenario = given.clone();
+        let scenario = original.clone();
         Checked {
             verdict,
             covered,
@@ -318,7 +322,7 @@ impl<P: Saved> Checked<P> {
         }
         match &self.counterexample {
             Some(_) => {
-                panic!("{}{}\nscenario {}", self.failure_in_words(), self.notes(), self.system)
+                panic!("{}{}\nscenario {}", self.failure_message(), self.notes(), self.system)
             }
             None => panic!("{}\nscenario {}", self.verdict_with_notes(), self.system),
         }
@@ -333,16 +337,18 @@ impl<P: Saved> Checked<P> {
     #[doc(alias = "assert_any_discovery")]
     #[track_caller]
     pub fn assert_violates(&self, invariant: &str) -> &Counterexample<P> {
-        self.scenario.promised(invariant).unwrap_or_else(|why| panic!("{why}"));
+        self.scenario.require_property(invariant).unwrap_or_else(|why| panic!("{why}"));
         match &self.counterexample {
             Some((_, file)) if file.invariant == invariant => file,
             Some(_) => {
-                if let Some(file) = self.of_timed_runs().filter(|it| it.invariant == invariant) {
+                if let Some(file) =
+                    self.timed_counterexample().filter(|it| it.invariant == invariant)
+                {
                     return file;
                 }
                 panic!(
                     "`{invariant}` should be violated, but another invariant is\n{}",
-                    self.failure_in_words()
+                    self.failure_message()
                 );
             }
             None => {
@@ -357,16 +363,16 @@ impl<P: Saved> Checked<P> {
 
     /// Returns the counterexample as a trace that can be rendered as text or as a diagram.
     #[doc(alias = "trace")]
-    pub fn story(&self) -> Option<Story> {
+    pub fn render(&self) -> Option<RenderedTrace> {
         let (scenario, file) = self.counterexample.as_ref()?;
-        Some(file.story(scenario))
+        Some(file.render(scenario))
     }
 
     /// Returns the counterexample that the simulation would have found without paced runs.
-    fn of_timed_runs(&self) -> Option<&Counterexample<P>> {
+    fn timed_counterexample(&self) -> Option<&Counterexample<P>> {
         let (runs, time) = self.preempted?;
         let simulate = || {
-            let timed = simulated(&self.scenario.saved_system(), runs, Sampler::Timed, time);
+            let timed = run_simulation(&self.scenario.erased_saved(), runs, Sampler::Timed, time);
             Some(timed.ok()?.counterexample?.1.typed())
         };
         self.timed.get_or_init(simulate).as_ref()
@@ -381,8 +387,16 @@ impl<P: Saved> Checked<P> {
     }
 
     /// Returns the failure message for the violation, and saves the counterexample.
-    fn failure_in_words(&self) -> String {
+    fn failure_message(&self) -> String {
         let Some((scenario, file)) = &self.counterexample else { return String::new() };
-        failure_in_words(&scenario.saved_system(), &file.untyped())
+        failure_message(&scenario.erased_saved(), &file.untyped())
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<P: Saved> Checked<P> {
+    pub fn story(&self) -> Option<RenderedTrace> {
+        self.render()
     }
 }

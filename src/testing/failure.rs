@@ -8,18 +8,18 @@ use crate::play::Play;
 use crate::shell;
 use crate::simulate::RunId;
 use crate::system::untyped::AnyScenario;
-use crate::words::many;
+use crate::words::pluralize;
 
 /// Returns the failure message for a violation, and saves the counterexample.
-pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) -> String {
-    let story = file.story(scenario);
+pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> String {
+    let rendered = file.render(scenario);
     let mut text = String::new();
-    let sentence = scenario.sentence_of(&file.invariant).unwrap_or("");
-    let steps = many(file.steps_taken(), "step");
+    let description = scenario.description_of(&file.invariant).unwrap_or("");
+    let steps = pluralize(file.steps_taken(), "step");
     let minimality = file.minimality.in_words();
-    let reason = scenario.in_names(&file.reason);
+    let reason = scenario.with_node_names(&file.reason);
     let _ = writeln!(text, "`{}` is violated: {reason}", file.invariant);
-    let _ = writeln!(text, "  {sentence}");
+    let _ = writeln!(text, "  {description}");
     let _ = match &file.run {
         None => writeln!(text, "  found by {}, {steps} ({minimality})\n", file.found_by),
         Some(run) => writeln!(
@@ -34,11 +34,11 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
     }
     // A stalled run needs an explanation after its last steps. Other traces end in the violation.
     let trace = match file.run {
-        None => story.steps_in_words().join("\n"),
-        Some(_) => story.to_text(),
+        None => rendered.steps_in_words().join("\n"),
+        Some(_) => rendered.to_text(),
     };
     // Tests of other bugs, settings or engines may share the name, and run at the same time.
-    let (folder, stem) = (folder_for_found(), format!("{}-{}", file.scenario, file.invariant));
+    let (folder, stem) = (output_folder(), format!("{}-{}", file.scenario, file.invariant));
     let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
     let paths = (1..).map(|n| folder.join(name(n)));
     let path = match file.text().and_then(|json| write_to_first_free(paths, &json)) {
@@ -46,10 +46,10 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
         Err(error) => return format!("{text}{trace}\n\nnot saved: {error}\n"),
     };
     let _ = writeln!(text, "{}\n", abridged(&trace));
-    let (picture, page) = (path.with_extension("svg"), path.with_extension("html"));
-    let mut files = vec![(&picture, story.to_svg())];
-    files.extend(played(scenario, file).map(|played| (&page, played)));
-    let play_it = match files.len() {
+    let (diagram, page) = (path.with_extension("svg"), path.with_extension("html"));
+    let mut files = vec![(&diagram, rendered.to_svg())];
+    files.extend(play_page(scenario, file).map(|html| (&page, html)));
+    let play_hint = match files.len() {
         1 => String::new(),
         _ => format!("play it:   {}, in a browser\n", page.display()),
     };
@@ -57,13 +57,13 @@ pub(super) fn failure_in_words(scenario: &AnyScenario, file: &Counterexample) ->
     let _ = match saved {
         Ok(()) => writeln!(
             text,
-            "saved as {}\ndiagram:   {}\n{play_it}keep it:   mkdir -p counterexamples && cp {path} {keep}\nreplay it: \
+            "saved as {}\ndiagram:   {}\n{play_hint}keep it:   mkdir -p counterexamples && cp {path} {keep}\nreplay it: \
                  splitbrain::testing::assert_reproduces(\"counterexamples\", &[scenario]), or \
                  `splitbrain replay {path}` for a model in a catalog",
             path.display(),
-            picture.display(),
+            diagram.display(),
             path = shell::path(&path.display().to_string()),
-            keep = shell::path(&place_to_keep(&path, Path::new("counterexamples")))
+            keep = shell::path(&copy_destination(&path, Path::new("counterexamples")))
         ),
         Err(error) => writeln!(text, "not saved: {error}"),
     };
@@ -86,32 +86,32 @@ fn abridged(trace: &str) -> String {
 }
 
 /// The longest trace that gets an interactive page, which lists all possible steps at each point.
-const PLAYED_UP_TO: usize = 100;
+const MAX_PLAY_STEPS: usize = 100;
 
 /// Returns a page that steps through the counterexample, unless it is a stalled run or too long.
-fn played(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
-    if file.run.is_some() || file.steps.len() > PLAYED_UP_TO {
+fn play_page(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
+    if file.run.is_some() || file.steps.len() > MAX_PLAY_STEPS {
         return None;
     }
-    let play = Play::new(scenario, &file.steps).going_on(file.unrecovered(scenario));
+    let play = Play::new(scenario, &file.steps).with_continuation(file.unrecovered(scenario));
     Some(play.page(&play.look("").recorded.join(".")))
 }
 
 /// Returns the destination for copying `found` into `folder`, with a new name if a different file
 /// has its name.
-fn place_to_keep(found: &Path, folder: &Path) -> String {
+fn copy_destination(found: &Path, folder: &Path) -> String {
     let (stem, text) = (found.file_stem().unwrap_or_default().display(), std::fs::read(found).ok());
     let mut name = format!("{stem}.json");
-    let is_another = |name: &str| {
-        let there = std::fs::read(folder.join(name)).ok();
-        there.is_some() && there != text
+    let is_taken = |name: &str| {
+        let existing = std::fs::read(folder.join(name)).ok();
+        existing.is_some() && existing != text
     };
-    if !is_another(&name) {
+    if !is_taken(&name) {
         return format!("{}/", folder.display());
     }
     for number in 2.. {
         name = format!("{stem}-{number}.json");
-        if !is_another(&name) {
+        if !is_taken(&name) {
             break;
         }
     }
@@ -120,7 +120,7 @@ fn place_to_keep(found: &Path, folder: &Path) -> String {
 
 /// Returns the folder for counterexamples of failed checks: `SPLITBRAIN_FOUND` if set, or else
 /// `target/splitbrain` of the package or workspace.
-fn folder_for_found() -> PathBuf {
+fn output_folder() -> PathBuf {
     if let Some(folder) = std::env::var_os("SPLITBRAIN_FOUND") {
         return PathBuf::from(folder);
     }
@@ -131,21 +131,21 @@ fn folder_for_found() -> PathBuf {
 
 #[cfg(test)]
 mod tests {
-    use super::place_to_keep;
+    use super::copy_destination;
 
     #[test]
-    fn a_counterexample_is_not_kept_in_place_of_another() {
+    fn a_copy_does_not_overwrite_another_counterexample() {
         let folder = tempfile::tempdir().expect("a folder");
         let found = folder.path().join("found.json");
         let kept = folder.path().join("kept");
         std::fs::create_dir(&kept).expect("a folder");
-        let place = |text: &str| {
+        let destination = |text: &str| {
             std::fs::write(&found, text).expect("a file");
-            place_to_keep(&found, &kept)
+            copy_destination(&found, &kept)
         };
-        assert_eq!(place("one"), format!("{}/", kept.display()));
+        assert_eq!(destination("one"), format!("{}/", kept.display()));
         std::fs::write(kept.join("found.json"), "one").expect("a file");
-        assert_eq!(place("one"), format!("{}/", kept.display()));
-        assert_eq!(place("two"), kept.join("found-2.json").display().to_string());
+        assert_eq!(destination("one"), format!("{}/", kept.display()));
+        assert_eq!(destination("two"), kept.join("found-2.json").display().to_string());
     }
 }

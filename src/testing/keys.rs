@@ -9,17 +9,17 @@ use crate::protocol::shared::Shared;
 use crate::protocol::step::Act;
 use crate::random::{Purpose, stream};
 use crate::scenario::Scenario;
-use crate::system::replay::drawn_step;
-use crate::system::situation::Situation;
+use crate::system::replay::sample_step;
+use crate::system::search_state::SearchState;
 use crate::system::starts::Start;
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyScenario, AnyStep, Value};
 
 /// The maximum length of a walk, for scenarios whose bounds do not end it.
-const MOST_STEPS: usize = 200;
+const MAX_STEPS: usize = 200;
 
 impl<P: Saved> Scenario<P> {
     /// Asserts that equal states and messages behave the same, on `walks` random walks. Use it for
-    /// types with a custom equality, such as [`Keyed::by`](crate::foreign::Keyed::by): whatever a
+    /// types with a custom equality, such as [`Keyed::by`](crate::adapters::Keyed::by): whatever a
     /// key omits must not affect behaviour.
     ///
     /// When a walk reaches a state that equals an earlier one but has different `Debug` output,
@@ -31,104 +31,118 @@ impl<P: Saved> Scenario<P> {
     #[track_caller]
     pub fn assert_keys(&self, walks: u64, seed: u64) -> usize {
         assert!(walks > 0, "{}: no keys are compared in 0 walks", self.name);
-        let scenario = &self.saved_system();
-        let mut first = First::default();
-        let compared = (0..walks).map(|walk| first.walk(scenario, (seed, walk)));
+        let scenario = &self.erased_saved();
+        let mut seen = Representatives::default();
+        let compared = (0..walks).map(|walk| seen.walk(scenario, (seed, walk)));
         compared.sum::<Result<usize, String>>().unwrap_or_else(|why| panic!("{why}"))
     }
 }
 
 /// The first value seen of each class of equal values.
 #[derive(Default)]
-struct First {
+struct Representatives {
     nodes: BTreeSet<Shared<AnyNode>>,
     messages: BTreeSet<Value>,
 }
 
 /// Returns the first value seen that equals `value`, inserting it if there is none.
-fn first_of<T: Ord + Clone>(known: &mut BTreeSet<T>, value: &T) -> T {
+fn representative<T: Ord + Clone>(known: &mut BTreeSet<T>, value: &T) -> T {
     known.insert(value.clone());
     known.get(value).expect("it was put in").clone()
 }
 
-impl First {
+impl Representatives {
     /// Takes one random walk. Returns how many of its states had an equal one with different
     /// `Debug` output.
     fn walk(&mut self, scenario: &AnyScenario, run: (u64, u64)) -> Result<usize, String> {
-        let mut draws = stream(run.0, run.1, Purpose::Run);
+        let mut rng = stream(run.0, run.1, Purpose::Run);
         let mut out = scenario.outbox();
-        let mut here = Start::of_trace(scenario, &[]).here;
+        let mut state = Start::of_trace(scenario, &[]).state;
         let mut compared = 0;
-        for _ in 0..MOST_STEPS {
-            let twin = self.twin(&here);
-            if format!("{:?}", twin.world) != format!("{:?}", here.world) {
+        for _ in 0..MAX_STEPS {
+            let twin = self.twin(&state);
+            if format!("{:?}", twin.world) != format!("{:?}", state.world) {
                 compared += 1;
-                do_the_same(scenario, &twin, &here, &mut out)?;
+                compare_behaviour(scenario, &twin, &state, &mut out)?;
             }
-            let Some((_, next)) = drawn_step(scenario, &here, &mut draws, &mut out) else { break };
-            here = next;
+            let Some((_, next)) = sample_step(scenario, &state, &mut rng, &mut out) else { break };
+            state = next;
         }
         Ok(compared)
     }
 
     /// Returns an equal state built from the values that were seen first.
-    fn twin(&mut self, here: &Situation) -> Situation {
-        let mut twin = here.clone();
+    fn twin(&mut self, state: &SearchState) -> SearchState {
+        let mut twin = state.clone();
         for node in &mut twin.world.nodes {
-            *node = first_of(&mut self.nodes, node);
+            *node = representative(&mut self.nodes, node);
         }
-        for mail in &mut twin.world.mail {
+        for mailbox in &mut twin.world.mail {
             let messages = RefCell::new(&mut self.messages);
-            *mail = mail.map(|message| first_of(&mut messages.borrow_mut(), message)).into();
+            *mailbox =
+                mailbox.map(|message| representative(&mut messages.borrow_mut(), message)).into();
         }
         twin
     }
 }
 
 /// Tries every possible step in two equal states, and compares the outcomes.
-fn do_the_same(
+fn compare_behaviour(
     scenario: &AnyScenario,
-    one: &Situation,
-    other: &Situation,
+    one: &SearchState,
+    other: &SearchState,
     out: &mut AnyOutbox,
 ) -> Result<(), String> {
-    let acts = |here: &Situation| here.acts(scenario, &mut BTreeSet::new());
+    let acts = |state: &SearchState| state.acts(scenario, &mut BTreeSet::new());
     let (steps, others) = (acts(one), acts(other));
     if let Some(step) = steps.iter().find(|step| !others.contains(step)) {
-        return Err(differ(scenario, one, other, step, "the step is enabled in only one of them"));
+        return Err(mismatch(
+            scenario,
+            one,
+            other,
+            step,
+            "the step is enabled in only one of them",
+        ));
     }
     if let Some(step) = others.iter().find(|step| !steps.contains(step)) {
-        return Err(differ(scenario, one, other, step, "the step is enabled in only one of them"));
+        return Err(mismatch(
+            scenario,
+            one,
+            other,
+            step,
+            "the step is enabled in only one of them",
+        ));
     }
     for step in &steps {
-        let mut outcomes = |here: &Situation| {
+        let mut outcomes = |state: &SearchState| {
             let mut found = Vec::new();
-            here.outcomes(scenario, step, out, |step, next, (shown, _)| {
+            state.outcomes(scenario, step, out, |step, next, (shown, _)| {
                 found.push((step, next, shown.goals));
             });
             found
         };
         if outcomes(one) != outcomes(other) {
-            return Err(differ(scenario, one, other, step, "they do different things"));
+            return Err(mismatch(scenario, one, other, step, "they do different things"));
         }
     }
     Ok(())
 }
 
 /// Returns an error message with the fields that differ in the node and the message of `step`.
-fn differ(
+fn mismatch(
     scenario: &AnyScenario,
-    one: &Situation,
-    other: &Situation,
+    one: &SearchState,
+    other: &SearchState,
     step: &AnyStep,
     how: &str,
 ) -> String {
     let at = step.node.index();
-    let state = |here: &Situation| here.world.nodes[at].state.clone();
+    let state = |global: &SearchState| global.world.nodes[at].state.clone();
     let mut fields = changes(&state(one), &state(other));
     if let Act::Deliver { from, message } = &step.act {
-        let sent =
-            |here: &Situation| here.world.mail[at].ready(scenario.links, *from, message).cloned();
+        let sent = |global: &SearchState| {
+            global.world.mail[at].get_deliverable(scenario.links, *from, message).cloned()
+        };
         fields.extend(changes(&sent(one), &sent(other)));
     }
     format!(
@@ -142,7 +156,7 @@ fn differ(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::foreign::Keyed;
+    use crate::adapters::Keyed;
     use crate::{Faults, NodeId, Nothing, Outbox, Protocol, To};
 
     /// A type without `Eq`. Its third visitor gets a prize.
@@ -201,19 +215,19 @@ mod tests {
     }
 
     #[test]
-    fn what_a_key_leaves_out_may_differ_if_it_changes_nothing() {
+    fn a_key_may_omit_irrelevant_fields() {
         assert!(street(true).assert_keys(20, 1) > 0, "lamps differ");
     }
 
     #[test]
     #[should_panic(expected = "no keys are compared in 0 walks")]
-    fn zero_walks_are_no_check() {
+    fn zero_walks_are_rejected() {
         street(false).assert_keys(0, 1);
     }
 
     #[test]
     #[should_panic(expected = "visitors: ")]
-    fn a_key_that_leaves_out_what_matters_is_found() {
+    fn a_key_that_omits_a_relevant_field_is_detected() {
         street(false).assert_keys(20, 1);
     }
 }

@@ -19,7 +19,7 @@ pub fn allowed() -> Option<u64> {
     let machine = kilobytes("/proc/meminfo", "MemAvailable:")?;
     let [groups, limits, status] = ["cgroup", "limits", "status"]
         .map(|file| read_to_string(Path::new("/proc/self").join(file)).unwrap_or_default());
-    let granted = left_by(Path::new("/sys/fs/cgroup"), &groups).unwrap_or(u64::MAX);
+    let granted = cgroup_headroom(Path::new("/sys/fs/cgroup"), &groups).unwrap_or(u64::MAX);
     let limited = usable_under_rlimits(&limits, &status, cores() as u64).unwrap_or(u64::MAX);
     Some(resident()? + limited.min(machine.min(granted) / 4 * 3))
 }
@@ -55,9 +55,9 @@ fn usable_under_rlimits(limits: &str, status: &str, cores: u64) -> Option<u64> {
     // There may be a thread for each core, and one for signals.
     let without_threads = |left: u64| left - ((cores + 1) * RESERVED_PER_THREAD).min(left / 2);
     let addresses = left("Max address space", "VmSize:").map(without_threads);
-    let least = addresses.into_iter().chain(left("Max data size", "VmData:")).min()?;
+    let min = addresses.into_iter().chain(left("Max data size", "VmData:")).min()?;
     // A vector reserves up to twice what it holds, and the limit is checked only now and then.
-    Some(least / 5 * 2)
+    Some(min / 5 * 2)
 }
 
 fn kilobytes(file: &str, name: &str) -> Option<u64> {
@@ -67,17 +67,17 @@ fn kilobytes(file: &str, name: &str) -> Option<u64> {
 
 /// Returns the number after `name` on the line that starts with it.
 fn number_after(text: &str, name: &str) -> Option<u64> {
-    let said = text.lines().find_map(|line| line.strip_prefix(name))?;
-    said.split_whitespace().next()?.parse().ok()
+    let rest = text.lines().find_map(|line| line.strip_prefix(name))?;
+    rest.split_whitespace().next()?.parse().ok()
 }
 
 /// Returns the least memory left in any of the process's control groups or their ancestors, given
 /// the text of `/proc/self/cgroup`. The page cache does not count as used.
-fn left_by(root: &Path, groups: &str) -> Option<u64> {
-    let least = |line: &str| {
+fn cgroup_headroom(root: &Path, groups: &str) -> Option<u64> {
+    let min = |line: &str| {
         let mut parts = line.splitn(3, ':').skip(1);
         let (controllers, group) = (parts.next()?, parts.next()?);
-        let (folder, limit, taken) = match controllers {
+        let (folder, limit, used) = match controllers {
             "" => (root.to_path_buf(), "memory.max", "anon "),
             _ if controllers.split(',').any(|one| one == "memory") => {
                 (root.join("memory"), "memory.limit_in_bytes", "total_rss ")
@@ -85,16 +85,16 @@ fn left_by(root: &Path, groups: &str) -> Option<u64> {
             _ => return None,
         };
         // Inside a container the group may be there under a shorter path, or as the root itself.
-        let around = Path::new(group.trim_start_matches('/')).ancestors();
-        let left = around.filter_map(|group| {
+        let ancestors = Path::new(group.trim_start_matches('/')).ancestors();
+        let left = ancestors.filter_map(|group| {
             let group = folder.join(group);
             let limit: u64 = read_to_string(group.join(limit)).ok()?.trim().parse().ok()?;
             let counts = read_to_string(group.join("memory.stat")).unwrap_or_default();
-            Some(limit.saturating_sub(number_after(&counts, taken).unwrap_or(0)))
+            Some(limit.saturating_sub(number_after(&counts, used).unwrap_or(0)))
         });
         left.min()
     };
-    groups.lines().filter_map(least).min()
+    groups.lines().filter_map(min).min()
 }
 
 #[cfg(test)]
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_tightest_group_around_a_process_counts_without_its_cached_files() {
+    fn the_tightest_cgroup_applies_excluding_page_cache() {
         let root = tempfile::tempdir().expect("a folder");
         let write = |file: &str, text: &str| {
             let path = root.path().join(file);
@@ -124,12 +124,12 @@ mod tests {
             ("3:pids:/a.slice\n", None),
             ("", None),
         ] {
-            assert_eq!(left_by(root.path(), groups), left, "{groups}");
+            assert_eq!(cgroup_headroom(root.path(), groups), left, "{groups}");
         }
     }
 
     #[test]
-    fn the_tighter_soft_resource_limit_counts_without_what_is_mapped_already() {
+    fn the_tighter_rlimit_applies_minus_mapped_memory() {
         let usable = |addresses: &str, data: &str, cores| {
             let limits = format!(
                 "Max data size  {data}  unlimited  bytes\nMax address space  {addresses}  unlimited  bytes"
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn this_process_may_take_more_than_it_does() {
+    fn the_limit_exceeds_resident_memory() {
         if let (Some(resident), Some(allowed)) = (resident(), allowed()) {
             assert!(0 < resident && resident < allowed, "{resident} {allowed}");
         }

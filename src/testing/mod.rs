@@ -18,9 +18,13 @@ mod real_system;
 mod regression;
 mod watch;
 
-pub use checked::{Checked, Covered};
+pub use checked::{CheckSize, Checked};
 pub use regression::{assert_fixed, assert_fixed_with, assert_reproduces};
 #[doc(hidden)]
 pub use watch::Cutoff;
 
 pub use crate::report::Recheck;
+
+// Former names.
+#[doc(hidden)]
+pub use self::CheckSize as Covered;

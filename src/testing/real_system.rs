@@ -1,41 +1,59 @@
 //! Comparing a scenario with a real system in a test: trace validation and generated tests.
 
-use crate::conformance::{Covering, Followed, Log, covering, followed};
+use crate::conformance::{GeneratedTests, Log, LogReport, check_untyped, generate_untyped};
 use crate::protocol::Saved;
 use crate::scenario::Scenario;
-use crate::testing::watch::CheckWatch;
+use crate::testing::watch::TestObserver;
 
 impl<P: Saved> Scenario<P> {
     /// Checks a log of a real system against the scenario, by searching for a run that explains it
-    /// (trace validation): `scenario.follow(&log).assert_fits()`.
+    /// (trace validation): `scenario.check_log(&log).assert_conforms()`.
     ///
     /// # Panics
     /// If the log cannot be read.
-    #[doc(alias("check_log", "trace validation", "conforms"))]
+    #[doc(alias("follow", "trace validation", "conforms"))]
     #[track_caller]
-    pub fn follow(&self, log: &Log) -> Followed {
-        let mut watch = CheckWatch::over(&self.name);
-        match followed(&self.saved_system(), log, &mut |done, all| watch.counts(done, all, "line"))
-        {
-            Ok(followed) => followed,
+    pub fn check_log(&self, log: &Log) -> LogReport {
+        let mut observer = TestObserver::new(&self.name);
+        match check_untyped(&self.erased_saved(), log, &mut |done, total| {
+            observer.poll_count(done, total, "line")
+        }) {
+            Ok(report) => report,
             Err(why) => panic!("{why}"),
         }
     }
 
     /// Generates tests for a real system from the scenario:
-    /// `scenario.cover().suite.assert_passes(…)`.
+    /// `scenario.generate_tests().suite.assert_passes(…)`.
     ///
     /// # Panics
     /// If the scenario is invalid, or memory runs out.
     #[doc(alias("gen_tests", "model-based testing"))]
     #[track_caller]
-    pub fn cover(&self) -> Covering {
-        let (system, mut watch) =
-            ([self.saved_system().into_owned()], CheckWatch::over(&self.name));
-        match covering(&system, Covering::STATES, &mut |done, all| watch.counts(done, all, "state"))
-        {
-            Ok(Covering { stopped: Some(why), .. }) | Err(why) => panic!("{}: {why}", self.name),
-            Ok(covering) => covering,
+    pub fn generate_tests(&self) -> GeneratedTests {
+        let (system, mut observer) =
+            ([self.erased_saved().into_owned()], TestObserver::new(&self.name));
+        match generate_untyped(&system, GeneratedTests::STATES, &mut |done, total| {
+            observer.poll_count(done, total, "state")
+        }) {
+            Ok(GeneratedTests { stopped: Some(why), .. }) | Err(why) => {
+                panic!("{}: {why}", self.name)
+            }
+            Ok(tests) => tests,
         }
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<P: Saved> Scenario<P> {
+    #[track_caller]
+    pub fn follow(&self, log: &Log) -> LogReport {
+        self.check_log(log)
+    }
+
+    #[track_caller]
+    pub fn cover(&self) -> GeneratedTests {
+        self.generate_tests()
     }
 }

@@ -8,10 +8,10 @@ use crate::lists::SharedSort;
 use crate::protocol::Saved;
 use crate::report::recheck::{Recheck, recheck};
 use crate::scenario::Scenario;
-use crate::shrink::Standing;
+use crate::shrink::FixStatus;
 use crate::system::replay::Replay;
 use crate::system::untyped::{AnyScenario, Files, Of};
-use crate::testing::watch::CheckWatch;
+use crate::testing::watch::TestObserver;
 use crate::verdict::Verdict;
 
 /// Asserts that every counterexample in `folder` still violates its invariant as recorded. Each
@@ -23,41 +23,46 @@ use crate::verdict::Verdict;
 /// has no `*.json` files.
 #[track_caller]
 pub fn assert_reproduces<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>]) {
-    reproduces(folder.as_ref(), &systems(scenarios), &Of::<P>::new());
+    check_reproduces(folder.as_ref(), &systems(scenarios), &Of::<P>::new());
 }
 
 #[track_caller]
 #[inline]
-fn reproduces(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files) {
-    for_each_file(folder, scenarios, files, &|place, file, scenario| match file.replay(scenario) {
-        Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation) => {}
-        Replay::Breaks { steps, violation } => panic!(
-            "{place}: violates `{}` after step {steps}: {}\nrecorded: after step {}: {}",
-            violation.invariant,
-            violation.reason,
-            file.length(),
-            file.reason
-        ),
-        Replay::RanToEnd if file.breaks_nothing() => {}
-        Replay::RanToEnd if file.run.is_some() => panic!(
-            "{place}: the run now reaches `{}`: use `assert_fixed`, or simulate again if its \
+fn check_reproduces(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files) {
+    for_each_file(
+        folder,
+        scenarios,
+        files,
+        &|file_name, file, scenario| match file.replay(scenario) {
+            Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation) => {}
+            Replay::Breaks { steps, violation } => panic!(
+                "{file_name}: violates `{}` after step {steps}: {}\nrecorded: after step {}: {}",
+                violation.invariant,
+                violation.reason,
+                file.length(),
+                file.reason
+            ),
+            Replay::RanToEnd if file.breaks_nothing() => {}
+            Replay::RanToEnd if file.run.is_some() => panic!(
+                "{file_name}: the run now reaches `{}`: use `assert_fixed`, or simulate again if its \
                  random choices have changed",
-            file.invariant
-        ),
-        Replay::RanToEnd => panic!(
-            "{place}: `{}` is no longer violated: use `assert_fixed`, or find it again",
-            file.invariant
-        ),
-        Replay::WentAnotherWay(detour) if file.run.is_some() => {
-            panic!("{place}: the run ends differently: {}", detour.why)
-        }
-        Replay::WentAnotherWay(detour) => panic!(
-            "{place}: step {} ({}) cannot happen any more: {}",
-            detour.at + 1,
-            detour.step,
-            detour.why
-        ),
-    });
+                file.invariant
+            ),
+            Replay::RanToEnd => panic!(
+                "{file_name}: `{}` is no longer violated: use `assert_fixed`, or find it again",
+                file.invariant
+            ),
+            Replay::WentAnotherWay(divergence) if file.run.is_some() => {
+                panic!("{file_name}: the run ends differently: {}", divergence.why)
+            }
+            Replay::WentAnotherWay(divergence) => panic!(
+                "{file_name}: step {} ({}) cannot happen any more: {}",
+                divergence.at + 1,
+                divergence.step,
+                divergence.why
+            ),
+        },
+    );
 }
 
 /// Asserts that the violation of every counterexample in a folder is gone. Each file is checked in
@@ -87,29 +92,29 @@ pub fn assert_fixed_with<P: Saved>(
     scenarios: &[Scenario<P>],
     effort: Recheck,
 ) {
-    are_fixed(folder.as_ref(), &systems(scenarios), &Of::<P>::new(), &effort);
+    check_fixed(folder.as_ref(), &systems(scenarios), &Of::<P>::new(), &effort);
 }
 
 #[track_caller]
 #[inline]
-fn are_fixed(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files, effort: &Recheck) {
-    for_each_file(folder, scenarios, files, &|place, file, restored| {
+fn check_fixed(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files, effort: &Recheck) {
+    for_each_file(folder, scenarios, files, &|file_name, file, restored| {
         let declared = scenarios.iter().find(|own| own.name == restored.name).unwrap_or(restored);
         // The file's cluster and links, and the protocol as it is now.
         let fixed = &Scenario { protocol: declared.protocol.clone(), ..restored.clone() };
         let replay = file.replay(fixed);
         if let Replay::Breaks { steps, violation } = replay {
             let (invariant, reason) = (violation.invariant, violation.reason);
-            panic!("{place}: still violates `{invariant}` after step {steps}: {reason}");
+            panic!("{file_name}: still violates `{invariant}` after step {steps}: {reason}");
         }
-        let watch = &mut CheckWatch::over(place);
-        let (standing, evidence) = recheck(file, &replay, (fixed, declared), effort, watch);
-        match (evidence.verdict(), standing) {
+        let observer = &mut TestObserver::new(file_name);
+        let (status, evidence) = recheck(file, &replay, (fixed, declared), effort, observer);
+        match (evidence.verdict(), status) {
             (Verdict::Holds { .. }, _) => {}
             (Verdict::Violated { reason, .. }, _) => {
-                panic!("{place}: no longer replays, but {}: {reason}", evidence.covered)
+                panic!("{file_name}: no longer replays, but {}: {reason}", evidence.covered)
             }
-            (verdict @ Verdict::Inconclusive { .. }, Some(Standing::FixedAsDrawn { .. })) => {
+            (verdict @ Verdict::Inconclusive { .. }, Some(FixStatus::FixedAsDrawn { .. })) => {
                 let search = match file.run {
                     Some(_) => "",
                     None => {
@@ -117,17 +122,17 @@ fn are_fixed(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files, effort
                     }
                 };
                 panic!(
-                    "{place}: {verdict}\nTo accept a sample, call `assert_fixed_with(folder, \
+                    "{file_name}: {verdict}\nTo accept a sample, call `assert_fixed_with(folder, \
                      scenarios, Recheck::default().accept_sample())` from `splitbrain::testing`.{search}"
                 )
             }
-            (verdict, _) => panic!("{place}: {verdict}"),
+            (verdict, _) => panic!("{file_name}: {verdict}"),
         }
     });
 }
 
 fn systems<P: Saved>(scenarios: &[Scenario<P>]) -> Vec<AnyScenario> {
-    scenarios.iter().map(|scenario| scenario.saved_system().into_owned()).collect()
+    scenarios.iter().map(|scenario| scenario.erased_saved().into_owned()).collect()
 }
 
 #[track_caller]
@@ -143,21 +148,23 @@ fn for_each_file(
         .unwrap_or_else(|error| panic!("cannot read the folder {}: {error}", folder.display()));
     assert!(!paths.is_empty(), "no counterexamples (*.json) in {}", folder.display());
     for path in paths {
-        let place = path.display().to_string();
+        let file_name = path.display().to_string();
         let file = read(&path)
-            .and_then(|text| parse(&text, &place, files))
+            .and_then(|text| parse(&text, &file_name, files))
             .unwrap_or_else(|error| panic!("{error}"));
         let scenario = scenarios.iter().find(|scenario| scenario.name == file.scenario);
         let scenario = scenario.unwrap_or_else(|| {
             let names: Vec<&str> = scenarios.iter().map(|one| one.name.as_str()).collect();
-            panic!("{place}: no scenario `{}` among: {}", file.scenario, names.join(", "))
+            panic!("{file_name}: no scenario `{}` among: {}", file.scenario, names.join(", "))
         });
         if !file.breaks_nothing() {
-            scenario.promised(&file.invariant).unwrap_or_else(|why| panic!("{place}: {why}"));
+            scenario
+                .require_property(&file.invariant)
+                .unwrap_or_else(|why| panic!("{file_name}: {why}"));
         }
         let scenario = file.restore(scenario.clone());
-        file.can_be_in(&scenario, &place).unwrap_or_else(|error| panic!("{error}"));
-        check(&place, &file, &scenario);
+        file.validate(&scenario, &file_name).unwrap_or_else(|error| panic!("{error}"));
+        check(&file_name, &file, &scenario);
     }
 }
 

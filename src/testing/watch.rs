@@ -11,7 +11,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::observer::{Observer, Progress};
 use crate::testing::memory;
 use crate::testing::memory::cores;
-use crate::words::many;
+use crate::words::pluralize;
 
 #[expect(clippy::disallowed_types, reason = "only for progress and limits")]
 type Stopwatch = std::time::Instant;
@@ -19,7 +19,7 @@ type Stopwatch = std::time::Instant;
 /// The interval at which memory is read and the status line is updated.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// On a terminal, the status line appears after this time.
-const LIVE_AFTER: Duration = Duration::from_secs(2);
+const STATUS_DELAY: Duration = Duration::from_secs(2);
 /// Without a terminal, a progress line is printed at this interval.
 const LINE_INTERVAL: Duration = Duration::from_secs(30);
 /// The time limit for shrinking a counterexample.
@@ -32,8 +32,8 @@ const CUTOFF_INTERVAL: Duration = Duration::from_millis(50);
 /// line uses it too.
 pub struct Cutoff {
     exceeded: Box<dyn Fn() -> Option<String> + Send + Sync>,
-    began: Stopwatch,
-    /// When the limits are next evaluated, in milliseconds since `began`.
+    started: Stopwatch,
+    /// When the limits are next evaluated, in milliseconds since `started`.
     next_check: AtomicU64,
     /// When a limit was first seen to be exceeded. All grace periods start then.
     since: Mutex<Option<Duration>>,
@@ -45,7 +45,7 @@ impl Cutoff {
         let (next_check, since) = (AtomicU64::new(0), Mutex::new(None));
         Arc::new(Cutoff {
             exceeded: Box::new(exceeded),
-            began: Stopwatch::now(),
+            started: Stopwatch::now(),
             next_check,
             since,
         })
@@ -54,7 +54,7 @@ impl Cutoff {
     /// Returns an interrupt that fires once a limit has been exceeded for `grace`.
     pub fn interrupt(self: &Arc<Self>, grace: Duration) -> Interrupt {
         let cutoff = Arc::clone(self);
-        Interrupt::when(move || cutoff.reason(cutoff.began.elapsed(), grace))
+        Interrupt::when(move || cutoff.reason(cutoff.started.elapsed(), grace))
     }
 
     fn reason(&self, now: Duration, grace: Duration) -> Option<String> {
@@ -73,83 +73,83 @@ impl Cutoff {
 }
 
 /// Reports the progress of a check and enforces its limits.
-pub(super) struct CheckWatch {
+pub(super) struct TestObserver {
     name: String,
-    began: Stopwatch,
+    started: Stopwatch,
     time_limit: Duration,
     cutoff: Arc<Cutoff>,
     /// The invariant whose recovery is searched, and its states if the next look belongs to that
     /// search.
     recovery: (String, Option<usize>),
-    looked: Stopwatch,
+    last_poll: Stopwatch,
     /// When the last progress line was printed.
-    printed: Stopwatch,
+    last_print: Stopwatch,
     /// When shrinking started.
-    shrinks: Option<Stopwatch>,
+    shrink_started: Option<Stopwatch>,
     /// Whether shrinking reached its time limit.
-    pub(super) gave_up: bool,
-    live: bool,
+    pub(super) shrink_timed_out: bool,
+    is_terminal: bool,
     /// Whether the status line is on the screen.
-    drawn: bool,
+    status_shown: bool,
 }
 
-impl CheckWatch {
+impl TestObserver {
     /// Creates an observer for the check called `name`, without a time limit.
-    pub(super) fn over(name: &str) -> CheckWatch {
-        CheckWatch::within(name, Duration::MAX)
+    pub(super) fn new(name: &str) -> TestObserver {
+        TestObserver::with_time_limit(name, Duration::MAX)
     }
 
     /// Creates an observer with a time limit.
-    pub(super) fn within(name: &str, time_limit: Duration) -> CheckWatch {
+    pub(super) fn with_time_limit(name: &str, time_limit: Duration) -> TestObserver {
         let now = Stopwatch::now();
         let dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
-        CheckWatch {
+        TestObserver {
             name: name.to_string(),
-            began: now,
+            started: now,
             time_limit,
             cutoff: Cutoff::new(move || out_of_time(now, time_limit).or_else(out_of_memory)),
             recovery: (String::new(), None),
-            looked: now,
-            printed: now,
-            shrinks: None,
-            gave_up: false,
-            live: !dumb && std::io::stderr().is_terminal(),
-            drawn: false,
+            last_poll: now,
+            last_print: now,
+            shrink_started: None,
+            shrink_timed_out: false,
+            is_terminal: !dumb && std::io::stderr().is_terminal(),
+            status_shown: false,
         }
     }
 
     /// Returns the memory limit in bytes, which all checks of this process share.
-    pub(super) fn allowed() -> Option<u64> {
+    pub(super) fn memory_limit() -> Option<u64> {
         static ALLOWED: OnceLock<Option<u64>> = OnceLock::new();
         *ALLOWED.get_or_init(memory::allowed)
     }
 
     /// Prints the progress if an update is due.
-    fn show(&mut self, words: impl FnOnce() -> String, now: Stopwatch) {
-        let seconds = now.duration_since(self.began).as_secs();
+    fn show(&mut self, describe: impl FnOnce() -> String, now: Stopwatch) {
+        let seconds = now.duration_since(self.started).as_secs();
         // `cargo test` captures `eprint!`, but not direct writes to stderr.
-        if self.live && now.duration_since(self.began) >= LIVE_AFTER {
-            self.drawn = true;
+        if self.is_terminal && now.duration_since(self.started) >= STATUS_DELAY {
+            self.status_shown = true;
             let line: String =
-                format!("{}: {}, {seconds} s", self.name, words()).chars().take(100).collect();
+                format!("{}: {}, {seconds} s", self.name, describe()).chars().take(100).collect();
             let _ = write!(std::io::stderr(), "\r\x1b[2K{line}");
-        } else if !self.live && now.duration_since(self.printed) >= LINE_INTERVAL {
-            self.printed = now;
-            let _ = writeln!(std::io::stderr(), "{}: {}, {seconds} s", self.name, words());
+        } else if !self.is_terminal && now.duration_since(self.last_print) >= LINE_INTERVAL {
+            self.last_print = now;
+            let _ = writeln!(std::io::stderr(), "{}: {}, {seconds} s", self.name, describe());
         }
     }
 }
 
-impl Observer for CheckWatch {
+impl Observer for TestObserver {
     fn found(&mut self, what: &str) {
         self.name = format!("{}: {what}", self.name);
-        self.shrinks = Some(Stopwatch::now());
+        self.shrink_started = Some(Stopwatch::now());
     }
 
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         let (invariant, states) = std::mem::take(&mut self.recovery);
-        let stop =
-            self.look_with(|| in_words(progress, states.map(|states| (&*invariant, states))));
+        let stop = self
+            .poll_with(|| describe_progress(progress, states.map(|states| (&*invariant, states))));
         self.recovery.0 = invariant;
         stop
     }
@@ -168,66 +168,66 @@ impl Observer for CheckWatch {
     }
 }
 
-impl CheckWatch {
-    /// Like [`Observer::look`], for work that has finished `done` of `all` items.
-    pub(super) fn counts(&mut self, done: usize, all: usize, thing: &str) -> Option<String> {
-        self.look_with(|| format!("{done} of {}", many(all, thing)))
+impl TestObserver {
+    /// Like [`Observer::look`], for work that has finished `done` of `total` items.
+    pub(super) fn poll_count(&mut self, done: usize, total: usize, noun: &str) -> Option<String> {
+        self.poll_with(|| format!("{done} of {}", pluralize(total, noun)))
     }
 
-    fn look_with(&mut self, words: impl FnOnce() -> String) -> Option<String> {
+    fn poll_with(&mut self, describe: impl FnOnce() -> String) -> Option<String> {
         let now = Stopwatch::now();
-        if now.duration_since(self.began) >= self.time_limit {
-            return out_of_time(self.began, self.time_limit);
+        if now.duration_since(self.started) >= self.time_limit {
+            return out_of_time(self.started, self.time_limit);
         }
-        if now.duration_since(self.looked) < POLL_INTERVAL {
+        if now.duration_since(self.last_poll) < POLL_INTERVAL {
             return None;
         }
-        self.looked = now;
-        self.show(words, now);
-        if self.shrinks.is_some_and(|since| now.duration_since(since) >= SHRINK_LIMIT) {
-            self.gave_up = true;
+        self.last_poll = now;
+        self.show(describe, now);
+        if self.shrink_started.is_some_and(|since| now.duration_since(since) >= SHRINK_LIMIT) {
+            self.shrink_timed_out = true;
             return Some("shrinking reached its time limit".to_string());
         }
         out_of_memory()
     }
 }
 
-fn out_of_time(began: Stopwatch, limit: Duration) -> Option<String> {
-    (began.elapsed() >= limit).then(|| format!("out of time: the limit is {limit:?}"))
+fn out_of_time(started: Stopwatch, limit: Duration) -> Option<String> {
+    (started.elapsed() >= limit).then(|| format!("out of time: the limit is {limit:?}"))
 }
 
 fn out_of_memory() -> Option<String> {
-    let (taken, allowed) = (memory::resident()?, CheckWatch::allowed()?);
-    (taken >= allowed).then(|| {
+    let (used, allowed) = (memory::resident()?, TestObserver::memory_limit()?);
+    (used >= allowed).then(|| {
         let mebibytes = allowed >> 20;
         format!("out of memory: {mebibytes} MiB are in use; give it more memory")
     })
 }
 
-impl Drop for CheckWatch {
+impl Drop for TestObserver {
     fn drop(&mut self) {
-        if self.drawn {
+        if self.status_shown {
             let _ = write!(std::io::stderr(), "\r\x1b[2K");
         }
     }
 }
 
 /// `recovery` is the invariant and the number of states of the recovery search, if that is running.
-fn in_words(progress: &Progress<'_>, recovery: Option<(&str, usize)>) -> String {
+fn describe_progress(progress: &Progress<'_>, recovery: Option<(&str, usize)>) -> String {
     if let Some((invariant, states)) = recovery {
-        return format!("checking recovery (`{invariant}`), {}", many(states, "state"));
+        return format!("checking recovery (`{invariant}`), {}", pluralize(states, "state"));
     }
     match progress {
         Progress::Exploring { states, frontier, depth, .. } => {
-            format!("{}, {frontier} queued, depth {depth}", many(states, "state"))
+            format!("{}, {frontier} queued, depth {depth}", pluralize(states, "state"))
         }
         Progress::Simulating { runs, of, .. } => match of {
-            Some(of) => format!("{runs} of {}", many(of, "run")),
-            None => many(runs, "run"),
+            Some(of) => format!("{runs} of {}", pluralize(of, "run")),
+            None => pluralize(runs, "run"),
         },
         Progress::Shrinking { steps, .. } => {
             let seconds = SHRINK_LIMIT.as_secs();
-            format!("shrinking for up to {seconds} s, {} so far", many(steps, "step"))
+            format!("shrinking for up to {seconds} s, {} so far", pluralize(steps, "step"))
         }
     }
 }
@@ -246,15 +246,21 @@ mod tests {
             levels: &[0],
             deepest: None,
         };
-        assert_eq!(in_words(&exploring, None), "7 states, 3 queued, depth 2");
-        assert_eq!(in_words(&exploring, Some(("led", 5))), "checking recovery (`led`), 5 states");
-        let mut watch = CheckWatch::over("a check");
-        watch.recovering("led", 5);
-        assert_eq!(watch.recovery, ("led".to_string(), Some(5)));
-        watch.look(&exploring);
-        assert_eq!(watch.recovery.1, None, "the next look may belong to another search");
+        assert_eq!(describe_progress(&exploring, None), "7 states, 3 queued, depth 2");
+        assert_eq!(
+            describe_progress(&exploring, Some(("led", 5))),
+            "checking recovery (`led`), 5 states"
+        );
+        let mut observer = TestObserver::new("a check");
+        observer.recovering("led", 5);
+        assert_eq!(observer.recovery, ("led".to_string(), Some(5)));
+        observer.look(&exploring);
+        assert_eq!(observer.recovery.1, None, "the next look may belong to another search");
         let shrinking = Progress::Shrinking { tries: 5, steps: 40 };
-        assert_eq!(in_words(&shrinking, None), "shrinking for up to 60 s, 40 steps so far");
+        assert_eq!(
+            describe_progress(&shrinking, None),
+            "shrinking for up to 60 s, 40 steps so far"
+        );
     }
 
     #[test]
@@ -269,14 +275,14 @@ mod tests {
 
     #[test]
     fn shrinking_stops_at_its_time_limit() {
-        let mut watch = CheckWatch::over("a check");
-        watch.found("run 3 breaks `x`");
+        let mut observer = TestObserver::new("a check");
+        observer.found("run 3 breaks `x`");
         let shrinking = Progress::Shrinking { tries: 5, steps: 40 };
-        let at_once = watch.look(&shrinking);
+        let first = observer.look(&shrinking);
         let long_ago = Stopwatch::now().checked_sub(SHRINK_LIMIT + SHRINK_LIMIT).expect("a moment");
-        (watch.shrinks, watch.looked) = (Some(long_ago), long_ago);
-        assert_eq!(at_once, None);
-        assert!(watch.look(&shrinking).is_some_and(|why| why.contains("time limit")));
-        assert!(watch.gave_up);
+        (observer.shrink_started, observer.last_poll) = (Some(long_ago), long_ago);
+        assert_eq!(first, None);
+        assert!(observer.look(&shrinking).is_some_and(|why| why.contains("time limit")));
+        assert!(observer.shrink_timed_out);
     }
 }

@@ -1,8 +1,8 @@
 //! Logs of the honest nodes of a cluster with a Byzantine node.
 
-use splitbrain::conformance::{Log, follow, log_of};
+use splitbrain::byzantine::WithByzantine;
+use splitbrain::conformance::{Log, check_log, log_of};
 use splitbrain::engine::walk;
-use splitbrain::liars::WithLiars;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 
 /// Remembers the last number received, and broadcasts it when its timer fires.
@@ -33,8 +33,8 @@ impl Protocol for Relay {
     }
 }
 
-fn relays() -> Scenario<WithLiars<Relay>> {
-    Scenario::new("relays", Relay, 3).with_liars([(NodeId(0), vec![1, 2])])
+fn relays() -> Scenario<WithByzantine<Relay>> {
+    Scenario::new("relays", Relay, 3).with_byzantine([(NodeId(0), vec![1, 2])])
 }
 
 const LOG: &str = r#"{"node":1,"receive":2,"from":0,"state":2}
@@ -46,17 +46,17 @@ const LOG: &str = r#"{"node":1,"receive":2,"from":0,"state":2}
 #[test]
 fn an_honest_node_logs_a_byzantine_node_like_any_other() {
     for log in [Log::new("log", LOG), Log::new("log", LOG).always("all")] {
-        let found = relays().follow(&log);
-        found.assert_fits();
+        let found = relays().check_log(&log);
+        found.assert_conforms();
         assert_eq!((found.explained, &found.guessed), (4, &vec![]), "{found}");
     }
     // The scenario does not list 3, and n2 is honest.
-    for wrong in [r#""receive":3,"from":0"#, r#""receive":2,"from":2"#] {
-        let log = Log::new("log", LOG.replace(r#""receive":2,"from":0"#, wrong)).always("all");
-        assert_eq!(relays().follow(&log).assert_does_not_fit().line, 1);
+    for invalid in [r#""receive":3,"from":0"#, r#""receive":2,"from":2"#] {
+        let log = Log::new("log", LOG.replace(r#""receive":2,"from":0"#, invalid)).always("all");
+        assert_eq!(relays().check_log(&log).assert_does_not_conform().line, 1);
     }
     let vague = Log::new("log", LOG.replace(r#","to":0"#, "")).always("all");
-    let error = follow(&relays(), &vague, &mut |_, _| None).expect_err("it cannot be decided");
+    let error = check_log(&relays(), &vague, &mut |_, _| None).expect_err("it cannot be decided");
     assert!(error.contains("name its receiver"), "{error}");
 }
 
@@ -64,6 +64,6 @@ fn an_honest_node_logs_a_byzantine_node_like_any_other() {
 fn the_log_that_the_model_writes_conforms_too() {
     for seed in 0..5 {
         let log = log_of(&relays(), &walk(&relays(), (seed, 0), 30)).expect("a run");
-        relays().follow(&Log::new("log", log).always("all")).assert_fits();
+        relays().check_log(&Log::new("log", log).always("all")).assert_conforms();
     }
 }

@@ -2,75 +2,77 @@
 
 use serde_json::{Value, json};
 use splitbrain::catalog::build;
-use splitbrain::conformance::{Followed, Log, follow};
+use splitbrain::conformance::{Log, LogReport, check_log};
 use splitbrain_models::raft_textbook::RaftTextbookModel;
 
 use super::{lines_of, text_of};
 
 const ELECTION: &str = include_str!("../../docs/logs/election.jsonl");
 
-fn followed(log: Log) -> Result<Followed, String> {
-    let storm =
+fn validate(log: Log) -> Result<LogReport, String> {
+    let scenario =
         build(&RaftTextbookModel, "storm", None, &Default::default()).expect("it is listed");
-    follow(&storm, &log.always("receive,timeout,input,send"), &mut |_, _| None)
+    check_log(&scenario, &log.always("receive,timeout,input,send"), &mut |_, _| None)
 }
 
 /// Returns the fields that were ignored.
 #[track_caller]
-fn assert_all_fit(log: Log, lines: usize) -> Vec<String> {
-    let found = followed(log).expect("a log");
-    found.assert_fits();
+fn assert_all_conform(log: Log, lines: usize) -> Vec<String> {
+    let found = validate(log).expect("a log");
+    found.assert_conforms();
     assert_eq!(found.explained, lines, "{found}");
     found.ignored
 }
 
 #[track_caller]
 fn assert_error(log: Log, part: &str) {
-    let error = followed(log).map(|found| found.to_string()).expect_err(part);
+    let error = validate(log).map(|found| found.to_string()).expect_err(part);
     assert!(error.contains(part), "{error}");
 }
 
 fn timed(time: impl Fn(usize) -> Value) -> Vec<Value> {
     let mut lines = lines_of(ELECTION);
-    lines.iter_mut().enumerate().for_each(|(at, line)| line["ts"] = time(at));
+    lines.iter_mut().enumerate().for_each(|(index, line)| line["ts"] = time(index));
     lines
 }
 
 fn files(parts: &[&[Value]]) -> Log {
     let numbered = parts.iter().enumerate();
-    numbered.fold(Log::default(), |log, (at, lines)| log.and(&format!("log.{at}"), text_of(lines)))
+    numbered.fold(Log::default(), |log, (index, lines)| {
+        log.and(&format!("log.{index}"), text_of(lines))
+    })
 }
 
 #[test]
 fn rotated_files_are_ordered_by_their_times() {
     let times: [fn(usize) -> Value; 3] = [
-        |at| json!(format!("2026-03-01T10:00:0{at}.030Z")),
-        |at| json!(95 + at),
+        |index| json!(format!("2026-03-01T10:00:0{index}.030Z")),
+        |index| json!(95 + index),
         // The clocks go back an hour between the files.
-        |at| {
+        |index| {
             json!(format!(
-                "2026-10-25T02:{}{at}:00+0{}:00",
-                if at < 5 { 5 } else { 0 },
-                if at < 5 { 2 } else { 1 }
+                "2026-10-25T02:{}{index}:00+0{}:00",
+                if index < 5 { 5 } else { 0 },
+                if index < 5 { 2 } else { 1 }
             ))
         },
     ];
     for lines in times.map(timed) {
         let (old, middle, new) = (&lines[..5], &lines[5..7], &lines[7..]);
         for order in [[old, middle, new], [new, middle, old], [middle, new, old]] {
-            assert_eq!(assert_all_fit(files(&order), 10), ["ts"]);
+            assert_eq!(assert_all_conform(files(&order), 10), ["ts"]);
         }
     }
 }
 
 #[test]
 fn a_clock_that_steps_back_does_not_reorder_a_file() {
-    assert_all_fit(files(&[&timed(|at| json!(100 - at))]), 10);
+    assert_all_conform(files(&[&timed(|index| json!(100 - index))]), 10);
 }
 
 #[test]
 fn files_in_an_ambiguous_order_are_an_error_and_not_a_violation() {
-    let (plain, lines) = (lines_of(ELECTION), timed(|at| json!(at)));
+    let (plain, lines) = (lines_of(ELECTION), timed(|index| json!(index)));
     assert_error(files(&[&plain[5..], &plain[..5]]), "list the oldest file first");
     assert_error(files(&[&[&lines[5..], &lines[..5]].concat()]), "older than the first line");
     assert_error(files(&[&lines, &lines]), "list each file once");
@@ -86,7 +88,7 @@ fn prefixes_of_container_runtimes_are_removed() {
         "[pod/raft-0/server] ",
     ] {
         let text: String = ELECTION.lines().map(|line| format!("{prefix}{line}\n")).collect();
-        assert_all_fit(Log::new("log", text + prefix), 10);
+        assert_all_conform(Log::new("log", text + prefix), 10);
     }
     assert_error(Log::new("log", format!("could not send {ELECTION}")), "line 1: it is not JSON");
 }
@@ -100,10 +102,10 @@ fn a_json_array_and_pretty_printed_objects_are_read_with_their_line_numbers() {
         &|lines| lines.iter().map(pretty).collect(),
     ];
     for shape in shapes {
-        assert_all_fit(Log::new("log", shape(lines_of(ELECTION))), 10);
+        assert_all_conform(Log::new("log", shape(lines_of(ELECTION))), 10);
         let text = shape(lines_of(&ELECTION.replace("true", "false")));
-        let found = followed(Log::new("log", &text)).expect("a log");
-        let before = text.lines().take(found.assert_does_not_fit().line as usize - 1);
+        let found = validate(Log::new("log", &text)).expect("a log");
+        let before = text.lines().take(found.assert_does_not_conform().line as usize - 1);
         let records = before.filter(|line| line.trim() == "{").count();
         assert_eq!(records, if text.contains('\n') { 7 } else { 0 }, "{found}");
     }
@@ -112,10 +114,10 @@ fn a_json_array_and_pretty_printed_objects_are_read_with_their_line_numbers() {
 
 #[test]
 fn a_command_may_be_any_json_value() {
-    let log = |asked: &Value, sent: &Value| {
+    let log = |input: &Value, sent: &Value| {
         let append = json!({"append": {"entries": [{"term": 1, "command": sent}]}});
         let lines = [
-            json!({"node": 0, "input": {"command": asked}}),
+            json!({"node": 0, "input": {"command": input}}),
             json!({"node": 0, "input": "replicate", "prev_index": 0, "entries": 1, "commit": 0}),
             json!({"node": 0, "send": append, "to": 1}),
             json!({"node": 1, "receive": append, "from": 0}),
@@ -128,8 +130,11 @@ fn a_command_may_be_any_json_value() {
         [json!({"op": "put", "k": 84}), json!({"op": "put", "k": 85})],
         [json!(["put", 84]), json!(["put", 85])],
     ] {
-        assert_all_fit(log(&command, &command), 14);
-        assert_eq!(followed(log(&command, &other)).expect("a log").assert_does_not_fit().line, 13);
+        assert_all_conform(log(&command, &command), 14);
+        assert_eq!(
+            validate(log(&command, &other)).expect("a log").assert_does_not_conform().line,
+            13
+        );
     }
 }
 
@@ -138,7 +143,7 @@ fn a_line_outside_the_vocabulary_of_the_model_is_an_error() {
     let vote = r#""send":"vote","to":"n0","term":1,"granted":true"#;
     let start = r#"{"node":"n2","life":"start"}"#;
     let chatter = |fields: &str| format!("{start}\n{{\"node\":\"n2\",{fields}}}");
-    for (old, new, why, fix) in [
+    for (old, new, expected, fix) in [
         (
             start,
             &*chatter(r#""msg":"timer set","timeout":"150ms""#),
@@ -193,9 +198,9 @@ fn a_line_outside_the_vocabulary_of_the_model_is_an_error() {
     ] {
         assert!(ELECTION.contains(old), "{old}");
         let log = Log::new("log", ELECTION.replace(old, new));
-        assert_error(log.clone(), why);
+        assert_error(log.clone(), expected);
         if !fix.is_empty() {
-            followed(log.ignore(fix)).expect(fix).assert_fits();
+            validate(log.ignore(fix)).expect(fix).assert_conforms();
         }
     }
 }
@@ -249,15 +254,15 @@ fn a_value_of_another_type_is_an_error_and_another_value_is_a_violation() {
     ] {
         let log =
             |new| with_heartbeat(&format!("\"{field}\":{old}"), &format!("\"{field}\":{new}"));
-        assert_all_fit(log(old), 14);
-        followed(log(other)).expect(field).assert_does_not_fit();
+        assert_all_conform(log(old), 14);
+        validate(log(other)).expect(field).assert_does_not_conform();
         for new in mistyped {
             assert_error(log(new), &format!("{field} is {new}; expected"));
         }
     }
     let vote = r#""send":"vote","to":"n0","term":1,"granted":true"#;
     let timer = r#""timeout":"election""#;
-    for (old, new, why) in [
+    for (old, new, expected) in [
         (vote, r#""send":"vote","term":null"#, "vote.term is null; expected a number"),
         (vote, r#""send":null"#, "expected an object"),
         (vote, r#""send":{"vote":[1,true]}"#, "expected an object"),
@@ -265,7 +270,7 @@ fn a_value_of_another_type_is_an_error_and_another_value_is_a_violation() {
         (timer, r#""timeout":"election","ms":150"#, "(--ignore ms)"),
         (timer, r#""timeout":null"#, "the model has no timer"),
     ] {
-        assert_error(with_heartbeat(old, new), why);
+        assert_error(with_heartbeat(old, new), expected);
     }
 }
 
@@ -278,7 +283,7 @@ fn a_repeated_key_is_an_error_if_its_values_differ_and_it_is_read() {
         (role, r#""role":"follower","role":"leader""#, "state.role"),
     ] {
         assert_error(with_heartbeat(old, new), &format!("it has `{path}` twice"));
-        assert_all_fit(with_heartbeat(old, new).ignore(path), 14);
+        assert_all_conform(with_heartbeat(old, new).ignore(path), 14);
     }
-    assert_all_fit(with_heartbeat(granted, r#""node":"n1","msg":"a","msg":"b""#), 14);
+    assert_all_conform(with_heartbeat(granted, r#""node":"n1","msg":"a","msg":"b""#), 14);
 }

@@ -6,12 +6,12 @@ use std::sync::LazyLock;
 use serde_json::Value;
 use splitbrain::catalog::build;
 use splitbrain::conformance::{
-    Covering, Handlers, Response, Stimulus, Suite, System, TestStep, cover,
+    GeneratedTests, Handlers, Response, Stimulus, Suite, System, TestStep, generate_tests,
 };
-use splitbrain::engine::Undisturbed;
-use splitbrain::explore::coverage::Sort;
+use splitbrain::engine::NoObserver;
+use splitbrain::explore::coverage::Category;
 use splitbrain::explore::{Limits, explore};
-use splitbrain::simulate::Storm;
+use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Links, Scenario};
 use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
@@ -20,9 +20,11 @@ use super::raft;
 
 const SCENARIOS: [&str; 2] = ["election", "rivals"];
 
-static RAFT: LazyLock<Covering> = LazyLock::new(|| {
-    cover(&SCENARIOS.map(|name| raft(name, None)), Covering::STATES, &mut |_, _| None)
-        .expect("tests")
+static RAFT: LazyLock<GeneratedTests> = LazyLock::new(|| {
+    generate_tests(&SCENARIOS.map(|name| raft(name, None)), GeneratedTests::STATES, &mut |_, _| {
+        None
+    })
+    .expect("tests")
 });
 
 fn nodes(bug: Option<&str>) -> impl System + use<> {
@@ -31,22 +33,22 @@ fn nodes(bug: Option<&str>) -> impl System + use<> {
 
 #[test]
 fn generated_tests_cover_every_arm_and_goal_of_an_exhaustive_search() {
-    let plain = |name: &str| name.to_lowercase().replace('_', "");
+    let normalize = |name: &str| name.to_lowercase().replace('_', "");
     let arms = RAFT
         .arms
         .iter()
-        .filter_map(|arm| Some((plain(arm.what.strip_prefix("receive ")?), arm.role.clone())));
+        .filter_map(|arm| Some((normalize(arm.what.strip_prefix("receive ")?), arm.role.clone())));
     let arms: BTreeSet<(String, String)> = arms.collect();
     for name in SCENARIOS {
         let limits = Limits { coverage: true, full: true, ..Limits::default() };
-        let explored = explore(&raft(name, None), &limits, &mut Undisturbed).expect("a search");
+        let explored = explore(&raft(name, None), &limits, &mut NoObserver).expect("a search");
         let coverage = explored.coverage.expect("it was asked for");
-        for kind in coverage.kinds.iter().filter(|kind| kind.sort == Sort::Message) {
+        for kind in coverage.kinds.iter().filter(|kind| kind.sort == Category::Message) {
             for (role, _) in
                 coverage.variants.iter().zip(&kind.by_variant).filter(|(_, arm)| arm.calls > 0)
             {
                 assert!(
-                    arms.contains(&(plain(&kind.name), role.clone())),
+                    arms.contains(&(normalize(&kind.name), role.clone())),
                     "{} at a {role}",
                     kind.name
                 );
@@ -122,11 +124,11 @@ fn a_system_that_answers_only_its_start_passes_nothing() {
 #[should_panic(expected = "inconclusive: time is up")]
 fn a_suite_whose_generation_was_stopped_does_not_pass() {
     let mut checks_at_the_end = 0;
-    let covering = cover(&[raft("election", None)], 50, &mut |done, all| {
+    let generated = generate_tests(&[raft("election", None)], 50, &mut |done, all| {
         checks_at_the_end += usize::from(done == all);
         (checks_at_the_end > 3).then(|| "time is up".to_string())
     });
-    let suite = covering.expect("tests").suite;
+    let suite = generated.expect("tests").suite;
     assert!(suite.save(tempfile::tempdir().expect("a folder")).is_err());
     suite.assert_passes(|_| nodes(None));
 }
@@ -140,9 +142,9 @@ fn textbook(scenario: &str, nodes: u64) -> Scenario<RaftTextbook> {
 /// state before it, and the node's earlier steps.
 fn delivers(suite: &Suite, wanted: fn(&TestStep, &Value, &Value, &[&TestStep]) -> bool) -> bool {
     suite.tests.iter().any(|test| {
-        test.steps.iter().enumerate().any(|(at, step)| {
+        test.steps.iter().enumerate().any(|(index, step)| {
             let earlier: Vec<_> =
-                test.steps[..at].iter().filter(|it| it.node == step.node).collect();
+                test.steps[..index].iter().filter(|it| it.node == step.node).collect();
             let state = earlier.last().and_then(|it| it.expect.state.as_ref());
             match (&step.feed, state) {
                 (Stimulus::Receive { message, .. }, Some(state)) => {
@@ -156,17 +158,18 @@ fn delivers(suite: &Suite, wanted: fn(&TestStep, &Value, &Value, &[&TestStep]) -
 
 #[test]
 fn each_kind_of_message_arrives_stale_duplicated_and_again_after_a_restart() {
-    let covering = cover(&[textbook("replication", 3)], 3_000, &mut |_, _| None).expect("tests");
-    assert_eq!(covering.late.len(), 5);
-    for kind in &covering.late {
+    let generated =
+        generate_tests(&[textbook("replication", 3)], 3_000, &mut |_, _| None).expect("tests");
+    assert_eq!(generated.late.len(), 5);
+    for kind in &generated.late {
         assert!(kind.stale > 0 && kind.duplicated > 0 && kind.after_restart > 0, "{kind:?}");
     }
     // The scenario itself allows one election.
-    assert!(delivers(&covering.suite, |_, message, state, _| {
+    assert!(delivers(&generated.suite, |_, message, state, _| {
         let term = message["appended"]["term"].as_u64();
         state["role"] == "leader" && term.is_some() && term < state["term"].as_u64()
     }));
-    assert!(delivers(&covering.suite, |step, _, _, earlier| {
+    assert!(delivers(&generated.suite, |step, _, _, earlier| {
         let mut since = earlier.iter().skip_while(|it| it.feed != step.feed);
         since.any(|it| it.feed == Stimulus::Restart)
     }));
@@ -174,25 +177,28 @@ fn each_kind_of_message_arrives_stale_duplicated_and_again_after_a_restart() {
 
 #[test]
 fn a_candidate_that_needs_one_more_vote_gets_the_same_vote_again() {
-    let covering = cover(&[textbook("election", 5)], 1_000, &mut |_, _| None).expect("tests");
-    assert!(delivers(&covering.suite, |step, message, state, earlier| {
+    let generated =
+        generate_tests(&[textbook("election", 5)], 1_000, &mut |_, _| None).expect("tests");
+    assert!(delivers(&generated.suite, |step, message, state, earlier| {
         let vote = &message["vote"];
         (state["role"] == "candidate" && vote["granted"] == true && vote["term"] == state["term"])
             && earlier.iter().any(|it| it.feed == step.feed)
     }));
-    let error = cover(&[textbook("election", 5), textbook("rivals", 5)], 10, &mut |_, _| None);
+    let error =
+        generate_tests(&[textbook("election", 5), textbook("rivals", 5)], 10, &mut |_, _| None);
     assert!(error.expect_err("a scenario that was asked for").contains("cannot happen"));
 }
 
 #[test]
 fn no_test_has_a_fault_that_the_scenario_rules_out() {
-    let scenario = textbook("takeover", 3).links(Links::Unordered).storm(Storm::default());
-    let covering = cover(&[scenario], 500, &mut |_, _| None).expect("tests");
-    assert!(covering.late.iter().any(|kind| kind.stale > 0));
-    let steps = covering.suite.tests.iter().flat_map(|test| &test.steps);
+    let scenario =
+        textbook("takeover", 3).links(Links::Unordered).simulation(SimulationConfig::default());
+    let generated = generate_tests(&[scenario], 500, &mut |_, _| None).expect("tests");
+    assert!(generated.late.iter().any(|kind| kind.stale > 0));
+    let steps = generated.suite.tests.iter().flat_map(|test| &test.steps);
     assert!({ steps }.all(|step| step.feed != Stimulus::Crash));
     // A candidate sends each request once.
-    assert!(!delivers(&covering.suite, |step, message, _, earlier| {
+    assert!(!delivers(&generated.suite, |step, message, _, earlier| {
         message.get("request_vote").is_some() && earlier.iter().any(|it| it.feed == step.feed)
     }));
 }
@@ -219,7 +225,7 @@ fn saved_tests_replay_and_replace_only_earlier_tests() {
     assert_eq!([files("tests"), files("runs")], [1, 1]);
 
     let first = folder.path().join("tests/001.json");
-    for (text, why) in [
+    for (text, expected) in [
         ("{}".to_string(), "it is not a test: missing field"),
         (texts(&loaded)[0].replace("\"version\":1", "\"version\":2"), "it is version 2"),
         (texts(&loaded)[0].replace("\"node\":\"n2\"", "\"node\":\"n3\""), "its cluster has no n3"),
@@ -238,7 +244,10 @@ fn saved_tests_replay_and_replace_only_earlier_tests() {
         ),
     ] {
         std::fs::write(&first, &text).expect("it can be written");
-        assert!(Suite::load(&folder).expect_err(why).to_string().contains(why), "{why}");
+        assert!(
+            Suite::load(&folder).expect_err(expected).to_string().contains(expected),
+            "{expected}"
+        );
     }
     for other in ["runs/002.json", "tests/001.json"].map(|name| folder.path().join(name)) {
         std::fs::write(&other, "mine").expect("it can be written");
@@ -255,13 +264,13 @@ fn a_field_of_a_message_is_not_mistaken_for_its_kind() {
     let found = RAFT.suite.replay(|_| {
         let mut nodes = nodes(None);
         move |step: &TestStep| {
-            let mut answer = nodes.step(step)?;
-            for sent in answer.sends.iter_mut().flatten() {
+            let mut response = nodes.step(step)?;
+            for sent in response.sends.iter_mut().flatten() {
                 if let Some(term) = sent.message.pointer("/vote/term") {
                     sent.message = serde_json::json!({ "term": term });
                 }
             }
-            Ok(answer)
+            Ok(response)
         }
     });
     assert!(

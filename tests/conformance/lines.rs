@@ -1,7 +1,7 @@
 //! Parsing of log lines, and the report for a line that does not conform.
 
 use splitbrain::Verdict;
-use splitbrain::conformance::{Followed, Log, follow};
+use splitbrain::conformance::{Log, LogReport, check_log};
 
 use super::raft;
 
@@ -17,18 +17,18 @@ const ELECTED: &str = r#"{"node":"n2","life":"start"}
 {"node":"n1","state":{"term":1,"voted_for":"n0"}}
 "#;
 
-fn followed(log: Log) -> Result<Followed, String> {
-    follow(&raft("storm", None), &log, &mut |_, _| None)
+fn validate(log: Log) -> Result<LogReport, String> {
+    check_log(&raft("storm", None), &log, &mut |_, _| None)
 }
 
 /// Returns the log with `old` replaced by `new`.
-fn with(old: &str, new: &str) -> Log {
+fn replaced(old: &str, new: &str) -> Log {
     assert!(ELECTED.contains(old), "{old}");
     Log::new("log", ELECTED.replace(old, new))
 }
 
 #[test]
-fn loggers_may_write_a_line_in_many_ways() {
+fn a_line_may_have_many_formats() {
     let vote = r#"{"node":"n1","send":"vote","to":"n0","term":1,"granted":true}"#;
     for line in [
         r#"{"node":1,"send":"Vote","to":0,"term":"1"}"#,
@@ -38,25 +38,25 @@ fn loggers_may_write_a_line_in_many_ways() {
         r#"{"timestamp":"x","level":"INFO","fields":{"send":"vote","message":"hi"},"spans":[{"node":"n1"}]}"#,
         "\r\n {\"node\":\"n1\",\"send\":\"vote\"} \r",
     ] {
-        followed(with(vote, line)).expect(line).assert_fits();
+        validate(replaced(vote, line)).expect(line).assert_conforms();
     }
-    followed(with("\"granted\"", "\"host\":\"a\",\"granted\"").ignore("host"))
+    validate(replaced("\"granted\"", "\"host\":\"a\",\"granted\"").ignore("host"))
         .expect("a log")
-        .assert_fits();
+        .assert_conforms();
     let renamed = ELECTED.replace("n2", "n3").replace("n1", "n2").replace("n0", "n1");
-    followed(Log::new("log", renamed).names(["n1", "n2", "n3"])).expect("a log").assert_fits();
+    validate(Log::new("log", renamed).names(["n1", "n2", "n3"])).expect("a log").assert_conforms();
 }
 
 #[test]
 fn a_report_uses_the_node_names_of_the_log() {
-    let wrong = ELECTED.replace("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\"");
-    let renamed = wrong.replace("n2", "n3").replace("n1", "n2").replace("n0", "n1");
+    let invalid = ELECTED.replace("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\"");
+    let renamed = invalid.replace("n2", "n3").replace("n1", "n2").replace("n0", "n1");
     let log = Log::new("log", renamed).names(["n1", "n2", "n3"]).always("all");
-    let reported = followed(log).expect("a log").to_string();
+    let report = validate(log).expect("a log").to_string();
     for part in
         ["n2 receives RequestVote", "} from n1; then", "to is n3 in the system, n1 in the model"]
     {
-        assert!(reported.contains(part), "{part} is not in:\n{reported}");
+        assert!(report.contains(part), "{part} is not in:\n{report}");
     }
 }
 
@@ -67,9 +67,9 @@ fn a_field_of_the_state_can_be_left_out() {
         (r#"{"term":1,"peers":{"down":2}}"#, "state.peers.down"),
         (r#""State { term: 1, peers: 3 }""#, "state.peers"),
     ] {
-        let log = with(r#"{"term":1,"voted_for":"n0"}"#, state).always("receive,timeout,input");
-        assert!(!followed(log.clone()).is_ok_and(|found| found.verdict.holds()), "{field}");
-        let found = followed(log.ignore(field)).expect("a log");
+        let log = replaced(r#"{"term":1,"voted_for":"n0"}"#, state).always("receive,timeout,input");
+        assert!(!validate(log.clone()).is_ok_and(|found| found.verdict.holds()), "{field}");
+        let found = validate(log.ignore(field)).expect("a log");
         assert!(found.verdict.holds(), "{field}: {found}");
     }
 }
@@ -77,33 +77,39 @@ fn a_field_of_the_state_can_be_left_out() {
 #[test]
 fn an_unreadable_line_is_refused_with_its_line_number() {
     let start = r#"{"node":"n2","life":"start"}"#;
-    for (log, why) in [
-        (with(start, "started"), "log, line 1: it is not JSON (expected value, at column 1)"),
-        (with(start, "[]"), "log, line 1: it is not a JSON object"),
-        (with(start, r#"{"life":"start"}"#), "line 1: it has no field `node`"),
+    for (log, expected) in [
+        (replaced(start, "started"), "log, line 1: it is not JSON (expected value, at column 1)"),
+        (replaced(start, "[]"), "log, line 1: it is not a JSON object"),
+        (replaced(start, r#"{"life":"start"}"#), "line 1: it has no field `node`"),
         (
-            with("\"n2\",\"life", "\"n3\",\"life"),
+            replaced("\"n2\",\"life", "\"n3\",\"life"),
             "there is no node \"n3\"; the nodes are n0, n1, n2",
         ),
-        (with("\"start\"", "\"begin\""), "its `life` is \"begin\"; choose one of: start, crash"),
-        (with("\"life\"", "\"host\":1,\"life\""), "unexpected field `host`"),
-        (with("\"life\"", "\"send\":1,\"life\""), "it has `life` and `send`"),
-        (with("\"receive\"", "\"recv\""), "line 5: it has a field `recv`; write `receive`"),
-        (with("\"event\"", "\"evnet\""), "line 8: it has a field `evnet`; write `event`"),
         (
-            with("\"timeout\":\"election\"", "\"input\":\"order\""),
+            replaced("\"start\"", "\"begin\""),
+            "its `life` is \"begin\"; choose one of: start, crash",
+        ),
+        (replaced("\"life\"", "\"host\":1,\"life\""), "unexpected field `host`"),
+        (replaced("\"life\"", "\"send\":1,\"life\""), "it has `life` and `send`"),
+        (replaced("\"receive\"", "\"recv\""), "line 5: it has a field `recv`; write `receive`"),
+        (replaced("\"event\"", "\"evnet\""), "line 8: it has a field `evnet`; write `event`"),
+        (
+            replaced("\"timeout\":\"election\"", "\"input\":\"order\""),
             "line 2: the model has no input `order`",
         ),
         (
-            with(
+            replaced(
                 "\"send\":\"vote\",\"to\":\"n0\",\"term\":1,\"granted\":true",
                 "\"send\":{\"term\":1}",
             ),
             "line 6: the model has no message `term`",
         ),
-        (with("\"life\"", "\"clock\":-1,\"life\""), "its `clock` is -1"),
-        (with("\"term\":1}", "\"term\":18446744073709551617}"), "has lost digits"),
-        (with("\"state\":{\"r", "\"state.role\":1,\"state\":{\"r"), "it has `state.role` twice"),
+        (replaced("\"life\"", "\"clock\":-1,\"life\""), "its `clock` is -1"),
+        (replaced("\"term\":1}", "\"term\":18446744073709551617}"), "has lost digits"),
+        (
+            replaced("\"state\":{\"r", "\"state.role\":1,\"state\":{\"r"),
+            "it has `state.role` twice",
+        ),
         (Log::new("log", "{\"msg\":\"hello\"}\n"), "no line of log has a field `receive`"),
         (Log::new("log", ELECTED).names(["a", "b"]), "the model has 3 nodes, and is given 2 names"),
         (Log::new("log", ELECTED).names(["a", "b", "A"]), "two nodes are called `A`"),
@@ -112,71 +118,71 @@ fn an_unreadable_line_is_refused_with_its_line_number() {
             "`sends` is not a type of line; perhaps you mean `send`",
         ),
     ] {
-        let error = followed(log).expect_err(why);
-        assert!(error.contains(why), "{error}");
+        let error = validate(log).expect_err(expected);
+        assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
 fn ignored_content_is_reported() {
     let text = format!("{{\"msg\":\"hello\"}}\n{ELECTED}{{\"node\":\"n0\",\"se");
-    let found = followed(
+    let found = validate(
         Log::new("log", text.replace("\"life\":\"start\"", "\"up\":1")).sometimes("send:vot"),
     );
     let found = found.expect("a log");
-    found.assert_fits();
-    let said = [
+    found.assert_conforms();
+    let expected = [
         "line 11 is cut off",
         "2 lines left out as ignored, or without `receive`",
         "n2 has no lines",
         "`send:vot`",
     ];
-    assert_eq!(found.notes.len(), said.len(), "{found}");
-    assert!(found.notes.iter().zip(said).all(|(note, part)| note.contains(part)), "{found}");
+    assert_eq!(found.notes.len(), expected.len(), "{found}");
+    assert!(found.notes.iter().zip(expected).all(|(note, part)| note.contains(part)), "{found}");
     assert!(found.unlogged.contains(&"send append".to_string()), "{found}");
 
-    let idle = followed(Log::new("log", "{\"node\":0,\"life\":\"start\"}")).expect("a log");
+    let idle = validate(Log::new("log", "{\"node\":0,\"life\":\"start\"}")).expect("a log");
     assert!(matches!(idle.verdict, Verdict::Vacuous { .. }), "{idle}");
 }
 
 #[test]
 fn a_nonconforming_line_is_shown_next_to_what_the_model_does() {
     let second = "{\"node\":\"n0\",\"send\":\"request_vote\",\"to\":\"n2\",\"term\":1}\n";
-    for (log, line, said) in [
+    for (log, line, expected) in [
         (
-            with("n0\",\"term\":1,\"granted\":true", "n0\",\"granted\":false"),
+            replaced("n0\",\"term\":1,\"granted\":true", "n0\",\"granted\":false"),
             6,
             "vote.granted is false in the system, true in the model",
         ),
         (
-            with("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\""),
+            replaced("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\""),
             6,
             "to is n2 in the system, n0 in the model",
         ),
         (
-            with("\"from\":\"n1\",\"term\":1", "\"from\":\"n1\",\"term\":2"),
+            replaced("\"from\":\"n1\",\"term\":1", "\"from\":\"n1\",\"term\":2"),
             7,
             "n1 has sent Vote { term: 1, granted: true }",
         ),
         (
-            with("\"leader\"", "\"candidate\""),
+            replaced("\"leader\"", "\"candidate\""),
             8,
             "state.role is \"candidate\" in the system, \"leader\" in the model",
         ),
-        (with("\"election\"", "\"heartbeat\""), 2, "no such timer is set at n0; set: Election"),
-        (with(second, ""), 6, "to n2, and the log lacks that before this line"),
-        (with(second, &second.repeat(2)), 5, "sends and emits nothing more"),
+        (replaced("\"election\"", "\"heartbeat\""), 2, "no such timer is set at n0; set: Election"),
+        (replaced(second, ""), 6, "to n2, and the log lacks that before this line"),
+        (replaced(second, &second.repeat(2)), 5, "sends and emits nothing more"),
     ] {
-        let found = followed(log.always("receive,timeout,input")).expect("a log");
-        assert_eq!(found.assert_does_not_fit().line, line, "{found}");
-        assert!(found.to_string().contains(said), "{found}");
+        let found = validate(log.always("receive,timeout,input")).expect("a log");
+        assert_eq!(found.assert_does_not_conform().line, line, "{found}");
+        assert!(found.to_string().contains(expected), "{found}");
     }
-    followed(with(second, "").sometimes("send:request_vote")).expect("a log").assert_fits();
+    validate(replaced(second, "").sometimes("send:request_vote")).expect("a log").assert_conforms();
 }
 
 #[test]
 fn a_short_log_gets_a_hint_about_assuming_that_every_cause_is_logged() {
-    let found = followed(Log::new("log", include_str!("second-vote.jsonl")).effort(3_000));
+    let found = validate(Log::new("log", include_str!("second-vote.jsonl")).effort(3_000));
     let found = found.expect("a log");
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
     assert!(
@@ -188,14 +194,14 @@ fn a_short_log_gets_a_hint_about_assuming_that_every_cause_is_logged() {
 
 #[test]
 fn an_interrupted_search_reports_where_it_was_stuck() {
-    let (log, mut looks) = (with("\"elected\",\"term\":1", "\"elected\",\"term\":0"), 0..500);
+    let (log, mut polls) = (replaced("\"elected\",\"term\":1", "\"elected\",\"term\":0"), 0..500);
     let log = log.sometimes("receive,timeout,send,event");
-    let found = follow(&raft("storm", None), &log, &mut |_, _| {
-        looks.next().is_none().then(|| "enough".into())
+    let found = check_log(&raft("storm", None), &log, &mut |_, _| {
+        polls.next().is_none().then(|| "enough".into())
     });
     let found = found.expect("a log");
     assert!(
-        matches!(&found.verdict, Verdict::Inconclusive { why, .. } if why == "enough"),
+        matches!(&found.verdict, Verdict::Inconclusive { why: expected, .. } if expected == "enough"),
         "{found}"
     );
     assert_eq!(found.mismatch.map(|it| it.line), Some(8));
@@ -203,29 +209,29 @@ fn an_interrupted_search_reports_where_it_was_stuck() {
 
 #[test]
 fn a_kind_without_lines_is_compared_only_on_request() {
-    let goes_on = format!("{ELECTED}{{\"node\":\"n0\",\"timeout\":\"heartbeat\"}}\n");
-    followed(Log::new("log", &goes_on)).expect("a log").assert_fits();
-    let found = followed(Log::new("log", goes_on).always("all")).expect("a log");
-    assert!(found.assert_does_not_fit().could[0].why.contains("sends Append"), "{found}");
+    let continued = format!("{ELECTED}{{\"node\":\"n0\",\"timeout\":\"heartbeat\"}}\n");
+    validate(Log::new("log", &continued)).expect("a log").assert_conforms();
+    let found = validate(Log::new("log", continued).always("all")).expect("a log");
+    assert!(found.assert_does_not_conform().could[0].why.contains("sends Append"), "{found}");
 }
 
 #[test]
 fn a_crash_may_undo_the_last_step_unless_another_node_has_seen_its_effect() {
     let restart = "{\"node\":\"n1\",\"life\":\"restart\",\"state\":{\"voted_for\":null}}\n";
-    let unheard: String = ELECTED.lines().take(6).map(|line| format!("{line}\n")).collect();
-    let found = followed(Log::new("log", unheard + restart)).expect("a log");
-    found.assert_fits();
+    let undelivered: String = ELECTED.lines().take(6).map(|line| format!("{line}\n")).collect();
+    let found = validate(Log::new("log", undelivered + restart)).expect("a log");
+    found.assert_conforms();
     assert!(found.notes[0].contains("a crash undid the step before it"), "{found}");
 
-    let heard = followed(Log::new("log", format!("{ELECTED}{restart}")).always("all"));
-    assert_eq!(heard.expect("a log").assert_does_not_fit().hints, [""; 0]);
+    let received = validate(Log::new("log", format!("{ELECTED}{restart}")).always("all"));
+    assert_eq!(received.expect("a log").assert_does_not_conform().hints, [""; 0]);
 }
 
 #[test]
 fn a_crash_that_keeps_half_of_a_step_gets_a_hint() {
-    let asked: String = ELECTED.lines().take(5).map(|line| format!("{line}\n")).collect();
+    let requested: String = ELECTED.lines().take(5).map(|line| format!("{line}\n")).collect();
     let restart = r#"{"node":"n1","life":"restart","state":{"term":1,"voted_for":null}}"#;
-    let found = followed(Log::new("log", asked + restart).always("all")).expect("a log");
+    let found = validate(Log::new("log", requested + restart).always("all")).expect("a log");
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
     assert!(found.to_string().contains("several writes for one step"), "{found}");
     assert_eq!(found.last_steps.len(), 1, "only the steps of n1 are rendered");
@@ -234,51 +240,51 @@ fn a_crash_that_keeps_half_of_a_step_gets_a_hint() {
 #[test]
 fn an_unlogged_message_of_a_crashing_node_was_not_sent() {
     let vote = r#"{"node":"n1","send":"vote","to":"n0","term":1,"granted":true}"#;
-    let dies = ELECTED.replace(vote, r#"{"node":"n1","life":"restart"}"#);
-    let heard = followed(Log::new("log", &dies).always("receive,timeout,input,send:vote"));
-    assert_eq!(heard.expect("a log").assert_does_not_fit().line, 7);
+    let crashes = ELECTED.replace(vote, r#"{"node":"n1","life":"restart"}"#);
+    let received = validate(Log::new("log", &crashes).always("receive,timeout,input,send:vote"));
+    assert_eq!(received.expect("a log").assert_does_not_conform().line, 7);
 
-    let unheard: String = dies.lines().take(6).map(|line| format!("{line}\n")).collect();
-    let found = followed(Log::new("log", unheard).always("all")).expect("a log");
-    found.assert_fits();
+    let undelivered: String = crashes.lines().take(6).map(|line| format!("{line}\n")).collect();
+    let found = validate(Log::new("log", undelivered).always("all")).expect("a log");
+    found.assert_conforms();
     assert!(found.notes[0].contains("lacks lines: 1 time, first at log, line 5"), "{found}");
 }
 
 #[test]
 fn a_line_of_a_crashing_node_may_describe_any_matching_message() {
-    let heard_by = |nodes: &[u8]| {
-        let dies = r#"{"node":0,"timeout":"election"}
+    let received_by = |nodes: &[u8]| {
+        let crashes = r#"{"node":0,"timeout":"election"}
 {"node":0,"send":"request_vote"}
 {"node":0,"life":"crash"}"#;
-        let hears = nodes.iter().map(|node| format!("\n{{\"node\":{node},\"receive\":true}}"));
-        let log = Log::new("log", dies.to_string() + &hears.collect::<String>());
-        followed(log.always("receive,timeout,input").unlogged(0)).expect("a log")
+        let receives = nodes.iter().map(|node| format!("\n{{\"node\":{node},\"receive\":true}}"));
+        let log = Log::new("log", crashes.to_string() + &receives.collect::<String>());
+        validate(log.always("receive,timeout,input").unlogged(0)).expect("a log")
     };
-    heard_by(&[1]).assert_fits();
-    heard_by(&[2]).assert_fits();
-    heard_by(&[1, 2]).assert_does_not_fit();
+    received_by(&[1]).assert_conforms();
+    received_by(&[2]).assert_conforms();
+    received_by(&[1, 2]).assert_does_not_conform();
 }
 
 #[test]
 fn a_vague_line_is_first_matched_with_what_must_be_logged() {
-    let asks = r#"{"node":"n0","input":{"command":{"client":"c0","serial":0,"command":{"add":1}}}}
+    let input = r#"{"node":"n0","input":{"command":{"client":"c0","serial":0,"command":{"add":1}}}}
 {"node":"n0","event":true}
 {"node":"n0","timeout":"heartbeat"}"#;
     // A leader that is alone stores a command, applies it and replies, in one step.
-    let log = Log::new("log", format!("{{\"node\":0,\"timeout\":\"election\"}}\n{asks}"));
+    let log = Log::new("log", format!("{{\"node\":0,\"timeout\":\"election\"}}\n{input}"));
     let log =
         log.always("receive,timeout,input").sometimes("event:elected,event:stored,event:applied");
     let mut alone = raft("storm", None);
     alone.nodes = 1;
-    alone.follow(&log).assert_fits();
+    alone.check_log(&log).assert_conforms();
 }
 
 #[test]
 fn lines_that_the_model_does_not_cover_can_be_ignored() {
     let refusal = r#"{"node":"n1","send":{"vote":{"term":1,"granted":false}},"to":"n2"}"#;
     let log = Log::new("log", format!("{ELECTED}{refusal}\n")).always("receive,timeout,input");
-    followed(log.clone()).expect("a log").assert_does_not_fit();
-    followed(log.ignore("granted=false")).expect("a log").assert_fits();
+    validate(log.clone()).expect("a log").assert_does_not_conform();
+    validate(log.ignore("granted=false")).expect("a log").assert_conforms();
 }
 
 #[test]
@@ -286,7 +292,7 @@ fn nodes_restart_unlogged_only_where_that_is_allowed() {
     let forgets =
         format!("{ELECTED}{{\"node\":\"n0\",\"state\":{{\"role\":\"follower\",\"term\":1}}}}\n");
     let log = Log::new("log", forgets).always("receive").always("timeout").always("input");
-    followed(log.clone()).expect("a log").assert_does_not_fit();
-    let found = followed(log.sometimes("life")).expect("a log");
+    validate(log.clone()).expect("a log").assert_does_not_conform();
+    let found = validate(log.sometimes("life")).expect("a log");
     assert_eq!(found.guessed, [("life restart".to_string(), 1)], "{found}");
 }

@@ -31,7 +31,7 @@ fn text_of(lines: &[Value]) -> String {
 }
 
 /// Reduces a complete log to the `kept` verbs, `state` and `clock`. Restarts are always kept.
-fn reduced(whole: &str, kept: &[&str]) -> Vec<Value> {
+fn reduced(full: &str, kept: &[&str]) -> Vec<Value> {
     let verbs = ["receive", "timeout", "input", "send", "event"];
     let thin = |mut line: Value| {
         let fields = line.as_object_mut().expect("an object");
@@ -44,7 +44,7 @@ fn reduced(whole: &str, kept: &[&str]) -> Vec<Value> {
         }
         (fields.len() > 1).then_some(line)
     };
-    lines_of(whole).into_iter().filter_map(thin).collect()
+    lines_of(full).into_iter().filter_map(thin).collect()
 }
 
 /// Groups the lines by node.

@@ -1,4 +1,4 @@
-//! Compares `follow` with `World` on random protocols. It never refutes the log of a run, it
+//! Compares `check_log` with `World` on random protocols. It never refutes the log of a run, it
 //! reports a violation only if that run has it, and the run that it finds writes the log and
 //! satisfies the invariants.
 
@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use proptest::sample::{Index, subsequence};
 use proptest::test_runner::{TestCaseResult, TestRunner};
 use serde_json::Value;
-use splitbrain::conformance::{Followed, Handlers, Log, cover, log_of};
+use splitbrain::conformance::{Handlers, Log, LogReport, generate_tests, log_of};
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::{Replay, replay, walk};
 use splitbrain::{Scenario, Step, Verdict};
@@ -20,22 +20,22 @@ const ALL: [&str; 7] = ["receive", "timeout", "input", "send", "event", "state",
 
 /// A random run of a random protocol.
 #[derive(Debug)]
-struct Walked {
+struct RandomRun {
     scenario: Scenario<Table>,
     run: Vec<Step<Table>>,
     log: String,
 }
 
 /// Walks of up to `steps` steps. Timers have no budget in long ones, so that they last.
-fn walks(steps: impl Strategy<Value = usize>) -> impl Strategy<Value = Walked> {
-    let walked = (scenarios(), any::<u64>(), steps).prop_map(|(mut scenario, seed, steps)| {
+fn walks(steps: impl Strategy<Value = usize>) -> impl Strategy<Value = RandomRun> {
+    let sample = (scenarios(), any::<u64>(), steps).prop_map(|(mut scenario, seed, steps)| {
         if steps > SHORT {
             scenario.timers.clear();
         }
         let run = walk(&scenario, (seed, 0), steps);
-        Walked { log: log_of(&scenario, &run).expect("a run"), scenario, run }
+        RandomRun { log: log_of(&scenario, &run).expect("a run"), scenario, run }
     });
-    walked.prop_filter("a step after the starts", |it| {
+    sample.prop_filter("a step after the starts", |it| {
         it.log.contains(r#""timeout""#) || it.log.contains(r#""input""#)
     })
 }
@@ -43,56 +43,56 @@ fn walks(steps: impl Strategy<Value = usize>) -> impl Strategy<Value = Walked> {
 const SHORT: usize = 14;
 const LONG: usize = 200;
 
-fn any_walks() -> impl Strategy<Value = Walked> {
+fn any_walks() -> impl Strategy<Value = RandomRun> {
     walks(prop_oneof![5 => Just(SHORT), 1 => Just(LONG)])
 }
 
 /// Removes the lines of messages that are never received and whose sender crashes right after them.
-fn with_sudden_deaths(mut lines: Vec<Value>) -> Vec<Value> {
-    for at in (0..lines.len()).rev() {
-        let (line, later) = (&lines[at], &lines[at + 1..]);
+fn with_crash_losses(mut lines: Vec<Value>) -> Vec<Value> {
+    for index in (0..lines.len()).rev() {
+        let (line, later) = (&lines[index], &lines[index + 1..]);
         let Some(message) = line.get("send") else { continue };
-        let is_heard = later.iter().any(|it| {
+        let is_received = later.iter().any(|it| {
             (&it["node"], &it["from"], &it["receive"]) == (&line["to"], &line["node"], message)
         });
         let mut own = later.iter().filter(|it| it["node"] == line["node"]);
         let next = own.find(|it| it.get("send").or(it.get("event")).is_none());
-        if !is_heard && next.is_none_or(|it| it.get("life").is_some()) {
-            lines.remove(at);
+        if !is_received && next.is_none_or(|it| it.get("life").is_some()) {
+            lines.remove(index);
         }
     }
     lines
 }
 
 fn config(cases: u32) -> ProptestConfig {
-    let (cases, usual) = (crate::cases(cases), ProptestConfig::default());
+    let (cases, defaults) = (crate::cases(cases), ProptestConfig::default());
     ProptestConfig {
         cases,
         max_global_rejects: cases * 100,
         max_local_rejects: cases * 100,
         failure_persistence: None,
-        ..usual
+        ..defaults
     }
 }
 
-fn followed(scenario: &Scenario<Table>, lines: &[Value]) -> Followed {
-    scenario.follow(&Log::new("log", text_of(lines)).effort(5_000))
+fn checked(scenario: &Scenario<Table>, lines: &[Value]) -> LogReport {
+    scenario.check_log(&Log::new("log", text_of(lines)).effort(5_000))
 }
 
 /// The walk explains its log, so the log must not be refuted, and any reported violation must occur
 /// in the walk.
-fn is_true_of(walked: &Walked, followed: &Followed) -> TestCaseResult {
-    let Verdict::Violated { invariant, .. } = &followed.verdict else { return Ok(()) };
-    let replayed = replay(&walked.scenario, &walked.run, Some(invariant));
-    prop_assert!(matches!(replayed, Replay::Breaks { .. }), "{followed}\n{}", walked.log);
+fn assert_sound(sample: &RandomRun, checked: &LogReport) -> TestCaseResult {
+    let Verdict::Violated { invariant, .. } = &checked.verdict else { return Ok(()) };
+    let replayed = replay(&sample.scenario, &sample.run, Some(invariant));
+    prop_assert!(matches!(replayed, Replay::Breaks { .. }), "{checked}\n{}", sample.log);
     Ok(())
 }
 
 /// Checks that the run replays on `World` and that each node writes these lines in it. A line with
 /// only a state is not a step, and a crash may undo a step.
-fn its_run_writes(
+fn assert_run_writes(
     scenario: &Scenario<Table>,
-    followed: &Followed,
+    checked: &LogReport,
     lines: &[Value],
     kept: &[&str],
 ) -> TestCaseResult {
@@ -103,28 +103,28 @@ fn its_run_writes(
                     || note.contains("held back")
                     || note.contains("offered"))
     };
-    if followed.notes.iter().any(is_excused) {
+    if checked.notes.iter().any(is_excused) {
         return Ok(());
     }
-    prop_assert!(followed.notes.iter().all(|note| note.contains("lacks lines")), "{followed}");
-    let run = Counterexample::<Table>::parse(&followed.run, "run").expect("a file").steps;
-    prop_assert_eq!(replay(scenario, &run, None), Replay::RanToEnd, "{}", followed);
+    prop_assert!(checked.notes.iter().all(|note| note.contains("lacks lines")), "{checked}");
+    let run = Counterexample::<Table>::parse(&checked.run, "run").expect("a file").steps;
+    prop_assert_eq!(replay(scenario, &run, None), Replay::RanToEnd, "{}", checked);
     let mut written = reduced(&log_of(scenario, &run).expect("a run"), kept);
     let is_step = |line: &&Value| ALL[..5].iter().any(|verb| line.get(verb).is_some());
     for line in lines.iter().filter(is_step) {
-        let place = written.iter().position(|own| own == line);
+        let index = written.iter().position(|own| own == line);
         // A node skips an input that it does not accept.
         prop_assert!(
-            place.is_some() || line.get("input").is_some(),
-            "{line} is not written\n{followed}"
+            index.is_some() || line.get("input").is_some(),
+            "{line} is not written\n{checked}"
         );
-        place.map(|place| written.remove(place));
+        index.map(|index| written.remove(index));
     }
     Ok(())
 }
 
 /// Changes one message, timer, input or event of a log.
-fn change(lines: &mut [Value], place: Index) -> TestCaseResult {
+fn change(lines: &mut [Value], index: Index) -> TestCaseResult {
     let mut values: Vec<&mut Value> = lines
         .iter_mut()
         .flat_map(|line| line.as_object_mut().expect("an object"))
@@ -132,19 +132,19 @@ fn change(lines: &mut [Value], place: Index) -> TestCaseResult {
         .map(|(_, value)| value)
         .collect();
     prop_assume!(!values.is_empty());
-    let value = place.get_mut(&mut values);
+    let value = index.get_mut(&mut values);
     **value = Value::from((value.as_u64().expect("a number") + 1) % 3);
     Ok(())
 }
 
 /// Validates a complete log and, if it conforms, checks the run that was found.
-fn followed_whole(walked: &Walked, lines: &[Value]) -> Result<Followed, TestCaseError> {
+fn check_full_log(sample: &RandomRun, lines: &[Value]) -> Result<LogReport, TestCaseError> {
     let log = Log::new("log", text_of(lines)).always("all").effort(20_000);
-    let followed = walked.scenario.follow(&log);
-    if followed.verdict.holds() {
-        its_run_writes(&walked.scenario, &followed, lines, &ALL)?;
+    let checked = sample.scenario.check_log(&log);
+    if checked.verdict.holds() {
+        assert_run_writes(&sample.scenario, &checked, lines, &ALL)?;
     }
-    Ok(followed)
+    Ok(checked)
 }
 
 /// Asserts that nine in ten random cases are decided, and that they end with each of the exit codes
@@ -152,14 +152,14 @@ fn followed_whole(walked: &Walked, lines: &[Value]) -> Result<Followed, TestCase
 fn assert_decided<T: std::fmt::Debug>(
     cases: impl Strategy<Value = T>,
     expected: &[u8],
-    follow: impl Fn(T) -> Result<Followed, TestCaseError>,
+    check: impl Fn(T) -> Result<LogReport, TestCaseError>,
 ) {
     let by_code: [Cell<u32>; 5] = Default::default();
     let counted = TestRunner::new(config(300)).run(&cases, |case| {
-        let followed = follow(case)?;
+        let checked = check(case)?;
         // A log that both a violating and a harmless run explain cannot be decided.
-        let is_open = followed.to_string().contains("another run explains the log and does not");
-        let count = &by_code[usize::from(followed.verdict.exit_code())];
+        let is_open = checked.to_string().contains("another run explains the log and does not");
+        let count = &by_code[usize::from(checked.verdict.exit_code())];
         count.set(count.get() + u32::from(!is_open));
         Ok(())
     });
@@ -170,21 +170,21 @@ fn assert_decided<T: std::fmt::Debug>(
     assert!(expected.iter().all(|code| by_code[usize::from(*code)] > 0), "{by_code:?}");
 }
 
-fn complete_logs_are_decided(walks: impl Strategy<Value = Walked>) {
-    assert_decided((walks, any::<bool>()), &[0, 1], |(mut walked, apart)| {
-        let lines = if apart { by_node(lines_of(&walked.log)) } else { lines_of(&walked.log) };
-        let followed = followed_whole(&walked, &lines)?;
-        prop_assert_eq!(followed.explained, lines.len(), "{}\n{}", followed, walked.log);
-        is_true_of(&walked, &followed)?;
-        if followed.verdict.exit_code() != 3 {
-            return Ok(followed);
+fn complete_logs_are_decided(walks: impl Strategy<Value = RandomRun>) {
+    assert_decided((walks, any::<bool>()), &[0, 1], |(mut sample, grouped)| {
+        let lines = if grouped { by_node(lines_of(&sample.log)) } else { lines_of(&sample.log) };
+        let checked = check_full_log(&sample, &lines)?;
+        prop_assert_eq!(checked.explained, lines.len(), "{}\n{}", checked, sample.log);
+        assert_sound(&sample, &checked)?;
+        if checked.verdict.exit_code() != 3 {
+            return Ok(checked);
         }
         // Even a complete log does not say when a message was lost, which two of the invariants can
         // see.
-        walked.scenario.invariants.retain(|it| !["world", "quiet"].contains(&it.name));
-        let followed = followed_whole(&walked, &lines)?;
-        is_true_of(&walked, &followed)?;
-        Ok(followed)
+        sample.scenario.invariants.retain(|it| !["world", "quiet"].contains(&it.name));
+        let checked = check_full_log(&sample, &lines)?;
+        assert_sound(&sample, &checked)?;
+        Ok(checked)
     });
 }
 
@@ -195,19 +195,19 @@ fn the_complete_log_of_a_run_conforms_in_any_order() {
 
 #[test]
 fn the_complete_log_of_a_long_run_conforms_in_any_order() {
-    let is_long = |walked: &Walked| walked.run.len() >= LONG;
+    let is_long = |sample: &RandomRun| sample.run.len() >= LONG;
     complete_logs_are_decided(walks(Just(LONG)).prop_filter("a walk that lasts", is_long));
 }
 
 #[test]
 fn a_changed_complete_log_is_decided() {
     let refuted = Cell::new(0);
-    assert_decided((any_walks(), any::<Index>()), &[1], |(walked, place)| {
-        let mut lines = lines_of(&walked.log);
-        change(&mut lines, place)?;
-        let followed = followed_whole(&walked, &lines)?;
-        refuted.set(refuted.get() + u32::from(followed.headline() == "the log does not conform"));
-        Ok(followed)
+    assert_decided((any_walks(), any::<Index>()), &[1], |(sample, index)| {
+        let mut lines = lines_of(&sample.log);
+        change(&mut lines, index)?;
+        let checked = check_full_log(&sample, &lines)?;
+        refuted.set(refuted.get() + u32::from(checked.headline() == "the log does not conform"));
+        Ok(checked)
     });
     assert!(2 * refuted.get() > config(300).cases, "{refuted:?}");
 }
@@ -221,10 +221,10 @@ proptest! {
     ) {
         let lines = reduced(&walked.log, &kept);
         let lines = if apart { by_node(lines) } else { lines };
-        let followed = followed(&walked.scenario, &lines);
-        is_true_of(&walked, &followed)?;
+        let followed = checked(&walked.scenario, &lines);
+        assert_sound(&walked, &followed)?;
         if followed.verdict.holds() {
-            its_run_writes(&walked.scenario, &followed, &lines, &kept)?;
+            assert_run_writes(&walked.scenario, &followed, &lines, &kept)?;
         }
     }
 
@@ -233,7 +233,7 @@ proptest! {
         walked in any_walks(), apart: bool, dies: bool, peers: bool,
     ) {
         let lines = lines_of(&walked.log);
-        let lines = if dies { with_sudden_deaths(lines) } else { lines };
+        let lines = if dies { with_crash_losses(lines) } else { lines };
         let mut lines = if apart { by_node(lines) } else { lines };
         for line in &mut lines {
             let fields = line.as_object_mut().expect("an object");
@@ -242,11 +242,11 @@ proptest! {
                 line.get_mut(verb).into_iter().for_each(|value| *value = Value::Bool(true));
             }
         }
-        let followed = followed(&walked.scenario, &lines);
+        let followed = checked(&walked.scenario, &lines);
         // A message that never left its node is in no mailbox, unlike in the walk.
         let reads_messages = ["breaks world", "breaks quiet"].iter().any(|it| followed.headline().ends_with(it));
         if !(dies && reads_messages) {
-            is_true_of(&walked, &followed)?;
+            assert_sound(&walked, &followed)?;
         }
     }
 
@@ -256,9 +256,9 @@ proptest! {
     ) {
         let mut lines = reduced(&walked.log, &kept);
         change(&mut lines, place)?;
-        let followed = followed(&walked.scenario, &lines);
+        let followed = checked(&walked.scenario, &lines);
         if followed.verdict.holds() {
-            its_run_writes(&walked.scenario, &followed, &lines, &kept)?;
+            assert_run_writes(&walked.scenario, &followed, &lines, &kept)?;
         }
     }
 }
@@ -268,8 +268,8 @@ proptest! {
 
     #[test]
     fn a_protocol_passes_the_tests_generated_from_it(scenario in scenarios()) {
-        let covering = cover(std::slice::from_ref(&scenario), 200, &mut |_, _| None);
-        let suite = covering.expect("a valid scenario").suite;
+        let generated = generate_tests(std::slice::from_ref(&scenario), 200, &mut |_, _| None);
+        let suite = generated.expect("a valid scenario").suite;
         prop_assume!(!suite.tests.is_empty());
         // A random protocol need not reach its goals, which `assert_passes` would require.
         let divergences = suite.replay(|test| Handlers::new(scenario.protocol.clone(), test.nodes));

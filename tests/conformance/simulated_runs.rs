@@ -2,38 +2,38 @@
 
 use serde_json::{Value, json};
 use splitbrain::catalog::{Engine, Request};
-use splitbrain::conformance::{Followed, Log, log_of};
-use splitbrain::engine::Undisturbed;
+use splitbrain::conformance::{Log, LogReport, log_of};
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::simulate::{Campaign, simulate};
-use splitbrain::{Invariant, Verdict, broken};
+use splitbrain::{Invariant, Verdict, violated};
 
 use super::{by_node, lines_of, raft, reduced, text_of};
 use crate::catalog;
 use crate::each::with_each;
 
-/// Returns the log of a simulated run, up to the first `things` events and inputs.
-fn simulated_log(seed: u64, things: u32) -> String {
+/// Returns the log of a simulated run, up to the first `events` events and inputs.
+fn simulated_log(seed: u64, events: u32) -> String {
     let mut scenario = raft("storm", None);
-    scenario.invariants = vec![Invariant::history("ends", "It goes on.", things, |left, _| {
+    scenario.invariants = vec![Invariant::history("ends", "It goes on.", events, |left, _| {
         *left = left.saturating_sub(1);
-        if *left == 0 { broken("enough") } else { Ok(()) }
+        if *left == 0 { violated("enough") } else { Ok(()) }
     })];
-    let simulated = simulate(&scenario, &Campaign::new(100, seed), &mut Undisturbed);
+    let simulated = simulate(&scenario, &Campaign::new(100, seed), &mut NoObserver);
     let run = simulated.expect("a valid scenario").failure.expect("a long run").trace;
     log_of(&scenario, &run).expect("a run")
 }
 
-fn followed(lines: &[Value]) -> Followed {
-    raft("storm", None).follow(&Log::new("log", text_of(lines)).effort(100_000))
+fn validate(lines: &[Value]) -> LogReport {
+    raft("storm", None).check_log(&Log::new("log", text_of(lines)).effort(100_000))
 }
 
 #[test]
 fn a_complete_log_conforms_regardless_of_its_timestamps() {
     for seed in 1..=3 {
         let mut lines = lines_of(&simulated_log(seed, 200));
-        let found = followed(&by_node(lines.clone()));
-        found.assert_fits();
+        let found = validate(&by_node(lines.clone()));
+        found.assert_conforms();
         assert_eq!(
             (found.explained, &found.guessed, &found.notes),
             (lines.len(), &vec![], &vec![])
@@ -41,13 +41,13 @@ fn a_complete_log_conforms_regardless_of_its_timestamps() {
         for (line, time) in lines.iter_mut().zip(0..) {
             line["time"] = json!(if line["node"] == "n1" { time - 700 } else { time });
         }
-        followed(&lines).assert_fits();
+        validate(&lines).assert_conforms();
     }
 }
 
 #[test]
 fn a_partial_log_conforms_too() {
-    let whole = simulated_log(1, 100);
+    let full = simulated_log(1, 100);
     for kept in [
         &["receive", "timeout", "input"][..],
         &["send", "event"],
@@ -55,7 +55,7 @@ fn a_partial_log_conforms_too() {
         &["state"],
         &["timeout", "input", "event"],
     ] {
-        let found = followed(&reduced(&whole, kept));
+        let found = validate(&reduced(&full, kept));
         assert!(found.verdict.holds(), "{kept:?}: {found}");
     }
 }
@@ -69,11 +69,11 @@ fn a_leader_hears_from_a_follower_though_no_line_needs_that() {
         lines.extend(["n0", "n1", "n2"].map(|node| json!({"node": node, "event": "stored"})));
         lines.push(json!({"node": "n0", "event": "replied"}));
     }
-    let found = followed(&lines);
-    found.assert_fits();
+    let found = validate(&lines);
+    found.assert_conforms();
     // One response per command would explain the log, but the other follower would then be sent all
     // entries each time.
-    let answers = found.guessed.iter().find(|(what, _)| what == "receive appended");
+    let answers = found.guessed.iter().find(|(kind, _)| kind == "receive appended");
     assert!(answers.is_some_and(|(_, times)| *times > 101), "{found}");
 }
 
@@ -87,15 +87,15 @@ fn one_wrong_field_in_a_long_log_is_reported_with_its_line() {
             entries.into_iter().for_each(|it| *it = json!(it.as_array().expect("a list").len()));
         }
     }
-    let is_late = |(at, line): &(usize, &Value)| {
-        *at > lines.len() / 2 && line["send"].get("appended").is_some()
+    let is_late = |(index, line): &(usize, &Value)| {
+        *index > lines.len() / 2 && line["send"].get("appended").is_some()
     };
-    let (at, _) = lines.iter().enumerate().find(is_late).expect("an answer");
-    let matched = std::mem::replace(&mut lines[at]["send"]["appended"]["matched"], json!(999));
+    let (index, _) = lines.iter().enumerate().find(is_late).expect("an answer");
+    let matched = std::mem::replace(&mut lines[index]["send"]["appended"]["matched"], json!(999));
 
-    let found = followed(&lines);
-    let mismatch = found.assert_does_not_fit();
-    assert_eq!(mismatch.line as usize, at + 1, "{found}");
+    let found = validate(&lines);
+    let mismatch = found.assert_does_not_conform();
+    assert_eq!(mismatch.line as usize, index + 1, "{found}");
     let differs: Vec<String> =
         mismatch.could[0].differences.iter().map(ToString::to_string).collect();
     assert_eq!(differs, [format!("appended.matched is 999 in the system, {matched} in the model")]);
@@ -108,14 +108,14 @@ fn a_log_with_too_little_detail_gets_a_hint() {
         json!({"node": "n1", "event": "elected", "term": 1}),
         json!({"node": "n2", "life": "start"}),
     ];
-    let found = followed(&lines);
+    let found = validate(&lines);
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
     assert_eq!((found.explained, found.mismatch.as_ref().map(|it| it.line)), (2, Some(2)));
     assert!(found.advice.contains(&"a line for each `timeout election`".to_string()), "{found}");
 
     // A bound on unlogged steps makes the search finish.
     let bounded = Log::new("log", text_of(&lines)).always("input").unlogged(3);
-    raft("storm", None).follow(&bounded).assert_does_not_fit();
+    raft("storm", None).check_log(&bounded).assert_does_not_conform();
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn the_log_of_a_simulated_run_conforms_to_its_model() {
         let request = Request { scenario, ..Request::default() };
         for (goal, _) in model.describe(&request).expect("it is listed").goals {
             let run =
-                model.run_to(&request, &goal, &Limits::default(), &mut Undisturbed).expect("a run");
+                model.run_to(&request, &goal, &Limits::default(), &mut NoObserver).expect("a run");
             let lines = by_node(lines_of(&model.to_log(&run, "run").expect("a log")));
             let log = Log::new("log", text_of(&lines)).always("all");
             let found = model.follow(&request, &log, &mut |_, _| None).expect("a log");
@@ -146,9 +146,12 @@ fn a_log_with_a_bug_conforms_only_to_the_buggy_model_and_violates_its_invariant(
     let run = &explored.assert_violates("election-safety").steps;
     let log = Log::new("log", log_of(&buggy, run).expect("a run")).always("all");
 
-    let found = raft("election", None).follow(&log);
-    let mismatch = found.assert_does_not_fit();
+    let found = raft("election", None).check_log(&log);
+    let mismatch = found.assert_does_not_conform();
     assert!(mismatch.text.contains("restart"), "{found}");
     assert_eq!(mismatch.could[0].differences[0].field, "state.voted_for");
-    assert_eq!(buggy.follow(&log).headline(), "the log matches a run that breaks election-safety");
+    assert_eq!(
+        buggy.check_log(&log).headline(),
+        "the log matches a run that breaks election-safety"
+    );
 }

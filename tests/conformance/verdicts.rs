@@ -1,15 +1,16 @@
-//! What `follow` concludes about invariants, and when it must not conclude anything.
+//! What `check_log` concludes about invariants, and when it must not conclude anything.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use serde_json::{Value, json};
 use splitbrain::catalog::build;
-use splitbrain::conformance::{Followed, Log, follow};
+use splitbrain::conformance::{Log, LogReport, check_log};
 use splitbrain::settings::Clocks;
-use splitbrain::simulate::Storm;
+use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{
-    Calm, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, To, Verdict, broken, data,
+    Invariant, NodeId, Observed, Outbox, Protocol, RecoveryConfig, Scenario, To, Verdict, data,
+    violated,
 };
 use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
 
@@ -24,8 +25,8 @@ fn late_wipe(terms: u32) -> Vec<Value> {
     let mut lines = Vec::from([0, 1, 2].map(|node| json!({"node": node, "life": "start"})));
     for (term, node) in (1..=terms).flat_map(|term| [(term, 0), (term, 2)]) {
         lines.push(json!({"node": node, "timeout": "election"}));
-        let asks = |to| json!({"node": node, "send": "request_vote", "to": to, "term": term});
-        lines.extend([1, 2 - node].map(asks));
+        let request = |to| json!({"node": node, "send": "request_vote", "to": to, "term": term});
+        lines.extend([1, 2 - node].map(request));
     }
     let wins = |node: u8| {
         [
@@ -39,9 +40,8 @@ fn late_wipe(terms: u32) -> Vec<Value> {
 }
 
 #[track_caller]
-fn assert_inconclusive(found: &Followed, part: &str) {
-    let is_expected =
-        matches!(&found.verdict, Verdict::Inconclusive { why, .. } if why.contains(part));
+fn assert_inconclusive(found: &LogReport, part: &str) {
+    let is_expected = matches!(&found.verdict, Verdict::Inconclusive { why: expected, .. } if expected.contains(part));
     assert!(is_expected, "expected inconclusive, with `{part}`:\n{found}");
 }
 
@@ -49,17 +49,17 @@ fn assert_inconclusive(found: &Followed, part: &str) {
 fn an_inconclusive_log_fails_both_assertions() {
     let mut lines = late_wipe(1);
     lines.push(json!({"node": 1, "event": "elected", "term": 9}));
-    let mut found = textbook().follow(&Log::new("log", text_of(&lines)).always("all"));
-    found.assert_does_not_fit();
+    let mut found = textbook().check_log(&Log::new("log", text_of(&lines)).always("all"));
+    found.assert_does_not_conform();
     // A search that gives up also reports the line at which it was stuck.
     found.verdict = Verdict::Inconclusive { why: "time is up".into(), covered: String::new() };
-    assert!(catch_unwind(AssertUnwindSafe(|| found.assert_fits())).is_err());
-    assert!(catch_unwind(AssertUnwindSafe(|| found.assert_does_not_fit().line)).is_err());
+    assert!(catch_unwind(AssertUnwindSafe(|| found.assert_conforms())).is_err());
+    assert!(catch_unwind(AssertUnwindSafe(|| found.assert_does_not_conform().line)).is_err());
 }
 
 #[test]
 fn a_violation_after_five_thousand_steps_is_found_and_saved() {
-    let found = textbook().follow(&Log::new("log", text_of(&late_wipe(2_600))).always("all"));
+    let found = textbook().check_log(&Log::new("log", text_of(&late_wipe(2_600))).always("all"));
     assert_eq!(found.headline(), "the log matches a run that breaks election-safety", "{found}");
     assert!(found.run.contains("term 2600 has two leaders"));
     let folder = tempfile::tempdir().expect("a folder");
@@ -71,9 +71,9 @@ fn a_violation_after_five_thousand_steps_is_found_and_saved() {
 fn a_check_of_the_invariants_that_is_stopped_does_not_pass() {
     let lines = late_wipe(200);
     let log = Log::new("log", text_of(&lines[..lines.len() - 5])).always("all");
-    textbook().follow(&log).assert_fits();
+    textbook().check_log(&log).assert_conforms();
     let mut stop = |done, all| (done == all).then(|| "time is up".to_string());
-    assert_inconclusive(&follow(&textbook(), &log, &mut stop).expect("a log"), "time is up");
+    assert_inconclusive(&check_log(&textbook(), &log, &mut stop).expect("a log"), "time is up");
 }
 
 /// A node that enters and leaves a critical section on request, and notifies the next node when it
@@ -82,7 +82,7 @@ fn a_check_of_the_invariants_that_is_stopped_does_not_pass() {
 struct Door;
 
 #[data(Copy, Saved)]
-enum Ask {
+enum Command {
     Enter,
     Leave,
     Knock,
@@ -100,23 +100,23 @@ impl Protocol for Door {
     type State = bool;
     type Message = Left;
     type Timer = ();
-    type Input = Ask;
+    type Input = Command;
     type Event = Event;
 
     fn start(&self, _: &mut Outbox<Self>) -> bool {
         false
     }
-    fn on_input(&self, inside: &mut bool, ask: Ask, out: &mut Outbox<Self>) {
-        match ask {
-            Ask::Enter => {
+    fn on_input(&self, inside: &mut bool, command: Command, out: &mut Outbox<Self>) {
+        match command {
+            Command::Enter => {
                 *inside = true;
                 out.emit(Event::Entered { level: 1 });
             }
-            Ask::Leave => {
+            Command::Leave => {
                 *inside = false;
                 out.broadcast(Left);
             }
-            Ask::Knock => {}
+            Command::Knock => {}
         }
     }
     fn on_message(&self, _: &mut bool, _: NodeId, _: Left, _: &mut Outbox<Self>) {}
@@ -124,13 +124,13 @@ impl Protocol for Door {
 
 fn doors() -> Scenario<Door> {
     let exclusion = Invariant::<Door>::nodes("exclusion", "One node is inside.", |_, nodes| {
-        if nodes.iter().all(|node| node.state) { broken("both are inside") } else { Ok(()) }
+        if nodes.iter().all(|node| node.state) { violated("both are inside") } else { Ok(()) }
     });
     Scenario::new("doors", Door, 2).invariant(exclusion)
 }
 
-fn asks(node: u8, ask: &str) -> Value {
-    json!({"node": node, "input": ask})
+fn input(node: u8, command: &str) -> Value {
+    json!({"node": node, "input": command})
 }
 
 fn complete(lines: &[Value]) -> Log {
@@ -139,39 +139,44 @@ fn complete(lines: &[Value]) -> Log {
 
 #[test]
 fn a_violation_that_depends_on_the_order_of_concurrent_lines_is_inconclusive() {
-    let overlap = [asks(0, "Enter"), asks(1, "Enter"), asks(0, "Leave"), asks(1, "Leave")];
-    assert_inconclusive(&doors().follow(&complete(&overlap)), "another run explains the log");
+    let overlap = [input(0, "Enter"), input(1, "Enter"), input(0, "Leave"), input(1, "Leave")];
+    assert_inconclusive(&doors().check_log(&complete(&overlap)), "another run explains the log");
 
     // Each node learns that the other has left only after it has entered itself, and one learns it
     // before leaving.
-    let hears = |node: u8| json!({"node": node, "receive": true, "from": 1 - node});
-    let ordered =
-        [asks(1, "Enter"), asks(0, "Leave"), asks(0, "Enter"), asks(1, "Leave"), asks(1, "Enter")];
-    let ends_inside = [&ordered[..], &[hears(0), hears(1)]].concat();
-    let found = doors().follow(&complete(&ends_inside));
+    let receives = |node: u8| json!({"node": node, "receive": true, "from": 1 - node});
+    let ordered = [
+        input(1, "Enter"),
+        input(0, "Leave"),
+        input(0, "Enter"),
+        input(1, "Leave"),
+        input(1, "Enter"),
+    ];
+    let ends_inside = [&ordered[..], &[receives(0), receives(1)]].concat();
+    let found = doors().check_log(&complete(&ends_inside));
     assert_eq!(found.headline(), "the log matches a run that breaks exclusion", "{found}");
 }
 
 #[test]
 fn a_violation_that_an_unlogged_step_could_prevent_is_inconclusive() {
-    let scenario = doors().client([(To::Node(NodeId(0)), Ask::Leave)]);
-    let lines = [asks(0, "Enter"), asks(1, "Enter")];
-    let found = scenario.follow(&Log::new("log", text_of(&lines)).effort(100));
+    let scenario = doors().client([(To::Node(NodeId(0)), Command::Leave)]);
+    let lines = [input(0, "Enter"), input(1, "Enter")];
+    let found = scenario.check_log(&Log::new("log", text_of(&lines)).effort(100));
     assert_inconclusive(&found, "the run that was found breaks exclusion");
-    assert_eq!(scenario.follow(&complete(&lines)).verdict.exit_code(), 1);
+    assert_eq!(scenario.check_log(&complete(&lines)).verdict.exit_code(), 1);
 }
 
 fn entered_once() -> Invariant<Door> {
     Invariant::history("once", "One entry.", false, |seen, observed| match observed {
-        Observed::Event { .. } if std::mem::replace(seen, true) => broken("a second entry"),
+        Observed::Event { .. } if std::mem::replace(seen, true) => violated("a second entry"),
         _ => Ok(()),
     })
 }
 
 #[test]
 fn a_certain_violation_is_reported_even_after_an_uncertain_one() {
-    let overlap = [asks(0, "Enter"), asks(1, "Enter"), asks(0, "Leave"), asks(1, "Leave")];
-    let found = doors().invariant(entered_once()).follow(&complete(&overlap));
+    let overlap = [input(0, "Enter"), input(1, "Enter"), input(0, "Leave"), input(1, "Leave")];
+    let found = doors().invariant(entered_once()).check_log(&complete(&overlap));
     assert_eq!(found.headline(), "the log matches a run that breaks once", "{found}");
 }
 
@@ -184,10 +189,10 @@ fn invariants_are_checked_after_the_run_contradicts_an_assumption() {
     for (scenario, mut lines) in [
         (doors().clocks(clocks.clone()), [starts(1), enters(0, 1), enters(1, 1)]),
         (doors().clocks(clocks), [starts(0), enters(0, 1 << 50), enters(1, 0)]),
-        (doors().may_crash([NodeId(1)]), [asks(0, "Enter"), restarts, asks(1, "Enter")]),
+        (doors().may_crash([NodeId(1)]), [input(0, "Enter"), restarts, input(1, "Enter")]),
     ] {
         lines.iter_mut().zip(0..).for_each(|(line, time)| line["time"] = json!(time));
-        let found = scenario.invariant(entered_once()).follow(&complete(&lines));
+        let found = scenario.invariant(entered_once()).check_log(&complete(&lines));
         assert_eq!(found.headline(), "the log matches a run that breaks once", "{found}");
         assert!(found.notes.iter().any(|it| it.ends_with(" are saved")), "{found}");
     }
@@ -196,31 +201,33 @@ fn invariants_are_checked_after_the_run_contradicts_an_assumption() {
 #[test]
 fn invariants_of_quiescent_states_are_checked_and_liveness_is_listed() {
     let is_out = |_: &Door, nodes: &splitbrain::Nodes<Door>| match nodes[0].state {
-        true => broken("n0 is inside"),
+        true => violated("n0 is inside"),
         false => Ok(()),
     };
-    let log = complete(&[asks(0, "Enter"), asks(1, "Knock")]);
-    let found = doors().invariant(Invariant::quiescent("out", "n0 is out.", is_out)).follow(&log);
+    let log = complete(&[input(0, "Enter"), input(1, "Knock")]);
+    let found =
+        doors().invariant(Invariant::quiescent("out", "n0 is out.", is_out)).check_log(&log);
     assert_eq!(found.headline(), "the log matches a run that breaks out", "{found}");
 
-    let recovers = Invariant::recovers("gets-out", "n0 gets out.", Calm::default(), is_out);
-    let found = doors().invariant(recovers).follow(&log);
-    found.assert_fits();
+    let recovers =
+        Invariant::recovers("gets-out", "n0 gets out.", RecoveryConfig::default(), is_out);
+    let found = doors().invariant(recovers).check_log(&log);
+    found.assert_conforms();
     assert!(found.to_string().contains("not checked   gets-out"), "{found}");
 }
 
 #[test]
 fn a_client_may_make_its_first_unlogged_request_very_late() {
-    let storm = Storm::default().clients(1, |_, _, asked| match asked {
-        0..70 => Some((To::Node(NodeId(0)), Ask::Knock)),
-        70 => Some((To::Node(NodeId(0)), Ask::Leave)),
-        71 => Some((To::Node(NodeId(1)), Ask::Enter)),
+    let scenario = SimulationConfig::default().clients(1, |_, _, serial| match serial {
+        0..70 => Some((To::Node(NodeId(0)), Command::Knock)),
+        70 => Some((To::Node(NodeId(0)), Command::Leave)),
+        71 => Some((To::Node(NodeId(1)), Command::Enter)),
         _ => None,
     });
-    let mut lines = vec![asks(0, "Knock"); 70];
+    let mut lines = vec![input(0, "Knock"); 70];
     lines.push(json!({"node": 1, "event": "entered"}));
     let log = Log::new("log", text_of(&lines)).always("receive").effort(500);
-    let found = Scenario::new("doors", Door, 2).storm(storm).follow(&log);
+    let found = Scenario::new("doors", Door, 2).simulation(scenario).check_log(&log);
     assert_ne!(found.verdict.exit_code(), 1, "{found}");
 }
 
@@ -228,17 +235,17 @@ fn a_client_may_make_its_first_unlogged_request_very_late() {
 fn a_field_of_the_model_is_compared_even_if_loggers_use_its_name() {
     let log = |level: Value| {
         complete(&[
-            asks(0, "Enter"),
+            input(0, "Enter"),
             json!({"node": 0, "event": "entered", "level": level, "pid": 7}),
         ])
     };
-    let found = doors().follow(&log(json!(1)));
-    found.assert_fits();
+    let found = doors().check_log(&log(json!(1)));
+    found.assert_conforms();
     assert_eq!(found.ignored, ["pid"]);
     for level in [json!(2), json!("INFO")] {
-        assert_inconclusive(&doors().follow(&log(level.clone())), "--ignore level");
-        let found = doors().follow(&log(level).ignore("level"));
-        found.assert_fits();
+        assert_inconclusive(&doors().check_log(&log(level.clone())), "--ignore level");
+        let found = doors().check_log(&log(level).ignore("level"));
+        found.assert_conforms();
         assert_eq!(found.ignored, ["level", "pid"]);
     }
 }
@@ -247,15 +254,15 @@ fn a_field_of_the_model_is_compared_even_if_loggers_use_its_name() {
 fn a_crash_between_two_writes_is_refuted_only_if_a_message_of_that_step_has_left() {
     let lines = late_wipe(1);
     let (voted, counted) = (&lines[..11], &lines[11..13]);
-    let after_restart = |term: u32, heard: &[Value]| {
+    let after_restart = |term: u32, received: &[Value]| {
         let restart =
             json!({"node": 1, "life": "restart", "state": {"term": term, "voted_for": null}});
-        textbook().follow(&complete(&[voted, &[restart], heard].concat()))
+        textbook().check_log(&complete(&[voted, &[restart], received].concat()))
     };
-    after_restart(0, &[]).assert_fits();
+    after_restart(0, &[]).assert_conforms();
     assert_inconclusive(&after_restart(1, &[]), "only part of the step at log, line 10");
-    after_restart(1, counted).assert_does_not_fit();
-    after_restart(2, &[]).assert_does_not_fit();
+    after_restart(1, counted).assert_does_not_conform();
+    after_restart(2, &[]).assert_does_not_conform();
 }
 
 #[test]
@@ -267,7 +274,7 @@ fn the_incremental_form_of_an_invariant_is_used() {
         SCANS.fetch_add(1, Ordering::Relaxed);
         Ok(())
     });
-    let scenario = doors().invariant(scans.still(|_, _, _| true));
-    scenario.follow(&complete(&vec![asks(0, "Knock"); 1_000])).assert_fits();
+    let scenario = doors().invariant(scans.incremental(|_, _, _| true));
+    scenario.check_log(&complete(&vec![input(0, "Knock"); 1_000])).assert_conforms();
     assert!((1..20).contains(&SCANS.load(Ordering::Relaxed)), "{SCANS:?}");
 }

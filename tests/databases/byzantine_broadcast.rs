@@ -15,8 +15,8 @@ fn byzantine_broadcast_holds_in_every_small_scenario() {
         ("split", (8 * 8 * 8 * 8, 90_112, 12)),
         ("crash", (99_310, 1_114_644, 16)),
     ];
-    common::small_scenarios_are(&Bracha, &table.map(|(name, _)| name));
-    common::hold_as_large(&Bracha, &table, &Limits::default());
+    common::assert_small_scenarios(&Bracha, &table.map(|(name, _)| name));
+    common::assert_counts(&Bracha, &table, &Limits::default());
 }
 
 /// Returns the invariant, length and reason of the shortest counterexample.
@@ -52,25 +52,25 @@ fn a_byzantine_sender_among_three_nodes_breaks_totality() {
 #[test]
 fn the_small_echo_quorum_makes_no_difference_among_four_nodes() {
     let scenario = common::scenario(&Bracha, "withholding", Some("small-echo-quorum"), &[]);
-    assert_eq!(common::holds(&scenario, &Limits::default()).states, 10_238);
+    assert_eq!(common::assert_holds(&scenario, &Limits::default()).states, 10_238);
 }
 
 #[test]
 fn byzantine_broadcast_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&Bracha, 100_000, |_| true);
-    common::protocol_holds_in_storms_where_bugs_show(&Bracha, 1_000);
+    common::assert_bug_scenarios_hold(&Bracha, 100_000, |_| true);
+    common::assert_bug_simulations_hold(&Bracha, 1_000);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
-    common::bugs_are_found_by_their_names(Bracha.bugs(), &Bug::ALL, Bug::name, Bug::named);
+fn bug_names_round_trip() {
+    common::assert_bug_names(Bracha.bugs(), &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
 fn byzantine_broadcast_holds_in_simulation_with_two_byzantine_nodes() {
-    for sender_lies in [0, 1] {
-        let settings = [("sender-lies", sender_lies)];
-        let found = common::storm_breaks_nothing(&Bracha, "two-liars", &settings, 300);
+    for byzantine_sender in [0, 1] {
+        let settings = [("sender-lies", byzantine_sender)];
+        let found = common::assert_simulation_holds(&Bracha, "two-liars", &settings, 300);
         assert_eq!(common::unreached(&found), [""; 0]);
         assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
     }
@@ -78,7 +78,7 @@ fn byzantine_broadcast_holds_in_simulation_with_two_byzantine_nodes() {
 
 #[test]
 fn invalid_settings_are_refused() {
-    common::are_refused(
+    common::assert_refused(
         &Bracha,
         &[
             ("split", &[("nodes", 4)], "`split` needs five nodes"),
@@ -111,10 +111,10 @@ fn a_log_of_the_honest_nodes_may_receive_from_and_send_to_the_byzantine_one() {
         {"node":3,"event":{"delivered":"a"}}"#;
     let scenario = common::scenario(&Bracha, "lying-sender", None, &[]);
     let log = |text: &str| splitbrain::conformance::Log::new("log", text);
-    scenario.follow(&log(lines)).assert_fits();
-    scenario.follow(&log(lines).always("all")).assert_fits();
+    scenario.check_log(&log(lines)).assert_conforms();
+    scenario.check_log(&log(lines).always("all")).assert_conforms();
 
     // An honest node cannot send what it has not logged.
     let forged = lines.replace(r#"{"Echo":"A"},"from":2"#, r#"{"Echo":"B"},"from":2"#);
-    scenario.follow(&log(&forged).always("all")).assert_does_not_fit();
+    scenario.check_log(&log(&forged).always("all")).assert_does_not_conform();
 }

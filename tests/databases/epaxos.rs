@@ -4,7 +4,7 @@ use super::{common, thorough};
 use splitbrain::catalog::Model;
 use splitbrain_databases::epaxos::{Bug, EPaxosModel};
 
-const MOST: usize = 1_000_000;
+const MAX_STATES: usize = 1_000_000;
 
 #[test]
 fn epaxos_holds_in_every_small_scenario() {
@@ -17,8 +17,8 @@ fn epaxos_holds_in_every_small_scenario() {
         ("crash", (7_885, 33_252, 16)),
         ("ballots", (80_939, 829_042, 26)),
     ];
-    common::small_scenarios_are(&EPaxosModel, &table.map(|(name, _)| name));
-    common::hold_as_large(&EPaxosModel, &table, &common::up_to(MOST));
+    common::assert_small_scenarios(&EPaxosModel, &table.map(|(name, _)| name));
+    common::assert_counts(&EPaxosModel, &table, &common::up_to(MAX_STATES));
 }
 
 /// With three replicas the fast quorum is a majority. With five it is more.
@@ -26,7 +26,7 @@ fn epaxos_holds_in_every_small_scenario() {
 fn five_replicas_recover_what_the_fast_path_has_committed() {
     let settings = [("f", 2), ("turns", 2), ("recoveries", 0), ("crashes", 0), ("calm", 0)];
     let scenario = common::scenario(&EPaxosModel, "takeover", None, &settings);
-    common::holds(&scenario, &common::up_to(MOST));
+    common::assert_holds(&scenario, &common::up_to(MAX_STATES));
 }
 
 /// One recovery commits, and a second one finds the leader's old vote under the ballot of the
@@ -34,9 +34,9 @@ fn five_replicas_recover_what_the_fast_path_has_committed() {
 #[test]
 fn one_ballot_fails_at_the_second_recovery() {
     let found = |turns| {
-        let faulty =
+        let buggy =
             common::scenario(&EPaxosModel, "ballots", Some("one-ballot"), &[("turns", turns)]);
-        let found = common::explored(&faulty, &common::up_to(MOST)).found;
+        let found = common::explored(&buggy, &common::up_to(MAX_STATES)).found;
         found.first().map(|it| (it.trace.len(), it.reason.clone()))
     };
     assert_eq!(found(2), None);
@@ -47,26 +47,26 @@ fn one_ballot_fails_at_the_second_recovery() {
 
 #[test]
 fn epaxos_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&EPaxosModel, MOST, |_| true);
+    common::assert_bug_scenarios_hold(&EPaxosModel, MAX_STATES, |_| true);
     let runs = if thorough() { 500 } else { 100 };
-    common::protocol_holds_in_storms_where_bugs_show(&EPaxosModel, runs);
+    common::assert_bug_simulations_hold(&EPaxosModel, runs);
 }
 
 #[test]
 fn five_replicas_hold_in_simulation() {
-    let found = common::storm_breaks_nothing(&EPaxosModel, "storm-5", &[], 50);
+    let found = common::assert_simulation_holds(&EPaxosModel, "storm-5", &[], 50);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
-    common::bugs_are_found_by_their_names(EPaxosModel.bugs(), &Bug::ALL, Bug::name, Bug::named);
+fn bug_names_round_trip() {
+    common::assert_bug_names(EPaxosModel.bugs(), &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
 fn invalid_settings_are_refused() {
-    common::are_refused(
+    common::assert_refused(
         &EPaxosModel,
         &[
             ("conflict", &[("updates", 14)], "set `f` higher"),

@@ -5,7 +5,7 @@ use splitbrain::catalog::Model;
 use splitbrain_databases::kafka::{Bug, Epoch, KafkaModel, Log};
 
 /// The state limit, which includes the states of the recovery search.
-const ROOM: usize = 2_000_000;
+const MAX_STATES: usize = 2_000_000;
 
 #[test]
 fn kafka_holds_in_every_small_scenario() {
@@ -20,8 +20,8 @@ fn kafka_holds_in_every_small_scenario() {
         ("crash", (7_359, 14_533, 22)),
         ("down", (85, 120, 11)),
     ];
-    common::small_scenarios_are(&KafkaModel, &table.map(|(name, _)| name));
-    common::hold_as_large(&KafkaModel, &table, &common::up_to(ROOM));
+    common::assert_small_scenarios(&KafkaModel, &table.map(|(name, _)| name));
+    common::assert_counts(&KafkaModel, &table, &common::up_to(MAX_STATES));
 }
 
 /// The scenarios fix their leaders. Up to renaming the followers, these are all sequences of three.
@@ -30,7 +30,7 @@ fn kafka_holds_for_any_sequence_of_leaders() {
     let orders = [111, 112, 121, 122, 123, 211, 212, 213, 221, 222, 223, 231, 232, 233];
     for leaders in orders {
         let scenario = common::scenario(&KafkaModel, "stale", None, &[("leaders", leaders)]);
-        common::holds(&scenario, &common::up_to(ROOM));
+        common::assert_holds(&scenario, &common::up_to(MAX_STATES));
     }
 }
 
@@ -43,7 +43,7 @@ fn each_earlier_truncation_rule_breaks_the_strong_isr_in_the_listed_number_of_st
         (Bug::UnfencedTruncation, "three", 9),
         (Bug::UnfencedFetch, "stale", 13),
     ];
-    let limits = common::only("strong-isr", ROOM);
+    let limits = common::only("strong-isr", MAX_STATES);
     for (bug, name, steps) in table {
         let found = common::shortest(&KafkaModel, name, bug.name(), &[], &limits);
         assert_eq!(found, Some(steps), "{bug:?}");
@@ -54,34 +54,34 @@ fn each_earlier_truncation_rule_breaks_the_strong_isr_in_the_listed_number_of_st
 fn a_log_says_where_an_epoch_ends() {
     let log = Log([2, 2, 4].map(Epoch).into());
     // The requested epoch, its end offset, and the epoch of the record before that offset.
-    for (asked, end, found) in [(1, 0, 0), (2, 2, 2), (3, 2, 2), (4, 3, 4), (5, 3, 4)] {
-        assert_eq!((log.end_of(Epoch(asked)), log.epoch_before(end)), (end, Epoch(found)));
+    for (requested, end, found) in [(1, 0, 0), (2, 2, 2), (3, 2, 2), (4, 3, 4), (5, 3, 4)] {
+        assert_eq!((log.end_of(Epoch(requested)), log.epoch_before(end)), (end, Epoch(found)));
     }
     assert_eq!(log.epoch_before(4), Epoch(0), "there is no record at offset 3");
 }
 
 #[test]
 fn only_brokers_are_elected() {
-    let why = "`leaders` names nodes by digits from 1 to 2";
-    common::are_refused(&KafkaModel, &[("flip", &[("leaders", 13)], why)]);
+    let expected = "`leaders` names nodes by digits from 1 to 2";
+    common::assert_refused(&KafkaModel, &[("flip", &[("leaders", 13)], expected)]);
 }
 
 #[test]
 fn kafka_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&KafkaModel, ROOM, |_| true);
-    common::protocol_holds_in_storms_where_bugs_show(&KafkaModel, 200);
+    common::assert_bug_scenarios_hold(&KafkaModel, MAX_STATES, |_| true);
+    common::assert_bug_simulations_hold(&KafkaModel, 200);
 }
 
 /// The rarest bugs take a few thousand runs to show.
 #[test]
 fn kafka_holds_in_many_simulated_runs() {
     let runs = if thorough() { 4_000 } else { 400 };
-    let found = common::storm_breaks_nothing(&KafkaModel, "storm", &[("recovery", 0)], runs);
+    let found = common::assert_simulation_holds(&KafkaModel, "storm", &[("recovery", 0)], runs);
     assert_eq!(common::unreached(&found), [""; 0]);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = KafkaModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }

@@ -27,7 +27,7 @@ mod percolator;
 mod three_phase_commit;
 mod viewstamped;
 
-use effort::{deep, most_states, thorough};
+use effort::{deep, max_states, thorough};
 use splitbrain_databases::catalog;
 
 /// The page that lists the catalog's bugs, and the folder with their counterexamples.

@@ -19,8 +19,8 @@ fn percolator_holds_in_every_small_scenario() {
         ("on-call", (1_634, 2_904, 38)),
         ("bank", (3_055, 5_359, 40)),
     ];
-    common::small_scenarios_are(&PercolatorModel, &table.map(|(name, _)| name));
-    common::hold_as_large(&PercolatorModel, &table, &common::up_to(STATES));
+    common::assert_small_scenarios(&PercolatorModel, &table.map(|(name, _)| name));
+    common::assert_counts(&PercolatorModel, &table, &common::up_to(STATES));
 }
 
 /// Snapshot isolation is not serializable, even without a bug.
@@ -47,8 +47,8 @@ fn each_bug_shows_as_the_anomaly_that_it_is_known_for() {
         (Bug::DirtyRead, "G1a"),
     ] {
         let info = PercolatorModel.bugs().iter().find(|it| it.name == bug.name()).expect("listed");
-        let faulty = common::scenario(&PercolatorModel, info.explored.0, Some(info.name), &[]);
-        let found = common::explored(&faulty, &common::only(info.invariant, STATES)).found;
+        let buggy = common::scenario(&PercolatorModel, info.explored.0, Some(info.name), &[]);
+        let found = common::explored(&buggy, &common::only(info.invariant, STATES)).found;
         let found = found.iter().find(|it| it.invariant == info.invariant).expect("found");
         assert!(found.reason.contains(anomaly), "{bug:?}: {}", found.reason);
     }
@@ -64,13 +64,13 @@ fn the_read_only_anomaly_needs_a_reader() {
 
 #[test]
 fn percolator_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&PercolatorModel, STATES, |_| true);
+    common::assert_bug_scenarios_hold(&PercolatorModel, STATES, |_| true);
     let runs = if crate::thorough() { 1_000 } else { 200 };
-    common::protocol_holds_in_storms_where_bugs_show(&PercolatorModel, runs);
+    common::assert_bug_simulations_hold(&PercolatorModel, runs);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = PercolatorModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }

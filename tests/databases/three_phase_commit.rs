@@ -5,7 +5,7 @@ use splitbrain::catalog::Model;
 use splitbrain_databases::three_phase_commit::{Bug, ThreePhaseCommitModel};
 
 /// The state limit, which includes the states of the recovery search.
-const ROOM: usize = 2_000_000;
+const MAX_STATES: usize = 2_000_000;
 
 #[test]
 fn three_phase_commit_holds_in_every_small_scenario() {
@@ -18,8 +18,8 @@ fn three_phase_commit_holds_in_every_small_scenario() {
         ("cascade", (44_324, 159_711, 18)),
         ("four", (7_129, 29_343, 21)),
     ];
-    common::small_scenarios_are(&ThreePhaseCommitModel, &table.map(|(name, _)| name));
-    common::hold_as_large(&ThreePhaseCommitModel, &table, &common::up_to(ROOM));
+    common::assert_small_scenarios(&ThreePhaseCommitModel, &table.map(|(name, _)| name));
+    common::assert_counts(&ThreePhaseCommitModel, &table, &common::up_to(MAX_STATES));
 }
 
 /// Both are safe: the search goes to the end, and only the invariant of recovery breaks.
@@ -41,29 +41,29 @@ fn a_minority_blocks_and_so_does_a_majority_that_cannot_order_the_attempts() {
     ];
     for (name, setting, steps, reason) in table {
         let scenario = common::scenario(&ThreePhaseCommitModel, name, None, &[setting]);
-        let report = common::explored(&scenario, &common::up_to(ROOM));
+        let report = common::explored(&scenario, &common::up_to(MAX_STATES));
         assert!(report.exhausted, "{name} is explored to the end");
-        let reported: Vec<_> =
+        let violations: Vec<_> =
             report.found.iter().map(|it| (&*it.invariant, it.trace.len(), &*it.reason)).collect();
         let reason = format!("after faults stop{reason}");
-        assert_eq!(reported, [("outcome-known", steps, &*reason)]);
+        assert_eq!(violations, [("outcome-known", steps, &*reason)]);
     }
 }
 
 #[test]
 fn the_rule_of_1982_does_not_block_where_every_site_comes_back() {
     let scenario = common::scenario(&ThreePhaseCommitModel, "crash", None, &[("numbered", 0)]);
-    common::holds(&scenario, &common::up_to(ROOM));
+    common::assert_holds(&scenario, &common::up_to(MAX_STATES));
 }
 
 #[test]
 fn three_phase_commit_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&ThreePhaseCommitModel, ROOM, |_| true);
-    common::protocol_holds_in_storms_where_bugs_show(&ThreePhaseCommitModel, 4_000);
+    common::assert_bug_scenarios_hold(&ThreePhaseCommitModel, MAX_STATES, |_| true);
+    common::assert_bug_simulations_hold(&ThreePhaseCommitModel, 4_000);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = ThreePhaseCommitModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }

@@ -2,22 +2,22 @@
 //! and clients repeat their inputs.
 
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::{Observer, Progress, Undisturbed};
+use splitbrain::engine::{NoObserver, Observer, Progress};
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
-    Books, Campaign, FaultKinds, Plans, Preset, Simulation, Storm, simulate,
+    Campaign, CampaignState, FaultKinds, Plans, Preset, Simulation, SimulationConfig, simulate,
 };
 use splitbrain::{
-    Faults, Held, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, To,
-    Units, broken,
+    Faults, Invariant, InvariantResult, Links, NodeId, Nothing, Observed, Outbox, Protocol,
+    Scenario, To, Units, violated,
 };
 
 use super::beacon::{Beacon, beacons};
 
 const A: NodeId = NodeId(0);
 
-fn made<P: Protocol>(scenario: &Scenario<P>, runs: u64) -> Simulation<P> {
-    simulate(scenario, &Campaign::new(runs, 1), &mut Undisturbed).expect("a sound scenario")
+fn simulate_runs<P: Protocol>(scenario: &Scenario<P>, runs: u64) -> Simulation<P> {
+    simulate(scenario, &Campaign::new(runs, 1), &mut NoObserver).expect("a sound scenario")
 }
 
 #[test]
@@ -28,10 +28,10 @@ fn runs_have_the_kinds_of_fault_that_the_scenario_allows() {
     let stopping = FaultKinds { crashes: true, ..slow };
     let beacons = || beacons(3);
     let with = |faults| beacons().faults(faults);
-    let back = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
+    let restart = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
     let clocks = Clocks { of: vec![A], until: 9, apart: 2, tick: 1.s() };
-    let quiet = || Invariant::quiescent("calm", "All is well at rest.", |_, _| Ok(()));
-    for (what, scenario, kinds) in [
+    let quiescent = || Invariant::quiescent("calm", "All is well at rest.", |_, _| Ok(()));
+    for (description, scenario, kinds) in [
         ("nothing", beacons(), slow),
         ("drops", with(Faults { drops: 1, ..Faults::NONE }), lossy),
         (
@@ -41,66 +41,70 @@ fn runs_have_the_kinds_of_fault_that_the_scenario_allows() {
         ),
         ("set links", beacons().links(Links::Set), FaultKinds { duplication: true, ..lossy }),
         ("clocks", beacons().clocks(clocks), FaultKinds { clocks: true, ..slow }),
-        ("crashes", with(back), crashing),
-        ("crashes for good", with(Faults { restarts: 0, ..back }), stopping),
+        ("crashes", with(restart), crashing),
+        ("crashes for good", with(Faults { restarts: 0, ..restart }), stopping),
         (
             "wiped disks",
-            with(Faults { restarts: 0, wipes: 1, ..back }),
+            with(Faults { restarts: 0, wipes: 1, ..restart }),
             FaultKinds { wipes: true, ..stopping },
         ),
-        ("crashes on FIFO links", with(back).links(Links::Fifo), crashing),
-        ("crashes that bring rest", with(back).invariant(quiet()), crashing),
+        ("crashes on FIFO links", with(restart).links(Links::Fifo), crashing),
+        ("crashes that bring rest", with(restart).invariant(quiescent()), crashing),
         (
             "kinds that are named",
-            beacons().storm(Storm::default().fault_kinds(FaultKinds::ALL).repeats(false)),
+            beacons().simulation(
+                SimulationConfig::default().fault_kinds(FaultKinds::ALL).repeats(false),
+            ),
             { FaultKinds::ALL },
         ),
     ] {
-        assert_eq!(scenario.storm_kinds(), kinds, "{what}");
+        assert_eq!(scenario.simulated_faults(), kinds, "{description}");
     }
 }
 
 #[test]
 fn without_faults_nothing_is_lost_and_nobody_crashes() {
-    let tally = made(&beacons(3), 40).tally;
+    let tally = simulate_runs(&beacons(3), 40).tally;
     let lost = (tally.lost, tally.cut, tally.duplicated, tally.partitions, tally.crashes);
     assert_eq!(lost, (0, 0, 0, 0, 0));
     assert!(tally.pauses > 0 && tally.slowed > 0, "{tally:?}");
     let crashes = Campaign { plans: Plans::Preset(Preset::Crashes), ..Campaign::new(1, 1) };
-    let refused = simulate(&beacons(3), &crashes, &mut Undisturbed).expect_err("none may crash");
+    let refused = simulate(&beacons(3), &crashes, &mut NoObserver).expect_err("none may crash");
     assert!(refused.contains("allows no fault of the preset `crashes`"), "{refused}");
 }
 
 /// Keeps the last campaign state.
 #[derive(Default)]
-struct Keeps(Option<Books>);
+struct Saver(Option<CampaignState>);
 
-impl Observer for Keeps {
+impl Observer for Saver {
     fn look(&mut self, _: &Progress<'_>) -> Option<String> {
         None
     }
-    fn keep(&mut self, saved: &dyn Fn() -> Books, _: bool) {
+    fn keep(&mut self, saved: &dyn Fn() -> CampaignState, _: bool) {
         self.0 = Some(saved());
     }
 }
 
 #[test]
 fn a_campaign_that_sampled_every_kind_is_reported_but_not_resumed() {
-    let named = beacons(3).storm(Storm::default().fault_kinds(FaultKinds::ALL).repeats(false));
-    let mut observer = Keeps::default();
-    let whole = simulate(&named, &Campaign::new(40, 1), &mut observer).expect("a valid scenario");
+    let named = beacons(3)
+        .simulation(SimulationConfig::default().fault_kinds(FaultKinds::ALL).repeats(false));
+    let mut observer = Saver::default();
+    let original =
+        simulate(&named, &Campaign::new(40, 1), &mut observer).expect("a valid scenario");
     let saved = observer.0.expect("its saved state");
     let text = serde_json::to_string(&saved).expect("serializable");
     assert!(!text.contains("as_allowed"), "as older ones are: {text}");
 
     let from = |runs| Campaign { from: Some(Box::new(saved.clone())), ..Campaign::new(runs, 1) };
-    let reported = simulate(&beacons(3), &from(40), &mut Undisturbed).expect("it is all there");
-    assert_eq!((reported.runs, reported.digest), (40, whole.digest));
+    let report = simulate(&beacons(3), &from(40), &mut NoObserver).expect("it is all there");
+    assert_eq!((report.runs, report.digest), (40, original.digest));
     let refused =
-        simulate(&beacons(3), &from(41), &mut Undisturbed).expect_err("new runs would differ");
-    let why = "its 40 runs sampled every kind of fault, but new runs sample only what the scenario \
+        simulate(&beacons(3), &from(41), &mut NoObserver).expect_err("new runs would differ");
+    let expected = "its 40 runs sampled every kind of fault, but new runs sample only what the scenario \
                allows (pauses, slow nodes and links): request no more runs than it has";
-    assert!(refused.starts_with(why), "{refused}");
+    assert!(refused.starts_with(expected), "{refused}");
 }
 
 /// A till that adds up the coins that it is given or notified of.
@@ -126,10 +130,10 @@ impl Protocol for Till {
 }
 
 fn till() -> Scenario<Till> {
-    let once = |seen: &mut Vec<u8>, observed: &Observed<'_, Till>| -> Held {
+    let once = |seen: &mut Vec<u8>, observed: &Observed<'_, Till>| -> InvariantResult {
         let Observed::Event { node, event, .. } = observed else { return Ok(()) };
         if seen.contains(event) {
-            return broken(format!("{node} takes coin {event} twice"));
+            return violated(format!("{node} takes coin {event} twice"));
         }
         seen.push(**event);
         Ok(())
@@ -144,19 +148,19 @@ fn till() -> Scenario<Till> {
 #[test]
 fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
     let free = Scenario { invariants: Vec::new(), ..till() };
-    assert!(made(&free, 10).tally.requests > 300, "{:?}", made(&free, 10).tally);
-    let once = till().storm(Storm::default().repeats(false));
-    let named = till().storm(Storm::default().fault_kinds(FaultKinds::NONE).repeats(false));
-    for (scenario, how) in [(once, "as it says"), (named, "as it did")] {
+    assert!(simulate_runs(&free, 10).tally.requests > 300, "{:?}", simulate_runs(&free, 10).tally);
+    let once = till().simulation(SimulationConfig::default().repeats(false));
+    let named =
+        till().simulation(SimulationConfig::default().fault_kinds(FaultKinds::NONE).repeats(false));
+    for (scenario, case) in [(once, "as it says"), (named, "as it did")] {
         let covered = scenario.simulate(20, 1).covered;
-        let (requests, most) = (covered.requests, 3 * (covered.runs + covered.paced_runs));
+        let (requests, max) = (covered.requests, 3 * (covered.runs + covered.paced_runs));
         // Some runs end before all requests are made.
-        assert!((most - 10..=most).contains(&requests), "{how}: {requests}");
+        assert!((max - 10..=max).contains(&requests), "{case}: {requests}");
     }
 
-    let reported = std::panic::catch_unwind(|| till().simulate(20, 1).assert_holds());
-    let reported =
-        *reported.expect_err("it does not hold").downcast::<String>().expect("a message");
+    let report = std::panic::catch_unwind(|| till().simulate(20, 1).assert_holds());
+    let report = *report.expect_err("it does not hold").downcast::<String>().expect("a message");
     for part in [
         "`once` is violated: the till takes coin",
         "repeats its inputs",
@@ -164,7 +168,7 @@ fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
         // The first run fails before any fault occurs.
         ": no faults",
     ] {
-        assert!(reported.contains(part), "`{part}` is missing in:\n{reported}");
+        assert!(report.contains(part), "`{part}` is missing in:\n{report}");
     }
 }
 
@@ -175,7 +179,8 @@ fn a_plan_sets_whether_client_scripts_repeat() {
     assert!(plan.to_string().contains(", repeating their scripts"), "{plan}");
     assert_eq!(splitbrain::simulate::Plan::from_toml_for(&plan.to_toml(), &till()), Ok(plan));
     let other = "stormy = \"9s\"\nworkload = { repeats = true }";
-    let laneless: Scenario<Beacon> = beacons(2).storm(Storm::default().clients(1, |_, _, _| None));
-    let refused = splitbrain::simulate::Plan::from_toml_for(other, &laneless);
+    let unscripted: Scenario<Beacon> =
+        beacons(2).simulation(SimulationConfig::default().clients(1, |_, _, _| None));
+    let refused = splitbrain::simulate::Plan::from_toml_for(other, &unscripted);
     assert!(refused.expect_err("no lanes").why.contains("leave out repeats"));
 }

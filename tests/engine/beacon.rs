@@ -44,7 +44,7 @@ pub fn beacons(nodes: usize) -> Scenario<Beacon> {
 }
 
 /// Returns a two-second plan without faults, in which each message takes one millisecond.
-pub fn calm() -> Plan {
+pub fn fault_free() -> Plan {
     Plan {
         stormy: 2.s(),
         latency: Latency::Constant(1.ms()),

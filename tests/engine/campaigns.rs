@@ -2,60 +2,65 @@
 
 use std::cell::Cell;
 
-use splitbrain::engine::{Observer, Progress, Shared, Undisturbed};
+use splitbrain::engine::{NoObserver, Observer, Progress, Shared};
 use splitbrain::shrink::{Effort, shrink};
-use splitbrain::simulate::{Books, Campaign, FaultKinds, Simulation, Storm, Until, simulate};
-use splitbrain::{Goal, Invariant, Node, NodeId, Observed, Scenario, Units, Verdict, broken};
+use splitbrain::simulate::{
+    Campaign, CampaignState, FaultKinds, Simulation, SimulationConfig, Until, simulate,
+};
+use splitbrain::{Goal, Invariant, Node, NodeId, Observed, Scenario, Units, Verdict, violated};
 
 use super::beacon::{Beacon, Heard, beacons};
 use super::measures::shop;
 
-fn made<P: splitbrain::Protocol>(scenario: &Scenario<P>, campaign: &Campaign) -> Simulation<P> {
-    simulate(scenario, campaign, &mut Undisturbed).expect("a valid scenario")
+fn run_campaign<P: splitbrain::Protocol>(
+    scenario: &Scenario<P>,
+    campaign: &Campaign,
+) -> Simulation<P> {
+    simulate(scenario, campaign, &mut NoObserver).expect("a valid scenario")
 }
 
 #[test]
 fn a_campaign_by_virtual_time_ends_with_the_run_that_reaches_it() {
     let scenario = shop();
-    let asked = 90.s();
-    let by_time = Campaign { until: Until::Lasted(asked), ..Campaign::new(1, 5) };
-    let whole = made(&scenario, &by_time);
-    assert!(whole.lasted >= asked && whole.verdict.holds(), "{}", whole.verdict);
-    let one_less = made(&scenario, &Campaign::new(whole.runs - 1, 5));
-    assert!(one_less.lasted < asked, "{:?} after {} runs", one_less.lasted, one_less.runs);
+    let target = 90.s();
+    let by_time = Campaign { until: Until::Lasted(target), ..Campaign::new(1, 5) };
+    let whole = run_campaign(&scenario, &by_time);
+    assert!(whole.lasted >= target && whole.verdict.holds(), "{}", whole.verdict);
+    let one_less = run_campaign(&scenario, &Campaign::new(whole.runs - 1, 5));
+    assert!(one_less.lasted < target, "{:?} after {} runs", one_less.lasted, one_less.runs);
     for threads in [2, 3] {
-        let other = made(&scenario, &Campaign { threads, ..by_time.clone() });
+        let other = run_campaign(&scenario, &Campaign { threads, ..by_time.clone() });
         assert_eq!((other.runs, other.digest), (whole.runs, whole.digest), "{threads} threads");
     }
-    let same = made(&scenario, &Campaign::new(whole.runs, 5));
+    let same = run_campaign(&scenario, &Campaign::new(whole.runs, 5));
     assert_eq!((same.digest, &same.measures), (whole.digest, &whole.measures));
 }
 
-/// Ends a campaign after a number of checks, with or without a reason, and keeps its saved state state.
+/// Ends a campaign after a number of checks, with or without a reason, and keeps its saved state.
 #[derive(Default)]
-struct Sated {
-    looks: u32,
+struct Stopper {
+    polls: u32,
     enough_after: u32,
-    breaks_off_after: u32,
-    kept: Vec<Books>,
+    aborts_after: u32,
+    saves: Vec<CampaignState>,
     last: Cell<u32>,
 }
 
-impl Observer for Sated {
+impl Observer for Stopper {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         let Progress::Simulating { of, of_time, reached, goals, .. } = progress else {
             panic!("it is a simulation")
         };
         assert!(of.is_none() || of_time.is_none());
         assert!(reached <= goals);
-        self.looks += 1;
-        (self.looks == self.breaks_off_after).then(|| "told to".to_string())
+        self.polls += 1;
+        (self.polls == self.aborts_after).then(|| "told to".to_string())
     }
     fn enough(&mut self) -> bool {
-        self.looks == self.enough_after
+        self.polls == self.enough_after
     }
-    fn keep(&mut self, saved: &dyn Fn() -> Books, last: bool) {
-        self.kept.push(saved());
+    fn keep(&mut self, saved: &dyn Fn() -> CampaignState, last: bool) {
+        self.saves.push(saved());
         self.last.set(self.last.get() + u32::from(last));
     }
 }
@@ -64,36 +69,38 @@ impl Observer for Sated {
 fn an_open_ended_campaign_runs_until_its_observer_ends_it_and_then_holds() {
     let scenario = shop();
     let open = Campaign { until: Until::Enough, ..Campaign::new(1, 5) };
-    let mut observer = Sated { enough_after: 3, ..Sated::default() };
+    let mut observer = Stopper { enough_after: 3, ..Stopper::default() };
     let ended = simulate(&scenario, &open, &mut observer).expect("a valid scenario");
     assert_eq!((ended.runs, observer.last.get()), (96, 1));
     let Verdict::Holds { covered } = ended.verdict else { panic!("{}", ended.verdict) };
     assert!(covered.starts_with("in 96 runs"), "{covered}");
 
-    let mut observer = Sated { breaks_off_after: 2, ..Sated::default() };
-    let broken = simulate(&scenario, &open, &mut observer).expect("a valid scenario");
-    assert!(matches!(&broken.verdict, Verdict::Inconclusive { why, .. } if why == "told to"));
-    assert_eq!(made(&scenario, &open).runs, 32, "who does not know has enough at once");
+    let mut observer = Stopper { aborts_after: 2, ..Stopper::default() };
+    let aborted = simulate(&scenario, &open, &mut observer).expect("a valid scenario");
+    assert!(
+        matches!(&aborted.verdict, Verdict::Inconclusive { why: error, .. } if error == "told to")
+    );
+    assert_eq!(run_campaign(&scenario, &open).runs, 32, "who does not know has enough at once");
 }
 
 /// Beacons that violate one of two invariants, each for several kinds of reason.
-fn fragile() -> Scenario<Beacon> {
+fn failing_beacons() -> Scenario<Beacon> {
     let early =
         Invariant::history("early", "Nothing is heard.", (), |(), observed| match observed {
             Observed::Event { node: NodeId(0), event: Heard(number), .. } if *number > 90 => {
-                broken(format!("n0 hears {number}"))
+                violated(format!("n0 hears {number}"))
             }
             Observed::Event { node, event: Heard(number), .. } if *number > 90 => {
-                broken(format!("{node} is told {number} by another"))
+                violated(format!("{node} is told {number} by another"))
             }
             _ => Ok(()),
         });
     let late =
         Invariant::node("late", "It beats fewer than 50 times.", |_, me, node: &Node<Beacon>| {
-            if node.state.beats < 50 { Ok(()) } else { broken(format!("{me} beats on")) }
+            if node.state.beats < 50 { Ok(()) } else { violated(format!("{me} beats on")) }
         });
     let mut scenario = beacons(3).invariant(late).invariant(early);
-    scenario.storm = Storm::default()
+    scenario.storm = SimulationConfig::default()
         .lasts(5.s(), 0.s())
         .fault_kinds(FaultKinds { crashes: true, partitions: true, ..FaultKinds::NONE })
         .repeats(false);
@@ -102,24 +109,24 @@ fn fragile() -> Scenario<Beacon> {
 
 #[test]
 fn failures_of_one_kind_are_kept_once_and_counted() {
-    let going = Campaign { keep_going: true, ..Campaign::new(200, 1) };
-    let found = made(&fragile(), &going);
+    let keep_going = Campaign { keep_going: true, ..Campaign::new(200, 1) };
+    let found = run_campaign(&failing_beacons(), &keep_going);
     let first = found.failure.as_ref().expect("it fails");
     assert_eq!((first.run, first.alike), (0, found.failures));
     assert!(found.others.is_empty(), "numbers and names are no difference: {:?}", found.others);
 
-    let only = Campaign { only: Some("early".to_string()), ..going };
-    let found = made(&fragile(), &only);
+    let only = Campaign { only: Some("early".to_string()), ..keep_going };
+    let found = run_campaign(&failing_beacons(), &only);
     let kinds: Vec<&str> =
         found.failure.iter().chain(&found.others).map(|one| &one.violation.reason[..]).collect();
     assert_eq!(kinds.len(), 2, "{kinds:?}");
     assert!(kinds.iter().any(|kind| kind.starts_with("n0 hears")), "{kinds:?}");
-    let alike: u64 = found.failure.iter().chain(&found.others).map(|one| one.alike).sum();
-    assert_eq!(alike, found.failures);
+    let similar: u64 = found.failure.iter().chain(&found.others).map(|one| one.alike).sum();
+    assert_eq!(similar, found.failures);
     assert!(found.others[0].replays, "each has its trace");
-    let fewer = made(&fragile(), &Campaign { keeps: 1, ..only.clone() });
+    let fewer = run_campaign(&failing_beacons(), &Campaign { keeps: 1, ..only.clone() });
     assert!(fewer.others.is_empty() && fewer.failures == found.failures);
-    let ended = made(&fragile(), &Campaign { keep_going: false, ..only });
+    let ended = run_campaign(&failing_beacons(), &Campaign { keep_going: false, ..only });
     assert!(ended.others.is_empty() && ended.failures == 1);
 }
 
@@ -127,22 +134,24 @@ fn failures_of_one_kind_are_kept_once_and_counted() {
 fn the_campaign_file_of_a_changed_model_is_refused() {
     let beating = |nodes| {
         let mut scenario = beacons(nodes);
-        scenario.storm =
-            Storm::default().lasts(5.s(), 0.s()).fault_kinds(FaultKinds::NONE).repeats(false);
+        scenario.storm = SimulationConfig::default()
+            .lasts(5.s(), 0.s())
+            .fault_kinds(FaultKinds::NONE)
+            .repeats(false);
         scenario
     };
-    let mut observer = Sated::default();
-    let asked = Campaign::new(40, 1);
-    simulate(&beating(3), &asked, &mut observer).expect("a valid scenario");
-    let saved = observer.kept.pop().expect("the last ones");
+    let mut observer = Stopper::default();
+    let campaign = Campaign::new(40, 1);
+    simulate(&beating(3), &campaign, &mut observer).expect("a valid scenario");
+    let saved = observer.saves.pop().expect("the last ones");
     let more = Campaign { from: Some(Box::new(saved)), ..Campaign::new(80, 1) };
-    assert_eq!(made(&beating(3), &more).runs, 80);
-    let refused = simulate(&beating(4), &more, &mut Undisturbed).expect_err("it is another model");
+    assert_eq!(run_campaign(&beating(3), &more).runs, 80);
+    let refused = simulate(&beating(4), &more, &mut NoObserver).expect_err("it is another model");
     assert!(refused.contains("run 0 gave a different result"), "{refused}");
 }
 
 /// Returns the verdict and everything else that a campaign file records.
-fn totals<P: splitbrain::Protocol>(simulation: &Simulation<P>, last: &Books) -> String {
+fn totals<P: splitbrain::Protocol>(simulation: &Simulation<P>, last: &CampaignState) -> String {
     let runs: Vec<(u64, u64)> = simulation
         .failure
         .iter()
@@ -162,17 +171,17 @@ fn in_parts<P: splitbrain::Protocol>(
     scenario: &Scenario<P>,
     campaign: &Campaign,
 ) -> (String, String) {
-    let mut observer = Sated::default();
+    let mut observer = Stopper::default();
     let whole = simulate(scenario, campaign, &mut observer).expect("a valid scenario");
-    let whole = totals(&whole, observer.kept.last().expect("its saved state"));
-    let mut from: Option<Box<Books>> = None;
+    let whole = totals(&whole, observer.saves.last().expect("its saved state"));
+    let mut from: Option<Box<CampaignState>> = None;
     loop {
-        let mut observer = Sated { breaks_off_after: 1, ..Sated::default() };
+        let mut observer = Stopper { aborts_after: 1, ..Stopper::default() };
         let part = Campaign { from: from.clone(), ..campaign.clone() };
-        let made = simulate(scenario, &part, &mut observer).expect("a valid scenario");
-        let last = observer.kept.pop().expect("its saved state");
+        let result = simulate(scenario, &part, &mut observer).expect("a valid scenario");
+        let last = observer.saves.pop().expect("its saved state");
         if from.as_deref() == Some(&last) {
-            return (whole, totals(&made, &last));
+            return (whole, totals(&result, &last));
         }
         let text = serde_json::to_string(&last).expect("serializable");
         from = Some(Box::new(serde_json::from_str(&text).expect("its own text")));
@@ -188,48 +197,48 @@ fn a_resumed_campaign_gives_the_same_result_as_an_uninterrupted_one() {
     assert_eq!(parts, whole);
     let failing =
         Campaign { keep_going: true, only: Some("early".to_string()), ..Campaign::new(150, 1) };
-    let (whole, parts) = in_parts(&fragile(), &failing);
+    let (whole, parts) = in_parts(&failing_beacons(), &failing);
     assert!(whole.contains("early"), "{whole}");
     assert_eq!(parts, whole);
-    let (whole, parts) = in_parts(&fragile(), &Campaign { keep_going: false, ..failing });
+    let (whole, parts) = in_parts(&failing_beacons(), &Campaign { keep_going: false, ..failing });
     assert_eq!(parts, whole);
 }
 
 #[test]
 fn the_file_of_another_campaign_is_refused() {
     let campaign = Campaign { keep_going: true, ..Campaign::new(40, 1) };
-    let mut observer = Sated::default();
+    let mut observer = Stopper::default();
     simulate(&shop(), &campaign, &mut observer).expect("a valid scenario");
-    let sound = observer.kept.pop().expect("its saved state");
-    let refused = |change: fn(&mut Books), words: &str| {
-        let mut saved = sound.clone();
+    let valid = observer.saves.pop().expect("its saved state");
+    let refused = |change: fn(&mut CampaignState), expected: &str| {
+        let mut saved = valid.clone();
         change(&mut saved);
         let from = Some(Box::new(saved));
-        let error = simulate(&shop(), &Campaign { from, ..campaign.clone() }, &mut Undisturbed);
-        let error = error.expect_err(words);
-        assert!(error.contains(words), "no `{words}` in {error}");
+        let error = simulate(&shop(), &Campaign { from, ..campaign.clone() }, &mut NoObserver);
+        let error = error.expect_err(expected);
+        assert!(error.contains(expected), "no `{expected}` in {error}");
     };
     refused(|saved| saved.goals.clear(), "its goals are");
     refused(|saved| saved.digest = "none".to_string(), "not a hexadecimal number");
     refused(|saved| saved.measures.counts.clear(), "has 0 counts, and the scenario 2");
     refused(|saved| saved.failures = 3, "says 3 runs failed, and keeps 0");
     let goal = shop().goal(Goal::nodes("other", "Another.", |_, _| true));
-    let from = Some(Box::new(sound));
-    let error = simulate(&goal, &Campaign { from, ..campaign }, &mut Undisturbed);
+    let from = Some(Box::new(valid));
+    let error = simulate(&goal, &Campaign { from, ..campaign }, &mut NoObserver);
     assert!(error.expect_err("another goal").contains("`served, other`"));
 }
 
 /// Counts how often it is given the campaign state.
 #[derive(Default)]
-struct Listens {
+struct SaveCounter {
     saved: u32,
 }
 
-impl Observer for Listens {
+impl Observer for SaveCounter {
     fn look(&mut self, _: &Progress<'_>) -> Option<String> {
         None
     }
-    fn keep(&mut self, _: &dyn Fn() -> Books, _: bool) {
+    fn keep(&mut self, _: &dyn Fn() -> CampaignState, _: bool) {
         self.saved += 1;
     }
 }
@@ -238,21 +247,23 @@ impl Observer for Listens {
 fn runs_for_shrinking_do_not_update_the_campaign_state() {
     let mut scenario = beacons(5).invariant(Invariant::nodes("few", "Few beats.", |_, nodes| {
         let beats: u32 = nodes.iter().map(|node: &Shared<Node<Beacon>>| node.state.beats).sum();
-        if beats < 40 { Ok(()) } else { broken(format!("{beats} beats")) }
+        if beats < 40 { Ok(()) } else { violated(format!("{beats} beats")) }
     }));
-    scenario.storm =
-        Storm::default().lasts(5.s(), 0.s()).fault_kinds(FaultKinds::NONE).repeats(false);
+    scenario.storm = SimulationConfig::default()
+        .lasts(5.s(), 0.s())
+        .fault_kinds(FaultKinds::NONE)
+        .repeats(false);
     scenario.least_nodes = 1;
-    let mut listens = Listens::default();
-    let found = simulate(&scenario, &Campaign::new(40, 1), &mut listens).expect("a valid scenario");
+    let mut counter = SaveCounter::default();
+    let found = simulate(&scenario, &Campaign::new(40, 1), &mut counter).expect("a valid scenario");
     let trace = found.failure.expect("they beat").trace;
-    assert_eq!(std::mem::take(&mut listens.saved), 2, "after its batch, and at its end");
+    assert_eq!(std::mem::take(&mut counter.saved), 2, "after its batch, and at its end");
     // No subsequence of the trace fails, so the shrinker looks for the failure in new runs with
     // fewer nodes.
     let effort = Effort { tries: 5_000, states: 100, runs: 40 };
-    let shrunk = shrink(&scenario, &trace, "few", None, effort, &mut listens).expect("it fails");
+    let shrunk = shrink(&scenario, &trace, "few", None, effort, &mut counter).expect("it fails");
     assert!(shrunk.scenario.nodes < 5, "{} nodes", shrunk.scenario.nodes);
-    assert_eq!(listens.saved, 0);
+    assert_eq!(counter.saved, 0);
 }
 
 #[test]
@@ -262,10 +273,11 @@ fn a_run_with_too_many_steps_is_cut_short_and_proves_nothing() {
     for (runs, expected) in
         [(1, "a run was cut short after 50 steps"), (3, "3 runs were cut short")]
     {
-        let Verdict::Inconclusive { why, .. } = made(&scenario, &Campaign::new(runs, 1)).verdict
+        let Verdict::Inconclusive { why: error, .. } =
+            run_campaign(&scenario, &Campaign::new(runs, 1)).verdict
         else {
             panic!("nothing is known")
         };
-        assert!(why.starts_with(expected), "{why}");
+        assert!(error.starts_with(expected), "{error}");
     }
 }

@@ -1,11 +1,11 @@
 //! A counter driven only by its timer: what its states include, and where runs end.
 
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, explore, oracle, reference};
 use splitbrain::report::CounterexampleReport;
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{
-    Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units, broken, data,
+    Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units, data, violated,
 };
 
 /// Counts to three and starts again. The field is the shortest delay of its first timer; later ones
@@ -39,14 +39,14 @@ fn counter(first: Span) -> Scenario<Counter> {
     Scenario::new("counter", Counter { first }, 1).invariant(Invariant::node(
         "no-three",
         "It is never at three.",
-        |_, _, node| if node.state == 3 { broken("it is at three") } else { Ok(()) },
+        |_, _, node| if node.state == 3 { violated("it is at three") } else { Ok(()) },
     ))
 }
 
 #[test]
 fn a_timer_delay_is_part_of_the_state_only_if_an_invariant_needs_it() {
     let comes_back = Invariant::converges("back", "It comes back to zero.", 1.s(), |_, nodes| {
-        if nodes[0].state == 0 { Ok(()) } else { broken("it is not at zero") }
+        if nodes[0].state == 0 { Ok(()) } else { violated("it is not at zero") }
     });
     let limits = Limits { all_invariants: true, ..Limits::default() };
     for (first, plain, timed) in [(1.ms(), 4, 5), (2.ms(), 4, 4)] {
@@ -55,10 +55,10 @@ fn a_timer_delay_is_part_of_the_state_only_if_an_invariant_needs_it() {
             (counter(first).invariant(comes_back.clone()), timed),
             (counter(first).keep_timer_delays(), timed),
         ] {
-            let found = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
-            let plainly = reference::explore(&scenario, &limits, &mut Undisturbed);
+            let found = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+            let by_reference = reference::explore(&scenario, &limits, &mut NoObserver);
             assert_eq!((found.states, found.found.len()), (states, 1), "from {first}");
-            assert_eq!(plainly.expect("a valid scenario").states, states);
+            assert_eq!(by_reference.expect("a valid scenario").states, states);
             assert_eq!(oracle::count(scenario).expect("a valid scenario").states, states);
         }
     }
@@ -75,28 +75,28 @@ fn a_run_ends_at_the_state_constraint_and_reports_it() {
         let bounded = below(counter(1.ms()), by_world);
         bounded.explore().assert_holds();
         let campaign = Campaign::new(20, 1);
-        let made = simulate(&bounded, &campaign, &mut Undisturbed).expect("a valid scenario");
-        assert!(made.verdict.holds(), "{}", made.verdict);
+        let result = simulate(&bounded, &campaign, &mut NoObserver).expect("a valid scenario");
+        assert!(result.verdict.holds(), "{}", result.verdict);
         assert_eq!(
-            (made.at_boundary, made.tally.steps),
-            (20, 2 * (20 + made.paced.runs)),
+            (result.at_boundary, result.tally.steps),
+            (20, 2 * (20 + result.paced.runs)),
             "two steps lead there"
         );
-        let reported = "20 of 20 runs ended at the state constraint: below two";
-        assert!(made.untested.iter().any(|note| note == reported), "{:?}", made.untested);
+        let expected = "20 of 20 runs ended at the state constraint: below two";
+        assert!(result.untested.iter().any(|note| note == expected), "{:?}", result.untested);
     }
 }
 
 #[test]
 fn a_check_that_sees_only_messages_reports_that_a_timer_is_set() {
     let zero = Invariant::quiescent("ends-at-zero", "It ends at zero.", |_, nodes| {
-        if nodes[0].state == 0 { Ok(()) } else { broken("it is not at zero") }
+        if nodes[0].state == 0 { Ok(()) } else { violated("it is not at zero") }
     });
     let checked = counter(1.ms()).invariant(zero).explore();
     checked.assert_violates("ends-at-zero");
     let (scenario, file) = checked.counterexample.as_ref().expect("it breaks");
     let hint = CounterexampleReport::of(scenario, file).hint.expect("a hint");
-    let reported =
+    let expected =
         "`ends-at-zero` waits for messages in flight, but not for timers: n0 has set (), ";
-    assert!(hint.starts_with(reported), "{hint}");
+    assert!(hint.starts_with(expected), "{hint}");
 }

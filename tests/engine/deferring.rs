@@ -1,14 +1,14 @@
 //! Deferred messages (`Protocol::defers`), tested on a receiver that accepts numbers in order.
 
-use super::beacon::calm;
-use splitbrain::engine::{Undisturbed, follow_all};
-use splitbrain::explore::{DeadMail, Exploration, Limits, explore, oracle};
+use super::beacon::fault_free;
+use splitbrain::engine::{NoObserver, replay_all};
+use splitbrain::explore::{Exploration, Limits, ObsoleteMessages, explore, oracle};
 use splitbrain::play::Play;
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{Campaign, Fault, Plan, TimedFault, record, simulate};
 use splitbrain::{
     Act, ClientId, Faults, Goal, Invariant, Links, NodeId, Nodes, Nothing, Observed, Outbox,
-    Protocol, Scenario, Step, To, Units, Verdict, broken,
+    Protocol, Scenario, Step, To, Units, Verdict, violated,
 };
 
 const SENDER: NodeId = NodeId(0);
@@ -76,13 +76,13 @@ fn scenario(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
 }
 
 /// Adds the invariant that detects a receiver that waits forever.
-fn watched(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
+fn with_invariant(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
     scenario(links, numbers).invariant(Invariant::quiescent(
         "all-taken",
         "In the end as many numbers are taken as were sent.",
         |_, nodes| match (nodes[0].state, nodes[1].state) {
             (sent, taken) if sent == taken => Ok(()),
-            (sent, taken) => broken(format!("{taken} of {sent} were taken")),
+            (sent, taken) => violated(format!("{taken} of {sent} were taken")),
         },
     ))
 }
@@ -91,7 +91,7 @@ fn watched(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
 fn explored(scenario: &Scenario<InOrder>) -> Exploration<InOrder> {
     let search = |plain| {
         let limits = Limits { plain, full: true, all_invariants: true, ..Limits::default() };
-        explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
+        explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
     };
     let (plain, packed) = (search(true), search(false));
     assert!(packed.searched.packed);
@@ -115,7 +115,7 @@ fn a_deferred_message_waits_until_the_state_lets_it_arrive() {
         (Links::Set, [2, 1], (4, 6, 1)),
     ] {
         // Set links are never quiescent.
-        let scenario = if links == Links::Set { scenario } else { watched };
+        let scenario = if links == Links::Set { scenario } else { with_invariant };
         let explored = explored(&scenario(links, &numbers));
         let found = (explored.states, explored.transitions, explored.quiet);
         assert_eq!(found, counted, "{links:?} {numbers:?}");
@@ -125,7 +125,7 @@ fn a_deferred_message_waits_until_the_state_lets_it_arrive() {
 
 #[test]
 fn play_shows_why_a_message_is_not_delivered() {
-    for (links, numbers, held) in [
+    for (links, numbers, expected) in [
         (Links::Unordered, [2, 1], vec![("Number(2)", "n1 defers for now")]),
         (Links::Fifo, [1, 2], vec![("Number(2)", "queued after earlier messages")]),
         (
@@ -138,12 +138,12 @@ fn play_shows_why_a_message_is_not_delivered() {
         ),
     ] {
         let play = Play::new(&scenario(links, &numbers), &[]);
-        let asked = play.look("").menu.next[0].code.clone();
-        let menu = play.look(&asked).menu;
+        let input = play.look("").menu.next[0].code.clone();
+        let menu = play.look(&input).menu;
         let found = menu.held.iter().map(|it| (it.message.as_str(), it.why.as_str()));
         let mut found = Vec::from_iter(found);
         found.sort();
-        assert_eq!(found, held, "{links:?} {numbers:?}");
+        assert_eq!(found, expected, "{links:?} {numbers:?}");
     }
 }
 
@@ -151,12 +151,12 @@ fn play_shows_why_a_message_is_not_delivered() {
 fn a_state_in_which_all_messages_are_deferred_is_quiescent_and_shows_a_deadlock() {
     // 1 was never sent, or it comes after 2 on a FIFO link.
     for (links, numbers) in [(Links::Unordered, vec![2]), (Links::Fifo, vec![2, 1])] {
-        let scenario = watched(links, &numbers);
+        let scenario = with_invariant(links, &numbers);
         let explored = explored(&scenario);
         assert_eq!((explored.states, explored.transitions, explored.quiet), (2, 1, 2));
         let found = &explored.found[0];
         assert_eq!((found.invariant.as_str(), found.trace.len()), ("all-taken", 1));
-        let simulated = simulate(&scenario, &Campaign::new(3, 1), &mut Undisturbed).expect("sense");
+        let simulated = simulate(&scenario, &Campaign::new(3, 1), &mut NoObserver).expect("sense");
         let failure = simulated.failure.expect("the simulator comes to rest there, too");
         assert!(failure.replays, "{:?}", failure.violation);
         assert_eq!(failure.violation.reason, found.reason);
@@ -165,16 +165,16 @@ fn a_state_in_which_all_messages_are_deferred_is_quiescent_and_shows_a_deadlock(
 
 #[test]
 fn a_deferred_message_can_be_lost_but_not_delivered() {
-    let asked = Step::new(SENDER, Act::Input { client: ClientId(0), input: () });
+    let input = Step::new(SENDER, Act::Input { client: ClientId(0), input: () });
     let (from, message) = (SENDER, Number(2));
     let early = Step::new(RECEIVER, Act::Deliver { from, message });
     let drops = Faults { drops: 1, ..Faults::NONE };
     let scenario = scenario(Links::Unordered, &[2]).faults(drops);
-    let why = follow_all(&scenario, &[asked.clone(), early]).expect_err("it is deferred");
-    assert_eq!(why, "n1 defers Number(2) from n0 now");
+    let error = replay_all(&scenario, &[input.clone(), early]).expect_err("it is deferred");
+    assert_eq!(error, "n1 defers Number(2) from n0 now");
     let lost = Step::new(RECEIVER, Act::Drop { from, message });
-    let there = follow_all(&scenario, &[asked, lost]).expect("it can be lost");
-    assert!(there.world.mail[1].is_empty());
+    let state = replay_all(&scenario, &[input, lost]).expect("it can be lost");
+    assert!(state.world.mail[1].is_empty());
     let explored = explored(&scenario);
     assert_eq!((explored.states, explored.transitions, explored.quiet), (3, 2, 3));
 }
@@ -186,17 +186,17 @@ fn a_deferred_message_can_be_lost_but_not_delivered() {
 fn a_deferred_message_is_not_obsolete() {
     let scenario = scenario(Links::Unordered, &[2, 1, 1]);
     assert_eq!(explored(&scenario).states, 6);
-    let smaller = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("sense");
-    assert_eq!(smaller.states, 4);
-    let dead = &smaller.searched.dead_mail;
-    assert!(matches!(dead, DeadMail::Forgotten { letters: 1, .. }), "{dead:?}");
+    let reduced = explore(&scenario, &Limits::default(), &mut NoObserver).expect("sense");
+    assert_eq!(reduced.states, 4);
+    let obsolete = &reduced.searched.dead_mail;
+    assert!(matches!(obsolete, ObsoleteMessages::Forgotten { letters: 1, .. }), "{obsolete:?}");
 }
 
 #[test]
 fn coverage_names_messages_that_always_waited() {
     let limits = Limits { coverage: true, ..Limits::default() };
     let scenario = scenario(Links::Unordered, &[2]);
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
+    let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
     let never = explored.coverage.expect("it was asked for").never;
     let number = never.iter().find(|never| never.name == "Number").expect("no number arrives");
     assert_eq!(number.why, "sent, and never delivered");
@@ -206,13 +206,13 @@ fn coverage_names_messages_that_always_waited() {
 fn delivered(scenario: &Scenario<InOrder>, plan: &Plan) -> Vec<(u8, bool)> {
     let (outcome, steps) = record(scenario, plan, (1, 0), None);
     assert_eq!(outcome.violation, None);
-    follow_all(scenario, &steps).expect("every recorded step happens on World");
-    let mail = steps.iter().filter_map(|step| match step.act {
+    replay_all(scenario, &steps).expect("every recorded step happens on World");
+    let messages = steps.iter().filter_map(|step| match step.act {
         Act::Deliver { message, .. } => Some((message.0, true)),
         Act::Drop { message, .. } => Some((message.0, false)),
         _ => None,
     });
-    mail.collect()
+    messages.collect()
 }
 
 #[test]
@@ -220,21 +220,22 @@ fn a_run_delivers_a_deferred_message_as_soon_as_it_can_and_a_crash_discards_it()
     let crash = Fault::Crash(RECEIVER);
     let crashes = Plan {
         faults: vec![TimedFault { at: 1_900.ms(), lasts: 50.ms(), fault: crash }],
-        ..calm()
+        ..fault_free()
     };
     let once = |numbers: &[u8]| {
         let mut scenario = scenario(Links::Unordered, numbers);
-        scenario.storm =
-            scenario.storm.clients(1, |_, _, asked| (asked == 0).then_some((To::Node(SENDER), ())));
+        scenario.storm = scenario
+            .storm
+            .clients(1, |_, _, serial| (serial == 0).then_some((To::Node(SENDER), ())));
         scenario
     };
     let all = [(1, true), (2, true), (3, true), (2, true)];
     assert_eq!(
-        delivered(&once(&[3, 2, 2, 1]), &calm()),
+        delivered(&once(&[3, 2, 2, 1]), &fault_free()),
         all,
         "in the order of arrival, one by one"
     );
-    assert_eq!(delivered(&once(&[3, 2]), &calm()), [], "they wait to the end");
+    assert_eq!(delivered(&once(&[3, 2]), &fault_free()), [], "they wait to the end");
     assert_eq!(delivered(&once(&[3, 2]), &crashes), [], "they also wait for a restart");
     let lossy = once(&[3, 2]).faults(Faults { drops: 1, ..Faults::NONE });
     assert_eq!(delivered(&lossy, &crashes), [(3, false), (2, false)]);
@@ -244,7 +245,7 @@ fn a_run_delivers_a_deferred_message_as_soon_as_it_can_and_a_crash_discards_it()
 fn numbers_are_taken_in_order_in_every_run() {
     let faults = Faults { crashes: 0, drops: Faults::ANY, duplicates: 1, ..Faults::NONE };
     let one_by_one = |last: &mut u8, seen: &Observed<'_, InOrder>| match seen {
-        Observed::Event { event, .. } if event.0 != *last + 1 => broken(format!("{event:?}")),
+        Observed::Event { event, .. } if event.0 != *last + 1 => violated(format!("{event:?}")),
         Observed::Event { event, .. } => {
             *last = event.0;
             Ok(())
@@ -254,29 +255,28 @@ fn numbers_are_taken_in_order_in_every_run() {
     let ordered = Invariant::history("in-order", "Numbers come one by one.", 0, one_by_one);
     for links in [Links::Unordered, Links::Fifo, Links::Set] {
         let scenario = scenario(links, &[1, 2, 3]).faults(faults).invariant(ordered.clone());
-        let simulated =
-            simulate(&scenario, &Campaign::new(50, 1), &mut Undisturbed).expect("sense");
+        let simulated = simulate(&scenario, &Campaign::new(50, 1), &mut NoObserver).expect("sense");
         assert!(matches!(simulated.verdict, Verdict::Holds { .. }), "{}", simulated.verdict);
     }
 }
 
 #[test]
 fn a_continuation_defers_messages_too() {
-    for (links, settles) in [(Links::Unordered, true), (Links::Fifo, false)] {
+    for (links, converges) in [(Links::Unordered, true), (Links::Fifo, false)] {
         let mut scenario = scenario(links, &[2, 1])
-            .timer("again", |()| true, Firing::Times(1))
+            .timer("again", |()| true, TimerBound::Times(1))
             .faults(Faults { drops: 2, ..Faults::NONE })
             .invariant(Invariant::converges("taken", "Both are taken.", 3.s(), |_, nodes| match (
                 nodes[0].state,
                 nodes[1].state,
             ) {
                 (0, _) | (_, 2) => Ok(()),
-                (_, taken) => broken(format!("n1 is at {taken}")),
+                (_, taken) => violated(format!("n1 is at {taken}")),
             }));
         scenario.protocol.again = true;
         let explored = explored(&scenario);
         let holds = !explored.found.iter().any(|found| found.invariant == "taken");
-        assert_eq!(holds, settles, "{links:?}");
+        assert_eq!(holds, converges, "{links:?}");
     }
 }
 
@@ -286,7 +286,7 @@ fn a_continuation_defers_messages_too() {
 struct Gate;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-enum At {
+enum GateTimer {
     Early,
     Calm,
     Open,
@@ -296,24 +296,24 @@ impl Protocol for Gate {
     /// Whether the gate is open, and the last number that came through.
     type State = (bool, u8);
     type Message = Number;
-    type Timer = At;
+    type Timer = GateTimer;
     type Input = Nothing;
     type Event = Nothing;
 
     fn start(&self, out: &mut Outbox<Self>) -> (bool, u8) {
         if out.me() == SENDER {
-            out.set_timer(At::Early, 1.s());
-            out.set_timer(At::Calm, 3.s());
+            out.set_timer(GateTimer::Early, 1.s());
+            out.set_timer(GateTimer::Calm, 3.s());
         } else {
-            out.set_timer(At::Open, 4.s());
+            out.set_timer(GateTimer::Open, 4.s());
         }
         (false, 0)
     }
-    fn on_timeout(&self, state: &mut (bool, u8), at: At, out: &mut Outbox<Self>) {
+    fn on_timeout(&self, state: &mut (bool, u8), at: GateTimer, out: &mut Outbox<Self>) {
         match at {
-            At::Early => (1..=5).for_each(|number| out.send(RECEIVER, Number(number))),
-            At::Calm => out.send(RECEIVER, Number(9)),
-            At::Open => state.0 = true,
+            GateTimer::Early => (1..=5).for_each(|number| out.send(RECEIVER, Number(number))),
+            GateTimer::Calm => out.send(RECEIVER, Number(9)),
+            GateTimer::Open => state.0 = true,
         }
     }
     fn on_message(&self, state: &mut (bool, u8), _: NodeId, it: Number, _: &mut Outbox<Self>) {
@@ -331,18 +331,18 @@ fn a_run_is_not_quiescent_while_a_deferred_message_can_be_delivered() {
         "all-through",
         "Behind an open gate, nothing is waiting.",
         |_, nodes: &Nodes<Gate>| match nodes[1].state {
-            (true, last) if last != 9 => broken(format!("{last} came last")),
+            (true, last) if last != 9 => violated(format!("{last} came last")),
             _ => Ok(()),
         },
     );
     let mut scenario = Scenario::new("gate", Gate, 2).links(Links::Fifo).invariant(all_through);
     let goal = Goal::nodes("through", "All are through.", last);
     scenario.storm = scenario.storm.lasts(2.s(), 20.s()).progress(goal);
-    let plan = Plan { loss: 500_000, ..calm() };
+    let plan = Plan { loss: 500_000, ..fault_free() };
     for seed in 0..20 {
         let (outcome, steps) = record(&scenario, &plan, (seed, 0), None);
         assert_eq!(outcome.violation, None);
-        let there = follow_all(&scenario, &steps).expect("every recorded step happens on World");
-        assert_eq!(there.world.nodes[1].state, (true, 9));
+        let state = replay_all(&scenario, &steps).expect("every recorded step happens on World");
+        assert_eq!(state.world.nodes[1].state, (true, 9));
     }
 }

@@ -1,13 +1,13 @@
 //! Disks: what is written, what is synced, and what a crash leaves.
 
-use splitbrain::engine::{Undisturbed, Written, follow_all};
+use splitbrain::engine::{NoObserver, Written, replay_all};
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::simulate::{
-    Campaign, Fault, FaultKinds, Plan, Plans, Simulation, Storm, record, simulate,
+    Campaign, Fault, FaultKinds, Plan, Plans, Simulation, SimulationConfig, record, simulate,
 };
 use splitbrain::{
     Act, ClientId, Disk, Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario,
-    Step, To, Units, Verdict, broken,
+    Step, To, Units, Verdict, violated,
 };
 
 const A: NodeId = NodeId(0);
@@ -100,21 +100,21 @@ impl Protocol for Journal {
 }
 
 fn scenario(bug: Option<Bug>) -> Scenario<Journal> {
-    let storm = Storm::default()
+    let config = SimulationConfig::default()
         .fault_kinds(FaultKinds { power: true, crashes: true, ..FaultKinds::NONE })
-        .clients(3, |_, ClientId(client), asked| {
-            (asked < 80).then(|| (To::Node(A), 3 * asked as u8 + client))
+        .clients(3, |_, ClientId(client), serial| {
+            (serial < 80).then(|| (To::Node(A), 3 * serial as u8 + client))
         })
         .lasts(5.s(), 1.s());
     Scenario::new("journal", Journal { bug }, 1)
         .client([(To::Node(A), 1), (To::Node(A), 2), (To::Node(A), 3)])
         .faults(Faults { crashes: 2, restarts: 2, ..Faults::NONE })
-        .storm(storm)
+        .simulation(config)
         .invariant(Invariant::node("durable", "What was answered is on the disk.", |_, _, node| {
             let page = &node.state;
             let lost = page.answered.iter().find(|one| !page.disk.readable().any(|on| on == *one));
             match lost {
-                Some(lost) if node.up => broken(format!("{lost} was answered and is lost")),
+                Some(lost) if node.up => violated(format!("{lost} was answered and is lost")),
                 _ => Ok(()),
             }
         }))
@@ -128,7 +128,7 @@ fn explored(bug: Option<Bug>) -> Exploration<Journal> {
     let scenario = scenario(bug);
     let search = |plain: bool| {
         let limits = Limits { plain, ..Limits::default() };
-        explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario")
+        explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario")
     };
     let (plain, packed) = (search(true), search(false));
     assert_eq!(packed.verdict, plain.verdict);
@@ -138,13 +138,13 @@ fn explored(bug: Option<Bug>) -> Exploration<Journal> {
 
 fn simulated(bug: Option<Bug>, plans: Plans) -> Simulation<Journal> {
     let campaign = Campaign { plans, ..Campaign::new(300, 1) };
-    simulate(&scenario(bug), &campaign, &mut Undisturbed).expect("a valid scenario")
+    simulate(&scenario(bug), &campaign, &mut NoObserver).expect("a valid scenario")
 }
 
 #[test]
 fn only_a_journal_that_acknowledges_synced_records_loses_nothing() {
-    let held = explored(None);
-    assert!(held.verdict.holds(), "{}", held.verdict);
+    let result = explored(None);
+    assert!(result.verdict.holds(), "{}", result.verdict);
     // A write, a crash and a restart without the record; the torn record takes a second crash.
     for (bug, steps) in [(Bug::AnswersFirst, 3), (Bug::AnswersAll, 5), (Bug::WritesBehindTorn, 5)] {
         let found = explored(Some(bug));
@@ -156,24 +156,24 @@ fn only_a_journal_that_acknowledges_synced_records_loses_nothing() {
 #[test]
 fn every_disk_state_after_a_crash_is_explored() {
     let scenario = scenario(None).faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE });
-    let way = |taken| {
+    let trace = |choice| {
         let input = |input| Act::Input { client: ClientId(0), input };
         vec![
             Step::new(A, input(1)),
             Step::new(A, input(2)),
             Step::new(A, Act::Crash),
-            Step { node: A, act: Act::Restart, choices: vec![taken] },
+            Step { node: A, act: Act::Restart, choices: vec![choice] },
         ]
     };
-    let left = |taken| -> Vec<u8> {
-        let there = follow_all(&scenario, &way(taken)).expect("it can happen");
-        there.world.nodes[0].state.disk.readable().copied().collect()
+    let left = |choice| -> Vec<u8> {
+        let state = replay_all(&scenario, &trace(choice)).expect("it can happen");
+        state.world.nodes[0].state.disk.readable().copied().collect()
     };
     assert_eq!(
         (0..5).map(left).collect::<Vec<_>>(),
         [vec![1, 2], vec![1], vec![], vec![1], vec![]]
     );
-    let none = follow_all(&scenario, &way(5));
+    let none = replay_all(&scenario, &trace(5));
     assert!(none.is_err(), "there is no sixth way");
 }
 
@@ -191,8 +191,8 @@ fn data_left_unsynced_by_one_crash_can_be_lost_in_the_next() {
             Step::new(A, Act::Crash),
             restart(then),
         ];
-        let there = follow_all(&scenario(None), &steps)?;
-        Ok(there.world.nodes[0].state.disk.len())
+        let state = replay_all(&scenario(None), &steps)?;
+        Ok(state.world.nodes[0].state.disk.len())
     };
     assert_eq!(twice(0, vec![0]), Ok(1), "it is kept twice");
     assert_eq!(twice(0, vec![1]), Ok(0), "it is kept, and lost");
@@ -203,16 +203,16 @@ fn data_left_unsynced_by_one_crash_can_be_lost_in_the_next() {
 #[test]
 fn a_power_cut_loses_unsynced_data_and_a_crash_does_not() {
     let plan = |fault: Fault| {
-        (0..20).fold(Plan::calm(5.s()), |plan, time| {
+        (0..20).fold(Plan::fault_free(5.s()), |plan, time| {
             plan.fault(200.ms() + 200.ms() * time, 20.ms(), fault.clone())
         })
     };
-    for (fault, takes) in [(Fault::Crash(A), false), (Fault::PowerCut(A), true)] {
-        let held = simulated(None, Plans::Given(Box::new(plan(fault.clone()))));
-        assert!(matches!(held.verdict, Verdict::Holds { .. }), "{fault}: {}", held.verdict);
-        let (lost, torn) = (held.tally.unsynced, held.tally.torn);
-        assert_eq!((lost > 0, torn > 0), (takes, takes), "{fault}: {lost} lost, {torn} torn");
-        assert!(held.tally.restarts > 0, "{fault}");
+    for (fault, loses) in [(Fault::Crash(A), false), (Fault::PowerCut(A), true)] {
+        let result = simulated(None, Plans::Given(Box::new(plan(fault.clone()))));
+        assert!(matches!(result.verdict, Verdict::Holds { .. }), "{fault}: {}", result.verdict);
+        let (lost, torn) = (result.tally.unsynced, result.tally.torn);
+        assert_eq!((lost > 0, torn > 0), (loses, loses), "{fault}: {lost} lost, {torn} torn");
+        assert!(result.tally.restarts > 0, "{fault}");
     }
 }
 
@@ -227,16 +227,17 @@ fn simulation_finds_every_bug_with_power_cuts_and_none_without() {
         );
         let failure = found.failure.expect("a run that failed");
         assert!(failure.replays, "{bug:?}: {}", failure.violation.reason);
-        let mut mild = scenario(Some(bug));
-        mild.storm.kinds.power = false;
-        let held = simulate(&mild, &Campaign::new(50, 1), &mut Undisturbed).expect("sense");
-        assert!(matches!(held.verdict, Verdict::Holds { .. }), "{bug:?}: {}", held.verdict);
+        let mut no_power_cuts = scenario(Some(bug));
+        no_power_cuts.storm.kinds.power = false;
+        let result =
+            simulate(&no_power_cuts, &Campaign::new(50, 1), &mut NoObserver).expect("sense");
+        assert!(matches!(result.verdict, Verdict::Holds { .. }), "{bug:?}: {}", result.verdict);
     }
 }
 
 #[test]
 fn the_disk_state_after_a_crash_is_recorded_and_replayed() {
-    let plan = (0..20).fold(Plan::calm(5.s()), |plan, time| {
+    let plan = (0..20).fold(Plan::fault_free(5.s()), |plan, time| {
         plan.fault(200.ms() + 200.ms() * time, 20.ms(), Fault::PowerCut(A))
     });
     let scenario = scenario(None);
@@ -245,8 +246,8 @@ fn the_disk_state_after_a_crash_is_recorded_and_replayed() {
     let torn = |written: &Written<u8>| matches!(written, Written::Torn);
     let unbound =
         Scenario { faults: Faults { crashes: 99, restarts: 99, ..Faults::NONE }, ..scenario };
-    let there = follow_all(&unbound, &steps).expect("every step can happen");
-    let page = &there.world.nodes[0].state;
+    let state = replay_all(&unbound, &steps).expect("every step can happen");
+    let page = &state.world.nodes[0].state;
     assert!(!page.disk.records().iter().any(torn), "torn ones are cut off");
     let chose = steps.iter().filter(|step| !step.choices.is_empty()).count() as u64;
     assert!(chose > 0 && chose <= outcome.tally.restarts, "{chose} restarts had a choice");

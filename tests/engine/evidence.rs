@@ -2,13 +2,13 @@
 //! is reported.
 
 use super::puppet::{Note, Order, Puppet};
-use splitbrain::engine::{Observer, Progress, Replay, Undisturbed, replay};
+use splitbrain::engine::{NoObserver, Observer, Progress, Replay, replay};
 use splitbrain::explore::{Exploration, Limits, explore, oracle};
-use splitbrain::settings::{Firing, NO_PANIC};
-use splitbrain::simulate::{Campaign, FaultKinds, Storm, simulate};
+use splitbrain::settings::{NO_PANIC, TimerBound};
+use splitbrain::simulate::{Campaign, FaultKinds, SimulationConfig, simulate};
 use splitbrain::{
     Goal, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, To, Units, Verdict,
-    broken,
+    violated,
 };
 
 const A: NodeId = NodeId(0);
@@ -21,15 +21,15 @@ fn puppets() -> Scenario<Puppet> {
 
 fn explored<P: Protocol>(scenario: &Scenario<P>, plain: bool) -> Exploration<P> {
     let limits = Limits { plain, ..Limits::default() };
-    explore(scenario, &limits, &mut Undisturbed).expect("a sound scenario")
+    explore(scenario, &limits, &mut NoObserver).expect("a sound scenario")
 }
 
-fn is_heard(observed: &Observed<'_, Puppet>) -> bool {
+fn is_received(observed: &Observed<'_, Puppet>) -> bool {
     matches!(observed, Observed::Event { event: Note::Heard(..), .. })
 }
 
 /// An invariant that always holds.
-fn calm() -> Invariant<Puppet> {
+fn always_holds() -> Invariant<Puppet> {
     Invariant::node("calm", "Nobody minds.", |_, _, _| Ok(()))
 }
 
@@ -62,25 +62,33 @@ fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
         ),
         (
             puppets().invariant(Invariant::history("deaf", "None hears.", 0_u8, |_, observed| {
-                assert!(!is_heard(observed), "boom");
+                assert!(!is_received(observed), "boom");
                 Ok(())
             })),
             "deaf",
             "its check panicked: boom",
         ),
         (
-            puppets().invariant(calm()).goal(Goal::seen("heard", "One hears.", |_, observed| {
-                assert!(!is_heard(observed), "boom");
-                false
-            })),
+            puppets().invariant(always_holds()).goal(Goal::seen(
+                "heard",
+                "One hears.",
+                |_, observed| {
+                    assert!(!is_received(observed), "boom");
+                    false
+                },
+            )),
             NO_PANIC,
             "the goal `heard` panicked: boom",
         ),
         (
-            puppets().invariant(calm()).goal(Goal::nodes("heard", "One hears.", |_, nodes| {
-                assert!(nodes[1].state.notes.is_empty(), "boom");
-                false
-            })),
+            puppets().invariant(always_holds()).goal(Goal::nodes(
+                "heard",
+                "One hears.",
+                |_, nodes| {
+                    assert!(nodes[1].state.notes.is_empty(), "boom");
+                    false
+                },
+            )),
             NO_PANIC,
             "the goal `heard` panicked: boom",
         ),
@@ -94,7 +102,7 @@ fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
             assert!(matches!(replayed, Replay::Breaks { steps: 2, .. }), "{replayed:?}");
         }
         let campaign = Campaign::new(20, 1);
-        let simulated = simulate(&scenario, &campaign, &mut Undisturbed).expect("a sound scenario");
+        let simulated = simulate(&scenario, &campaign, &mut NoObserver).expect("a sound scenario");
         let failure = simulated.failure.expect("a run in which it is heard");
         let violation = (failure.violation.invariant.as_str(), failure.violation.reason.as_str());
         assert_eq!((violation, failure.replays), ((invariant, reason), true));
@@ -108,26 +116,26 @@ fn a_check_that_cannot_fail_does_not_pass() {
         assert!(matches!(verdict, Verdict::Vacuous { .. }), "{verdict}");
         assert!(verdict.to_string().contains("no invariant and no goal"), "{verdict}");
     }
-    let goal = Goal::seen("heard", "One hears.", |_, observed| is_heard(observed));
+    let goal = Goal::seen("heard", "One hears.", |_, observed| is_received(observed));
     let explored = explored(&bare.goal(goal), false);
     assert!(explored.verdict.holds(), "{}", explored.verdict);
     assert_eq!(explored.untested, ["there is no invariant: only goals and panics were checked"]);
 }
 
 /// A goal that is reached at once.
-fn begins<P: Protocol>() -> Goal<P> {
+fn trivial_goal<P: Protocol>() -> Goal<P> {
     Goal::nodes("begins", "It begins.", |_, _| true)
 }
 
 #[test]
 fn a_check_without_a_goal_warns_about_what_it_may_have_missed() {
-    let scenario = puppets().invariant(calm());
+    let scenario = puppets().invariant(always_holds());
     let hint = "there is no goal: a protocol that does nothing would pass, too (Scenario::goal)";
     assert_eq!(explored(&scenario, false).untested, [hint]);
     let simulated =
-        simulate(&scenario, &Campaign::new(2, 1), &mut Undisturbed).expect("a valid scenario");
+        simulate(&scenario, &Campaign::new(2, 1), &mut NoObserver).expect("a valid scenario");
     assert_eq!(simulated.untested, [hint]);
-    assert_eq!(explored(&scenario.goal(begins()), false).untested, [""; 0]);
+    assert_eq!(explored(&scenario.goal(trivial_goal()), false).untested, [""; 0]);
 }
 
 #[test]
@@ -136,18 +144,22 @@ fn a_monitor_that_recorded_nothing_is_reported() {
         *fired += u8::from(matches!(observed, Observed::Event { event: Note::Fired(_), .. }));
         Ok(())
     };
-    let scenario =
-        puppets().goal(begins()).invariant(Invariant::history("fires", "Timers fire.", 0, fired));
-    let named = ["perhaps not tested: fires (its monitor recorded nothing)"];
-    assert_eq!(explored(&scenario, false).untested, named);
-    assert_eq!(explored(&scenario, true).untested, named);
+    let scenario = puppets().goal(trivial_goal()).invariant(Invariant::history(
+        "fires",
+        "Timers fire.",
+        0,
+        fired,
+    ));
+    let expected = ["perhaps not tested: fires (its monitor recorded nothing)"];
+    assert_eq!(explored(&scenario, false).untested, expected);
+    assert_eq!(explored(&scenario, true).untested, expected);
     let campaign = Campaign::new(20, 1);
-    let simulated = simulate(&scenario, &campaign, &mut Undisturbed).expect("a valid scenario");
-    assert_eq!(simulated.untested, named);
+    let simulated = simulate(&scenario, &campaign, &mut NoObserver).expect("a valid scenario");
+    assert_eq!(simulated.untested, expected);
     let with_a_timer = scenario.client([(To::Node(A), Order::Set(1))]);
     assert_eq!(explored(&with_a_timer, false).untested, [""; 0]);
     assert_eq!(explored(&with_a_timer, true).untested, [""; 0]);
-    let simulated = simulate(&with_a_timer, &campaign, &mut Undisturbed).expect("a valid scenario");
+    let simulated = simulate(&with_a_timer, &campaign, &mut NoObserver).expect("a valid scenario");
     assert_eq!(simulated.untested, [""; 0]);
 }
 
@@ -187,26 +199,26 @@ impl Protocol for Catch {
 
 #[test]
 fn quiescence_only_in_the_initial_state_does_not_count_as_tested() {
-    for (for_ever, named) in [(true, 1), (false, 0)] {
+    for (forever, expected) in [(true, 1), (false, 0)] {
         // Losing the ball also leads to quiescence.
-        let storm = Storm::default().fault_kinds(FaultKinds::NONE).repeats(false);
-        let scenario = Scenario::new("catch", Catch { for_ever }, 2)
-            .goal(begins())
-            .storm(storm)
+        let config = SimulationConfig::default().fault_kinds(FaultKinds::NONE).repeats(false);
+        let scenario = Scenario::new("catch", Catch { for_ever: forever }, 2)
+            .goal(trivial_goal())
+            .simulation(config)
             .invariant(Invariant::quiescent("calm", "All is well at rest.", |_, _| Ok(())));
         let simulated =
-            simulate(&scenario, &Campaign::new(2, 1), &mut Undisturbed).expect("a valid scenario");
+            simulate(&scenario, &Campaign::new(2, 1), &mut NoObserver).expect("a valid scenario");
         let all = [
             explored(&scenario, false).untested,
             explored(&scenario, true).untested,
             simulated.untested,
         ];
         for untested in all {
-            assert_eq!(untested.len(), named, "{untested:?}");
+            assert_eq!(untested.len(), expected, "{untested:?}");
             assert!(
                 untested
                     .iter()
-                    .all(|what| what.starts_with("calm is checked only in quiescent states"))
+                    .all(|note| note.starts_with("calm is checked only in quiescent states"))
             );
         }
     }
@@ -245,9 +257,9 @@ impl Protocol for Terms {
 }
 
 /// Ends a search at the given number of states.
-struct Full(usize);
+struct StateLimit(usize);
 
-impl Observer for Full {
+impl Observer for StateLimit {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         let full = matches!(progress, Progress::Exploring { states, .. } if *states >= self.0);
         full.then(|| "out of memory".to_string())
@@ -262,20 +274,22 @@ fn an_unbounded_search_reports_what_grows_and_how_to_bound_it() {
         |_, _, _| Ok(()),
     ));
     let ended =
-        explore(&scenario, &Limits::default(), &mut Full(10_000)).expect("a valid scenario");
-    let Verdict::Inconclusive { why, .. } = ended.verdict else { panic!("{}", ended.verdict) };
-    let words = "out of memory; what varies most is the field `term` of the nodes (0 to ";
-    assert!(why.starts_with(words) && why.contains("Scenario::timer"), "{why}");
-    let bounded = scenario.timer("terms", |()| true, Firing::Times(3));
+        explore(&scenario, &Limits::default(), &mut StateLimit(10_000)).expect("a valid scenario");
+    let Verdict::Inconclusive { why: error, .. } = ended.verdict else {
+        panic!("{}", ended.verdict)
+    };
+    let expected = "out of memory; what varies most is the field `term` of the nodes (0 to ";
+    assert!(error.starts_with(expected) && error.contains("Scenario::timer"), "{error}");
+    let bounded = scenario.timer("terms", |()| true, TimerBound::Times(3));
     assert!(explored(&bounded, false).verdict.holds());
 }
 
 #[test]
 fn stateright_checks_the_deepest_states_too() {
-    let heard = |_: &Puppet, me: NodeId, node: &splitbrain::Node<Puppet>| {
-        if node.state.notes.is_empty() { Ok(()) } else { broken(format!("{me} heard")) }
+    let none_received = |_: &Puppet, me: NodeId, node: &splitbrain::Node<Puppet>| {
+        if node.state.notes.is_empty() { Ok(()) } else { violated(format!("{me} heard")) }
     };
-    let scenario = puppets().invariant(Invariant::node("deaf", "None hears.", heard));
+    let scenario = puppets().invariant(Invariant::node("deaf", "None hears.", none_received));
     for (depth, holds) in [(1, true), (2, false), (3, false)] {
         let counted = oracle::count(scenario.clone().depth(depth)).expect("a valid scenario");
         assert_eq!(counted.holds, holds, "depth {depth}");

@@ -5,28 +5,28 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use super::commit::{TwoPhase, with_participants};
 use super::puppet::{AGAIN, Note, Order, Puppet};
-use splitbrain::engine::{Observer, Progress, Replay, Undisturbed, replay};
-use splitbrain::explore::{Exploration, Limits, explore, reach, way};
-use splitbrain::settings::{Bound, DETERMINISTIC, Firing, NO_PANIC};
+use splitbrain::engine::{NoObserver, Observer, Progress, Replay, replay};
+use splitbrain::explore::{Exploration, Limits, explore, path_to, reach};
+use splitbrain::settings::{Bound, DETERMINISTIC, NO_PANIC, TimerBound};
 use splitbrain::{
     Act, ClientId, Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario,
-    Step, To, Verdict, broken,
+    Step, To, Verdict, violated,
 };
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 
-fn all<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
+fn explore_all<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let limits = Limits { all_invariants: true, ..Limits::default() };
-    explore(scenario, &limits, &mut Undisturbed).expect("a sound scenario")
+    explore(scenario, &limits, &mut NoObserver).expect("a sound scenario")
 }
 
-fn words<P: Protocol>(trace: &[Step<P>]) -> Vec<String> {
+fn labels<P: Protocol>(trace: &[Step<P>]) -> Vec<String> {
     trace.iter().map(ToString::to_string).collect()
 }
 
-fn puppets(nodes: usize, lanes: &[&[(NodeId, Order)]]) -> Scenario<Puppet> {
-    lanes.iter().fold(Scenario::new("puppets", Puppet, nodes), |scenario, orders| {
+fn puppets(nodes: usize, scripts: &[&[(NodeId, Order)]]) -> Scenario<Puppet> {
+    scripts.iter().fold(Scenario::new("puppets", Puppet, nodes), |scenario, orders| {
         scenario.client(orders.iter().map(|(node, order)| (To::Node(*node), order.clone())))
     })
 }
@@ -39,7 +39,7 @@ fn two_phase_commit_with_a_timer_has_the_published_state_count() {
         for (drops, expected) in [(0, lossless), (Faults::ANY, lossy)] {
             let scenario = with_participants(TwoPhase::Asked, participants)
                 .faults(Faults { drops, ..Faults::NONE });
-            let explored = all(&scenario);
+            let explored = explore_all(&scenario);
             let counted = (explored.states, explored.transitions);
             assert_eq!(counted, expected, "{participants} participants, {}", scenario.faults);
             assert!(explored.exhausted && explored.cut.is_empty());
@@ -51,7 +51,7 @@ fn two_phase_commit_with_a_timer_has_the_published_state_count() {
 fn a_counted_budget_is_part_of_the_state_and_bounds_the_search() {
     let lossy = |drops| {
         let faults = Faults { drops, ..Faults::NONE };
-        all(&with_participants(TwoPhase::Asked, 1).faults(faults))
+        explore_all(&with_participants(TwoPhase::Asked, 1).faults(faults))
     };
     assert!(lossy(100).states > lossy(Faults::ANY).states, "the loss count is part of the state");
     assert_eq!(lossy(1).cut.into_iter().collect::<Vec<_>>(), [Bound::Drops]);
@@ -63,7 +63,7 @@ fn a_counted_budget_is_part_of_the_state_and_bounds_the_search() {
 #[test]
 fn two_phase_commit_as_specified_by_gray_and_lamport_has_its_published_states() {
     for (participants, states, depth) in [(3, 288, 10), (5, 8_832, 16)] {
-        let explored = all(&with_participants(TwoPhase::Unasked, participants));
+        let explored = explore_all(&with_participants(TwoPhase::Unasked, participants));
         assert_eq!((explored.states, explored.depth()), (states, depth));
     }
 }
@@ -74,7 +74,7 @@ fn two_phase_commit_as_specified_by_gray_and_lamport_has_its_published_states() 
 fn one_message_there_and_one_back_are_six_states_in_a_row() {
     let scenario =
         puppets(2, &[&[(A, Order::Send(B, 1)), (B, Order::OnceHeard), (B, Order::Send(A, 2))]]);
-    let explored = all(&scenario);
+    let explored = explore_all(&scenario);
     assert_eq!((explored.states, explored.transitions), (6, 5));
     assert_eq!(explored.levels, [1; 6]);
 }
@@ -83,25 +83,25 @@ fn one_message_there_and_one_back_are_six_states_in_a_row() {
 fn independent_clients_multiply_and_dependent_messages_do_not() {
     // Two clients that keep two numbers each, one at each node: 3 × 3 states, 2 × (2 × 3) steps.
     let orders = |node| [(node, Order::Keep(1)), (node, Order::Keep(2))];
-    let explored = all(&puppets(2, &[&orders(A), &orders(B)]));
+    let explored = explore_all(&puppets(2, &[&orders(A), &orders(B)]));
     assert_eq!((explored.states, explored.transitions, explored.depth()), (9, 12, 4));
     // Two numbers from one node to another, which may or may not be reordered.
     let sent = [(A, Order::Send(B, 1)), (A, Order::Send(B, 2))];
     for (links, states) in [(Links::Unordered, 8), (Links::Fifo, 6)] {
-        assert_eq!(all(&puppets(2, &[&sent]).links(links)).states, states, "{links:?}");
+        assert_eq!(explore_all(&puppets(2, &[&sent]).links(links)).states, states, "{links:?}");
     }
 }
 
-/// An invariant that no node stores `most` or more.
-fn keeps_below(most: u8) -> Invariant<Puppet> {
-    match most {
+/// An invariant that no node stores `limit` or more.
+fn keeps_below(limit: u8) -> Invariant<Puppet> {
+    match limit {
         1 => Invariant::node("below-1", "No node keeps 1.", |_, me, node| match node.state.kept {
             0 => Ok(()),
-            kept => broken(format!("{me} keeps {kept}")),
+            kept => violated(format!("{me} keeps {kept}")),
         }),
         _ => Invariant::node("below-2", "No node keeps 2.", |_, me, node| match node.state.kept {
             0 | 1 => Ok(()),
-            kept => broken(format!("{me} keeps {kept}")),
+            kept => violated(format!("{me} keeps {kept}")),
         }),
     }
 }
@@ -115,9 +115,9 @@ fn keepers() -> Scenario<Puppet> {
 #[test]
 fn every_violated_invariant_gets_its_own_shortest_trace() {
     let scenario = keepers().invariant(keeps_below(1)).invariant(keeps_below(2));
-    let explored = all(&scenario);
+    let explored = explore_all(&scenario);
     let found: Vec<(&str, Vec<String>)> =
-        explored.found.iter().map(|found| (&found.invariant[..], words(&found.trace))).collect();
+        explored.found.iter().map(|found| (&found.invariant[..], labels(&found.trace))).collect();
     let at_once = vec!["n1: input Keep(2) of c1".to_string()];
     assert_eq!(found, [("below-1", at_once.clone()), ("below-2", at_once)]);
     for found in &explored.found {
@@ -132,7 +132,7 @@ fn a_search_for_one_invariant_skips_the_others_and_a_default_search_stops_at_the
     let scenario = puppets(1, &[&slow]).invariant(keeps_below(1)).invariant(keeps_below(2));
     for (only, violated, steps) in [(None, "below-1", 1), (Some("below-2"), "below-2", 2)] {
         let limits = Limits { only: only.map(str::to_string), ..Limits::default() };
-        let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
+        let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
         let Verdict::Violated { invariant, reason } = &explored.verdict else {
             panic!("{}", explored.verdict)
         };
@@ -146,9 +146,9 @@ fn a_search_for_one_invariant_skips_the_others_and_a_default_search_stops_at_the
 #[test]
 fn a_violation_in_the_initial_state_has_an_empty_trace() {
     let never = Invariant::nodes("nowhere", "There are no nodes.", |_: &Puppet, nodes| {
-        broken(format!("there are {} nodes", nodes.len()))
+        violated(format!("there are {} nodes", nodes.len()))
     });
-    let explored = all(&keepers().invariant(never));
+    let explored = explore_all(&keepers().invariant(never));
     assert_eq!(explored.found[0].trace, []);
     let reason = "there are 2 nodes".to_string();
     let invariant = "nowhere".to_string();
@@ -167,9 +167,9 @@ fn reaches(kept: u8) -> Goal<Puppet> {
 }
 
 /// Ends the work at its first check.
-struct Impatient;
+struct StopsAtOnce;
 
-impl Observer for Impatient {
+impl Observer for StopsAtOnce {
     fn look(&mut self, _: &Progress<'_>) -> Option<String> {
         Some("out of patience".to_string())
     }
@@ -178,9 +178,9 @@ impl Observer for Impatient {
 #[test]
 fn a_verdict_says_no_more_than_what_was_covered() {
     let goal = || keepers().goal(reaches(2));
-    let few = Limits { states: Some(3), ..Limits::default() };
+    let low_limit = Limits { states: Some(3), ..Limits::default() };
     let none = Limits::default();
-    let observers: [&mut dyn Observer; 2] = [&mut Undisturbed, &mut Impatient];
+    let observers: [&mut dyn Observer; 2] = [&mut NoObserver, &mut StopsAtOnce];
     for (scenario, limits, observer, expected) in [
         (
             goal(),
@@ -190,7 +190,7 @@ fn a_verdict_says_no_more_than_what_was_covered() {
         ),
         (
             goal(),
-            &few,
+            &low_limit,
             0,
             "inconclusive: state limit reached: 3 states allowed; 3 states, 2 transitions, depth 1: every \
              schedule of up to 1 step",
@@ -211,16 +211,16 @@ fn a_verdict_says_no_more_than_what_was_covered() {
 
 #[test]
 fn a_quiescent_invariant_is_vacuous_if_no_state_is_quiescent() {
-    let calm =
+    let invariant =
         || Invariant::quiescent("calm", "Every quiescent state is good.", |_: &Chatter, _| Ok(()));
-    let explored = all(&Scenario::new("chatter", Chatter, 2).invariant(calm()));
+    let explored = explore_all(&Scenario::new("chatter", Chatter, 2).invariant(invariant()));
     assert_eq!(explored.quiet, 0);
     let missing = "a quiescent state, where `calm` is checked".to_string();
     assert_eq!(explored.verdict, Verdict::Vacuous { missing: vec![missing] });
-    let set = Scenario::new("chatter", Chatter, 2).links(Links::Set).invariant(calm());
-    let why =
-        explore(&set, &Limits::default(), &mut Undisturbed).map(|_| ()).expect_err("never quiet");
-    assert!(why.contains("which set links never reach"), "{why}");
+    let set = Scenario::new("chatter", Chatter, 2).links(Links::Set).invariant(invariant());
+    let error =
+        explore(&set, &Limits::default(), &mut NoObserver).map(|_| ()).expect_err("never quiet");
+    assert!(error.contains("which set links never reach"), "{error}");
 }
 
 /// Two nodes that pass one message back and forth forever.
@@ -246,7 +246,7 @@ impl Protocol for Chatter {
 
 #[test]
 fn a_message_passed_back_and_forth_is_two_states_and_two_transitions() {
-    let explored = all(&Scenario::new("chatter", Chatter, 2));
+    let explored = explore_all(&Scenario::new("chatter", Chatter, 2));
     assert_eq!((explored.states, explored.transitions), (2, 2));
 }
 
@@ -255,22 +255,22 @@ fn only_bounds_that_were_reached_are_reported() {
     let periodic = |firing| {
         puppets(1, &[&[(A, Order::Set(AGAIN))]]).timer("beats", |timer| *timer >= AGAIN, firing)
     };
-    let deadly = Faults { crashes: 3, restarts: 1, wipes: 1, ..Faults::NONE };
-    let roomy = Faults { crashes: 1, restarts: 1, wipes: 1, ..Faults::NONE };
+    let many_crashes = Faults { crashes: 3, restarts: 1, wipes: 1, ..Faults::NONE };
+    let one_crash = Faults { crashes: 1, restarts: 1, wipes: 1, ..Faults::NONE };
     for (scenario, expected) in [
-        (periodic(Firing::Times(2)), vec![Bound::Timer(0)]),
-        (periodic(Firing::Any).depth(3), vec![Bound::Depth]),
+        (periodic(TimerBound::Times(2)), vec![Bound::Timer(0)]),
+        (periodic(TimerBound::Any).depth(3), vec![Bound::Depth]),
         (keepers().depth(3), vec![Bound::Depth]),
         (keepers().depth(4), vec![]),
         (keepers().faults(Faults { drops: 1, duplicates: 1, ..Faults::NONE }), vec![]),
-        (puppets(1, &[]).faults(roomy), vec![Bound::Crashes]),
-        (puppets(1, &[]).faults(deadly), vec![Bound::Restarts, Bound::Wipes]),
+        (puppets(1, &[]).faults(one_crash), vec![Bound::Crashes]),
+        (puppets(1, &[]).faults(many_crashes), vec![Bound::Restarts, Bound::Wipes]),
     ] {
-        let explored = all(&scenario);
+        let explored = explore_all(&scenario);
         assert_eq!(explored.cut.into_iter().collect::<Vec<_>>(), expected, "{scenario:?}");
         assert!(explored.exhausted, "a bound is part of the question, not of the answer");
     }
-    let beats = periodic(Firing::Times(2));
+    let beats = periodic(TimerBound::Times(2));
     assert_eq!(beats.bound_in_words(Bound::Timer(0)), "beats fire at most 2 times");
 }
 
@@ -281,7 +281,7 @@ fn states_beyond_the_constraint_are_checked_but_not_expanded() {
     };
     let slow = [(A, Order::Keep(1)), (A, Order::Keep(2)), (A, Order::Keep(3))];
     let bounded = || puppets(1, &[&slow]).constraint("no node keeps more than 1", below_two);
-    let explored = all(&bounded().goal(reaches(9)).invariant(keeps_below(2)));
+    let explored = explore_all(&bounded().goal(reaches(9)).invariant(keeps_below(2)));
     assert_eq!(explored.states, 2);
     assert_eq!(explored.cut.into_iter().collect::<Vec<_>>(), [Bound::Boundary]);
     assert_eq!(explored.found.len(), 1, "the first world past it is checked");
@@ -299,7 +299,7 @@ fn a_goal_is_reached_even_if_its_local_states_were_first_seen_beyond_the_constra
             nodes[0].state.kept == 1 && nodes[1].state.notes.is_empty()
         }));
     // It sends, the message is lost, it keeps.
-    assert_eq!(all(&scenario).goals, [("kept-unheard", Some(3))]);
+    assert_eq!(explore_all(&scenario).goals, [("kept-unheard", Some(3))]);
 }
 
 fn keep(number: u8) -> Step<Puppet> {
@@ -311,12 +311,12 @@ fn keep(number: u8) -> Step<Puppet> {
 fn a_search_after_a_prefix_reports_the_whole_trace_and_refuses_an_impossible_prefix() {
     let slow = [1, 2, 3].map(|number| (A, Order::Keep(number)));
     let scenario = puppets(1, &[&slow]).invariant(keeps_below(2));
-    let explored = all(&scenario.clone().after("1 is kept", vec![keep(1)]));
+    let explored = explore_all(&scenario.clone().after("1 is kept", vec![keep(1)]));
     assert_eq!(explored.begun_at, 1);
     let whole = ["n0: input Keep(1) of c0", "n0: input Keep(2) of c0"];
-    assert_eq!(words(&explored.found[0].trace), whole);
+    assert_eq!(labels(&explored.found[0].trace), whole);
     let bounded = puppets(1, &[&slow]).after("1 is kept", vec![keep(1)]);
-    let covered = all(&bounded).verdict.to_string();
+    let covered = explore_all(&bounded).verdict.to_string();
     assert!(covered.contains("after the named prefix"), "{covered}");
     let deliver = Act::Deliver { from: A, message: 9 };
     for (prefix, expected) in [
@@ -328,32 +328,36 @@ fn a_search_after_a_prefix_reports_the_whole_trace_and_refuses_an_impossible_pre
         ),
     ] {
         let scenario = scenario.clone().after("p", prefix);
-        let why = explore(&scenario, &Limits::default(), &mut Undisturbed).map(|_| ());
-        assert_eq!(why, Err(expected.to_string()));
+        let error = explore(&scenario, &Limits::default(), &mut NoObserver).map(|_| ());
+        assert_eq!(error, Err(expected.to_string()));
     }
 }
 
 #[test]
 fn a_search_follows_its_waypoints_and_claims_only_what_comes_after_them() {
     let slow = [1, 2, 3].map(|number| (A, Order::Keep(number)));
-    let by = |scenario: Scenario<Puppet>| {
+    let with_waypoint = |scenario: Scenario<Puppet>| {
         scenario.waypoint("1 is kept", |_, nodes| nodes[0].state.kept == 1)
     };
-    let found = all(&by(puppets(1, &[&slow])).invariant(keeps_below(2)));
+    let found = explore_all(&with_waypoint(puppets(1, &[&slow])).invariant(keeps_below(2)));
     assert_eq!(found.waypoints, [("1 is kept", 1)]);
     assert_eq!(found.found[0].trace.len(), 2);
-    let verdict = all(&by(puppets(1, &[&slow]))).verdict.to_string();
+    let verdict = explore_all(&with_waypoint(puppets(1, &[&slow]))).verdict.to_string();
     assert!(verdict.starts_with("inconclusive: a search with waypoints covers only"), "{verdict}");
-    let slow = by(puppets(1, &[&slow]));
+    let slow = with_waypoint(puppets(1, &[&slow]));
     for plain in [false, true] {
         let limits = Limits { plain, ..Limits::default() };
-        let way = way(&slow, &limits, &mut Undisturbed).expect("1 can be kept");
-        assert_eq!(way.len(), 1, "{way:?}");
+        let path = path_to(&slow, &limits, &mut NoObserver).expect("1 can be kept");
+        assert_eq!(path.len(), 1, "{path:?}");
     }
-    let unreached = by(puppets(1, &[])).waypoint("9 is kept", |_, nodes| nodes[0].state.kept == 9);
-    let why = way(&unreached, &Limits::default(), &mut Undisturbed).expect_err("no 9");
-    assert!(why.contains("the waypoint: 1 is kept"), "{why}");
-    assert!(!all(&unreached).verdict.holds(), "a waypoint that is never reached proves nothing");
+    let unreached =
+        with_waypoint(puppets(1, &[])).waypoint("9 is kept", |_, nodes| nodes[0].state.kept == 9);
+    let error = path_to(&unreached, &Limits::default(), &mut NoObserver).expect_err("no 9");
+    assert!(error.contains("the waypoint: 1 is kept"), "{error}");
+    assert!(
+        !explore_all(&unreached).verdict.holds(),
+        "a waypoint that is never reached proves nothing"
+    );
 }
 
 #[test]
@@ -361,29 +365,30 @@ fn every_kind_of_goal_is_reached_by_a_shortest_run() {
     let orders = [(A, Order::Keep(1)), (A, Order::Send(B, 7)), (A, Order::Keep(2))];
     let scenario = puppets(2, &[&orders])
         .invariant(Invariant::nodes("nothing-is-kept", "No node keeps anything.", |_, nodes| {
-            if nodes[0].state.kept > 0 { broken("kept") } else { Ok(()) }
+            if nodes[0].state.kept > 0 { violated("kept") } else { Ok(()) }
         }))
         .goal(Goal::seen("heard", "A number is heard.", |_, observed| {
             matches!(observed, splitbrain::Observed::Event { event: Note::Heard(..), .. })
         }))
         .goal(Goal::nodes("two-kept", "2 is kept.", |_, nodes| nodes[0].state.kept == 2))
         .goal(Goal::nodes("nine-kept", "9 is kept.", |_, nodes| nodes[0].state.kept == 9));
-    let to = |goal| reach(&scenario, goal, &Limits::default(), &mut Undisturbed);
+    let to = |goal| reach(&scenario, goal, &Limits::default(), &mut NoObserver);
     assert_eq!(to("heard").expect("reachable").len(), 3);
     assert_eq!(to("two-kept").expect("reachable").len(), 3);
-    let why = to("nine-kept").expect_err("9 is never kept");
-    assert!(why.starts_with("it was not reached (holds exhaustively"), "{why}");
+    let error = to("nine-kept").expect_err("9 is never kept");
+    assert!(error.starts_with("it was not reached (holds exhaustively"), "{error}");
     let sends =
         |n: usize| Step::new(A, Act::Input { client: ClientId(0), input: orders[n].1.clone() });
-    let heard = Step::new(B, Act::Deliver { from: A, message: 7 });
-    let behind = scenario.clone().after("all of it", vec![sends(0), sends(1), heard, sends(2)]);
+    let received = Step::new(B, Act::Deliver { from: A, message: 7 });
+    let with_prefix =
+        scenario.clone().after("all of it", vec![sends(0), sends(1), received, sends(2)]);
     for (goal, steps) in [("heard", 3), ("two-kept", 4)] {
-        let run = reach(&behind, goal, &Limits::default(), &mut Undisturbed).expect("reached");
+        let run = reach(&with_prefix, goal, &Limits::default(), &mut NoObserver).expect("reached");
         assert_eq!(run.len(), steps, "{goal} is reached by so much of the prefix");
     }
-    let why = to("nine").expect_err("no such goal");
+    let error = to("nine").expect_err("no such goal");
     assert_eq!(
-        why,
+        error,
         "it has no goal `nine`; perhaps you mean `nine-kept`; choose one of: heard, two-kept, nine-kept"
     );
 }
@@ -392,16 +397,16 @@ fn every_kind_of_goal_is_reached_by_a_shortest_run() {
 fn a_panicking_handler_is_reported_with_its_trace_and_has_no_successors() {
     let orders = [(A, Order::Keep(1)), (A, Order::Panic), (A, Order::Keep(2))];
     let scenario = puppets(2, &[&orders]);
-    let explored = all(&scenario);
+    let explored = explore_all(&scenario);
     assert_eq!(explored.found.len(), 1);
     let found = &explored.found[0];
     assert_eq!(
         (&found.invariant[..], &found.reason[..]),
         (NO_PANIC, "n0's handler panicked: as ordered")
     );
-    assert_eq!(words(&found.trace), ["n0: input Keep(1) of c0", "n0: input Panic of c0"]);
-    let on: Vec<Step<Puppet>> = found.trace.iter().cloned().chain([keep(2)]).collect();
-    let replayed = replay(&scenario, &on, Some("below-2"));
+    assert_eq!(labels(&found.trace), ["n0: input Keep(1) of c0", "n0: input Panic of c0"]);
+    let extended: Vec<Step<Puppet>> = found.trace.iter().cloned().chain([keep(2)]).collect();
+    let replayed = replay(&scenario, &extended, Some("below-2"));
     let Replay::WentAnotherWay(detour) = replayed else { panic!("{replayed:?}") };
     assert_eq!(detour.why, "n0's handler panicked before it");
 }
@@ -431,7 +436,7 @@ fn a_node_that_panics_at_start_is_reported_and_its_state_is_not_checked() {
         .constraint("n0 is up", |_, world| world.nodes[0].up)
         .goal(Goal::nodes("up", "n0 is up.", |_, nodes| nodes[0].up))
         .waypoint("n0 is up", |_, nodes| nodes[0].up);
-    let explored = all(&scenario);
+    let explored = explore_all(&scenario);
     assert_eq!(explored.found.len(), 1);
     assert_eq!((&explored.found[0].invariant[..], explored.found[0].trace.len()), (NO_PANIC, 0));
     let reason = &explored.found[0].reason;
@@ -469,27 +474,27 @@ impl Protocol for Impure {
 fn a_nondeterministic_handler_is_reported_with_both_results() {
     for plain in [false, true] {
         let limits = Limits { plain, ..Limits::default() };
-        let explored = explore(&Scenario::new("impure", Impure, 2), &limits, &mut Undisturbed);
+        let explored = explore(&Scenario::new("impure", Impure, 2), &limits, &mut NoObserver);
         let found = &explored.expect("a valid scenario").found[0];
         assert_eq!(found.invariant, DETERMINISTIC);
-        let (reported, values) = found.reason.split_once(": state: ").expect("what differs");
+        let (prefix, values) = found.reason.split_once(": state: ").expect("what differs");
         assert_eq!(
-            reported,
+            prefix,
             "the handler of `n0: deliver () from n1` answered differently the second time"
         );
         let (first, second) = values.split_once(" → ").expect("both answers");
         assert_ne!(first, second);
-        assert_eq!(words(&found.trace), ["n0: deliver () from n1"]);
+        assert_eq!(labels(&found.trace), ["n0: deliver () from n1"]);
     }
 }
 
 #[test]
 fn an_invalid_scenario_is_refused_with_advice() {
     let twice = || Invariant::node("same", "It holds.", |_: &Puppet, _, _| Ok(()));
-    let clocks = |of: Vec<NodeId>, apart| splitbrain::settings::Clocks {
+    let clocks = |of: Vec<NodeId>, skew| splitbrain::settings::Clocks {
         of,
         until: 5,
-        apart,
+        apart: skew,
         tick: splitbrain::Span::millis(1),
     };
     for (scenario, expected) in [
@@ -504,9 +509,9 @@ fn an_invalid_scenario_is_refused_with_advice() {
             "two invariants are called `same`: rename one",
         ),
     ] {
-        let why = explore(&scenario, &Limits::default(), &mut Undisturbed).map(|_| ());
-        let why = why.expect_err("it is invalid");
-        assert!(why.ends_with(expected), "{why}");
+        let error = explore(&scenario, &Limits::default(), &mut NoObserver).map(|_| ());
+        let error = error.expect_err("it is invalid");
+        assert!(error.ends_with(expected), "{error}");
     }
 }
 
@@ -515,6 +520,6 @@ fn a_goal_may_depend_on_observations() {
     let fired = Goal::seen("fired", "A timer fires.", |_: &Puppet, observed| {
         matches!(observed, splitbrain::Observed::Event { event: Note::Fired(_), .. })
     });
-    let explored = all(&puppets(1, &[&[(A, Order::Set(1))]]).goal(fired));
+    let explored = explore_all(&puppets(1, &[&[(A, Order::Set(1))]]).goal(fired));
     assert_eq!(explored.goals, [("fired", Some(2))]);
 }

@@ -1,12 +1,12 @@
 //! Checks of protocols that must not pass without having done their work.
 
 use splitbrain::conformance::{Handlers, Log, Suite};
-use splitbrain::engine::{Situation, Undisturbed};
+use splitbrain::engine::{NoObserver, SearchState};
 use splitbrain::explore::{Limits, explore};
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::{
-    Calm, Enabled, Goal, Held, Invariant, Mapping, NodeId, Nodes, Nothing, Observed, Outbox,
-    Protocol, Scenario, Summary, Transitions, Units, broken, data,
+    Enabled, Goal, Invariant, InvariantResult, Mapping, NodeId, Nodes, Nothing, Observed, Outbox,
+    Protocol, RecoveryConfig, Scenario, Summary, Transitions, Units, data, violated,
 };
 
 use super::ring::{assert_contains, failure, search};
@@ -56,25 +56,25 @@ fn counters(to: u16, nodes: usize) -> Scenario<Counters> {
     Scenario::new("counters", Counters { to }, nodes)
 }
 
-fn recovers(check: fn(&Counters, &Nodes<Counters>) -> Held) -> Invariant<Counters> {
-    Invariant::recovers("counted", "All finish.", Calm::default(), check)
+fn recovers(check: fn(&Counters, &Nodes<Counters>) -> InvariantResult) -> Invariant<Counters> {
+    Invariant::recovers("counted", "All finish.", RecoveryConfig::default(), check)
 }
 
 #[test]
 fn a_panic_in_a_recovery_predicate_violates_its_invariant() {
     let scenario = counters(2, 2).invariant(recovers(|_, nodes| match nodes[1].state {
-        0 => broken("not yet"),
+        0 => violated("not yet"),
         1 => panic!("one"),
         _ => Ok(()),
     }));
     // Only the recovery search gets to the state in which it panics.
-    let before = scenario.clone().timer("go", |_| true, Firing::Times(0));
+    let before = scenario.clone().timer("go", |_| true, TimerBound::Times(0));
     for scenario in [scenario, before] {
         let threads = Limits { threads: 2, force_parallel: true, ..Limits::default() };
         assert_contains(search(&scenario, threads).verdict, "its check panicked: one");
         let checked = scenario.explore();
         let file = checked.assert_violates("counted");
-        assert_contains(file.story(&scenario).to_text(), "its check panicked: one");
+        assert_contains(file.render(&scenario).to_text(), "its check panicked: one");
     }
     let always = counters(2, 2).invariant(recovers(|_, _| panic!("always")));
     assert_contains(always.simulate(5, 1).verdict, "its check panicked: always");
@@ -84,11 +84,11 @@ fn a_panic_in_a_recovery_predicate_violates_its_invariant() {
 fn the_recovery_search_and_the_reference_search_obey_the_memory_limit() {
     let counted = recovers(|it, nodes| match nodes[1..].iter().all(|node| node.state == it.to) {
         true => Ok(()),
-        false => broken("not yet"),
+        false => violated("not yet"),
     });
     let limits = Limits { bytes: Some(4 << 20), by_name: Some(usize::MAX), ..Limits::default() };
     let scenario = counters(40, 4).invariant(counted);
-    let recovery = scenario.clone().timer("go", |_| true, Firing::Times(0));
+    let recovery = scenario.clone().timer("go", |_| true, TimerBound::Times(0));
     assert_contains(search(&recovery, limits.clone()).verdict, "`counted`: out of memory");
     let reference = search(&scenario, Limits { plain: true, ..limits });
     assert_contains(reference.verdict, "inconclusive: out of memory");
@@ -99,13 +99,13 @@ fn a_checkpoint_does_not_vouch_for_another_predicate() {
     let invariant = |check| counters(3, 2).invariant(Invariant::nodes("low", "Low.", check));
     let goal = |reached| counters(3, 2).goal(Goal::nodes("far", "Far.", reached));
     let constraint = |within| {
-        invariant(|_, nodes| if nodes[1].state < 3 { Ok(()) } else { broken("high") })
+        invariant(|_, nodes| if nodes[1].state < 3 { Ok(()) } else { violated("high") })
             .constraint("bounded", within)
     };
     let cases = [
         (
             invariant(|_, _| Ok(())),
-            invariant(|_, it| if it[1].state < 2 { Ok(()) } else { broken("high") }),
+            invariant(|_, it| if it[1].state < 2 { Ok(()) } else { violated("high") }),
             "low",
         ),
         (goal(|_, nodes| nodes[1].state == 3), goal(|_, nodes| nodes[1].state == 4), "far"),
@@ -115,7 +115,7 @@ fn a_checkpoint_does_not_vouch_for_another_predicate() {
         let folder = tempfile::tempdir().expect("a folder");
         let limits = Limits { checkpoint: Some(folder.path().into()), ..Limits::default() };
         assert!(search(&passes, limits.clone()).verdict.holds());
-        let resumed = explore(&fails, &limits, &mut Undisturbed).map(|it| it.verdict);
+        let resumed = explore(&fails, &limits, &mut NoObserver).map(|it| it.verdict);
         assert_contains(resumed.expect_err("it is refused"), &format!("`predicate of {name}: "));
         assert!(search(&passes, limits).verdict.holds());
     }
@@ -125,12 +125,13 @@ fn a_checkpoint_does_not_vouch_for_another_predicate() {
 fn generated_tests_that_miss_a_goal_do_not_pass() {
     let folder = tempfile::tempdir().expect("a folder");
     let passes = |suite: &Suite| suite.assert_passes(|_| Handlers::new(Counters { to: 2 }, 2));
-    let missed = counters(2, 2).goal(Goal::nodes("never", "Never.", |_, _| false)).cover().suite;
+    let missed =
+        counters(2, 2).goal(Goal::nodes("never", "Never.", |_, _| false)).generate_tests().suite;
     missed.save(&folder).expect("it is saved");
     for suite in [missed, Suite::load(&folder).expect("it loads")] {
         assert_contains(failure(|| passes(&suite)), "vacuous: never reached never");
     }
-    counters(2, 2).cover().suite.save(&folder).expect("it is saved");
+    counters(2, 2).generate_tests().suite.save(&folder).expect("it is saved");
     passes(&Suite::load(&folder).expect("it loads"));
 }
 
@@ -163,9 +164,9 @@ fn a_visible_event_that_leaves_the_specification_unchanged_is_not_vacuous() {
 
 #[test]
 fn honest_nodes_keep_their_summaries_and_descriptions_among_byzantine_ones() {
-    let scenario = counters(3, 2).with_liars([(NodeId(0), vec![1])]);
+    let scenario = counters(3, 2).with_byzantine([(NodeId(0), vec![1])]);
     let log = Log::new("log", r#"{"node":1,"receive":1,"from":0,"state":{"left":2}}"#);
-    scenario.follow(&log.always("receive")).assert_fits();
-    let honest = &Situation::first(&scenario).world.nodes[1].state;
+    scenario.check_log(&log.always("receive")).assert_conforms();
+    let honest = &SearchState::first(&scenario).world.nodes[1].state;
     assert_eq!(scenario.protocol.describe_choices(honest).as_deref(), Some("after 0"));
 }

@@ -1,7 +1,7 @@
 //! The less common faults: ring partitions, flapping links, slow nodes, crash patterns, and stuck
 //! or corrected clocks. Each must take effect and end on time.
 
-use super::beacon::{beacons, calm};
+use super::beacon::{beacons, fault_free};
 use super::simulation::{Executed, executed, with_clocks, with_faults};
 use splitbrain::simulate::{Fault, Latency, Plan};
 use splitbrain::{Act, NodeId, Span, Units};
@@ -34,7 +34,7 @@ fn a_minority_and_a_ring_of_majorities_cut_their_links_and_no_others() {
 
 #[test]
 fn a_flapping_link_is_cut_repeatedly_and_overlaps_with_other_cuts() {
-    let flapping = || calm().flapping(95.ms(), Fault::Isolate(B), [50.ms(), 50.ms()], 3);
+    let flapping = || fault_free().flapping(95.ms(), Fault::Isolate(B), [50.ms(), 50.ms()], 3);
     let flaps = [(10, 14), (20, 24), (30, 34)];
     for (plan, gaps) in [
         (flapping(), flaps.to_vec()),
@@ -90,26 +90,26 @@ fn a_slowdown_delays_a_message_to_at_most_five_seconds_or_its_normal_latency() {
 
 /// Returns the largest number of nodes that were down at once, and the number down at the end.
 fn down(executed: &Executed) -> (usize, usize) {
-    let (mut down, mut most) = (0, 0);
+    let (mut down, mut max) = (0, 0);
     for step in &executed.steps {
         match step.act {
             Act::Crash => down += 1,
             Act::Restart | Act::Wiped => down -= 1,
             _ => {}
         }
-        most = most.max(down);
+        max = max.max(down);
     }
-    (most, down)
+    (max, down)
 }
 
 #[test]
 fn nodes_crash_together_in_turn_and_repeatedly() {
     let all = [A, B, C];
-    let loops = || calm().crash_loop(95.ms(), B, [50.ms(), 50.ms()], 3);
+    let loops = || fault_free().crash_loop(95.ms(), B, [50.ms(), 50.ms()], 3);
     for (plan, most_down, lives) in [
-        (calm().crash_of_all(95.ms(), &all, 100.ms()), 3, [1, 1, 1]),
-        (calm().rolling_restart(95.ms(), &all, 90.ms(), 100.ms()), 1, [1, 1, 1]),
-        (calm().rolling_restart(95.ms(), &all, 150.ms(), 100.ms()), 2, [1, 1, 1]),
+        (fault_free().crash_of_all(95.ms(), &all, 100.ms()), 3, [1, 1, 1]),
+        (fault_free().rolling_restart(95.ms(), &all, 90.ms(), 100.ms()), 1, [1, 1, 1]),
+        (fault_free().rolling_restart(95.ms(), &all, 150.ms(), 100.ms()), 2, [1, 1, 1]),
         (loops(), 1, [0, 3, 0]),
         // Down from 95 to 145, and from 195 to the end of the longer crash at 320.
         (loops().fault(200.ms(), 120.ms(), Fault::Crash(B)), 1, [0, 2, 0]),
@@ -125,8 +125,8 @@ fn nodes_crash_together_in_turn_and_repeatedly() {
 }
 
 /// Returns n0's clock reading at each beat.
-fn readings(apart: u64, plan: &Plan) -> Vec<u64> {
-    let executed = executed(&with_clocks(apart), plan, 1);
+fn readings(skew: u64, plan: &Plan) -> Vec<u64> {
+    let executed = executed(&with_clocks(skew), plan, 1);
     assert_eq!(executed.outcome.tally.jumps, plan.faults.len() as u64, "{plan}");
     let exact: Vec<u64> = (1..=100).map(|beat| beat * 10).collect();
     assert_eq!(executed.memory(B).readings, exact, "{plan}: the other clock is left alone");
@@ -138,7 +138,7 @@ fn readings(apart: u64, plan: &Plan) -> Vec<u64> {
 #[test]
 fn a_stuck_clock_stands_still_while_its_timers_keep_running() {
     let stuck = Fault::Stuck(A);
-    for (faults, apart, expected) in [
+    for (faults, skew, expected) in [
         (vec![(95, 210, stuck.clone())], 1_000, [90, 95, 95, 310, 420]),
         (vec![(95, 210, stuck.clone())], 10, [90, 95, 295, 310, 420]),
         (vec![(95, 210, stuck.clone()), (195, 210, stuck.clone())], 1_000, [90, 95, 95, 95, 420]),
@@ -151,7 +151,7 @@ fn a_stuck_clock_stands_still_while_its_timers_keep_running() {
         ),
     ] {
         let plan = with_faults(&faults);
-        let readings = readings(apart, &plan);
+        let readings = readings(skew, &plan);
         assert_eq!([9, 10, 30, 31, 42].map(|beat| readings[beat - 1]), expected, "{plan}");
         assert_eq!(readings.len(), 100, "its timers ran on");
     }
@@ -159,7 +159,7 @@ fn a_stuck_clock_stands_still_while_its_timers_keep_running() {
 
 #[test]
 fn a_step_sets_a_clock_permanently_and_composes_with_jumps() {
-    let step = |by| calm().clock_step(95.ms(), A, by);
+    let step = |by| fault_free().clock_step(95.ms(), A, by);
     let jump = Fault::Jump { node: A, by: 4_000 };
     for (plan, expected) in [
         (step(40_000), [90, 140, 350, 1_040]),

@@ -25,12 +25,12 @@ fn a_pipe_is_written_into() {
     let folder = tempfile::tempdir().expect("a folder");
     let pipe = folder.path().join("pipe");
     assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo runs").success());
-    let heard = std::thread::scope(|threads| {
+    let received = std::thread::scope(|threads| {
         let reader = threads.spawn(|| fs::read_to_string(&pipe));
         write_whole(&pipe, "a text").expect("somebody reads");
         reader.join().expect("no panic")
     });
-    assert_eq!(heard.expect("a text"), "a text");
+    assert_eq!(received.expect("a text"), "a text");
 }
 
 #[test]
@@ -41,10 +41,10 @@ fn in_a_read_only_folder_an_existing_file_is_written_and_a_new_one_is_refused() 
     let mode = |mode| fs::set_permissions(folder.path(), fs::Permissions::from_mode(mode));
     mode(0o500).expect("a mode");
     // Root ignores permissions.
-    let takes_none = fs::File::create(folder.path().join("probe")).is_err();
+    let is_read_only = fs::File::create(folder.path().join("probe")).is_err();
     write_whole(&file, "second").expect("a file that may be written");
     assert_eq!(fs::read_to_string(&file).expect("the file"), "second");
-    assert_eq!(write_whole(&other, "new").is_err(), takes_none);
+    assert_eq!(write_whole(&other, "new").is_err(), is_read_only);
     mode(0o700).expect("a mode");
 }
 

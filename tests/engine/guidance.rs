@@ -1,13 +1,13 @@
 //! Campaigns with a corpus, tested on a ladder that only a quick series of crashes can climb.
 
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
-    Campaign, Entry, FaultKinds, Guidance, Guided, Plan, Plans, Preset, Simulation, Storm, run,
-    simulate,
+    Campaign, Entry, FaultKinds, Guidance, Guided, Plan, Plans, Preset, Simulation,
+    SimulationConfig, run, simulate,
 };
-use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, broken};
+use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, violated};
 
 /// A node that climbs one rung at each restart and emits its height. It falls to the ground if it
 /// runs for long.
@@ -61,30 +61,33 @@ impl Protocol for Ladder {
     }
 }
 
-/// Five nodes with crashes and pauses, none of which may reach `below`.
-fn ladders(below: Rung) -> Scenario<Ladder> {
+/// Five nodes with crashes and pauses, none of which may reach `limit`.
+fn ladders(limit: Rung) -> Scenario<Ladder> {
     let kinds = FaultKinds { crashes: true, pauses: true, ..FaultKinds::NONE };
-    let check: fn(&Ladder, NodeId, &splitbrain::Node<Ladder>) -> splitbrain::Held = match below {
-        Rung::Top => |_, me, node| match node.state {
-            Rung::Top => broken(format!("{me} is at the top")),
-            _ => Ok(()),
-        },
-        _ => |_, _, _| Ok(()),
-    };
+    let check: fn(&Ladder, NodeId, &splitbrain::Node<Ladder>) -> splitbrain::InvariantResult =
+        match limit {
+            Rung::Top => |_, me, node| match node.state {
+                Rung::Top => violated(format!("{me} is at the top")),
+                _ => Ok(()),
+            },
+            _ => |_, _, _| Ok(()),
+        };
     Scenario::new("ladders", Ladder, 5)
         .invariant(Invariant::node("below", "Nobody stands at the top.", check))
-        .storm(Storm::default().lasts(20.s(), 0.s()).fault_kinds(kinds).repeats(false))
+        .simulation(
+            SimulationConfig::default().lasts(20.s(), 0.s()).fault_kinds(kinds).repeats(false),
+        )
 }
 
 fn guided(runs: u64, seed: u64) -> Campaign {
     Campaign { guided: Some(Guidance::default()), ..Campaign::new(runs, seed) }
 }
 
-fn made(scenario: &Scenario<Ladder>, campaign: &Campaign) -> Simulation<Ladder> {
-    simulate(scenario, campaign, &mut Undisturbed).expect("a sound scenario")
+fn run_campaign(scenario: &Scenario<Ladder>, campaign: &Campaign) -> Simulation<Ladder> {
+    simulate(scenario, campaign, &mut NoObserver).expect("a sound scenario")
 }
 
-fn reported(simulation: Simulation<Ladder>) -> Guided {
+fn guidance_of(simulation: Simulation<Ladder>) -> Guided {
     simulation.guided.expect("it was guided")
 }
 
@@ -92,38 +95,43 @@ fn reported(simulation: Simulation<Ladder>) -> Guided {
 fn a_guided_campaign_is_the_same_for_any_number_of_threads() {
     let scenario = ladders(Rung::Ground);
     let with = |threads| {
-        let simulation = made(&scenario, &Campaign { threads, ..guided(200, 3) });
-        (simulation.digest, simulation.tally, reported(simulation))
+        let simulation = run_campaign(&scenario, &Campaign { threads, ..guided(200, 3) });
+        (simulation.digest, simulation.tally, guidance_of(simulation))
     };
     let one = with(1);
     assert_eq!(one, with(2));
     assert_eq!(one, with(3));
-    assert_ne!(one.0, made(&scenario, &guided(200, 4)).digest, "and another for another seed");
+    assert_ne!(
+        one.0,
+        run_campaign(&scenario, &guided(200, 4)).digest,
+        "and another for another seed"
+    );
 }
 
 #[test]
 fn guidance_does_not_change_the_runs() {
     let scenario = ladders(Rung::Ground);
-    let simulation = made(&scenario, &guided(300, 1));
-    assert_eq!(simulation.digest, made(&scenario, &Campaign::new(300, 1)).digest);
-    let all = reported(simulation);
+    let simulation = run_campaign(&scenario, &guided(300, 1));
+    assert_eq!(simulation.digest, run_campaign(&scenario, &Campaign::new(300, 1)).digest);
+    let all = guidance_of(simulation);
     assert_eq!((all.blind, all.mutated, all.known), (300, 0, 0));
 }
 
 #[test]
 fn a_failure_joins_the_corpus_and_is_repeated_first() {
     let scenario = ladders(Rung::Top);
-    let found = made(&scenario, &guided(5_000, 1));
+    let found = run_campaign(&scenario, &guided(5_000, 1));
     let trace = found.failure.clone().expect("somebody climbs").trace;
-    let guidance = Guidance { corpus: reported(found).corpus, ..Guidance::default() };
-    let again = made(&scenario, &Campaign { guided: Some(guidance), ..Campaign::new(1, 2) });
+    let guidance = Guidance { corpus: guidance_of(found).corpus, ..Guidance::default() };
+    let again =
+        run_campaign(&scenario, &Campaign { guided: Some(guidance), ..Campaign::new(1, 2) });
     assert_eq!(again.failure.expect("it fails again").trace, trace);
 }
 
 #[test]
 fn a_failing_run_can_be_repeated_from_its_plan() {
     let scenario = ladders(Rung::Top);
-    let simulation = made(&scenario, &guided(5_000, 1));
+    let simulation = run_campaign(&scenario, &guided(5_000, 1));
     let failure = simulation.failure.expect("somebody climbs");
     assert!(failure.replays);
     let plan = Plan::from_toml(&failure.plan.to_toml()).expect("as it was written");
@@ -133,18 +141,18 @@ fn a_failing_run_can_be_repeated_from_its_plan() {
         first: failure.run,
         ..Campaign::new(1, failure.seed)
     };
-    let again = made(&scenario, &again).failure.expect("it fails again");
+    let again = run_campaign(&scenario, &again).failure.expect("it fails again");
     assert_eq!((again.violation, again.trace), (failure.violation, failure.trace));
 }
 
 #[test]
 fn a_campaign_continues_from_an_earlier_corpus() {
     let scenario = ladders(Rung::Ground);
-    let first = reported(made(&scenario, &guided(100, 1)));
+    let first = guidance_of(run_campaign(&scenario, &guided(100, 1)));
     let known = first.corpus.len() as u64;
     let guidance = Guidance { corpus: first.corpus.clone(), ..Guidance::default() };
     let second = Campaign { guided: Some(guidance), ..Campaign::new(200, 1) };
-    let second = reported(made(&scenario, &second));
+    let second = guidance_of(run_campaign(&scenario, &second));
     assert_eq!((second.known, second.blind + second.mutated), (known, 200 - known));
     let kept: Vec<u64> = second.corpus.iter().map(|entry| entry.run).collect();
     assert_eq!(kept, [99, 298], "new runs are numbered after the corpus");
@@ -157,7 +165,7 @@ fn every_kept_plan_is_valid_under_every_preset() {
     scenario.storm.kinds = FaultKinds { power: true, wipes: true, ..FaultKinds::ALL };
     for preset in [Preset::Clocks, Preset::Crashes, Preset::Jepsen, Preset::Storm] {
         let campaign = Campaign { plans: Plans::Preset(preset), ..guided(300, 1) };
-        let all = reported(made(&scenario, &campaign));
+        let all = guidance_of(run_campaign(&scenario, &campaign));
         assert_eq!((all.blind + all.mutated, all.known), (300, 0));
         for Entry { plan, .. } in &all.corpus {
             let mine = scenario.clone();
@@ -176,7 +184,7 @@ fn preset_of(mut scenario: Scenario<Ladder>, preset: Preset) -> Scenario<Ladder>
 #[test]
 fn a_corpus_entry_round_trips_and_an_invalid_one_is_refused() {
     let scenario = ladders(Rung::Ground);
-    let entry = reported(made(&scenario, &guided(10, 7))).corpus.remove(0);
+    let entry = guidance_of(run_campaign(&scenario, &guided(10, 7))).corpus.remove(0);
     let text = entry.to_toml();
     assert_eq!(Entry::from_toml_for(&text, &scenario), Ok(entry.clone()));
     let older = text.replacen('\n', ", made as run 90\n", 1);

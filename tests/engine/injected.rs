@@ -1,11 +1,11 @@
 //! A simulation injects every kind of fault that the scenario allows and none that it forbids, and
 //! a state constraint hides no liveness failure.
 
-use splitbrain::engine::{Observer, Progress, Replay, Undisturbed};
+use splitbrain::engine::{NoObserver, Observer, Progress, Replay};
 use splitbrain::shrink::Minimality;
 use splitbrain::simulate::{
-    Books, Campaign, Fault, FaultKinds, Keeps, Later, Plan, Plans, Preset, Rerun, Simulation,
-    Storm, TimedFault, record, run, simulate,
+    Campaign, CampaignState, Fault, FaultKinds, MinAvailable, Plan, Plans, Preset, Rerun,
+    Simulation, SimulationConfig, StallKind, TimedFault, record, run, simulate,
 };
 use splitbrain::testing::assert_fixed;
 use splitbrain::*;
@@ -14,7 +14,7 @@ const RUNS: u64 = 100;
 
 fn campaign<P: Protocol>(scenario: &Scenario<P>, plans: Plans) -> Simulation<P> {
     let campaign = Campaign { plans, ..Campaign::new(RUNS, 1) };
-    simulate(scenario, &campaign, &mut Undisturbed).expect("a valid scenario")
+    simulate(scenario, &campaign, &mut NoObserver).expect("a valid scenario")
 }
 
 const RESTART: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
@@ -53,8 +53,8 @@ fn once(durable: bool, faults: Faults) -> Scenario<Once> {
 }
 
 fn arrives() -> Invariant<Once> {
-    Invariant::recovers("arrives", "The message arrives.", Calm::default(), |_, nodes| {
-        if nodes[1].state > 0 { Ok(()) } else { broken("n1 has nothing") }
+    Invariant::recovers("arrives", "The message arrives.", RecoveryConfig::default(), |_, nodes| {
+        if nodes[1].state > 0 { Ok(()) } else { violated("n1 has nothing") }
     })
 }
 
@@ -82,8 +82,10 @@ fn a_real_fix_of_a_simulated_recovery_bug_is_accepted() {
 fn progress_is_not_missed_because_of_a_forbidden_loss() {
     let arrived =
         Goal::<Once>::nodes("arrived", "The message arrives.", |_, nodes| nodes[1].state > 0);
-    let verdict =
-        once(true, RESTART).storm(Storm::default().progress(arrived)).simulate(200, 1).verdict;
+    let verdict = once(true, RESTART)
+        .simulation(SimulationConfig::default().progress(arrived))
+        .simulate(200, 1)
+        .verdict;
     assert!(verdict.holds(), "{verdict}");
 }
 
@@ -117,7 +119,7 @@ impl Protocol for Lock {
 fn lock() -> Scenario<Lock> {
     let scenario = Scenario::new("lock", Lock, 3).faults(RESTART).may_crash([NodeId(0)]);
     let scenario = scenario.invariant(Invariant::nodes("mutex", "One holder.", |_, nodes| {
-        if nodes[1].state && nodes[2].state { broken("both hold it") } else { Ok(()) }
+        if nodes[1].state && nodes[2].state { violated("both hold it") } else { Ok(()) }
     }));
     scenario.goal(Goal::nodes("granted", "A client holds it.", |_, nodes| nodes[1].state))
 }
@@ -166,7 +168,7 @@ fn crashes_without_restarts_are_simulated() {
 fn duplicates_on_fifo_links_are_simulated() {
     let scenario = once(true, Faults { duplicates: 1, ..Faults::NONE }).invariant(
         Invariant::nodes("once", "At most one copy arrives.", |_, nodes| {
-            if nodes[1].state > 1 { broken("two copies") } else { Ok(()) }
+            if nodes[1].state > 1 { violated("two copies") } else { Ok(()) }
         }),
     );
     scenario.simulate(500, 1).assert_violates("once");
@@ -221,8 +223,8 @@ fn few_terms(scenario: Scenario<Election>) -> Scenario<Election> {
 #[test]
 fn a_state_constraint_does_not_hide_a_missed_progress_goal() {
     let never = Goal::<Election>::nodes("impossible", "This is never true.", |_, _| false);
-    let mut scenario =
-        Scenario::new("election", Election, 2).storm(Storm::default().progress(never));
+    let mut scenario = Scenario::new("election", Election, 2)
+        .simulation(SimulationConfig::default().progress(never));
     scenario.simulate(5, 1).assert_violates("impossible");
     scenario = scenario.node_constraint("no election", |_, _, node| node.state.term == 0);
     let omitted = campaign(&scenario, Plans::Drawn).evidence.omitted;
@@ -231,13 +233,17 @@ fn a_state_constraint_does_not_hide_a_missed_progress_goal() {
 
 #[test]
 fn a_state_constraint_does_not_hide_a_failure_to_recover() {
-    let leads =
-        Invariant::<Election>::recovers("leads", "n0 leads.", Calm::default(), |_, nodes| {
-            if nodes[0].state.leads { Ok(()) } else { broken("no leader") }
-        });
+    let leads = Invariant::<Election>::recovers(
+        "leads",
+        "n0 leads.",
+        RecoveryConfig::default(),
+        |_, nodes| {
+            if nodes[0].state.leads { Ok(()) } else { violated("no leader") }
+        },
+    );
     // A long pause of n0 can keep a run within the constraint, which then finds the bug by luck.
-    let storm = Storm::default().fault_kinds(FaultKinds::NONE);
-    let scenario = Scenario::new("election", Election, 2).invariant(leads).storm(storm);
+    let config = SimulationConfig::default().fault_kinds(FaultKinds::NONE);
+    let scenario = Scenario::new("election", Election, 2).invariant(leads).simulation(config);
     scenario.simulate(5, 1).assert_violates("leads");
     few_terms(scenario.clone()).explore().assert_violates("leads");
     let simulated = campaign(&few_terms(scenario), Plans::Drawn);
@@ -260,13 +266,14 @@ fn a_run_that_starts_outside_the_constraint_is_not_checked() {
     assert!(matches!(omitted.evidence.omitted[..], [Omission::Recovery { .. }]));
 }
 
-fn arrival() -> Storm<Once> {
-    Storm::default().progress(Goal::nodes("arrived", "It arrives.", |_, nodes| nodes[1].state > 0))
+fn arrival() -> SimulationConfig<Once> {
+    SimulationConfig::default()
+        .progress(Goal::nodes("arrived", "It arrives.", |_, nodes| nodes[1].state > 0))
 }
 
 #[test]
 fn a_stall_after_a_permanent_crash_is_shrunk_saved_and_replayed() {
-    let scenario = once(true, Faults { crashes: 1, ..Faults::NONE }).storm(arrival());
+    let scenario = once(true, Faults { crashes: 1, ..Faults::NONE }).simulation(arrival());
     let checked = scenario.simulate(RUNS, 1);
     let text = checked.assert_violates("arrived").to_json();
     assert!(text.contains(r#""lasts": "forever""#), "{text}");
@@ -279,13 +286,13 @@ fn a_stall_after_a_permanent_crash_is_shrunk_saved_and_replayed() {
 
 #[test]
 fn only_a_crash_may_last_forever() {
-    let plan = Plan::calm(5.s()).fault(1.s(), TimedFault::FOREVER, Fault::Pause(NodeId(1)));
-    assert!(plan.fits(&once(true, RESTART)).is_err());
+    let plan = Plan::fault_free(5.s()).fault(1.s(), TimedFault::FOREVER, Fault::Pause(NodeId(1)));
+    assert!(plan.validate_for(&once(true, RESTART)).is_err());
 }
 
 /// Returns a plan in which n1 is down when its message arrives.
 fn down_at_arrival() -> Plan {
-    Plan::calm(5.s()).fault(500.ms(), 1.s(), Fault::Crash(NodeId(1)))
+    Plan::fault_free(5.s()).fault(500.ms(), 1.s(), Fault::Crash(NodeId(1)))
 }
 
 #[test]
@@ -298,14 +305,15 @@ fn a_message_to_a_node_that_is_down_is_lost_only_if_loss_is_allowed() {
 
 #[test]
 fn a_saved_stall_that_needed_a_forbidden_loss_says_so() {
-    let lossy = once(true, Faults { drops: 1, ..RESTART }).storm(arrival());
+    let lossy = once(true, Faults { drops: 1, ..RESTART }).simulation(arrival());
     let (outcome, steps) = record(&lossy, &down_at_arrival(), (1, 0), None);
     let (plan, steps) = (down_at_arrival(), steps.len() as u64);
-    let stall = Rerun { seed: 1, run: 0, plan, steps, later: Later::Stuck };
+    let stall = Rerun { seed: 1, run: 0, plan, steps, later: StallKind::Stuck };
     let (violation, by) = (outcome.violation.expect("it stalls"), counterexample::FoundBy::Hand);
     let file =
         counterexample::Counterexample::of_run(&lossy, stall, violation, by, Minimality::AsFound);
-    let Replay::WentAnotherWay(detour) = file.replay(&once(true, RESTART).storm(arrival())) else {
+    let Replay::WentAnotherWay(detour) = file.replay(&once(true, RESTART).simulation(arrival()))
+    else {
         panic!("the stall needs the loss")
     };
     assert!(detour.why.contains("the scenario does not allow"), "{}", detour.why);
@@ -313,15 +321,22 @@ fn a_saved_stall_that_needed_a_forbidden_loss_says_so() {
 
 #[test]
 fn a_fault_that_cannot_be_injected_is_an_omission_or_an_error() {
-    let named = |kinds| lock().storm(Storm::default().fault_kinds(kinds));
-    let split =
-        |side| Plans::Given(Box::new(Plan::calm(9.s()).fault(1.s(), 1.s(), Fault::Split(side))));
+    let named = |kinds| lock().simulation(SimulationConfig::default().fault_kinds(kinds));
+    let split = |side| {
+        Plans::Given(Box::new(Plan::fault_free(9.s()).fault(1.s(), 1.s(), Fault::Split(side))))
+    };
     for (scenario, plans) in [
         (named(FaultKinds { clocks: true, ..FaultKinds::NONE }), Plans::Drawn),
         (named(FaultKinds { wipes: true, ..FaultKinds::ALL }).may_crash([]), Plans::Drawn),
-        (lock().storm(Storm::default().keeps(Keeps::AtLeast(3))), Plans::Drawn),
+        (
+            lock().simulation(SimulationConfig::default().keeps(MinAvailable::AtLeast(3))),
+            Plans::Drawn,
+        ),
         (named(FaultKinds::ALL), Plans::Preset(Preset::Clocks)),
-        (lock().storm(Storm::default().keeps(Keeps::AtLeast(3))), Plans::Preset(Preset::Storm)),
+        (
+            lock().simulation(SimulationConfig::default().keeps(MinAvailable::AtLeast(3))),
+            Plans::Preset(Preset::Storm),
+        ),
         (lock(), split(Vec::new())),
         (lock(), split(vec![NodeId(0), NodeId(1), NodeId(2)])),
     ] {
@@ -336,37 +351,39 @@ fn a_fault_that_cannot_be_injected_is_an_omission_or_an_error() {
         (named(FaultKinds::ALL).lost_only_when_down(), Plans::Drawn),
     ] {
         let campaign = Campaign { plans, ..Campaign::new(1, 1) };
-        assert!(simulate(&scenario, &campaign, &mut Undisturbed).is_err(), "{:?}", campaign.plans);
+        assert!(simulate(&scenario, &campaign, &mut NoObserver).is_err(), "{:?}", campaign.plans);
     }
 }
 
 #[test]
 fn a_campaign_from_before_crashes_were_corrected_is_not_continued() {
-    struct Saves(Books);
+    struct Saves(CampaignState);
     impl Observer for Saves {
         fn look(&mut self, _: &Progress<'_>) -> Option<String> {
             None
         }
-        fn keep(&mut self, saved: &dyn Fn() -> Books, _: bool) {
+        fn keep(&mut self, saved: &dyn Fn() -> CampaignState, _: bool) {
             self.0 = saved();
         }
     }
-    let (scenario, mut saves) = (once(true, RESTART), Saves(Books::default()));
+    let (scenario, mut saves) = (once(true, RESTART), Saves(CampaignState::default()));
     simulate(&scenario, &Campaign::new(1, 1), &mut saves).expect("a valid scenario");
-    let resume = |saved: Books| {
+    let resume = |saved: CampaignState| {
         let campaign = Campaign { from: Some(Box::new(saved)), ..Campaign::new(9, 1) };
-        simulate(&scenario, &campaign, &mut Undisturbed).map(|it| it.runs)
+        simulate(&scenario, &campaign, &mut NoObserver).map(|it| it.runs)
     };
     assert_eq!(resume(saves.0.clone()), Ok(9));
     // An earlier release saved the plain fingerprint, of a first run that may not have changed.
     let first = run(&scenario, &splitbrain::simulate::plan_of(&scenario, 1, 0), 1).digest;
-    let why = resume(Books { first_digest: format!("{first:016x}"), ..saves.0 }).unwrap_err();
-    assert!(why.contains("from an earlier release, which left out crashes"), "{why}");
+    let error =
+        resume(CampaignState { first_digest: format!("{first:016x}"), ..saves.0 }).unwrap_err();
+    assert!(error.contains("from an earlier release, which left out crashes"), "{error}");
 }
 
 #[test]
 fn a_permanent_crash_is_an_omission_if_the_recovery_check_would_restart_the_node() {
-    let plan = Plan::calm(5.s()).fault(500.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
+    let plan =
+        Plan::fault_free(5.s()).fault(500.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
     let exit_code = |faults| {
         let scenario = once(true, faults).invariant(arrives());
         campaign(&scenario, Plans::Given(Box::new(plan.clone()))).verdict.exit_code()
@@ -381,7 +398,8 @@ fn until_sent(scenario: Scenario<Once>) -> Scenario<Once> {
 
 #[test]
 fn a_permanently_crashed_node_is_not_restarted_at_the_constraint() {
-    let plan = Plan::calm(5.s()).fault(500.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
+    let plan =
+        Plan::fault_free(5.s()).fault(500.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
     let outcome = run(&until_sent(once(true, Faults::NONE).invariant(arrives())), &plan, 1);
     assert_eq!(outcome.tally.restarts, 0);
     assert!(outcome.violation.is_some_and(|it| it.invariant == "arrives"));
@@ -390,7 +408,7 @@ fn a_permanently_crashed_node_is_not_restarted_at_the_constraint() {
 #[test]
 fn convergence_is_not_checked_without_a_message_that_waits_for_a_restart() {
     let converges = Invariant::<Once>::converges("arrives", "It arrives.", 9.s(), |_, nodes| {
-        if nodes[1].state > 0 { Ok(()) } else { broken("n1 has nothing") }
+        if nodes[1].state > 0 { Ok(()) } else { violated("n1 has nothing") }
     });
     let scenario = once(true, RESTART).links(Links::Fifo).invariant(converges);
     let scenario = scenario.constraint("n1 is down while it has messages", |_, world| {

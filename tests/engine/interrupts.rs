@@ -5,15 +5,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use splitbrain::engine::{Interrupt, Observer, Progress, Replay, Undisturbed, replay};
+use splitbrain::engine::{Interrupt, NoObserver, Observer, Progress, Replay, replay};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::invariants::interrupt::poll;
 use splitbrain::report::SimulateReport;
 use splitbrain::shrink::{Effort, Minimality, shrink};
-use splitbrain::simulate::{Books, Campaign, FaultKinds, Guidance, Storm, simulate};
+use splitbrain::simulate::{
+    Campaign, CampaignState, FaultKinds, Guidance, SimulationConfig, simulate,
+};
 use splitbrain::{
-    Goal, Held, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units, Verdict,
-    broken, data,
+    Goal, Invariant, InvariantResult, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units,
+    Verdict, data, violated,
 };
 
 /// Each node counts its timeouts.
@@ -43,10 +45,13 @@ impl Protocol for Counter {
     }
 }
 
-fn counters(stormy: Span) -> Scenario<Counter> {
-    let storm = Storm::default().lasts(stormy, 1.s()).fault_kinds(FaultKinds::NONE).repeats(false);
+fn counters(duration: Span) -> Scenario<Counter> {
+    let config = SimulationConfig::default()
+        .lasts(duration, 1.s())
+        .fault_kinds(FaultKinds::NONE)
+        .repeats(false);
     Scenario::new("counters", Counter, 2)
-        .storm(Storm { steps: u64::MAX, ..storm })
+        .simulation(SimulationConfig { steps: u64::MAX, ..config })
         .invariant(Invariant::node("any", "Anything goes.", |_, _, _| Ok(())))
 }
 
@@ -57,16 +62,21 @@ fn endless_runs() -> Scenario<Counter> {
 
 /// Its monitor never returns from its first call.
 fn endless_monitor() -> Scenario<Counter> {
-    counters(1.s()).invariant(Invariant::history("stuck", "Never answers.", (), |(), _| -> Held {
-        loop {
-            poll();
-        }
-    }))
+    counters(1.s()).invariant(Invariant::history(
+        "stuck",
+        "Never answers.",
+        (),
+        |(), _| -> InvariantResult {
+            loop {
+                poll();
+            }
+        },
+    ))
 }
 
 fn failing() -> Scenario<Counter> {
     counters(2.s()).invariant(Invariant::node("small", "Counts stay small.", |_, _, node| {
-        if node.state < 40 { Ok(()) } else { broken("a count is too large") }
+        if node.state < 40 { Ok(()) } else { violated("a count is too large") }
     }))
 }
 
@@ -75,7 +85,7 @@ struct Fuse {
     left: Arc<AtomicU64>,
     /// Whether only interrupts that have a grace period fire.
     only_graceful: bool,
-    saved: Option<Books>,
+    saved: Option<CampaignState>,
 }
 
 impl Fuse {
@@ -98,7 +108,7 @@ impl Observer for Fuse {
         })
     }
 
-    fn keep(&mut self, saved: &dyn Fn() -> Books, _: bool) {
+    fn keep(&mut self, saved: &dyn Fn() -> CampaignState, _: bool) {
         self.saved = Some(saved());
     }
 }
@@ -106,7 +116,7 @@ impl Observer for Fuse {
 #[track_caller]
 fn assert_stopped(verdict: &Verdict, reason: &str) {
     assert!(
-        matches!(verdict, Verdict::Inconclusive { why, .. } if why.contains(reason)),
+        matches!(verdict, Verdict::Inconclusive { why: error, .. } if error.contains(reason)),
         "{verdict}"
     );
 }
@@ -144,7 +154,7 @@ fn a_search_is_interrupted_inside_a_monitor() {
 #[test]
 fn an_interrupted_campaign_resumes_to_the_same_result() {
     let scenario = counters(1.s());
-    let whole = simulate(&scenario, &Campaign::new(40, 7), &mut Undisturbed).expect("valid");
+    let whole = simulate(&scenario, &Campaign::new(40, 7), &mut NoObserver).expect("valid");
     for threads in [1, 3] {
         let mut campaign = Campaign { threads, ..Campaign::new(40, 7) };
         let mut interruptions = 0;
@@ -156,7 +166,7 @@ fn an_interrupted_campaign_resumes_to_the_same_result() {
                 return Some(part);
             }
             assert_stopped(&part.verdict, "the fuse blew");
-            let prefix = simulate(&scenario, &Campaign::new(part.runs, 7), &mut Undisturbed);
+            let prefix = simulate(&scenario, &Campaign::new(part.runs, 7), &mut NoObserver);
             assert_eq!(part.digest, prefix.expect("valid").digest, "after {} runs", part.runs);
             campaign.from = fuse.saved.map(Box::new).or(campaign.from.take());
             interruptions += 1;
@@ -171,7 +181,7 @@ fn an_interrupted_campaign_resumes_to_the_same_result() {
 #[test]
 fn interrupted_shrinking_leaves_a_trace_that_still_fails() {
     let scenario = failing();
-    let found = simulate(&scenario, &Campaign::new(1, 1), &mut Undisturbed).expect("valid");
+    let found = simulate(&scenario, &Campaign::new(1, 1), &mut NoObserver).expect("valid");
     let trace = found.failure.expect("it counts to 40").trace;
     let mut lengths = Vec::new();
     for checks in [20, 60, 200, 600] {
@@ -202,7 +212,7 @@ fn a_counterexample_is_saved_even_if_there_is_no_time_to_render_it() {
     let stalling = Scenario { storm: stalling.storm.clone().progress(never), ..stalling };
     for scenario in [failing(), stalling] {
         let campaign = Campaign::new(1, 1);
-        let found = simulate(&scenario, &campaign, &mut Undisturbed).expect("valid");
+        let found = simulate(&scenario, &campaign, &mut NoObserver).expect("valid");
         let (effort, fuse) = (Some(Effort::default()), &mut Fuse::after(0));
         let report = SimulateReport::of(&scenario, &campaign, &found, effort, fuse);
         let one = report.failure.and_then(|failure| failure.counterexample).expect("a file");

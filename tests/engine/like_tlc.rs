@@ -37,9 +37,9 @@ impl Transitions for Cells {
         vec![0]
     }
 
-    fn next(&self, at: &usize, enabled: &mut Enabled<'_, Self>) {
-        if !self.guarded || *at < 3 {
-            enabled.add([7_u8, 8, 9][*at], |it| *it += 1);
+    fn next(&self, index: &usize, enabled: &mut Enabled<'_, Self>) {
+        if !self.guarded || *index < 3 {
+            enabled.add([7_u8, 8, 9][*index], |it| *it += 1);
         }
     }
 }
@@ -58,7 +58,7 @@ fn a_state_outside_the_constraint_is_neither_a_deadlock_nor_a_panic_of_next() {
         }
         for scenario in [of_node, of_world] {
             verdicts(&scenario).iter().for_each(|it| assert!(it.holds(), "{it}"));
-            let small = scenario.always("small", "It is small.", |_, at| *at < 3);
+            let small = scenario.always("small", "It is small.", |_, index| *index < 3);
             verdicts(&small).iter().for_each(|it| assert_contains(it, "violated: small"));
             assert_reproduces(saved(&small, "small"), &[small]);
         }
@@ -67,9 +67,11 @@ fn a_state_outside_the_constraint_is_neither_a_deadlock_nor_a_panic_of_next() {
 
 #[test]
 fn a_deadlock_or_a_panic_within_the_constraint_is_reported() {
-    for (guarded, said) in [(false, "no-panic"), (true, "no-deadlock: no action is enabled in 3")] {
+    for (guarded, expected) in
+        [(false, "no-panic"), (true, "no-deadlock: no action is enabled in 3")]
+    {
         let scenario = cells(guarded).node_constraint("below 4", |_, _, node| node.state < 4);
-        verdicts(&scenario).iter().for_each(|it| assert_contains(it, said));
+        verdicts(&scenario).iter().for_each(|it| assert_contains(it, expected));
     }
 }
 
@@ -127,8 +129,8 @@ impl Transitions for Viewed {
         vec![(false, Hidden(1))]
     }
 
-    fn next(&self, now: &Self::State, enabled: &mut Enabled<'_, Self>) {
-        if now.0 && *self != Viewed::Correct {
+    fn next(&self, state: &Self::State, enabled: &mut Enabled<'_, Self>) {
+        if state.0 && *self != Viewed::Correct {
             return;
         }
         enabled.add(0, |it| *it = (!it.0, Hidden(it.1.0 + 1)));

@@ -1,13 +1,14 @@
 //! What a check leaves out either changes its verdict or is printed with it.
 
 use splitbrain::conformance::{Handlers, Log, Response, System, TestStep, log_of};
-use splitbrain::engine::Undisturbed;
-use splitbrain::explore::{Limits, ways};
+use splitbrain::engine::NoObserver;
+use splitbrain::explore::{Limits, distinct_counterexamples};
 use splitbrain::invariants::{Counter, LinearizableRequests};
 use splitbrain::report::{ExploreReport, SimulateReport};
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
-    Campaign, Fault, FaultKinds, Keeps, Plan, Plans, Storm, TimedFault, run, simulate,
+    Campaign, Fault, FaultKinds, MinAvailable, Plan, Plans, SimulationConfig, TimedFault, run,
+    simulate,
 };
 use splitbrain::*;
 
@@ -64,28 +65,28 @@ fn sender() -> Scenario<Sender> {
     ))
 }
 
-fn has_arrived(_: &Sender, nodes: &Nodes<Sender>) -> Held {
-    if nodes[1].state { Ok(()) } else { broken("n1 has nothing") }
+fn has_arrived(_: &Sender, nodes: &Nodes<Sender>) -> InvariantResult {
+    if nodes[1].state { Ok(()) } else { violated("n1 has nothing") }
 }
 
 fn never_arrives() -> Invariant<Sender> {
     Invariant::nodes("never", "It never arrives.", |_, nodes| {
-        if nodes[1].state { broken("it has arrived") } else { Ok(()) }
+        if nodes[1].state { violated("it has arrived") } else { Ok(()) }
     })
 }
 
-fn converging(well: fn(&Sender, &Nodes<Sender>) -> Held) -> Scenario<Sender> {
-    sender().links(Links::Fifo).invariant(Invariant::converges("it", "It does.", 3.s(), well))
+fn converging(check: fn(&Sender, &Nodes<Sender>) -> InvariantResult) -> Scenario<Sender> {
+    sender().links(Links::Fifo).invariant(Invariant::converges("it", "It does.", 3.s(), check))
 }
 
 fn explored_notes<P: Saved>(scenario: &Scenario<P>) -> String {
     let explored = search(scenario, Limits::default());
-    ExploreReport::of(scenario, &explored, &mut Undisturbed).untested.join("\n")
+    ExploreReport::of(scenario, &explored, &mut NoObserver).untested.join("\n")
 }
 
 fn simulated(scenario: &Scenario<Sender>, campaign: &Campaign) -> SimulateReport {
-    let simulated = simulate(scenario, campaign, &mut Undisturbed).expect("a valid scenario");
-    SimulateReport::of(scenario, campaign, &simulated, None, &mut Undisturbed)
+    let simulated = simulate(scenario, campaign, &mut NoObserver).expect("a valid scenario");
+    SimulateReport::of(scenario, campaign, &simulated, None, &mut NoObserver)
 }
 
 fn simulated_notes(scenario: &Scenario<Sender>) -> String {
@@ -110,18 +111,19 @@ fn convergence_loses_a_message_to_a_node_that_is_down_only_with_drops() {
 fn convergence_is_checked_in_a_run_that_is_never_quiescent() {
     let verdict = |mut scenario: Scenario<Sender>| {
         scenario.protocol.echoes = true;
-        simulated(&scenario, &with_plan(Plan::calm(100.ms()))).verdict
+        simulated(&scenario, &with_plan(Plan::fault_free(100.ms()))).verdict
     };
-    let gives_up = converging(|_, nodes| if nodes[0].state { Ok(()) } else { broken("it waits") });
+    let gives_up =
+        converging(|_, nodes| if nodes[0].state { Ok(()) } else { violated("it waits") });
     assert_contains(verdict(gives_up), "holds");
     assert_contains(
-        verdict(converging(|_, _| broken("never"))),
+        verdict(converging(|_, _| violated("never"))),
         "inconclusive: recovery is undecided: `it`: 2 runs reached no quiescent state",
     );
     // A shard reports this count.
-    let mut never = converging(|_, _| broken("never"));
+    let mut never = converging(|_, _| violated("never"));
     never.protocol.echoes = true;
-    assert!(run(&never, &Plan::calm(100.ms()), 1).recovery_undecided);
+    assert!(run(&never, &Plan::fault_free(100.ms()), 1).recovery_undecided);
 }
 
 fn waiting() -> Scenario<Sender> {
@@ -131,8 +133,8 @@ fn waiting() -> Scenario<Sender> {
 #[test]
 fn a_message_to_a_permanently_crashed_node_is_not_lost_for_a_progress_goal() {
     let gives_up = Goal::<Sender>::nodes("gives-up", "n0 gives up.", |_, nodes| nodes[0].state);
-    let scenario = waiting().storm(Storm::default().progress(gives_up));
-    let plan = Plan::calm(2.s()).fault(1.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
+    let scenario = waiting().simulation(SimulationConfig::default().progress(gives_up));
+    let plan = Plan::fault_free(2.s()).fault(1.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
     assert_eq!(run(&scenario, &plan, 1).tally.cut, 0);
 
     let crash = Faults { crashes: 1, ..Faults::NONE };
@@ -157,12 +159,12 @@ fn a_timer_that_may_wait_for_a_permanently_crashed_node_is_noted() {
 
 #[test]
 fn faults_that_are_left_out_or_limited_are_noted() {
-    let all = || Storm::default().fault_kinds(FaultKinds::ALL);
-    assert_contains(simulated_notes(&sender().storm(all())), "no node is eligible for clock");
+    let all = || SimulationConfig::default().fault_kinds(FaultKinds::ALL);
+    assert_contains(simulated_notes(&sender().simulation(all())), "no node is eligible for clock");
     let clocks = Clocks { of: vec![NodeId(0), NodeId(1)], until: 2, apart: 1, tick: 1.s() };
-    let notes = simulated_notes(&sender().storm(all()).clocks(clocks));
+    let notes = simulated_notes(&sender().simulation(all()).clocks(clocks));
     assert!(notes.contains("at most 1 tick apart") && !notes.contains("eligible"), "{notes}");
-    let keeps = sender().storm(Storm::default().keeps(Keeps::AtLeast(1)));
+    let keeps = sender().simulation(SimulationConfig::default().keeps(MinAvailable::AtLeast(1)));
     assert_contains(simulated_notes(&keeps), "at least 1 node available");
     let plan = Plan::from_toml("stormy = \"1s\"\nloss = 900000\nnetwork = \"local\"");
     let notes = simulated(&sender(), &with_plan(plan.expect("a plan"))).untested;
@@ -171,13 +173,14 @@ fn faults_that_are_left_out_or_limited_are_noted() {
 
 #[test]
 fn the_limits_of_a_recovery_check_are_noted() {
-    let recovers = Invariant::recovers("arrives", "It arrives.", Calm::default(), has_arrived);
+    let recovers =
+        Invariant::recovers("arrives", "It arrives.", RecoveryConfig::default(), has_arrived);
     let mut scenario = sender().invariant(recovers);
     assert_contains(explored_notes(&scenario), "stability is not checked");
     assert_contains(simulated_notes(&scenario), "stability is not checked");
     assert!(!explored_notes(&scenario).contains("Byzantine"));
     scenario.nodes = 3;
-    let byzantine = scenario.with_liars([(NodeId(2), vec![None])]);
+    let byzantine = scenario.with_byzantine([(NodeId(2), vec![None])]);
     assert_contains(explored_notes(&byzantine), "Byzantine nodes fall silent");
 }
 
@@ -203,10 +206,14 @@ impl Protocol for FixedTerm {
 
 #[test]
 fn the_assumption_about_declared_terms_is_noted() {
-    let fires =
-        Invariant::<FixedTerm>::recovers("fires", "It fires.", Calm::default(), |_, nodes| {
-            if nodes[0].has_set(&()) { broken("it is set") } else { Ok(()) }
-        });
+    let fires = Invariant::<FixedTerm>::recovers(
+        "fires",
+        "It fires.",
+        RecoveryConfig::default(),
+        |_, nodes| {
+            if nodes[0].has_set(&()) { violated("it is set") } else { Ok(()) }
+        },
+    );
     let scenario = Scenario::new("term", FixedTerm, 1).invariant(fires);
     assert_contains(explored_notes(&scenario), "no distant term");
 }
@@ -260,7 +267,9 @@ fn the_search_for_distinct_counterexamples_obeys_the_memory_limit() {
     let scenario = sender().invariant(never_arrives());
     let found = |bytes| {
         let limits = Limits { bytes, ..Limits::default() };
-        ways(&scenario, "never", 1, &limits, &mut Undisturbed).expect("a valid scenario").len()
+        distinct_counterexamples(&scenario, "never", 1, &limits, &mut NoObserver)
+            .expect("a valid scenario")
+            .len()
     };
     assert_eq!((found(None), found(Some(1))), (1, 0));
 }
@@ -268,7 +277,7 @@ fn the_search_for_distinct_counterexamples_obeys_the_memory_limit() {
 #[test]
 fn generated_tests_feed_a_nested_option() {
     let scenario = sender().client([(To::Node(NodeId(0)), Some(None))]);
-    scenario.cover().suite.assert_passes(|_| Handlers::new(scenario.protocol.clone(), 2));
+    scenario.generate_tests().suite.assert_passes(|_| Handlers::new(scenario.protocol.clone(), 2));
 }
 
 #[test]
@@ -280,11 +289,11 @@ fn a_log_with_a_nested_option_conforms_and_says_what_was_not_compared() {
     ];
     let scenario = sender().invariant(Invariant::nodes("any", "Any.", |_, _| Ok(())));
     let log = |length| log_of(&scenario, &steps[..length]).expect("a run");
-    let follow = |log: String| scenario.follow(&Log::new("log", log).always("all"));
-    follow(log(2)).assert_fits();
-    follow(log(2).replace(r#"{"$explicit":[null]}"#, "null")).assert_does_not_fit();
+    let check_log = |log: String| scenario.check_log(&Log::new("log", log).always("all"));
+    check_log(log(2)).assert_conforms();
+    check_log(log(2).replace(r#"{"$explicit":[null]}"#, "null")).assert_does_not_conform();
     for part in ["`Some(None)`", "timer delays", "one interleaving"] {
-        assert_contains(follow(log(3)), part);
+        assert_contains(check_log(log(3)), part);
     }
 }
 
@@ -292,7 +301,7 @@ fn a_log_with_a_nested_option_conforms_and_says_what_was_not_compared() {
 fn generated_tests_print_what_was_not_compared() {
     const INNER: &str = "SPLITBRAIN_TEST_INNER";
     if std::env::var_os(INNER).is_some() {
-        return sender().cover().suite.assert_passes(|_| {
+        return sender().generate_tests().suite.assert_passes(|_| {
             let mut nodes = Handlers::new(Sender { echoes: false }, 2);
             move |step: &TestStep| Ok(Response { state: None, events: None, ..nodes.step(step)? })
         });

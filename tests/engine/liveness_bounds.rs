@@ -4,7 +4,7 @@ use std::process::Command;
 
 use splitbrain::catalog::{Engine, Model, Scenarios};
 use splitbrain::explore::Limits;
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with};
 use splitbrain::{Enabled, Fairness, Mapping, Scenario, Temporal, Transitions, data};
 
@@ -112,7 +112,7 @@ fn temporal_properties_are_checked_beside_trace_inclusion() {
 
 #[test]
 fn an_undecided_temporal_property_names_the_cause() {
-    let bounded = ring(4, true).timer("steps", |_| true, Firing::Times(9));
+    let bounded = ring(4, true).timer("steps", |_| true, TimerBound::Times(9));
     assert_contains(
         bounded.explore().verdict,
         "undecided: it cannot be checked with timer bounds;",

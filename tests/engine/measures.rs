@@ -1,10 +1,10 @@
 //! Client-side measurements of runs with explicit plans.
 
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::simulate::{
-    Campaign, Fault, FaultKinds, Measured, Measures, Plan, Plans, Simulation, Slice, Storm,
-    Workload, run, simulate,
+    Campaign, Fault, FaultKinds, Measured, Measures, Plan, Plans, Simulation, SimulationConfig,
+    Slice, Workload, run, simulate,
 };
 use splitbrain::{
     ClientId, Goal, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span, To, Units,
@@ -48,14 +48,14 @@ impl Protocol for Shop {
 
 /// Returns the shop scenario, whose clients wait for answers.
 pub fn shop() -> Scenario<Shop> {
-    let storm = Storm::default()
+    let config = SimulationConfig::default()
         .fault_kinds(FaultKinds { partitions: true, loss: true, ..FaultKinds::NONE })
         .clients(2, |_, ClientId(client), k| Some((To::Node(COUNTER), Order(client, k))))
         .answered(|Served(Order(client, k))| Some((ClientId(*client), *k)))
         .counts("first orders", |Served(Order(_, k))| *k == 0)
         .counts("orders", |_| true)
         .lasts(10.s(), 5.s());
-    Scenario::new("shop", Shop, 2).storm(storm).goal(Goal::seen(
+    Scenario::new("shop", Shop, 2).simulation(config).goal(Goal::seen(
         "served",
         "An order is served.",
         |_, observed| matches!(observed, Observed::Event { .. }),
@@ -82,26 +82,29 @@ fn served(slices: &[Slice]) -> Vec<(u64, u64)> {
 
 #[test]
 fn without_faults_a_shop_is_always_available_with_a_latency_of_two_messages() {
-    let seen = measured(&plan(&[]));
-    assert!(seen.asked > 100, "{}", seen.asked);
-    assert!(seen.asked - seen.answered <= 2, "what is open at the end");
-    let most = |of| seen.latency.at_most(of).expect("there are some");
-    assert_eq!((most(0), most(50_000), most(100_000)), (20.ms(), 20.ms(), 20.ms()));
-    assert_eq!(served(&seen.stormy), [(1, 1); 10]);
-    assert!(seen.healed.is_empty(), "there is no such phase");
+    let measures = measured(&plan(&[]));
+    assert!(measures.asked > 100, "{}", measures.asked);
+    assert!(measures.asked - measures.answered <= 2, "what is open at the end");
+    let percentile = |of| measures.latency.at_most(of).expect("there are some");
+    assert_eq!(
+        (percentile(0), percentile(50_000), percentile(100_000)),
+        (20.ms(), 20.ms(), 20.ms())
+    );
+    assert_eq!(served(&measures.stormy), [(1, 1); 10]);
+    assert!(measures.healed.is_empty(), "there is no such phase");
     // One message to the store and one back, plus those of retried requests.
-    assert!(seen.sent >= 2 * seen.answered, "{} for {}", seen.sent, seen.answered);
-    assert_eq!(seen.counts[0], 2, "each client's first");
-    assert!(seen.counts[1] >= seen.answered, "{:?}", seen.counts);
+    assert!(measures.sent >= 2 * measures.answered, "{} for {}", measures.sent, measures.answered);
+    assert_eq!(measures.counts[0], 2, "each client's first");
+    assert!(measures.counts[1] >= measures.answered, "{:?}", measures.counts);
 }
 
 #[test]
 fn the_shop_is_unavailable_while_the_store_is_cut_off() {
-    let seen = measured(&plan(&[(2_000, 4_000, Fault::Isolate(STORE))]));
+    let measures = measured(&plan(&[(2_000, 4_000, Fault::Isolate(STORE))]));
     let expected = [(1, 1), (1, 1), (1, 0), (1, 0), (1, 0), (1, 0), (1, 1), (1, 1), (1, 1), (1, 1)];
-    assert_eq!(served(&seen.stormy), expected);
-    assert!(seen.latency.most() > 3_500.ms(), "who waited since: {}", seen.latency.most());
-    assert!(seen.latency.at_most(50_000) < Some(21.ms()), "most waited as ever");
+    assert_eq!(served(&measures.stormy), expected);
+    assert!(measures.latency.most() > 3_500.ms(), "who waited since: {}", measures.latency.most());
+    assert!(measures.latency.at_most(50_000) < Some(21.ms()), "most waited as ever");
     // A client that arrives while the counter is paused waits, although its request is not
     // accepted.
     let closed = measured(&plan(&[(2_000, 4_000, Fault::Pause(COUNTER))]));
@@ -110,53 +113,57 @@ fn the_shop_is_unavailable_while_the_store_is_cut_off() {
 
 #[test]
 fn an_abandoned_request_is_not_counted_as_answered() {
-    let patience = Plan {
+    let gives_up = Plan {
         workload: Workload { clients: 2, think: 50.ms(), gives_up: 3, ..Workload::default() },
         ..plan(&[(0, 10_000, Fault::Isolate(STORE))])
     };
-    let seen = measured(&patience);
-    assert_eq!((seen.given_up, seen.answered, seen.asked), (6, 0, 8), "three each, and one open");
-    assert_eq!(seen.latency.count(), 0);
-    let simulated = campaign(&patience, Campaign::new(3, 1));
-    let reported = Measured::of(&shop().storm, &simulated.measures).expect("it is measured");
-    let requests = reported.requests.expect("clients wait");
+    let measures = measured(&gives_up);
+    assert_eq!(
+        (measures.given_up, measures.answered, measures.asked),
+        (6, 0, 8),
+        "three each, and one open"
+    );
+    assert_eq!(measures.latency.count(), 0);
+    let simulated = campaign(&gives_up, Campaign::new(3, 1));
+    let report = Measured::of(&shop().storm, &simulated.measures).expect("it is measured");
+    let requests = report.requests.expect("clients wait");
     assert_eq!((requests.given_up, requests.answered), (18, 0));
     assert_eq!((requests.latency, requests.tenths_of_messages_each), (None, None));
-    assert_eq!(reported.counts, [("first orders", 0), ("orders", 0)]);
+    assert_eq!(report.counts, [("first orders", 0), ("orders", 0)]);
 }
 
 /// Clients that get no answers violate no invariant, but the verdict must not read as a plain pass.
 #[test]
 fn a_verdict_says_that_clients_were_hardly_ever_answered() {
-    let reported = |closes: u64| {
+    let report = |closes: u64| {
         let faults = [(closes, 100_000 - closes, Fault::Isolate(STORE))];
         let simulated = campaign(&Plan { stormy: 100.s(), ..plan(&faults) }, Campaign::new(3, 1));
         assert!(simulated.verdict.holds(), "{}", simulated.verdict);
-        let of_clients = simulated.untested.into_iter().filter(|said| said.contains("clients"));
+        let of_clients = simulated.untested.into_iter().filter(|note| note.contains("clients"));
         of_clients.collect::<Vec<String>>()
     };
     let expected = "in 3 of 3 runs clients were answered in less than a tenth of the seconds in \
                     which they waited";
-    assert_eq!(reported(5_000), [expected]);
-    assert_eq!(reported(50_000), [""; 0], "half of the time they were");
+    assert_eq!(report(5_000), [expected]);
+    assert_eq!(report(50_000), [""; 0], "half of the time they were");
 }
 
 fn campaign(plan: &Plan, campaign: Campaign) -> Simulation<Shop> {
     let campaign = Campaign { plans: Plans::Given(Box::new(plan.clone())), ..campaign };
-    simulate(&shop(), &campaign, &mut Undisturbed).expect("a valid scenario")
+    simulate(&shop(), &campaign, &mut NoObserver).expect("a valid scenario")
 }
 
 #[test]
 fn runs_add_up_to_the_same_measures_for_any_number_of_threads() {
-    let made = |threads, first, runs| {
+    let measure = |threads, first, runs| {
         let campaign = Campaign { threads, first, ..Campaign::new(runs, 3) };
-        simulate(&shop(), &campaign, &mut Undisturbed).expect("a valid scenario").measures
+        simulate(&shop(), &campaign, &mut NoObserver).expect("a valid scenario").measures
     };
-    let whole = made(1, 0, 100);
-    assert_eq!(made(3, 0, 100), whole);
-    assert_eq!(made(1, 0, 40).answered + made(2, 40, 60).answered, whole.answered);
-    let stormy = Slice::sum(&whole.stormy);
-    assert!(stormy.served > 0 && stormy.served < stormy.wanted, "{stormy:?}");
+    let whole = measure(1, 0, 100);
+    assert_eq!(measure(3, 0, 100), whole);
+    assert_eq!(measure(1, 0, 40).answered + measure(2, 40, 60).answered, whole.answered);
+    let fault_phase = Slice::sum(&whole.stormy);
+    assert!(fault_phase.served > 0 && fault_phase.served < fault_phase.wanted, "{fault_phase:?}");
     assert_eq!(whole.latency.count(), whole.answered);
 }
 
@@ -165,7 +172,7 @@ fn clients_that_do_not_wait_are_not_measured() {
     let mut scenario = shop();
     scenario.storm.answered = None;
     scenario.storm.counts.clear();
-    let simulated = simulate(&scenario, &Campaign::new(3, 1), &mut Undisturbed).expect("sense");
+    let simulated = simulate(&scenario, &Campaign::new(3, 1), &mut NoObserver).expect("sense");
     assert!(simulated.tally.requests > 0);
     assert_eq!((simulated.measures.asked, simulated.measures.latency.count()), (0, 0));
     assert_eq!(Measured::of(&scenario.storm, &simulated.measures), None);

@@ -3,12 +3,17 @@
 #[cfg(thorough)]
 mod allowed;
 mod beacon;
+mod byzantine;
 #[cfg(thorough)]
 mod campaigns;
 #[cfg(thorough)]
 mod commit;
 #[cfg(thorough)]
+mod convergence;
+#[cfg(thorough)]
 mod counting;
+#[cfg(thorough)]
+mod crash_bugs;
 mod deferring;
 #[cfg(thorough)]
 mod disks;
@@ -26,10 +31,13 @@ mod files;
 #[cfg(thorough)]
 mod guidance;
 #[cfg(thorough)]
+mod incremental;
+#[cfg(thorough)]
 mod injected;
 #[cfg(thorough)]
+mod input_guards;
+#[cfg(thorough)]
 mod interrupts;
-mod liars;
 #[cfg(thorough)]
 mod like_tlc;
 #[cfg(thorough)]
@@ -39,14 +47,8 @@ mod liveness_bounds;
 #[cfg(thorough)]
 mod measures;
 #[cfg(thorough)]
-mod mishaps;
-#[cfg(thorough)]
-mod mistakes;
+mod network_bugs;
 mod networks;
-#[cfg(thorough)]
-mod noting;
-#[cfg(thorough)]
-mod offering;
 mod paced;
 #[cfg(thorough)]
 mod plans;
@@ -58,8 +60,6 @@ mod replays;
 mod ring;
 #[cfg(thorough)]
 mod saved_values;
-#[cfg(thorough)]
-mod settling;
 #[cfg(thorough)]
 mod shrinking;
 mod simulation;

@@ -1,7 +1,7 @@
 //! The effect of each kind of network, measured by what beacons receive and how late.
 
-use super::beacon::{Beacon, beacons, calm};
-use super::simulation::{Executed, executed, hears_on, with_faults};
+use super::beacon::{Beacon, beacons, fault_free};
+use super::simulation::{Executed, executed, receives_goal, with_faults};
 use splitbrain::simulate::{
     Fault, Latency, Link, Loss, Network, Plan, SpecialLink, TimedFault, Topology, run,
 };
@@ -11,14 +11,14 @@ const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 
 fn link(millis: u64) -> Link {
-    Link::taking(Latency::Constant(millis.ms()))
+    Link::with_latency(Latency::Constant(millis.ms()))
 }
 
 fn network(topology: Topology, link: Link) -> Network {
     Network { topology, link, special: Vec::new() }
 }
 
-fn through(network: Network, plan: Plan) -> Plan {
+fn with_network(network: Network, plan: Plan) -> Plan {
     Plan { network: Some(network), ..plan }
 }
 
@@ -39,7 +39,7 @@ fn messages_take_as_many_links_as_there_are_on_a_shortest_path() {
         (Topology::Star(NodeId(2)), 5, vec![(2, 4, 1), (4, 2, 1), (0, 1, 2), (4, 3, 2)]),
         (Topology::Tree(2), 7, vec![(0, 2, 1), (3, 4, 2), (5, 0, 2), (3, 6, 4)]),
     ] {
-        let plan = through(network(topology, link(12)), calm());
+        let plan = with_network(network(topology, link(12)), fault_free());
         let executed = executed(&beacons(nodes), &plan, 1);
         for (from, to, links) in expected {
             assert_eq!(late(&executed, from, to), links, "{plan}: {from} to {to}");
@@ -53,14 +53,14 @@ fn racks_regions_and_special_links_have_latencies_of_their_own() {
     let (datacentre, between) = (Box::new(link(25)), Box::new(link(55)));
     let racks = Topology::Racks { nodes: 2, racks: 2, datacentre, between };
     let regions = Topology::Regions(vec![vec![0.ms(), 30.ms()], vec![50.ms(), 0.ms()]]);
-    let mut slow_way = network(Topology::Mesh, link(1));
-    slow_way.special.push(SpecialLink { from: A, to: B, link: link(45) });
+    let mut slow_link = network(Topology::Mesh, link(1));
+    slow_link.special.push(SpecialLink { from: A, to: B, link: link(45) });
     for (network, nodes, expected) in [
         (network(racks, link(1)), 5, vec![(0, 1, 0), (0, 3, 2), (3, 4, 5), (4, 0, 5)]),
         (network(regions, link(1)), 4, vec![(0, 2, 0), (0, 1, 3), (1, 0, 5), (3, 2, 5)]),
-        (slow_way, 3, vec![(0, 1, 4), (1, 0, 0), (0, 2, 0)]),
+        (slow_link, 3, vec![(0, 1, 4), (1, 0, 0), (0, 2, 0)]),
     ] {
-        let plan = through(network, calm());
+        let plan = with_network(network, fault_free());
         let executed = executed(&beacons(nodes), &plan, 1);
         for (from, to, beats) in expected {
             assert_eq!(late(&executed, from, to), beats, "{plan}: {from} to {to}");
@@ -81,14 +81,14 @@ fn a_cut_on_its_route_drops_a_message_but_a_crashed_node_does_not() {
         (Topology::Star(B), Fault::Isolate(B), vec![(0, 2, &cut), (3, 4, &cut), (1, 4, &cut)]),
         (Topology::Tree(2), Fault::Split(vec![A]), vec![(3, 2, &cut), (0, 1, &cut), (5, 3, &cut)]),
     ] {
-        let plan = through(five(topology), with_faults(&[(95, 210, fault)]));
+        let plan = with_network(five(topology), with_faults(&[(95, 210, fault)]));
         let executed = executed(&beacons(6), &plan, 1);
         for (from, to, gap) in expected {
             assert_eq!(&executed.missing(NodeId(from), NodeId(to)), gap, "{plan}: {from} to {to}");
         }
         assert_eq!(executed.outcome.tally.lost, 0);
     }
-    for (topology, fault, whole) in [
+    for (topology, fault, intact) in [
         (Topology::Ring, Fault::Isolate(B), (0, 4)),
         (Topology::Ring, Fault::OneWay { from: A, to: B }, (2, 0)),
         (Topology::Ring, Fault::OneWay { from: A, to: NodeId(2) }, (0, 1)),
@@ -98,9 +98,9 @@ fn a_cut_on_its_route_drops_a_message_but_a_crashed_node_does_not() {
         (Topology::Ring, Fault::Crash(B), (0, 2)),
         (Topology::Ring, Fault::Pause(B), (0, 2)),
     ] {
-        let plan = through(five(topology), with_faults(&[(95, 210, fault)]));
+        let plan = with_network(five(topology), with_faults(&[(95, 210, fault)]));
         let executed = executed(&beacons(6), &plan, 1);
-        assert_eq!(executed.missing(NodeId(whole.0), NodeId(whole.1)), [], "{plan}");
+        assert_eq!(executed.missing(NodeId(intact.0), NodeId(intact.1)), [], "{plan}");
     }
 }
 
@@ -109,17 +109,17 @@ fn a_link_with_low_bandwidth_queues_what_it_cannot_carry() {
     // The link carries 50 messages a second and gets 100, so each is 10 ms later than the one
     // before.
     let narrow = Link { per_second: 50, ..link(1) };
-    let made_with =
-        |link| executed(&beacons(2), &through(network(Topology::Mesh, link), calm()), 1);
-    let executed = made_with(narrow);
+    let run_with =
+        |link| executed(&beacons(2), &with_network(network(Topology::Mesh, link), fault_free()), 1);
+    let executed = run_with(narrow);
     let expected: Vec<(u32, u32)> = (1..=40).map(|number| (number, number + 1)).collect();
     assert_eq!(executed.beats_late(A, B)[..40], expected);
     assert_eq!(executed.missing(A, B).len(), 1, "the last ones are still in the queue");
-    let wide = made_with(Link { per_second: 500, ..link(1) });
+    let wide = run_with(Link { per_second: 500, ..link(1) });
     assert_eq!((late(&wide, 0, 1), wide.missing(A, B)), (0, vec![]));
 }
 
-fn talkative() -> Scenario<Beacon> {
+fn long_running() -> Scenario<Beacon> {
     let mut scenario = beacons(2);
     scenario.protocol.beats = 2_000;
     scenario
@@ -130,8 +130,8 @@ fn bursts_lose_many_in_a_row_and_independent_loss_one_by_one() {
     let bursty = Loss::Bursty { begins: 20_000, ends: 200_000, within: 1_000_000, between: 0 };
     for (loss, lost_in_a_row) in [(bursty, 4.0..7.0), (Loss::Independent(91_000), 1.0..1.3)] {
         let lossy = network(Topology::Mesh, Link { loss, ..link(1) });
-        let plan = through(lossy, Plan { stormy: 21.s(), ..calm() });
-        let executed = executed(&talkative(), &plan, 1);
+        let plan = with_network(lossy, Plan { stormy: 21.s(), ..fault_free() });
+        let executed = executed(&long_running(), &plan, 1);
         let gaps = executed.missing(A, B);
         let lost: u32 = gaps.iter().map(|(first, last)| last - first + 1).sum();
         assert!((120..250).contains(&lost), "one in eleven of 2000 on average, not {lost}");
@@ -146,15 +146,15 @@ fn links_duplicate_and_reorder_messages_unless_they_are_fifo() {
     let latency = Latency::Uniform { least: 0.ms(), most: 60.ms() };
     for topology in [Topology::Mesh, Topology::Ring] {
         for fifo in [false, true] {
-            let link = Link { duplication: 200_000, fifo, ..Link::taking(latency.clone()) };
-            let plan = through(network(topology.clone(), link), calm());
+            let link = Link { duplication: 200_000, fifo, ..Link::with_latency(latency.clone()) };
+            let plan = with_network(network(topology.clone(), link), fault_free());
             for links in [Links::Unordered, Links::Set, Links::Fifo] {
                 let executed = executed(&beacons(4).links(links), &plan, 1);
-                let heard = executed.heard(NodeId(2), A);
-                let doubled = executed.outcome.tally.duplicated;
+                let received = executed.received(NodeId(2), A);
+                let duplicated = executed.outcome.tally.duplicated;
                 let in_order = fifo || links == Links::Fifo;
-                assert_eq!(heard.is_sorted(), in_order, "{plan}, {links:?}: {heard:?}");
-                assert_eq!(doubled == 0, fifo, "{plan}, {links:?}: {doubled} doubled");
+                assert_eq!(received.is_sorted(), in_order, "{plan}, {links:?}: {received:?}");
+                assert_eq!(duplicated == 0, fifo, "{plan}, {links:?}: {duplicated} doubled");
                 assert_eq!(executed.missing(A, NodeId(2)), [], "what arrives twice arrives");
             }
         }
@@ -166,7 +166,7 @@ fn a_run_on_each_network_is_the_same_whether_it_is_recorded_or_not() {
     let faults = [(95, 210, Fault::Pause(B)), (395, 50, Fault::Isolate(A))];
     for name in Network::PRESETS {
         let network = Network::preset(name).expect("it is listed");
-        let plan = through(network, with_faults(&faults));
+        let plan = with_network(network, with_faults(&faults));
         for links in [Links::Unordered, Links::Set, Links::Fifo] {
             let scenario = beacons(5).links(links);
             let recorded = executed(&scenario, &plan, 5).outcome;
@@ -180,8 +180,9 @@ fn a_run_on_each_network_is_the_same_whether_it_is_recorded_or_not() {
 fn a_network_that_loses_everything_loses_nothing_after_faults_stop() {
     let lossy = Link { loss: Loss::Independent(1_000_000), ..link(1) };
     let mut scenario = beacons(2);
-    scenario.storm = scenario.storm.lasts(500.ms(), 400.ms()).progress(hears_on());
-    let plan = through(network(Topology::Mesh, lossy), Plan { stormy: 500.ms(), ..calm() });
+    scenario.storm = scenario.storm.lasts(500.ms(), 400.ms()).progress(receives_goal());
+    let plan =
+        with_network(network(Topology::Mesh, lossy), Plan { stormy: 500.ms(), ..fault_free() });
     let executed = executed(&scenario, &plan, 1);
     assert_eq!(executed.outcome.violation, None);
     assert_eq!(executed.missing(A, B)[0], (1, 49));
@@ -199,7 +200,7 @@ fn slow_faults_slow_each_link_of_a_route() {
         (slow_link(0, 3), vec![(0, 3, 4), (0, 1, 0), (0, 2, 0), (1, 3, 0), (3, 0, 0)]),
     ] {
         let faults = vec![TimedFault { at: Span::ZERO, lasts: 2.s(), fault }];
-        let plan = through(network(Topology::Ring, link(1)), Plan { faults, ..calm() });
+        let plan = with_network(network(Topology::Ring, link(1)), Plan { faults, ..fault_free() });
         let executed = executed(&beacons(6), &plan, 1);
         for (from, to, beats) in expected {
             assert_eq!(late(&executed, from, to), beats, "{plan}: {from} to {to}");

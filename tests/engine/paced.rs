@@ -1,14 +1,14 @@
 //! Paced runs, tested on a node whose bug needs several crashes in narrow windows.
 
-use splitbrain::engine::{Observer, Progress, Undisturbed};
+use splitbrain::engine::{NoObserver, Observer, Progress};
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
-    Books, Campaign, FaultKinds, Guidance, Keeps, Plan, Plans, Preset, RunId, Sampler, Simulation,
-    Storm, plan_of, plan_under, record, simulate_with,
+    Campaign, CampaignState, FaultKinds, Guidance, MinAvailable, Plan, Plans, Preset, RunId,
+    Sampler, Simulation, SimulationConfig, plan_of, plan_under, record, simulate_with,
 };
 use splitbrain::{
-    Calm, Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units,
-    Verdict, broken, data, testing,
+    Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario,
+    Span, Units, Verdict, data, testing, violated,
 };
 
 use super::beacon::{Beacon, beacons};
@@ -76,7 +76,7 @@ fn writer() -> Scenario<Writer> {
 
 fn has_a_copy() -> Invariant<Writer> {
     Invariant::<Writer>::node("has-a-copy", "A copy is intact.", |_, _, node| {
-        if node.state.damaged < COPIES { Ok(()) } else { broken("all are damaged") }
+        if node.state.damaged < COPIES { Ok(()) } else { violated("all are damaged") }
     })
 }
 
@@ -85,7 +85,7 @@ fn simulated<P: Protocol>(
     campaign: &Campaign,
     sampler: Sampler,
 ) -> Simulation<P> {
-    simulate_with(scenario, campaign, sampler, &mut Undisturbed).expect("a valid scenario")
+    simulate_with(scenario, campaign, sampler, &mut NoObserver).expect("a valid scenario")
 }
 
 #[test]
@@ -100,10 +100,14 @@ fn a_default_simulation_finds_a_bug_that_timed_runs_miss() {
 
 #[test]
 fn a_paced_run_checks_recovery() {
-    let recovers =
-        Invariant::<Writer>::recovers("writes", "It writes.", Calm::default(), |_, nodes| {
-            if nodes[0].state.is_writing { Ok(()) } else { broken("it is idle") }
-        });
+    let recovers = Invariant::<Writer>::recovers(
+        "writes",
+        "It writes.",
+        RecoveryConfig::default(),
+        |_, nodes| {
+            if nodes[0].state.is_writing { Ok(()) } else { violated("it is idle") }
+        },
+    );
     let scenario = writer().invariant(recovers);
     scenario.simulate_with(50, 1, Sampler::Timed).assert_holds();
     scenario.simulate(10, 1).assert_violates("writes");
@@ -111,8 +115,11 @@ fn a_paced_run_checks_recovery() {
 
 #[test]
 fn a_stalled_paced_run_is_shrunk_saved_and_replayed() {
-    let scenario =
-        writer().storm(Storm::default().progress(Goal::event("writes", "It writes.", |()| true)));
+    let scenario = writer().simulation(SimulationConfig::default().progress(Goal::event(
+        "writes",
+        "It writes.",
+        |()| true,
+    )));
     let found =
         simulated(&scenario, &Campaign::new(10, 1), Sampler::Both).failure.expect("a stall");
     assert!(found.stalls && RunId::of(found.run).is_paced());
@@ -143,13 +150,16 @@ fn a_failure_is_repeated_from_its_number_or_its_plan() {
 fn the_recorded_plan_is_valid_and_gives_the_same_run() {
     let clocks = Clocks { of: vec![NodeId(0), NodeId(1)], until: 0, apart: 10, tick: 1.ms() };
     let kinds = FaultKinds { power: true, wipes: true, ..FaultKinds::ALL };
-    for (links, keeps) in [(Links::Unordered, Keeps::Nothing), (Links::Fifo, Keeps::Majority)] {
-        let storm = Storm::default().lasts(2.s(), 0.s()).fault_kinds(kinds).keeps(keeps);
+    for (links, keeps) in
+        [(Links::Unordered, MinAvailable::Nothing), (Links::Fifo, MinAvailable::Majority)]
+    {
+        let config =
+            SimulationConfig::default().lasts(2.s(), 0.s()).fault_kinds(kinds).keeps(keeps);
         let scenario = beacons(4)
             .links(links)
             .clocks(clocks.clone())
             .may_crash([NodeId(0), NodeId(3)])
-            .storm(storm);
+            .simulation(config);
         for plans in [Plans::Drawn, Plans::Preset(Preset::Storm)] {
             for run in (0..20).map(|run| Sampler::Paced.run_number(run)) {
                 let campaign = Campaign { first: run, plans: plans.clone(), ..Campaign::new(1, 1) };
@@ -181,11 +191,11 @@ fn paced_runs_add_about_as_many_steps_on_any_number_of_threads() {
 
 #[test]
 fn fixed_fault_schedules_are_not_paced() {
-    let given = Plans::Given(Box::new(Plan::calm(1.s())));
+    let given = Plans::Given(Box::new(Plan::fault_free(1.s())));
     for plans in [given, Plans::Preset(Preset::Calm), Plans::Preset(Preset::Jepsen)] {
         let campaign = Campaign { plans, ..Campaign::new(3, 1) };
         assert_eq!(simulated(&writer(), &campaign, Sampler::Both).paced.runs, 0);
-        assert!(simulate_with(&writer(), &campaign, Sampler::Paced, &mut Undisturbed).is_err());
+        assert!(simulate_with(&writer(), &campaign, Sampler::Paced, &mut NoObserver).is_err());
     }
 }
 
@@ -193,7 +203,11 @@ fn fixed_fault_schedules_are_not_paced() {
 fn an_unchecked_paced_run_makes_the_verdict_inconclusive() {
     let scenario = writer()
         .node_constraint("a copy is intact", |_, _, node| node.state.damaged < COPIES)
-        .storm(Storm::default().progress(Goal::event("writes", "It writes.", |()| true)));
+        .simulation(SimulationConfig::default().progress(Goal::event(
+            "writes",
+            "It writes.",
+            |()| true,
+        )));
     scenario.simulate_with(10, 1, Sampler::Timed).assert_holds();
     assert!(matches!(scenario.simulate(10, 1).verdict, Verdict::Inconclusive { .. }));
 }
@@ -201,7 +215,7 @@ fn an_unchecked_paced_run_makes_the_verdict_inconclusive() {
 #[test]
 fn a_paced_failure_does_not_hide_the_bug_that_a_test_expects() {
     let few = Invariant::<Writer>::node("few", "It writes little.", |_, _, node| {
-        if node.state.writes < 201 { Ok(()) } else { broken("it writes on") }
+        if node.state.writes < 201 { Ok(()) } else { violated("it writes on") }
     });
     let checked = writer().invariant(has_a_copy()).invariant(few).simulate(1_000, 1);
     assert!(
@@ -216,9 +230,9 @@ fn a_short_fault_phase_leaves_time_to_warm_up() {
         nodes[0].state.beats >= 300
     });
     let slow = FaultKinds { slow: true, ..FaultKinds::NONE };
-    let storm = Storm::default().lasts(30.s(), 1.s()).fault_kinds(slow).progress(warm);
+    let config = SimulationConfig::default().lasts(30.s(), 1.s()).fault_kinds(slow).progress(warm);
     let checked = Scenario::new("warm", Beacon { beats: 300, reads_clock: false }, 5)
-        .storm(storm)
+        .simulation(config)
         .simulate(2, 1);
     checked.assert_holds();
     assert!(checked.covered.paced_runs > 0);
@@ -229,23 +243,23 @@ fn paced_runs_continue_after_their_corpus() {
     let mut corpus = Vec::new();
     for last in [3, 6] {
         let guided = Some(Guidance { corpus, ..Guidance::default() });
-        let made =
+        let result =
             simulated(&writer(), &Campaign { guided, ..Campaign::new(4, 1) }, Sampler::Paced);
-        assert_eq!(made.paced.runs, 4);
-        corpus = made.guided.expect("a corpus").corpus;
+        assert_eq!(result.paced.runs, 4);
+        corpus = result.guided.expect("a corpus").corpus;
         assert_eq!(corpus.last().map(|it| RunId::of(it.run)), Some(RunId::Paced(last, 0)));
     }
 }
 
 /// Keeps the last saved state of a campaign.
-struct Saves(Books);
+struct Saves(CampaignState);
 
 impl Observer for Saves {
     fn look(&mut self, _: &Progress<'_>) -> Option<String> {
         None
     }
 
-    fn keep(&mut self, results: &dyn Fn() -> Books, _: bool) {
+    fn keep(&mut self, results: &dyn Fn() -> CampaignState, _: bool) {
         self.0 = results();
     }
 }
@@ -255,7 +269,7 @@ fn a_campaign_continues_with_the_kinds_of_run_that_it_began_with() {
     let scenario = writer().invariant(has_a_copy());
     let whole = Campaign { keep_going: true, ..Campaign::new(20, 1) };
     for sampler in [Sampler::Timed, Sampler::Both] {
-        let mut saves = Saves(Books::default());
+        let mut saves = Saves(CampaignState::default());
         let half = Campaign { runs: 10, ..whole.clone() };
         simulate_with(&scenario, &half, sampler, &mut saves).expect("a valid scenario");
         let rest = Campaign { from: Some(Box::new(saves.0)), ..whole.clone() };

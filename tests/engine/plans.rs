@@ -2,11 +2,11 @@
 
 use proptest::strategy::ValueTree;
 
-use super::beacon::{Beacon, beacons, calm};
-use super::simulation::{hears_on, with_clocks};
-use splitbrain::engine::Undisturbed;
+use super::beacon::{Beacon, beacons, fault_free};
+use super::simulation::{receives_goal, with_clocks};
+use splitbrain::engine::NoObserver;
 use splitbrain::simulate::{
-    Campaign, Fault, FaultKinds, Keeps, Link, Loss, Network, Plan, PlanTree, Plans, Preset,
+    Campaign, Fault, FaultKinds, Link, Loss, MinAvailable, Network, Plan, PlanTree, Plans, Preset,
     Simulation, SpecialLink, Tally, TimedFault, Topology, plan_of, plan_under, record, run,
     simulate,
 };
@@ -23,14 +23,14 @@ fn allowing(kinds: FaultKinds) -> Scenario<Beacon> {
     scenario
 }
 
-fn storms(scenario: &Scenario<Beacon>, plans: &Plans, runs: u64) -> Simulation<Beacon> {
+fn simulate_runs(scenario: &Scenario<Beacon>, plans: &Plans, runs: u64) -> Simulation<Beacon> {
     let campaign = Campaign { plans: plans.clone(), ..Campaign::new(runs, 1) };
-    simulate(scenario, &campaign, &mut Undisturbed).expect("a sound scenario")
+    simulate(scenario, &campaign, &mut NoObserver).expect("a sound scenario")
 }
 
 /// Returns which faults occurred: random loss, duplication, partitions, pauses, crashes, wipes,
 /// clock faults, slowdowns.
-fn wrong(tally: &Tally) -> [bool; 8] {
+fn faults_seen(tally: &Tally) -> [bool; 8] {
     [
         tally.lost,
         tally.duplicated,
@@ -64,7 +64,11 @@ fn each_requested_kind_is_sampled_and_nothing_else_is() {
         (FaultKinds { networks: true, duplication: true, ..none }, ".x......"),
     ] {
         let scenario = allowing(kinds);
-        assert_eq!(wrong(&storms(&scenario, &Plans::Drawn, 20).tally), row(expected), "{kinds:?}");
+        assert_eq!(
+            faults_seen(&simulate_runs(&scenario, &Plans::Drawn, 20).tally),
+            row(expected),
+            "{kinds:?}"
+        );
         let networks = (0..20).filter(|run| plan_of(&scenario, 1, *run).network.is_some()).count();
         assert_eq!(networks > 0, kinds.networks, "{kinds:?}");
         assert!(networks < 20, "{kinds:?}: not in every run");
@@ -84,25 +88,29 @@ fn a_preset_injects_its_faults_in_every_run() {
     ] {
         let plans = Plans::Preset(preset);
         let scenario = allowing(FaultKinds::ALL);
-        assert_eq!(wrong(&storms(&scenario, &plans, 20).tally), row(expected), "{preset}");
+        assert_eq!(
+            faults_seen(&simulate_runs(&scenario, &plans, 20).tally),
+            row(expected),
+            "{preset}"
+        );
         let mut faulty = 0;
         for run in 0..20 {
             let plan = plan_under(&scenario, &plans, 1, run).expect("it is drawn");
-            assert_eq!(plan.fits(&scenario), Ok(()), "{plan}");
+            assert_eq!(plan.validate_for(&scenario), Ok(()), "{plan}");
             assert!(plan.faults.is_sorted_by_key(|timed| timed.at), "{plan}");
             faulty += usize::from(!plan.faults.is_empty());
         }
         let timed = !matches!(preset, Preset::Calm);
         assert_eq!(faulty >= 15, timed, "{preset}: {faulty} of 20 runs have faults");
         // No preset injects a fault that the scenario does not allow.
-        let tally = storms(&allowing(FaultKinds::NONE), &plans, 20).tally;
-        assert_eq!(wrong(&tally), row("........"), "{preset}");
+        let tally = simulate_runs(&allowing(FaultKinds::NONE), &plans, 20).tally;
+        assert_eq!(faults_seen(&tally), row("........"), "{preset}");
     }
 }
 
 #[test]
 fn a_preset_samples_each_of_its_fault_kinds() {
-    let drawn = |preset| -> String {
+    let sampled = |preset| -> String {
         let scenario = allowing(FaultKinds { wipes: true, ..FaultKinds::ALL });
         let plans = Plans::Preset(preset);
         let plan = |run| plan_under(&scenario, &plans, 1, run).expect("drawn").to_toml();
@@ -119,7 +127,7 @@ fn a_preset_samples_each_of_its_fault_kinds() {
         (Preset::Storm, partitions),
         (Preset::Storm, &["slow_node", "stuck", "wipe", "network", "pause"]),
     ] {
-        let text = drawn(preset);
+        let text = sampled(preset);
         for kind in kinds {
             assert!(text.contains(kind), "{preset} never samples {kind}");
         }
@@ -145,12 +153,12 @@ fn jepsen_faults_occur_one_at_a_time_with_pauses_between_them() {
 #[test]
 fn runs_use_an_explicit_plan_and_sample_the_rest_from_their_number() {
     let scenario = beacons(3);
-    let plan = Plan { loss: 200_000, ..calm() }.fault(95.ms(), 210.ms(), Fault::Isolate(A));
+    let plan = Plan { loss: 200_000, ..fault_free() }.fault(95.ms(), 210.ms(), Fault::Isolate(A));
     let plans = Plans::Given(Box::new(plan.clone()));
     for run in 0..3 {
         assert_eq!(plan_under(&scenario, &plans, 7, run), Ok(plan.clone()));
     }
-    let all = storms(&scenario, &plans, 3);
+    let all = simulate_runs(&scenario, &plans, 3);
     assert_eq!(all.tally.partitions, 3);
     let each: Vec<u64> =
         (0..3).map(|number| record(&scenario, &plan, (1, number), None).0.tally.lost).collect();
@@ -159,15 +167,15 @@ fn runs_use_an_explicit_plan_and_sample_the_rest_from_their_number() {
     // The failing run can be repeated from its plan, seed and number.
     let mut silent = scenario.clone();
     silent.protocol.beats = 10;
-    silent.storm = silent.storm.lasts(1.s(), 1.s()).progress(hears_on());
-    let failure = storms(&silent, &plans, 3).failure.expect("nothing is said in the end");
+    silent.storm = silent.storm.lasts(1.s(), 1.s()).progress(receives_goal());
+    let failure = simulate_runs(&silent, &plans, 3).failure.expect("nothing is said in the end");
     assert_eq!((&failure.plan, failure.run), (&plan, 0));
 }
 
 #[test]
 fn shrinking_removes_a_network_that_the_failure_does_not_need() {
     let network = Network::preset("lossy");
-    let plan = Plan { network, ..calm() }.fault(95.ms(), 210.ms(), Fault::Isolate(A));
+    let plan = Plan { network, ..fault_free() }.fault(95.ms(), 210.ms(), Fault::Isolate(A));
     let simplest = |fails: &dyn Fn(&Tally) -> bool| {
         let fails = |plan: &Plan| fails(&run(&beacons(3), plan, 1).tally);
         assert!(fails(&plan));
@@ -196,8 +204,8 @@ fn shrinking_removes_a_network_that_the_failure_does_not_need() {
 fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
     let mut scenario = beacons(3).may_crash([A]);
     scenario.clocks.of = vec![A];
-    let mut sure = beacons(3).lost_only_when_down();
-    sure.clocks.of = vec![A];
+    let mut lossless = beacons(3).lost_only_when_down();
+    lossless.clocks.of = vec![A];
     let fault = |fault: &str| {
         format!("stormy = \"9s\"\n[[faults]]\nat = \"1s\"\nlasts = \"1s\"\nfault = {fault}\n")
     };
@@ -210,10 +218,10 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
         format!("stormy = \"9s\"\nnetwork = {{ topology = {topology}, link = {link}{special} }}\n")
     };
     let lossy = || "stormy = \"9s\"\nnetwork = \"lossy\"".to_string();
-    let mut tame = beacons(3);
-    tame.storm = tame.storm.fault_kinds(FaultKinds::NONE).repeats(false);
-    tame.clocks.of = vec![A];
-    for (scenario, text, line, parts) in [
+    let mut fault_free = beacons(3);
+    fault_free.storm = fault_free.storm.fault_kinds(FaultKinds::NONE).repeats(false);
+    fault_free.clocks.of = vec![A];
+    for (scenario, text, line, expected) in [
         (
             &scenario,
             fault("{ isolate = \"n3\" }"),
@@ -242,37 +250,42 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
             Some(2),
             "a star around n0 has no link from n1 to n2; name two neighbours",
         ),
-        (&sure, fault("{ isolate = \"n0\" }"), Some(2), "leave out loss and partitions"),
-        (&sure, "stormy = \"9s\"\nloss = 5".into(), None, "lost only at nodes that are down"),
-        (&sure, lossy(), Some(2), "lost only at nodes that are down"),
+        (&lossless, fault("{ isolate = \"n0\" }"), Some(2), "leave out loss and partitions"),
+        (&lossless, "stormy = \"9s\"\nloss = 5".into(), None, "lost only at nodes that are down"),
+        (&lossless, lossy(), Some(2), "lost only at nodes that are down"),
         (
             &scenario,
             fault("{ wipe = \"n0\" }"),
             Some(2),
             "does not simulate disk wipes, and its invariants",
         ),
-        (&tame, fault("{ crash = \"n0\" }"), Some(2), "does not simulate crashes"),
-        (&tame, fault("{ isolate = \"n0\" }"), Some(2), "does not simulate partitions"),
-        (&tame, fault("{ pause = \"n0\" }"), Some(2), "does not simulate pauses"),
-        (&tame, fault("{ stuck = \"n0\" }"), Some(2), "does not simulate clock faults"),
+        (&fault_free, fault("{ crash = \"n0\" }"), Some(2), "does not simulate crashes"),
+        (&fault_free, fault("{ isolate = \"n0\" }"), Some(2), "does not simulate partitions"),
+        (&fault_free, fault("{ pause = \"n0\" }"), Some(2), "does not simulate pauses"),
+        (&fault_free, fault("{ stuck = \"n0\" }"), Some(2), "does not simulate clock faults"),
         (
-            &tame,
+            &fault_free,
             "stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"".into(),
             Some(2),
             "does not simulate clock faults",
         ),
-        (&tame, "stormy = \"9s\"\nloss = 5".into(), None, "does not simulate message loss"),
-        (&tame, "stormy = \"9s\"\nduplication = 5".into(), None, "does not simulate duplication"),
-        (&tame, lossy(), Some(2), "does not simulate message loss"),
+        (&fault_free, "stormy = \"9s\"\nloss = 5".into(), None, "does not simulate message loss"),
+        (
+            &fault_free,
+            "stormy = \"9s\"\nduplication = 5".into(),
+            None,
+            "does not simulate duplication",
+        ),
+        (&fault_free, lossy(), Some(2), "does not simulate message loss"),
     ] {
         let error = Plan::from_toml_for(&text, scenario).expect_err(&text);
         assert_eq!(error.line, line, "{text}\n{error}");
-        assert!(error.to_string().contains(parts), "{text}\n{error}");
+        assert!(error.to_string().contains(expected), "{text}\n{error}");
         let plan = Plan::from_toml(&text).expect("it would fit another scenario");
-        assert_eq!(plan.fits(scenario).expect_err("it does not fit").why, error.why);
+        assert_eq!(plan.validate_for(scenario).expect_err("it does not fit").why, error.why);
         let campaign = Campaign { plans: Plans::Given(Box::new(plan)), ..Campaign::new(1, 1) };
-        let refused = simulate(scenario, &campaign, &mut Undisturbed).expect_err("the same");
-        assert!(refused.contains(parts), "{refused}");
+        let refused = simulate(scenario, &campaign, &mut NoObserver).expect_err("the same");
+        assert!(refused.contains(expected), "{refused}");
     }
     for text in [fault("{ crash = \"n0\" }"), lossy(), network("\"ring\"", "")] {
         assert!(Plan::from_toml_for(&text, &scenario).is_ok(), "{text}");
@@ -293,10 +306,11 @@ fn a_plan_has_no_more_clients_than_the_scenario() {
 fn special_links_and_loss_are_part_of_a_plan() {
     // A plan with a network is plain data: it can be written, read back and run with the same
     // result.
-    let link = Link { loss: Loss::Independent(300_000), ..Link::taking(calm().latency) };
+    let link =
+        Link { loss: Loss::Independent(300_000), ..Link::with_latency(fault_free().latency) };
     let special = SpecialLink { from: A, to: NodeId(1), link: link.clone() };
     let network = Network { topology: Topology::Ring, link, special: vec![special] };
-    let plan = Plan { network: Some(network), ..calm() };
+    let plan = Plan { network: Some(network), ..fault_free() };
     let again = Plan::from_toml(&plan.to_toml()).expect("as written");
     assert_eq!(run(&beacons(4), &plan, 3), run(&beacons(4), &again, 3));
     assert!(run(&beacons(4), &plan, 3).tally.lost > 0);
@@ -307,28 +321,28 @@ fn keeping_a_majority_removes_only_the_faults_that_would_break_it() {
     let all = FaultKinds { wipes: true, ..FaultKinds::ALL };
     let kinds = FaultKinds { patterns: true, waves: true, networks: true, ..all };
     let free = allowing(kinds);
-    for (keeps, least) in [(Keeps::Majority, 3), (Keeps::AtLeast(4), 4)] {
+    for (keeps, min) in [(MinAvailable::Majority, 3), (MinAvailable::AtLeast(4), 4)] {
         let mut kept = free.clone();
         kept.storm = kept.storm.keeps(keeps);
-        let mut left_out = 0;
+        let mut omitted = 0;
         for run in 0..60 {
-            let (plan, drawn) = (plan_of(&kept, 1, run), plan_of(&free, 1, run));
-            assert_eq!(plan.fits(&kept), Ok(()), "{plan}");
-            let mut rest = drawn.faults.iter();
+            let (plan, sampled) = (plan_of(&kept, 1, run), plan_of(&free, 1, run));
+            assert_eq!(plan.validate_for(&kept), Ok(()), "{plan}");
+            let mut rest = sampled.faults.iter();
             assert!(plan.faults.iter().all(|timed| rest.any(|other| other == timed)), "{plan}");
-            left_out += drawn.faults.len() - plan.faults.len();
-            assert_eq!(Plan { faults: drawn.faults.clone(), ..plan.clone() }, drawn);
+            omitted += sampled.faults.len() - plan.faults.len();
+            assert_eq!(Plan { faults: sampled.faults.clone(), ..plan.clone() }, sampled);
             // Count the crashed and paused nodes each time that another one stops.
             let stops =
                 |fault: &Fault| matches!(fault, Fault::Crash(_) | Fault::Pause(_) | Fault::Wipe(_));
             for timed in plan.faults.iter().filter(|timed| stops(&timed.fault)) {
-                let going = |other: &&TimedFault| {
+                let is_active = |other: &&TimedFault| {
                     other.at <= timed.at && timed.at < other.at + other.lasts && stops(&other.fault)
                 };
                 let mut names: Vec<String> = plan
                     .faults
                     .iter()
-                    .filter(going)
+                    .filter(is_active)
                     .map(|other| format!("{:?}", other.fault))
                     .collect();
                 for name in &mut names {
@@ -336,17 +350,17 @@ fn keeping_a_majority_removes_only_the_faults_that_would_break_it() {
                 }
                 names.sort();
                 names.dedup();
-                assert!(5 - names.len() >= least, "{plan}");
+                assert!(5 - names.len() >= min, "{plan}");
             }
         }
-        assert!(left_out > 60, "{keeps:?}: {left_out}");
+        assert!(omitted > 60, "{keeps:?}: {omitted}");
     }
 }
 
 #[test]
 fn a_plan_that_leaves_too_few_nodes_is_refused_with_the_moment_and_its_line() {
     let mut scenario = beacons(3);
-    scenario.storm = scenario.storm.keeps(Keeps::Majority);
+    scenario.storm = scenario.storm.keeps(MinAvailable::Majority);
     let text = r#"
         stormy = "9s"
         [[faults]]
@@ -360,12 +374,12 @@ fn a_plan_that_leaves_too_few_nodes_is_refused_with_the_moment_and_its_line() {
     "#;
     let error = Plan::from_toml_for(text, &scenario).expect_err("n2 is alone");
     assert_eq!(error.line, Some(7), "{error}");
-    let why = "n1 is cut off: from 2s on, no 2 of the 3 nodes would be up and connected, which \
+    let expected = "n1 is cut off: from 2s on, no 2 of the 3 nodes would be up and connected, which \
                the scenario requires";
-    assert!(error.why.starts_with(why), "{error}");
+    assert!(error.why.starts_with(expected), "{error}");
     assert!(Plan::from_toml_for(text, &beacons(3)).is_ok(), "others keep nothing");
-    let apart = text.replace("at = \"2s\"", "at = \"3s\"");
-    assert!(Plan::from_toml_for(&apart, &scenario).is_ok(), "one after the other");
+    let disjoint = text.replace("at = \"2s\"", "at = \"3s\"");
+    assert!(Plan::from_toml_for(&disjoint, &scenario).is_ok(), "one after the other");
 }
 
 /// Covers every plan, fault, latency and topology in docs/plans.md.

@@ -3,15 +3,15 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use splitbrain::counterexample::Counterexample;
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::report::ExploreReport;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::testing::{Checked, assert_fixed, assert_reproduces};
 use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{
     Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, To, Units, Verdict,
-    broken, data,
+    data, violated,
 };
 use tempfile::TempDir;
 
@@ -63,13 +63,16 @@ impl Protocol for Tank {
 
 /// Exploration sends `requests` requests; simulation sends many more.
 fn tanks(tank: Tank, nodes: usize, requests: usize) -> Scenario<Tank> {
-    let storm = Storm::default().lasts(10.s(), 1.s()).fault_kinds(FaultKinds::NONE).repeats(true);
+    let config = SimulationConfig::default()
+        .lasts(10.s(), 1.s())
+        .fault_kinds(FaultKinds::NONE)
+        .repeats(true);
     Scenario::new("tanks", tank, nodes)
         .client(vec![(To::Any, ()); requests])
-        .storm(storm)
+        .simulation(config)
         .invariant(Invariant::node("no-overflow", "No tank overflows.", |tank: &Tank, me, node| {
             let overflows = tank.overflows_at == Some(node.state) && me.0 >= tank.from_node;
-            if overflows { broken("it overflows") } else { Ok(()) }
+            if overflows { violated("it overflows") } else { Ok(()) }
         }))
 }
 
@@ -129,7 +132,7 @@ fn a_timer_budget_that_excludes_the_trace_is_no_proof() {
     let dripping = |tank| tanks(Tank { drips: true, ..tank }, 2, 0);
     let folder = found(&dripping(buggy(3)).explore());
     let once =
-        dripping(Tank { from_node: 1, ..buggy(3) }).timer("drips", |()| true, Firing::Times(1));
+        dripping(Tank { from_node: 1, ..buggy(3) }).timer("drips", |()| true, TimerBound::Times(1));
     once.explore().assert_holds();
     assert_fails_with("still violates", || assert_fixed(&folder, &[once]));
 }
@@ -216,8 +219,8 @@ fn zero_runs_are_vacuous() {
 fn a_search_with_nothing_to_check_is_vacuous_in_reports_too() {
     let mut bare = tanks(FIXED, 1, 1);
     bare.invariants.clear();
-    let explored = splitbrain::explore::explore(&bare, &Default::default(), &mut Undisturbed);
-    let report = ExploreReport::of(&bare, &explored.expect("valid"), &mut Undisturbed);
+    let explored = splitbrain::explore::explore(&bare, &Default::default(), &mut NoObserver);
+    let report = ExploreReport::of(&bare, &explored.expect("valid"), &mut NoObserver);
     assert!(matches!(report.verdict, Verdict::Vacuous { .. }), "{}", report.verdict);
 }
 

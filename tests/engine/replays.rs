@@ -7,7 +7,7 @@ use splitbrain::counterexample::{Counterexample, FileError, FoundBy, write_whole
 use splitbrain::engine::{Replay, replay};
 use splitbrain::report::{ReplayOutcome, ReplayReport};
 use splitbrain::shrink::Minimality;
-use splitbrain::{Act, ClientId, Faults, Invariant, Links, NodeId, Scenario, Step, To, broken};
+use splitbrain::{Act, ClientId, Faults, Invariant, Links, NodeId, Scenario, Step, To, violated};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
@@ -21,12 +21,12 @@ fn scenario() -> Scenario<Puppet> {
         .client([(To::Node(A), Order::Set(AGAIN)), (To::Node(A), Order::Choose(2))])
         .faults(faults)
         .invariant(Invariant::node("deaf", "None hears two numbers.", |_, me, node| {
-            let heard = node.state.notes.len();
-            if heard < 2 { Ok(()) } else { broken(format!("{me} noted {heard} things")) }
+            let count = node.state.notes.len();
+            if count < 2 { Ok(()) } else { violated(format!("{me} noted {count} things")) }
         }))
 }
 
-fn ask(client: u8, input: Order) -> Step<Puppet> {
+fn input_step(client: u8, input: Order) -> Step<Puppet> {
     Step::new(A, Act::Input { client: ClientId(client), input })
 }
 
@@ -37,8 +37,8 @@ fn deliver(message: u8) -> Step<Puppet> {
 /// Two numbers are sent and received, with one duplicated, one lost and one irrelevant message.
 fn trace() -> Vec<Step<Puppet>> {
     vec![
-        ask(0, Order::Send(B, 1)),
-        ask(0, Order::Send(B, 2)),
+        input_step(0, Order::Send(B, 1)),
+        input_step(0, Order::Send(B, 2)),
         Step::new(B, Act::Duplicate { from: A, message: 2 }),
         Step::new(B, Act::Drop { from: A, message: 2 }),
         deliver(2),
@@ -62,21 +62,21 @@ fn a_file_survives_being_written_and_read() {
 }
 
 #[test]
-fn a_replay_breaks_as_recorded_or_says_where_it_breaks_instead() {
-    let (here, good) = (scenario(), file(&scenario(), trace()));
+fn a_replay_reports_whether_the_violation_is_as_recorded() {
+    let (original, good) = (scenario(), file(&scenario(), trace()));
     let reason = || "n1 noted 2 things".to_string();
     let mut longer = good.clone();
-    longer.steps.push(ask(0, Order::Send(B, 3)));
+    longer.steps.push(input_step(0, Order::Send(B, 3)));
     let mut reworded = good.clone();
     reworded.reason = "n1 noted 3 things".to_string();
     for (file, as_recorded) in [(good, true), (longer, false), (reworded, false)] {
-        let outcome = ReplayReport::of(&file, &here).outcome;
+        let outcome = ReplayReport::of(&file, &original).outcome;
         assert_eq!(outcome, ReplayOutcome::Breaks { after: 6, reason: reason(), as_recorded });
     }
 }
 
 #[test]
-fn a_replay_that_breaks_nothing_ran_to_its_end() {
+fn a_replay_without_a_violation_runs_to_its_end() {
     let mut file = file(&scenario(), trace());
     file.steps.pop();
     assert_eq!(file.replay(&scenario()), Replay::RanToEnd);
@@ -88,10 +88,11 @@ fn a_replay_that_breaks_nothing_ran_to_its_end() {
 
 #[test]
 fn a_diverging_replay_reports_where_why_and_what_was_enabled() {
-    let set = || ask(1, Order::Set(AGAIN));
-    let choose = |choices: &[u32]| Step { choices: choices.to_vec(), ..ask(1, Order::Choose(2)) };
+    let set = || input_step(1, Order::Set(AGAIN));
+    let choose =
+        |choices: &[u32]| Step { choices: choices.to_vec(), ..input_step(1, Order::Choose(2)) };
     let beyond = Step::new(NodeId(5), Act::Crash);
-    for (steps, at, why) in [
+    for (steps, at, expected) in [
         (vec![deliver(1)], 1, "1 from n0 is not in n1's mailbox, ready to arrive"),
         (vec![set(), Step::new(B, Act::Timeout(AGAIN))], 2, "100 is not set at n1"),
         (vec![Step::new(A, Act::Restart)], 1, "n0 is up"),
@@ -106,21 +107,21 @@ fn a_diverging_replay_reports_where_why_and_what_was_enabled() {
     ] {
         let mut file = file(&scenario(), trace());
         file.steps = steps;
-        let ReplayOutcome::WentAnotherWay { at: found, why: because, enabled, step } =
+        let ReplayOutcome::WentAnotherWay { at: found, why: actual, enabled, step } =
             ReplayReport::of(&file, &scenario()).outcome
         else {
             panic!("{:?} goes another way", file.steps)
         };
-        assert_eq!((found, &because[..]), (at, why), "{step}");
-        let asks = enabled.iter().any(|one| one == "n0: input Send(n1, 1) of c0");
-        assert_eq!(asks, why != "n0 is down", "{step}: {enabled:?}");
+        assert_eq!((found, &actual[..]), (at, expected), "{step}");
+        let has_input = enabled.iter().any(|one| one == "n0: input Send(n1, 1) of c0");
+        assert_eq!(has_input, expected != "n0 is down", "{step}: {enabled:?}");
     }
 }
 
 #[test]
 fn an_impossible_step_is_refused_with_its_position() {
     let text = file(&scenario(), trace()).to_json();
-    for (old, new, step, why) in [
+    for (old, new, step, expected) in [
         (r#"{"node":"n1","act":{"duplicate""#, r#"{"node":"n7","act":{"duplicate""#, 3, "no n7"),
         (r#"{"drop":{"from":"n0""#, r#"{"drop":{"from":"n2""#, 4, "no n2: it has 2 nodes"),
         (r#"{"deliver":{"from":"n0""#, r#"{"deliver":{"from":"n3""#, 5, "no n3"),
@@ -129,11 +130,12 @@ fn an_impossible_step_is_refused_with_its_position() {
         let edited = text.replacen(old, new, 1);
         assert_ne!(edited, text, "{old} is in the file");
         let error = Counterexample::<Puppet>::parse(&edited, "the file").expect_err(new);
-        let FileError::ImpossibleStep { place, step: found, why: because, .. } = &error else {
+        let FileError::ImpossibleStep { place: source, step: found, why: actual, .. } = &error
+        else {
             panic!("{error}")
         };
-        assert_eq!((&place[..], *found), ("the file", step), "{error}");
-        assert!(because.contains(why), "{error}");
+        assert_eq!((&source[..], *found), ("the file", step), "{error}");
+        assert!(actual.contains(expected), "{error}");
     }
 }
 
@@ -153,8 +155,8 @@ fn a_file_that_is_no_counterexample_is_refused_and_nothing_panics() {
         let edited = text.replacen(old, new, 1);
         assert_ne!(edited, text, "{old} is in the file");
         let error = Counterexample::<Puppet>::parse(&edited, "the file").expect_err(new);
-        let said = error.to_string();
-        assert!(said.starts_with("the file") && said.contains(expected), "{said}");
+        let message = error.to_string();
+        assert!(message.starts_with("the file") && message.contains(expected), "{message}");
     }
     for end in (0..text.len() - 2).step_by(7) {
         let error = Counterexample::<Puppet>::parse(&text[..end], "f").map(|_| ());
@@ -199,7 +201,12 @@ fn a_file_is_saved_atomically() {
 #[test]
 fn a_file_restores_the_links_and_the_cluster_it_was_saved_with() {
     let fifo = Scenario { nodes: 3, ..scenario().links(Links::Fifo) };
-    let steps = vec![ask(0, Order::Send(B, 1)), ask(0, Order::Send(B, 2)), deliver(1), deliver(2)];
+    let steps = vec![
+        input_step(0, Order::Send(B, 1)),
+        input_step(0, Order::Send(B, 2)),
+        deliver(1),
+        deliver(2),
+    ];
     let restored = file(&fifo, steps).restore(scenario());
     assert_eq!((restored.nodes, restored.links), (3, Links::Fifo));
 }

@@ -2,7 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use splitbrain::engine::{Saved, Undisturbed};
+use splitbrain::engine::{NoObserver, Saved};
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::{Enabled, Fairness, Protocol, Scenario, Transitions, data};
 use tempfile::TempDir;
@@ -51,7 +51,7 @@ pub fn ring(size: u32, must_leave: bool) -> Scenario<Ring> {
 }
 
 pub fn search<P: Protocol>(scenario: &Scenario<P>, limits: Limits) -> Exploration<P> {
-    explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
+    explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
 }
 
 /// Returns a folder with the counterexample that exploration finds.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 use splitbrain::testing::assert_reproduces;
@@ -77,7 +77,7 @@ fn a_trace_that_would_not_be_read_back_is_shown_but_not_saved() {
     assert_contains(trace, "`idle` is violated");
     assert_contains(trace, "number: 7");
     let explored = search(&scenario, Limits::default());
-    let report = ExploreReport::of(&scenario, &explored, &mut Undisturbed);
+    let report = ExploreReport::of(&scenario, &explored, &mut NoObserver);
     assert_eq!(report.counterexamples[0].file, "");
     assert_contains(report.counterexamples[0].hint.as_ref().expect("a hint"), "cannot be saved");
 }

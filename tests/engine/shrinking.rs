@@ -1,16 +1,16 @@
 //! What shrinking preserves, what it removes, and what it claims about the result.
 
-use super::beacon::{Beacon, Beat, beacons, calm};
+use super::beacon::{Beacon, Beat, beacons, fault_free};
 use super::puppet::{Note, Order, Puppet};
 use proptest::strategy::ValueTree;
 use splitbrain::catalog::Request;
-use splitbrain::engine::{Replay, Undisturbed, replay};
+use splitbrain::engine::{NoObserver, Replay, replay};
 use splitbrain::shrink::{Effort, Minimality, Origin, Shrunk, shrink};
 use splitbrain::simulate::{
     Campaign, ClockError, Fault, Latency, Plan, PlanTree, TimedFault, record, run, simulate,
 };
 use splitbrain::{
-    Act, ClientId, Faults, Invariant, NodeId, Observed, Scenario, Step, To, Units, broken,
+    Act, ClientId, Faults, Invariant, NodeId, Observed, Scenario, Step, To, Units, violated,
 };
 
 const A: NodeId = NodeId(0);
@@ -18,7 +18,7 @@ const B: NodeId = NodeId(1);
 
 const EFFORT: Effort = Effort { tries: 5_000, states: 5_000, runs: 20 };
 
-fn ask(node: NodeId, input: Order) -> Step<Puppet> {
+fn input_step(node: NodeId, input: Order) -> Step<Puppet> {
     Step::new(node, Act::Input { client: ClientId(0), input })
 }
 
@@ -33,13 +33,13 @@ fn puppets(nodes: usize, orders: &[(NodeId, Order)]) -> Scenario<Puppet> {
         "unheard",
         "None hears an eight.",
         |_, me, node| {
-            let heard = node.state.notes.iter().filter_map(|note| match note {
+            let received = node.state.notes.iter().filter_map(|note| match note {
                 Note::Heard(_, number) => Some(*number),
                 Note::Fired(_) | Note::Read(_) | Note::Chose(_) => None,
             });
-            match &heard.collect::<Vec<u8>>()[..] {
-                [.., 7, 8] => broken(format!("{me} heard an eight after a seven")),
-                [.., 8] => broken(format!("{me} heard an eight")),
+            match &received.collect::<Vec<u8>>()[..] {
+                [.., 7, 8] => violated(format!("{me} heard an eight after a seven")),
+                [.., 8] => violated(format!("{me} heard an eight")),
                 _ => Ok(()),
             }
         },
@@ -56,14 +56,15 @@ fn noisy() -> (Scenario<Puppet>, Vec<Step<Puppet>>) {
         (A, Order::Send(B, 3)),
         (B, Order::Keep(2)),
     ];
-    let mut steps: Vec<_> = orders.iter().map(|(node, order)| ask(*node, order.clone())).collect();
+    let mut steps: Vec<_> =
+        orders.iter().map(|(node, order)| input_step(*node, order.clone())).collect();
     steps.push(Step::new(B, Act::Timeout(1)));
     steps.extend([deliver(3), deliver(7), deliver(8)]);
     (puppets(2, &orders), steps)
 }
 
 fn shrunk(scenario: &Scenario<Puppet>, steps: &[Step<Puppet>], effort: Effort) -> Shrunk<Puppet> {
-    shrink(scenario, steps, "unheard", None, effort, &mut Undisturbed).expect("a trace that fails")
+    shrink(scenario, steps, "unheard", None, effort, &mut NoObserver).expect("a trace that fails")
 }
 
 #[test]
@@ -72,9 +73,9 @@ fn shrinking_does_not_switch_to_a_shorter_failure_of_another_kind() {
     let shrunk = shrunk(&scenario, &steps, EFFORT);
     assert_eq!(shrunk.violation.reason, "n1 heard an eight after a seven");
     assert_eq!((shrunk.before, shrunk.trace.len()), (10, 4));
-    let other = [ask(A, Order::Send(B, 8)), deliver(8)];
-    let breaks = replay(&scenario, &other, Some("unheard"));
-    assert!(matches!(breaks, Replay::Breaks { steps: 2, .. }), "the shorter one is there");
+    let other = [input_step(A, Order::Send(B, 8)), deliver(8)];
+    let replayed = replay(&scenario, &other, Some("unheard"));
+    assert!(matches!(replayed, Replay::Breaks { steps: 2, .. }), "the shorter one is there");
 }
 
 #[test]
@@ -82,11 +83,11 @@ fn only_a_completed_search_proves_minimality() {
     let orders = [(A, Order::Send(B, 3)), (A, Order::Send(B, 8))];
     let (scenario, steps) = (
         puppets(2, &orders),
-        vec![ask(A, orders[0].1.clone()), ask(A, orders[1].1.clone()), deliver(8)],
+        vec![input_step(A, orders[0].1.clone()), input_step(A, orders[1].1.clone()), deliver(8)],
     );
     for (states, proved) in [(5_000, true), (2, false)] {
         let shrunk = shrunk(&scenario, &steps, Effort { states, ..EFFORT });
-        assert_eq!(shrunk.trace, [ask(A, Order::Send(B, 8)), deliver(8)]);
+        assert_eq!(shrunk.trace, [input_step(A, Order::Send(B, 8)), deliver(8)]);
         match shrunk.minimality {
             Minimality::Shortest { within } => {
                 assert!(proved && within.iter().any(|bound| bound == "no faults"), "{within:?}");
@@ -100,8 +101,8 @@ fn only_a_completed_search_proves_minimality() {
 fn nodes_that_take_no_part_are_left_out() {
     let (scenario, steps) = noisy();
     for (least_nodes, nodes) in [(2, 2), (4, 4), (5, 5)] {
-        let roomy = Scenario { nodes: 5, least_nodes, ..scenario.clone() };
-        let shrunk = shrunk(&roomy, &steps, EFFORT);
+        let larger = Scenario { nodes: 5, least_nodes, ..scenario.clone() };
+        let shrunk = shrunk(&larger, &steps, EFFORT);
         assert_eq!(shrunk.scenario.nodes, nodes, "it goes no lower than {least_nodes}");
     }
 }
@@ -112,10 +113,10 @@ fn remaining_nodes_are_renumbered() {
     let beat = |node| Step::new(node, Act::Timeout(Beat));
     let [c, d] = [NodeId(2), NodeId(3)];
     let number = |act: fn(NodeId, u32) -> Act<Beacon>| Step::new(d, act(NodeId(2), 1));
-    let hear = || number(|from, message| Act::Deliver { from, message });
+    let receive = || number(|from, message| Act::Deliver { from, message });
     let twice = number(|from, message| Act::Duplicate { from, message });
-    let steps = [beat(A), beat(c), beat(B), twice, hear(), hear()];
-    let shrunk = shrink(&four, &steps, "once", None, EFFORT, &mut Undisturbed);
+    let steps = [beat(A), beat(c), beat(B), twice, receive(), receive()];
+    let shrunk = shrink(&four, &steps, "once", None, EFFORT, &mut NoObserver);
     let shrunk = shrunk.expect("a trace that fails");
     assert_eq!((shrunk.scenario.nodes, shrunk.trace.len()), (2, 4));
     assert_eq!(shrunk.violation.reason, "n1 heard 1 twice");
@@ -134,7 +135,7 @@ fn a_trace_without_a_violation_is_refused() {
              mailbox, ready to arrive",
         ),
     ] {
-        let refused = shrink(&scenario, trace, invariant, None, EFFORT, &mut Undisturbed);
+        let refused = shrink(&scenario, trace, invariant, None, EFFORT, &mut NoObserver);
         assert_eq!(refused.map(|_| ()), Err(expected.to_string()));
     }
 }
@@ -154,9 +155,9 @@ fn a_trace_of_more_steps_than_a_budget_can_count_is_shrunk_like_any_other() {
     let (scenario, steps) = noisy();
     let scenario = scenario.faults(Faults { drops: Faults::ANY, ..Faults::NONE });
     let idle = [
-        ask(A, Order::Keep(1)),
-        ask(A, Order::Set(1)),
-        ask(A, Order::Send(B, 1)),
+        input_step(A, Order::Keep(1)),
+        input_step(A, Order::Set(1)),
+        input_step(A, Order::Send(B, 1)),
         Step::new(B, Act::Drop { from: A, message: 1 }),
     ];
     let long: Vec<_> = idle.iter().cycle().take(4 * 66_000).cloned().chain(steps).collect();
@@ -166,7 +167,7 @@ fn a_trace_of_more_steps_than_a_budget_can_count_is_shrunk_like_any_other() {
     assert_eq!(shrunk.violation.reason, "n1 heard an eight after a seven");
 }
 
-fn wild() -> Plan {
+fn noisy_plan() -> Plan {
     let at = |at: u64, fault| TimedFault { at: at.ms(), lasts: 200.ms(), fault };
     Plan {
         latency: Latency::Uniform { least: 0.ms(), most: 9.ms() },
@@ -179,7 +180,7 @@ fn wild() -> Plan {
             at(295, Fault::Crash(A)),
             at(395, Fault::Split(vec![A])),
         ],
-        ..calm()
+        ..fault_free()
     }
 }
 
@@ -187,16 +188,16 @@ fn wild() -> Plan {
 fn a_plan_loses_every_fault_that_the_failure_does_not_need() {
     let scenario = beacons(2);
     let fails = |plan: &Plan| run(&scenario, plan, 1).tally.cut >= 3;
-    assert!(fails(&wild()));
-    let mut tree = PlanTree::new(wild());
+    assert!(fails(&noisy_plan()));
+    let mut tree = PlanTree::new(noisy_plan());
     let mut more = tree.simplify();
     while more {
         more = if fails(&tree.current()) { tree.simplify() } else { tree.complicate() };
     }
     let plan = tree.current();
     assert!(fails(&plan), "what is left still fails: {plan}");
-    let calmed = Plan { faults: plan.faults.clone(), ..calm() };
-    assert_eq!(plan, calmed, "loss, duplication, clocks and latency are calm");
+    let simplified = Plan { faults: plan.faults.clone(), ..fault_free() };
+    assert_eq!(plan, simplified, "loss, duplication, clocks and latency are calm");
     assert_eq!(plan.faults.len(), 1, "one partition does: {plan}");
     assert!(plan.faults[0].lasts < 200.ms(), "and a shorter one: {plan}");
 }
@@ -207,13 +208,13 @@ fn once() -> Scenario<Beacon> {
         "once",
         "No number is heard twice at one node.",
         Vec::new(),
-        |heard: &mut Vec<(NodeId, u32)>, observed| {
+        |received: &mut Vec<(NodeId, u32)>, observed| {
             let Observed::Event { node, event, .. } = observed else { return Ok(()) };
             let number = event.0;
-            if heard.contains(&(*node, number)) {
-                return broken(format!("{node} heard {number} twice"));
+            if received.contains(&(*node, number)) {
+                return violated(format!("{node} heard {number} twice"));
             }
-            heard.push((*node, number));
+            received.push((*node, number));
             Ok(())
         },
     ))
@@ -222,11 +223,11 @@ fn once() -> Scenario<Beacon> {
 #[test]
 fn the_plan_is_shrunk_before_the_steps() {
     let scenario = once();
-    let plan = Plan { duplication: 20_000, loss: 300_000, ..calm() };
+    let plan = Plan { duplication: 20_000, loss: 300_000, ..fault_free() };
     let (outcome, steps) = record(&scenario, &plan, (1, 0), None);
     assert!(outcome.violation.is_some(), "something arrives twice");
     let origin = Origin { seed: 1, run: 0, plan };
-    let shrunk = shrink(&scenario, &steps, "once", Some(&origin), EFFORT, &mut Undisturbed);
+    let shrunk = shrink(&scenario, &steps, "once", Some(&origin), EFFORT, &mut NoObserver);
     let shrunk = shrunk.expect("a trace that fails");
     let stages: Vec<&str> = shrunk.stages.iter().map(|(name, ..)| *name).collect();
     assert_eq!(stages[..4], ["found", "scenario", "fault plan", "steps"]);
@@ -240,11 +241,11 @@ fn the_plan_is_shrunk_before_the_steps() {
 fn a_failing_campaign_can_be_shrunk_from_the_run_it_names() {
     let scenario = once().faults(Faults { duplicates: 1, ..Faults::NONE });
     let simulated =
-        simulate(&scenario, &Campaign::new(40, 1), &mut Undisturbed).expect("a valid scenario");
+        simulate(&scenario, &Campaign::new(40, 1), &mut NoObserver).expect("a valid scenario");
     let failure = simulated.failure.expect("some run doubles a message");
-    let origin = Origin::drawn(&scenario, failure.seed, failure.run);
+    let origin = Origin::sampled(&scenario, failure.seed, failure.run);
     assert_eq!(origin.plan, failure.plan, "a run's plan can be sampled again");
-    let shrunk = shrink(&scenario, &failure.trace, "once", Some(&origin), EFFORT, &mut Undisturbed);
+    let shrunk = shrink(&scenario, &failure.trace, "once", Some(&origin), EFFORT, &mut NoObserver);
     assert_eq!(shrunk.expect("a trace that fails").trace.len(), 4);
 }
 
@@ -256,13 +257,13 @@ fn a_double_vote_among_five_nodes_shrinks_to_three() {
     let request = Request { scenario: "storm-5".to_string(), bug, ..Request::default() };
     let effort = Effort { tries: 20_000, states: 20_000, runs: 200 };
     let campaign = Campaign { threads: 2, ..Campaign::new(2_000, 1) };
-    let report = raft.simulate(&request, &campaign, Some(effort), &mut Undisturbed);
+    let report = raft.simulate(&request, &campaign, Some(effort), &mut NoObserver);
     let failure = report.expect("it is listed").failure.expect("it is caught");
-    let reported = failure.counterexample.expect("it replays");
-    assert_eq!((&reported.invariant[..], reported.nodes), ("election-safety", 3));
-    assert_eq!(reported.steps, 6, "as short as exploration's");
-    let agrees = reported.file.contains(r#""nodes": 3,"#) && reported.file.contains(r#""nodes":3"#);
-    assert!(agrees, "the file says three, too: {}", reported.file);
+    let found = failure.counterexample.expect("it replays");
+    assert_eq!((&found.invariant[..], found.nodes), ("election-safety", 3));
+    assert_eq!(found.steps, 6, "as short as exploration's");
+    let agrees = found.file.contains(r#""nodes": 3,"#) && found.file.contains(r#""nodes":3"#);
+    assert!(agrees, "the file says three, too: {}", found.file);
 }
 
 /// Node 1 takes requests and passes them on, and node 0 must not see a third. Node 0 would count
@@ -301,13 +302,13 @@ impl splitbrain::Protocol for Relay {
 
 #[test]
 fn a_shrunk_trace_sends_requests_only_where_clients_do() {
-    use splitbrain::{Act, Invariant, NodeId, Scenario, To, broken};
-    let requests = splitbrain::simulate::Storm::default()
+    use splitbrain::{Act, Invariant, NodeId, Scenario, To, violated};
+    let requests = splitbrain::simulate::SimulationConfig::default()
         .clients(1, |_, _, number| Some((To::Node(NodeId(1)), number)));
     let few = Invariant::<Relay>::node("few", "At most two.", |_, _, node| {
-        if node.state > 2 { broken("three") } else { Ok(()) }
+        if node.state > 2 { violated("three") } else { Ok(()) }
     });
-    let mut scenario = Scenario::new("relay", Relay, 3).storm(requests).invariant(few);
+    let mut scenario = Scenario::new("relay", Relay, 3).simulation(requests).invariant(few);
     scenario.least_nodes = 1;
     let checked = scenario.simulate(20, 1);
     let steps = &checked.assert_violates("few").steps;

@@ -2,17 +2,17 @@
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use super::beacon::{BEAT, Beacon, Heard, Memory, beacons, calm};
+use super::beacon::{BEAT, Beacon, Heard, Memory, beacons, fault_free};
 use splitbrain::InvariantKind;
-use splitbrain::engine::{Replay, Shared, Undisturbed, World, follow_all, replay};
+use splitbrain::engine::{NoObserver, Replay, Shared, World, replay, replay_all};
 use splitbrain::settings::{Clocks, DETERMINISTIC};
 use splitbrain::simulate::{
-    Campaign, ClockError, Fault, FaultKinds, Latency, Outcome, Plan, Simulation, Storm, Tally,
-    TimedFault, record, run, simulate,
+    Campaign, ClockError, Fault, FaultKinds, Latency, Outcome, Plan, Simulation, SimulationConfig,
+    Tally, TimedFault, record, run, simulate,
 };
 use splitbrain::{
     Act, Goal, Invariant, Links, Node, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Span,
-    Step, Units, Verdict, broken, data,
+    Step, Units, Verdict, data, violated,
 };
 
 const A: NodeId = NodeId(0);
@@ -32,16 +32,16 @@ impl Executed {
     }
 
     /// Returns the numbers that `node` received from `from`, in order.
-    pub fn heard(&self, node: NodeId, from: NodeId) -> Vec<u32> {
-        let heard = self.memory(node).heard.iter();
-        heard.filter(|(source, _)| *source == from).map(|(_, number)| *number).collect()
+    pub fn received(&self, node: NodeId, from: NodeId) -> Vec<u32> {
+        let received = self.memory(node).heard.iter();
+        received.filter(|(source, _)| *source == from).map(|(_, number)| *number).collect()
     }
 
     /// Returns the ranges of numbers that `from` sent and `to` never received.
     pub fn missing(&self, from: NodeId, to: NodeId) -> Vec<(u32, u32)> {
-        let heard = self.heard(to, from);
+        let received = self.received(to, from);
         let mut gaps: Vec<(u32, u32)> = Vec::new();
-        for number in (1..=self.memory(from).beats).filter(|number| !heard.contains(number)) {
+        for number in (1..=self.memory(from).beats).filter(|number| !received.contains(number)) {
             match gaps.last_mut() {
                 Some((_, last)) if *last + 1 == number => *last = number,
                 Some(_) | None => gaps.push((number, number)),
@@ -70,8 +70,8 @@ impl Executed {
 /// Simulates a run and replays it on `World`, which must accept every step.
 pub fn executed(scenario: &Scenario<Beacon>, plan: &Plan, seed: u64) -> Executed {
     let (outcome, steps) = record(scenario, plan, (seed, 0), None);
-    let there = follow_all(scenario, &steps).expect("every recorded step happens on World");
-    Executed { outcome, steps, nodes: there.world.nodes }
+    let state = replay_all(scenario, &steps).expect("every recorded step happens on World");
+    Executed { outcome, steps, nodes: state.world.nodes }
 }
 
 pub fn with_faults(faults: &[(u64, u64, Fault)]) -> Plan {
@@ -80,15 +80,15 @@ pub fn with_faults(faults: &[(u64, u64, Fault)]) -> Plan {
         lasts: lasts.ms(),
         fault: fault.clone(),
     };
-    Plan { faults: faults.iter().map(timed).collect(), ..calm() }
+    Plan { faults: faults.iter().map(timed).collect(), ..fault_free() }
 }
 
 #[test]
 fn nothing_goes_wrong_without_faults() {
-    let executed = executed(&beacons(3), &calm(), 1);
+    let executed = executed(&beacons(3), &fault_free(), 1);
     let all: Vec<u32> = (1..=100).collect();
     for (from, to) in [(A, B), (B, C), (C, A)] {
-        assert_eq!(executed.heard(to, from), all);
+        assert_eq!(executed.received(to, from), all);
     }
     assert_eq!(executed.outcome.tally, Tally { steps: 900, delivered: 600, ..Tally::default() });
     assert_eq!((executed.outcome.lasted, executed.outcome.violation), (2.s(), None));
@@ -96,15 +96,15 @@ fn nothing_goes_wrong_without_faults() {
 
 #[test]
 fn loss_leaves_gaps_and_duplication_repeats() {
-    let lossy = executed(&beacons(2), &Plan { loss: 200_000, ..calm() }, 1);
+    let lossy = executed(&beacons(2), &Plan { loss: 200_000, ..fault_free() }, 1);
     let lost = (100 - lossy.memory(A).heard.len()) + (100 - lossy.memory(B).heard.len());
     assert_eq!(lossy.outcome.tally.lost, lost as u64);
     assert!((20..60).contains(&lost), "a fifth of 200 on average, not {lost}");
-    let doubled = executed(&beacons(2), &Plan { duplication: 200_000, ..calm() }, 1);
-    let twice = (doubled.memory(A).heard.len() - 100) + (doubled.memory(B).heard.len() - 100);
-    assert_eq!(doubled.outcome.tally.duplicated, twice as u64);
+    let duplicated = executed(&beacons(2), &Plan { duplication: 200_000, ..fault_free() }, 1);
+    let twice = (duplicated.memory(A).heard.len() - 100) + (duplicated.memory(B).heard.len() - 100);
+    assert_eq!(duplicated.outcome.tally.duplicated, twice as u64);
     assert!((20..60).contains(&twice), "a fifth of 200 on average, not {twice}");
-    assert_eq!(doubled.missing(A, B), [], "what arrives twice arrives");
+    assert_eq!(duplicated.missing(A, B), [], "what arrives twice arrives");
 }
 
 /// Beats are 10 ms apart, so a cut from 95 to 305 ms drops beats 10 to 30.
@@ -175,7 +175,7 @@ fn a_crash_loses_volatile_state_and_a_wipe_loses_everything() {
         let back = (tally.crashes, tally.restarts, tally.wipes);
         assert_eq!(back, (1, u64::from(lives), 1 - u64::from(lives)), "{fault}");
         assert_eq!(memory.lives, lives, "{fault}");
-        assert_eq!(executed.heard(B, A).first(), Some(&31), "{fault}: it heard nothing before");
+        assert_eq!(executed.received(B, A).first(), Some(&31), "{fault}: it heard nothing before");
         assert_eq!(tally.cut, 21, "{fault}: what comes to a node that is down is lost");
     }
 }
@@ -185,11 +185,12 @@ fn a_node_that_crashes_twice_at_once_comes_back_at_the_later_end() {
     let twice = [(95, 210, Fault::Crash(B)), (195, 210, Fault::Crash(B))];
     let executed = executed(&lossy_beacons(), &with_faults(&twice), 1);
     assert_eq!((executed.outcome.tally.crashes, executed.outcome.tally.restarts), (1, 1));
-    assert_eq!(executed.heard(B, A).first(), Some(&41));
+    assert_eq!(executed.received(B, A).first(), Some(&41));
 }
 
-pub fn with_clocks(apart: u64) -> Scenario<Beacon> {
-    let mut scenario = beacons(2).clocks(Clocks { of: vec![A, B], until: 0, apart, tick: 1.ms() });
+pub fn with_clocks(skew: u64) -> Scenario<Beacon> {
+    let mut scenario =
+        beacons(2).clocks(Clocks { of: vec![A, B], until: 0, apart: skew, tick: 1.ms() });
     scenario.protocol.reads_clock = true;
     scenario
 }
@@ -197,11 +198,13 @@ pub fn with_clocks(apart: u64) -> Scenario<Beacon> {
 /// Compares n0's clock at its first, tenth and last beat. An exact clock reads 10, 100 and 1000.
 #[test]
 fn clocks_skew_drift_and_jump_as_planned_and_within_the_assumed_bound() {
-    let off =
-        |offset, drift| Plan { clocks: vec![ClockError { node: A, offset, drift }], ..calm() };
+    let off = |offset, drift| Plan {
+        clocks: vec![ClockError { node: A, offset, drift }],
+        ..fault_free()
+    };
     let jump = |by| with_faults(&[(95, 210, Fault::Jump { node: A, by })]);
-    for (plan, apart, expected) in [
-        (calm(), 10, [10, 100, 1_000]),
+    for (plan, skew, expected) in [
+        (fault_free(), 10, [10, 100, 1_000]),
         (off(3_000, 0), 10, [13, 103, 1_003]),
         (off(-3_000, 0), 10, [7, 97, 997]),
         (off(90_000, 0), 10, [15, 105, 1_005]),
@@ -210,7 +213,7 @@ fn clocks_skew_drift_and_jump_as_planned_and_within_the_assumed_bound() {
         (jump(-4_000), 10, [10, 96, 1_000]),
         (jump(90_000), 10, [10, 105, 1_000]),
     ] {
-        let executed = executed(&with_clocks(apart), &plan, 1);
+        let executed = executed(&with_clocks(skew), &plan, 1);
         let readings = &executed.memory(A).readings;
         assert_eq!([readings[0], readings[9], readings[99]], expected, "{plan}");
         assert!(readings.is_sorted(), "{plan}: no clock ever goes back");
@@ -222,7 +225,8 @@ fn clocks_skew_drift_and_jump_as_planned_and_within_the_assumed_bound() {
 #[test]
 fn a_clock_that_drifts_gains_on_the_others_and_its_timers_run_fast() {
     let clocks = vec![ClockError { node: A, offset: 0, drift: 200_000 }];
-    let executed = executed(&with_clocks(100), &Plan { clocks, stormy: 500.ms(), ..calm() }, 1);
+    let executed =
+        executed(&with_clocks(100), &Plan { clocks, stormy: 500.ms(), ..fault_free() }, 1);
     let (fast, exact) = (executed.memory(A), executed.memory(B));
     assert_eq!((fast.beats, exact.beats), (60, 50));
     assert!(fast.readings.windows(2).all(|pair| (8..=10).contains(&(pair[1] - pair[0]))));
@@ -234,11 +238,11 @@ fn a_clock_that_drifts_gains_on_the_others_and_its_timers_run_fast() {
 fn clocks_that_are_clamped_are_never_further_apart_than_assumed() {
     let error = |node, offset| ClockError { node, offset, drift: 0 };
     let clocks = vec![error(A, 500_000), error(B, -500_000)];
-    for apart in [1, 7, 10] {
-        let scenario = with_clocks(apart);
-        let executed = executed(&scenario, &Plan { clocks: clocks.clone(), ..calm() }, 1);
+    for skew in [1, 7, 10] {
+        let scenario = with_clocks(skew);
+        let executed = executed(&scenario, &Plan { clocks: clocks.clone(), ..fault_free() }, 1);
         let last = |node| *executed.memory(node).readings.last().expect("a hundred beats");
-        assert_eq!(last(A) - last(B), apart, "as far as they may");
+        assert_eq!(last(A) - last(B), skew, "as far as they may");
         // `World` accepted every step, and it refuses a tick beyond the assumed skew.
         assert!(executed.steps.iter().any(|step| step.act == Act::Tick));
     }
@@ -257,11 +261,11 @@ fn messages_overtake_each_other_unless_latency_is_constant_or_links_are_fifo() {
         for (links, duplication) in
             [(Links::Unordered, 0), (Links::Fifo, 0), (Links::Set, 0), (Links::Fifo, 200_000)]
         {
-            let plan = Plan { latency: latency.clone(), duplication, ..calm() };
+            let plan = Plan { latency: latency.clone(), duplication, ..fault_free() };
             let executed = executed(&beacons(2).links(links), &plan, 3);
-            let heard = executed.heard(B, A);
+            let received = executed.received(B, A);
             let in_order = links == Links::Fifo || matches!(latency, Latency::Constant(_));
-            assert_eq!(heard.is_sorted(), in_order, "{links:?}, {latency}: {heard:?}");
+            assert_eq!(received.is_sorted(), in_order, "{links:?}, {latency}: {received:?}");
         }
     }
 }
@@ -280,15 +284,15 @@ fn fifo_links_keep_their_order_through_loss_pauses_cuts_and_crashes() {
             let plan = Plan { latency: latency.clone(), loss: 200_000, ..with_faults(&faults) };
             let executed = executed(&beacons(3).links(Links::Fifo), &plan, seed);
             for (from, to) in [(A, B), (B, A), (A, C), (C, B)] {
-                let heard = executed.heard(to, from);
-                assert!(heard.is_sorted(), "{latency}, {from} to {to}: {heard:?}");
+                let received = executed.received(to, from);
+                assert!(received.is_sorted(), "{latency}, {from} to {to}: {received:?}");
             }
             assert!(executed.outcome.tally.lost > 0 && executed.outcome.tally.pauses == 3);
         }
     }
 }
 
-fn patient() -> Scenario<Beacon> {
+fn with_timing_assumption() -> Scenario<Beacon> {
     beacons(2).timers_wait_for(
         "a beacon beats only after all its messages have arrived",
         |_| true,
@@ -298,13 +302,14 @@ fn patient() -> Scenario<Beacon> {
 
 #[test]
 fn runs_respect_timing_assumptions() {
-    let plan = Plan { latency: LATENCIES[2].clone(), ..calm() };
-    let hasty = executed(&beacons(2), &plan, 1);
-    let refused = follow_all(&patient(), &hasty.steps).expect_err("it beats too early");
+    let plan = Plan { latency: LATENCIES[2].clone(), ..fault_free() };
+    let untimed = executed(&beacons(2), &plan, 1);
+    let refused =
+        replay_all(&with_timing_assumption(), &untimed.steps).expect_err("it beats too early");
     assert!(refused.contains("is held back at"), "{refused}");
-    let held = executed(&patient(), &plan, 1);
-    assert!(held.memory(A).beats < hasty.memory(A).beats, "it takes its time");
-    assert!(held.memory(A).beats > 10, "and goes on");
+    let timed = executed(&with_timing_assumption(), &plan, 1);
+    assert!(timed.memory(A).beats < untimed.memory(A).beats, "it takes its time");
+    assert!(timed.memory(A).beats > 10, "and goes on");
 }
 
 #[test]
@@ -313,7 +318,7 @@ fn a_run_is_the_same_whether_it_is_recorded_or_not() {
         [(95, 210, Fault::Pause(B)), (395, 50, Fault::Isolate(A)), (595, 50, Fault::Crash(B))];
     for latency in LATENCIES {
         let plan = Plan { latency, loss: 100_000, duplication: 100_000, ..with_faults(&faults) };
-        for scenario in [beacons(3), with_clocks(10), patient()] {
+        for scenario in [beacons(3), with_clocks(10), with_timing_assumption()] {
             let recorded = executed(&scenario, &plan, 5).outcome;
             assert_eq!(run(&scenario, &plan, 5), recorded);
             assert_ne!(run(&scenario, &plan, 6).digest, recorded.digest);
@@ -321,8 +326,8 @@ fn a_run_is_the_same_whether_it_is_recorded_or_not() {
     }
 }
 
-fn storms(scenario: &Scenario<Beacon>, runs: u64) -> Simulation<Beacon> {
-    simulate(scenario, &Campaign::new(runs, 1), &mut Undisturbed).expect("a sound scenario")
+fn simulate_runs(scenario: &Scenario<Beacon>, runs: u64) -> Simulation<Beacon> {
+    simulate(scenario, &Campaign::new(runs, 1), &mut NoObserver).expect("a sound scenario")
 }
 
 #[test]
@@ -351,14 +356,14 @@ fn each_kind_of_fault_is_sampled_only_where_it_is_allowed() {
         let mut scenario = with_clocks(10);
         scenario.storm = scenario.storm.lasts(5.s(), 0.s()).fault_kinds(kinds).repeats(false);
         scenario.protocol.beats = 500;
-        let tally = storms(&scenario, 20).tally;
+        let tally = simulate_runs(&scenario, 20).tally;
         for (kind, count) in counts.iter().enumerate() {
             assert_eq!(count(&tally) > 0, kind == allowed, "{kinds:?}: {tally:?}");
         }
     }
 }
 
-pub fn hears_on() -> Goal<Beacon> {
+pub fn receives_goal() -> Goal<Beacon> {
     Goal::seen("hears-on", "A number is heard.", |_, observed| {
         matches!(observed, Observed::Event { .. })
     })
@@ -374,13 +379,13 @@ fn a_run_without_progress_after_faults_stop_fails_with_the_name_of_the_goal() {
             .lasts(1.s(), 1.s())
             .fault_kinds(FaultKinds::NONE)
             .repeats(false)
-            .progress(hears_on());
+            .progress(receives_goal());
         scenario
     };
-    assert!(storms(&lasting(1_000), 5).verdict.holds());
+    assert!(simulate_runs(&lasting(1_000), 5).verdict.holds());
     // The ten beats end long before the faults do, and progress during faults does not count.
     let silent = lasting(10);
-    let failed = storms(&silent, 5);
+    let failed = simulate_runs(&silent, 5);
     let invariant = "hears-on".to_string();
     let reason = "not within 1s after the storm: A number is heard.".to_string();
     assert_eq!(failed.verdict, Verdict::Violated { invariant, reason });
@@ -392,36 +397,38 @@ fn a_run_without_progress_after_faults_stop_fails_with_the_name_of_the_goal() {
     assert_eq!(again, failure.violation);
 }
 
-fn few(number: u32) -> Result<(), splitbrain::Broken> {
-    if number < 5 { Ok(()) } else { broken(format!("{number} numbers")) }
+fn below_five(number: u32) -> Result<(), splitbrain::InvariantError> {
+    if number < 5 { Ok(()) } else { violated(format!("{number} numbers")) }
 }
 
 /// Returns one invariant of each kind, all of which a run violates.
-fn fragile() -> Vec<Invariant<Beacon>> {
+fn failing_invariants() -> Vec<Invariant<Beacon>> {
     vec![
-        Invariant::node("node", "It beats less than 5 times.", |_, _, node| few(node.state.beats)),
+        Invariant::node("node", "It beats less than 5 times.", |_, _, node| {
+            below_five(node.state.beats)
+        }),
         Invariant::nodes("nodes", "They beat less than 5 times together.", |_, nodes| {
-            few(nodes.iter().map(|node| node.state.beats).sum())
+            below_five(nodes.iter().map(|node| node.state.beats).sum())
         }),
         Invariant::world("world", "Fewer than 5 numbers are in flight.", |_, world: &World<_>| {
-            few(world.mail.iter().map(|mail| mail.letters().len() as u32).sum())
+            below_five(world.mail.iter().map(|mailbox| mailbox.envelopes().len() as u32).sum())
         }),
         Invariant::quiescent("quiet", "Where all is quiet, no beat was the fifth.", |_, nodes| {
-            few(nodes[0].state.beats)
+            below_five(nodes[0].state.beats)
         }),
         Invariant::history("history", "Less than 5 numbers are heard.", 0, |count, observed| {
             *count += u32::from(matches!(observed, Observed::Event { event: Heard(_), .. }));
-            few(*count)
+            below_five(*count)
         }),
     ]
 }
 
 #[test]
 fn invariants_of_every_scope_are_checked_in_runs_and_their_records_replay() {
-    for invariant in fragile() {
-        let (name, calm) = (invariant.name, invariant.kind() == InvariantKind::Quiescent);
+    for invariant in failing_invariants() {
+        let (name, is_quiescent) = (invariant.name, invariant.kind() == InvariantKind::Quiescent);
         // On a slow network, numbers pile up and are never all received.
-        let latency = if calm { Latency::Constant(1.ms()) } else { LATENCIES[0].clone() };
+        let latency = if is_quiescent { Latency::Constant(1.ms()) } else { LATENCIES[0].clone() };
         let mut scenario = beacons(3).invariant(invariant);
         let executed = executed(&scenario, &Plan { latency, ..with_faults(&[]) }, 1);
         let violation = executed.outcome.violation.expect(name);
@@ -430,22 +437,27 @@ fn invariants_of_every_scope_are_checked_in_runs_and_their_records_replay() {
         let replayed = replay(&scenario, &executed.steps, Some(name));
         assert_eq!(replayed, Replay::Breaks { steps, violation }, "at its last step");
         scenario.storm = scenario.storm.lasts(5.s(), 0.s());
-        let failure = storms(&scenario, 40).failure.expect(name);
+        let failure = simulate_runs(&scenario, 40).failure.expect(name);
         assert!(failure.replays, "{name}: {:?}", failure.violation);
     }
 }
 
 #[test]
 fn a_quiescent_invariant_is_not_checked_while_messages_are_in_flight() {
-    let heard = || {
+    let received = || {
         Invariant::quiescent("all-heard", "Where all is quiet, all was heard.", |_, nodes| {
-            let said: u32 = nodes.iter().map(|node: &Shared<Node<Beacon>>| node.state.beats).sum();
-            let heard: usize = nodes.iter().map(|node| node.state.heard.len()).sum();
-            if said as usize == heard { Ok(()) } else { broken(format!("{heard} of {said}")) }
+            let sent: u32 = nodes.iter().map(|node: &Shared<Node<Beacon>>| node.state.beats).sum();
+            let received: usize = nodes.iter().map(|node| node.state.heard.len()).sum();
+            if sent as usize == received {
+                Ok(())
+            } else {
+                violated(format!("{received} of {sent}"))
+            }
         })
     };
     for (loss, holds) in [(0, true), (100_000, false)] {
-        let executed = executed(&beacons(2).invariant(heard()), &Plan { loss, ..calm() }, 1);
+        let executed =
+            executed(&beacons(2).invariant(received()), &Plan { loss, ..fault_free() }, 1);
         assert_eq!(executed.outcome.violation.is_none(), holds, "loss {loss}");
     }
 }
@@ -453,9 +465,9 @@ fn a_quiescent_invariant_is_not_checked_while_messages_are_in_flight() {
 #[test]
 fn a_simulation_that_reaches_no_goal_is_vacuous() {
     for (beats, nodes, holds) in [(5, 2, true), (5, 1, false)] {
-        let mut scenario = beacons(nodes).goal(hears_on());
+        let mut scenario = beacons(nodes).goal(receives_goal());
         scenario.protocol.beats = beats;
-        let verdict = storms(&scenario, 40).verdict;
+        let verdict = simulate_runs(&scenario, 40).verdict;
         let missing = vec!["hears-on".to_string()];
         assert_eq!(verdict.holds(), holds, "{verdict}");
         assert!(holds || verdict == Verdict::Vacuous { missing }, "{verdict}");
@@ -521,7 +533,7 @@ fn a_violation_is_reported_together_with_the_nondeterministic_handler() {
         "no-thirteen",
         "No ticket ends with 13.",
         |_, _, node| match node.state % 100 {
-            13 => broken(format!("ticket {}", node.state)),
+            13 => violated(format!("ticket {}", node.state)),
             _ => Ok(()),
         },
     ));
@@ -544,17 +556,20 @@ fn a_violation_is_reported_together_with_the_nondeterministic_handler() {
 fn a_run_that_differs_the_second_time_is_reported() {
     let once = Campaign::new(20, 1);
     let twice = Campaign { twice: true, ..once.clone() };
-    let calm = Storm::default().fault_kinds(FaultKinds::NONE).repeats(false).lasts(5.s(), 0.s());
-    let moody = Scenario::new("moody", Moody, 2).storm(calm);
+    let config = SimulationConfig::default()
+        .fault_kinds(FaultKinds::NONE)
+        .repeats(false)
+        .lasts(5.s(), 0.s());
+    let impure = Scenario::new("moody", Moody, 2).simulation(config);
     let executed =
-        |campaign| simulate(&moody, campaign, &mut Undisturbed).expect("a valid scenario");
+        |campaign| simulate(&impure, campaign, &mut NoObserver).expect("a valid scenario");
     assert!(executed(&once).verdict.holds(), "whoever looks once sees nothing");
     let found = executed(&twice);
     let failure = found.failure.expect("a run that went otherwise");
     assert_eq!(failure.violation.invariant, DETERMINISTIC);
     assert!(failure.violation.reason.contains("when it was made again"), "{failure:?}");
 
-    let tickets = simulate(&Scenario::new("tickets", Tickets, 2), &twice, &mut Undisturbed);
+    let tickets = simulate(&Scenario::new("tickets", Tickets, 2), &twice, &mut NoObserver);
     let failure = tickets.expect("a valid scenario").failure.expect("other tickets each time");
     for part in ["its nodes said something else", "answered differently the second time: sends[0]"]
     {
@@ -562,7 +577,7 @@ fn a_run_that_differs_the_second_time_is_reported() {
     }
 
     let steady = Campaign { twice: true, ..Campaign::new(50, 1) };
-    let beacons = simulate(&beacons(3), &steady, &mut Undisturbed).expect("a valid scenario");
+    let beacons = simulate(&beacons(3), &steady, &mut NoObserver).expect("a valid scenario");
     let Verdict::Holds { covered } = beacons.verdict else { panic!("{}", beacons.verdict) };
     assert!(covered.contains("paced runs, each executed twice"), "{covered}");
 }

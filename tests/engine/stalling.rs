@@ -5,14 +5,14 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use splitbrain::counterexample::{Counterexample, FoundBy};
-use splitbrain::engine::{Replay, Undisturbed};
-use splitbrain::explain::{Ending, Moment, tell_run};
+use splitbrain::engine::{NoObserver, Replay};
+use splitbrain::explain::{Ending, RenderedStep, render_run};
 use splitbrain::report::{ReplayOutcome, ReplayReport, SimulateReport};
 use splitbrain::settings::Clocks;
 use splitbrain::shrink::{Effort, Minimality, Origin, shrink_run};
 use splitbrain::simulate::{
-    Campaign, ClockError, Fault, FaultKinds, Latency, Later, Plan, Plans, Preset, Rerun, Storm,
-    plan_under, simulate,
+    Campaign, ClockError, Fault, FaultKinds, Latency, Plan, Plans, Preset, Rerun, SimulationConfig,
+    StallKind, plan_under, simulate,
 };
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{
@@ -83,13 +83,14 @@ impl Protocol for Caller {
     }
 }
 
-fn callers(nodes: usize, asks_again: bool) -> Scenario<Caller> {
+fn callers(nodes: usize, retries: bool) -> Scenario<Caller> {
     let answered = Goal::seen("answered", "A call is answered.", |_, observed| {
         matches!(observed, Observed::Event { .. })
     });
-    let mut scenario = Scenario::new("callers", Caller { asks_again, panics: false }, nodes);
+    let mut scenario =
+        Scenario::new("callers", Caller { asks_again: retries, panics: false }, nodes);
     scenario.least_nodes = 2;
-    scenario.storm = Storm::default()
+    scenario.storm = SimulationConfig::default()
         .lasts(5.s(), 2.s())
         .fault_kinds(FaultKinds::ALL)
         .repeats(false)
@@ -99,7 +100,7 @@ fn callers(nodes: usize, asks_again: bool) -> Scenario<Caller> {
 
 /// Returns a plan with many faults, of which only the crash of n0 matters.
 fn busy() -> Plan {
-    let mut plan = Plan::calm(5.s())
+    let mut plan = Plan::fault_free(5.s())
         .fault(200.ms(), 300.ms(), Fault::Isolate(B))
         .fault(400.ms(), 900.ms(), Fault::Pause(NodeId(2)))
         .fault(1_500.ms(), 800.ms(), Fault::Crash(A))
@@ -118,7 +119,7 @@ fn origin(plan: Plan) -> Origin {
 fn shrinking_removes_irrelevant_faults_from_the_plan() {
     let scenario = callers(3, false);
     let effort = Effort::default();
-    let shrunk = shrink_run(&scenario, &origin(busy()), "answered", effort, &mut Undisturbed)
+    let shrunk = shrink_run(&scenario, &origin(busy()), "answered", effort, &mut NoObserver)
         .expect("it stalls");
     assert_eq!(shrunk.scenario.nodes, 2, "the third does nothing for it");
     let plan = &shrunk.run.plan;
@@ -126,13 +127,13 @@ fn shrinking_removes_irrelevant_faults_from_the_plan() {
     assert_eq!((&only.fault, only.at), (&Fault::Crash(A), 0.s()), "{plan}");
     assert!(only.lasts < 2.ms() && plan.stormy < 3.ms(), "{plan}");
     assert!(only.lasts >= 1.ms(), "nothing hangs on a hair: {plan}");
-    plan.fits(&shrunk.scenario).expect("it can be given");
+    plan.validate_for(&shrunk.scenario).expect("it can be given");
     assert_eq!((plan.loss, plan.duplication), (0, 0));
     assert_eq!(plan.latency, Latency::Constant(1.ms()));
     assert_eq!(shrunk.minimality, Minimality::LocallyMinimal);
     // The shrunk run fails as recorded each time that it is repeated.
     let Rerun { seed, run, plan, steps, later } = shrunk.run;
-    assert_eq!(later, Later::Stuck);
+    assert_eq!(later, StallKind::Stuck);
     let (outcome, trace) =
         splitbrain::simulate::record(&shrunk.scenario, &plan, (seed, run), Some("answered"));
     assert_eq!(outcome.violation, Some(shrunk.violation));
@@ -144,12 +145,12 @@ fn a_stuck_run_does_not_shrink_to_a_slow_one() {
     // A four-second round trip is too slow, and a node that crashes before its first call never
     // calls.
     let scenario = callers(3, false);
-    let slow = Plan { latency: Latency::Constant(2.s()), ..Plan::calm(1.s()) };
+    let slow = Plan { latency: Latency::Constant(2.s()), ..Plan::fault_free(1.s()) };
     let stuck = slow.clone().fault(50.ms(), 500.ms(), Fault::Crash(A));
-    for (plan, faults, expected) in [(slow, 0, Later::Slow), (stuck, 1, Later::Stuck)] {
+    for (plan, faults, expected) in [(slow, 0, StallKind::Slow), (stuck, 1, StallKind::Stuck)] {
         let effort = Effort::default();
         let shrunk =
-            shrink_run(&scenario, &origin(plan), "answered", effort, &mut Undisturbed).unwrap();
+            shrink_run(&scenario, &origin(plan), "answered", effort, &mut NoObserver).unwrap();
         assert_eq!(shrunk.run.later, expected, "{}", shrunk.run.plan);
         assert_eq!(shrunk.run.plan.faults.len(), faults, "{}", shrunk.run.plan);
     }
@@ -159,15 +160,15 @@ fn a_stuck_run_does_not_shrink_to_a_slow_one() {
 fn a_run_that_makes_progress_is_not_shrunk() {
     let effort = Effort::default();
     let scenario = callers(3, true);
-    let why = shrink_run(&scenario, &origin(busy()), "answered", effort, &mut Undisturbed);
-    assert_eq!(why.unwrap_err(), "run 0 of seed 1 does not break `answered`");
+    let error = shrink_run(&scenario, &origin(busy()), "answered", effort, &mut NoObserver);
+    assert_eq!(error.unwrap_err(), "run 0 of seed 1 does not break `answered`");
 }
 
 #[test]
 fn shrinking_ends_when_its_effort_is_spent() {
     let scenario = callers(3, false);
     let effort = Effort { tries: 300, ..Effort::default() };
-    let shrunk = shrink_run(&scenario, &origin(busy()), "answered", effort, &mut Undisturbed)
+    let shrunk = shrink_run(&scenario, &origin(busy()), "answered", effort, &mut NoObserver)
         .expect("it stalls");
     assert!(shrunk.tries <= 6, "{}", shrunk.tries);
     assert_eq!(shrunk.violation.invariant, "answered", "what is left fails all the same");
@@ -176,11 +177,11 @@ fn shrinking_ends_when_its_effort_is_spent() {
 /// Returns the verdict and the file of a stalled run that a campaign found and shrank.
 fn found(scenario: &Scenario<Caller>) -> (Verdict, String) {
     let campaign = Campaign::new(50, 1);
-    let simulated = simulate(scenario, &campaign, &mut Undisturbed).expect("a sound scenario");
+    let simulated = simulate(scenario, &campaign, &mut NoObserver).expect("a sound scenario");
     let failure = simulated.failure.as_ref().expect("a run that stalls");
     assert!(failure.stalls && !failure.replays);
     let effort = Some(Effort::default());
-    let report = SimulateReport::of(scenario, &campaign, &simulated, effort, &mut Undisturbed);
+    let report = SimulateReport::of(scenario, &campaign, &simulated, effort, &mut NoObserver);
     let failure = report.failure.expect("it is told");
     let one = failure.counterexample.expect("it has a counterexample");
     assert_eq!((one.nodes, one.invariant.as_str()), (2, "answered"));
@@ -235,8 +236,8 @@ fn a_check_in_a_test_reports_a_stalled_run() {
     let checked = scenario.simulate(50, 1);
     let file = checked.assert_violates("answered");
     assert!(file.run.is_some());
-    let story = checked.story().expect("a story");
-    assert!(matches!(story.ending, Ending::Stalls { .. }));
+    let rendered = checked.render().expect("a story");
+    assert!(matches!(rendered.ending, Ending::Stalls { .. }));
 }
 
 /// Returns the error from replaying the files in `folder`.
@@ -267,21 +268,21 @@ fn bad_files_are_refused() {
         ("/run/plan/stormy", json!("18446744073709s"), "is too long"),
         ("/invariant", json!("no-panic"), "not the progress goal of `callers`"),
     ];
-    for (place, value, why) in table {
+    for (pointer, value, expected) in table {
         let mut bad = good.clone();
-        *bad.pointer_mut(place).expect("a place in the file") = value;
+        *bad.pointer_mut(pointer).expect("a place in the file") = value;
         let path = folder.path().join("bad.json");
         std::fs::write(&path, bad.to_string()).expect("a file");
-        let reported = refused(folder.path());
-        assert!(reported.contains(why), "{place}: {reported}");
+        let message = refused(folder.path());
+        assert!(message.contains(expected), "{pointer}: {message}");
     }
     // A list of steps cannot show that a progress goal was missed.
     let mut bad = good.clone();
     bad.as_object_mut().expect("an object").remove("run");
     bad["steps"] = step;
     std::fs::write(folder.path().join("bad.json"), bad.to_string()).expect("a file");
-    let reported = refused(folder.path());
-    assert!(reported.contains("expected a field `run`"), "{reported}");
+    let message = refused(folder.path());
+    assert!(message.contains("expected a field `run`"), "{message}");
 }
 
 #[test]
@@ -289,31 +290,32 @@ fn the_rendered_trace_shows_the_last_steps_and_the_final_state() {
     // n0 is silent, and n1 stays down.
     let mut scenario = callers(3, false);
     scenario.storm = scenario.storm.lasts(5.s(), 60.s());
-    let plan = Plan::calm(5.s()).fault(3.s(), 1.s(), Fault::Crash(A));
-    let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: Later::Stuck };
-    let story = tell_run(&scenario, &run, "answered");
-    let Ending::Stalls { later, plan, before, nodes, invariant, sentence, reason } = &story.ending
+    let plan = Plan::fault_free(5.s()).fault(3.s(), 1.s(), Fault::Crash(A));
+    let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: StallKind::Stuck };
+    let rendered = render_run(&scenario, &run, "answered");
+    let Ending::Stalls { later, plan, before, nodes, invariant, sentence: description, reason } =
+        &rendered.ending
     else {
-        panic!("it stalls: {:?}", story.ending)
+        panic!("it stalls: {:?}", rendered.ending)
     };
-    assert_eq!(*later, Later::Stuck);
+    assert_eq!(*later, StallKind::Stuck);
     assert!(plan.iter().any(|line| line == "3s to 4s: n0 is down"), "{plan:?}");
-    assert_eq!((invariant.as_str(), sentence.as_str()), ("answered", "A call is answered."));
+    assert_eq!((invariant.as_str(), description.as_str()), ("answered", "A call is answered."));
     assert_eq!(reason, "not within 60s after the storm: A call is answered.");
-    assert_eq!(story.steps.len(), 24);
-    assert_eq!(before.iter().map(|(_, many)| many).sum::<usize>(), story.left_out);
-    let first = format!("{:>3}  ", story.left_out + 1);
-    assert!(story.steps_in_words()[0].starts_with(&first), "{:?}", story.steps_in_words());
+    assert_eq!(rendered.steps.len(), 24);
+    assert_eq!(before.iter().map(|(_, count)| count).sum::<usize>(), rendered.left_out);
+    let first = format!("{:>3}  ", rendered.left_out + 1);
+    assert!(rendered.steps_in_words()[0].starts_with(&first), "{:?}", rendered.steps_in_words());
     let kinds: Vec<&str> = before.iter().map(|(kind, _)| kind.as_str()).collect();
     assert_eq!(kinds[..2], ["deliver Ask", "deliver Answer"]);
     assert!(nodes[0].starts_with("n0, with no timer set: "), "{nodes:?}");
-    let last: Vec<&str> = story.steps.iter().rev().map(|moment| moment.label.as_str()).collect();
+    let last: Vec<&str> = rendered.steps.iter().rev().map(|step| step.label.as_str()).collect();
     assert_eq!(last[..2], ["restart", "crash"]);
     // An answer that was already in flight at the first rendered step has no sending step.
-    let first = &story.steps[0];
+    let first = &rendered.steps[0];
     assert_eq!((first.number, first.sent_at), (1, None), "{first:?}");
-    assert!(story.steps.iter().any(|moment| moment.sent_at.is_some()));
-    for text in [story.to_text(), story.to_svg()] {
+    assert!(rendered.steps.iter().any(|step| step.sent_at.is_some()));
+    for text in [rendered.to_text(), rendered.to_svg()] {
         assert!(text.contains("these are the last 24"), "{text}");
         assert!(text.contains("n0, with no timer set"), "{text}");
         assert!(text.contains("stuck: no progress, even with ten times"), "{text}");
@@ -321,17 +323,17 @@ fn the_rendered_trace_shows_the_last_steps_and_the_final_state() {
 }
 
 #[test]
-fn a_node_that_is_down_at_the_first_rendered_step_is_drawn_as_down() {
+fn a_node_that_is_down_at_the_first_rendered_step_is_shown_as_down() {
     let scenario = callers(3, false);
-    let plan = Plan::calm(5.s()).fault(100.ms(), 4_900.ms(), Fault::Crash(B)).fault(
+    let plan = Plan::fault_free(5.s()).fault(100.ms(), 4_900.ms(), Fault::Crash(B)).fault(
         4_800.ms(),
         50.ms(),
         Fault::Crash(A),
     );
-    let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: Later::Stuck };
-    let story = tell_run(&scenario, &run, "answered");
-    assert_eq!(story.down, [1], "{:?}", story.ending);
-    assert!(story.to_text().contains('┊'));
+    let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: StallKind::Stuck };
+    let rendered = render_run(&scenario, &run, "answered");
+    assert_eq!(rendered.down, [1], "{:?}", rendered.ending);
+    assert!(rendered.to_text().contains('┊'));
 }
 
 #[test]
@@ -341,19 +343,19 @@ fn clocks_and_links_are_removed_with_their_nodes() {
     let mut plan = busy();
     plan.clocks = vec![ClockError { node: NodeId(2), offset: 1_000, drift: 0 }];
     let effort = Effort::default();
-    let shrunk = shrink_run(&scenario, &origin(plan), "answered", effort, &mut Undisturbed)
+    let shrunk = shrink_run(&scenario, &origin(plan), "answered", effort, &mut NoObserver)
         .expect("it stalls");
     assert_eq!((shrunk.scenario.nodes, shrunk.run.plan.clocks.len()), (2, 0));
-    shrunk.run.plan.fits(&shrunk.scenario).expect("it fits");
+    shrunk.run.plan.validate_for(&shrunk.scenario).expect("it fits");
     // Random plans with a crash that silences n0 shrink to valid plans.
     let mut stalled = 0;
     for run in 0..20 {
-        let drawn = plan_under(&scenario, &Plans::Preset(Preset::Storm), 1, run).expect("a plan");
-        let plan = drawn.clone().fault(drawn.stormy / 2, 1.s(), Fault::Crash(A));
+        let sampled = plan_under(&scenario, &Plans::Preset(Preset::Storm), 1, run).expect("a plan");
+        let plan = sampled.clone().fault(sampled.stormy / 2, 1.s(), Fault::Crash(A));
         // With high latency, answers arrive after the faults stop.
-        let shrunk = shrink_run(&scenario, &origin(plan), "answered", effort, &mut Undisturbed);
+        let shrunk = shrink_run(&scenario, &origin(plan), "answered", effort, &mut NoObserver);
         let Ok(shrunk) = shrunk else { continue };
-        shrunk.run.plan.fits(&shrunk.scenario).expect("it fits");
+        shrunk.run.plan.validate_for(&shrunk.scenario).expect("it fits");
         assert_eq!(shrunk.run.plan.faults.len(), 1, "{}", shrunk.run.plan);
         stalled += 1;
     }
@@ -363,47 +365,47 @@ fn clocks_and_links_are_removed_with_their_nodes() {
 #[test]
 fn a_run_that_ends_differently_is_neither_fixed_nor_reproduced() {
     let scenario = callers(2, false);
-    let plan = Plan::calm(5.s()).fault(3.s(), 1.s(), Fault::Crash(A));
-    let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: Later::Unknown };
+    let plan = Plan::fault_free(5.s()).fault(3.s(), 1.s(), Fault::Crash(A));
+    let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: StallKind::Unknown };
     let reason = "not within 2s after the storm: A call is answered.".to_string();
     let violation = Violation { invariant: "answered".to_string(), reason };
-    let (by, minimality) = (FoundBy::Hand, Minimality::AsFound);
-    let file = Counterexample::of_run(&scenario, run, violation, by, minimality);
+    let (found_by, minimality) = (FoundBy::Hand, Minimality::AsFound);
+    let file = Counterexample::of_run(&scenario, run, violation, found_by, minimality);
     let mut panics = scenario.clone();
     panics.protocol.panics = true;
     let Replay::WentAnotherWay(detour) = file.replay(&panics) else { panic!("it panics") };
     assert!(detour.why.contains("n0's handler panicked: no answer is wanted"), "{}", detour.why);
     assert!(
-        matches!(file.story(&panics).ending, Ending::Breaks { invariant, .. } if invariant == "no-panic")
+        matches!(file.render(&panics).ending, Ending::Breaks { invariant, .. } if invariant == "no-panic")
     );
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("stalls.json"), file.to_json()).expect("a file");
     let folder = folder.path().to_path_buf();
-    let reported = std::panic::catch_unwind(move || {
+    let message = std::panic::catch_unwind(move || {
         let mut panics = callers(2, false);
         panics.protocol.panics = true;
         assert_fixed(&folder, &[panics]);
     });
-    let reported = *reported.expect_err("it is not fixed").downcast::<String>().expect("a text");
-    assert!(reported.contains("does not reach `answered`"), "{reported}");
+    let message = *message.expect_err("it is not fixed").downcast::<String>().expect("a text");
+    assert!(message.contains("does not reach `answered`"), "{message}");
     // The same goes for a run that takes too many steps.
     let mut long = callers(2, true);
     long.storm.steps = 10;
     let Replay::WentAnotherWay(detour) = file.replay(&long) else { panic!("it is cut short") };
     assert_eq!(detour.why, "the run is truncated after 10 steps");
     // With the fix, the rendered trace continues until an answer arrives.
-    let story = file.story(&callers(2, true));
-    assert_eq!(story.ending, Ending::RanToEnd);
-    assert!(story.steps.len() <= 24 && story.left_out > 0);
+    let rendered = file.render(&callers(2, true));
+    assert_eq!(rendered.ending, Ending::RanToEnd);
+    assert!(rendered.steps.len() <= 24 && rendered.left_out > 0);
 }
 
 #[test]
 fn losses_and_faults_are_listed_before_ordinary_steps() {
     let scenario = callers(2, false);
-    let plan = Plan { loss: 100_000, ..Plan::calm(20.s()) };
+    let plan = Plan { loss: 100_000, ..Plan::fault_free(20.s()) };
     let plan = plan.fault(1.s(), 100.ms(), Fault::Crash(B)).fault(19.s(), 1.s(), Fault::Crash(A));
-    let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: Later::Stuck };
-    let Ending::Stalls { before, .. } = tell_run(&scenario, &run, "answered").ending else {
+    let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: StallKind::Stuck };
+    let Ending::Stalls { before, .. } = render_run(&scenario, &run, "answered").ending else {
         panic!("it stalls")
     };
     let kinds: Vec<&str> = before.iter().map(|(kind, _)| kind.as_str()).collect();
@@ -419,27 +421,28 @@ fn losses_and_faults_are_listed_before_ordinary_steps() {
 fn a_change_that_only_shifts_the_random_numbers_is_no_fix() {
     // Half of all messages are lost and there is only one call, so some runs get an answer.
     let scenario = callers(2, false);
-    let plan = Plan { loss: 500_000, latency: Latency::Constant(150.ms()), ..Plan::calm(150.ms()) };
+    let plan =
+        Plan { loss: 500_000, latency: Latency::Constant(150.ms()), ..Plan::fault_free(150.ms()) };
     let plan = plan.fault(110.ms(), 10.ms(), Fault::Crash(A));
     let fails = |run| {
-        let made = splitbrain::simulate::record(&scenario, &plan, (1, run), Some("answered"));
-        made.0.violation
+        let result = splitbrain::simulate::record(&scenario, &plan, (1, run), Some("answered"));
+        result.0.violation
     };
     let lucky = (0..100).find(|run| fails(*run).is_none()).expect("an answer");
     let unlucky = (0..100).find(|run| fails(*run).is_some()).expect("no answer");
     let violation = fails(unlucky).expect("a violation");
-    let run = Rerun { seed: 1, run: lucky, plan: plan.clone(), steps: 0, later: Later::Stuck };
-    let (by, minimality) = (FoundBy::Hand, Minimality::AsFound);
-    let file = Counterexample::of_run(&scenario, run, violation, by, minimality);
+    let run = Rerun { seed: 1, run: lucky, plan: plan.clone(), steps: 0, later: StallKind::Stuck };
+    let (found_by, minimality) = (FoundBy::Hand, Minimality::AsFound);
+    let file = Counterexample::of_run(&scenario, run, violation, found_by, minimality);
     assert_eq!(file.replay(&scenario), Replay::RanToEnd, "its own draws are lucky");
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("stalls.json"), file.to_json()).expect("a file");
     let folder = folder.path().to_path_buf();
-    let reported = std::panic::catch_unwind(move || assert_fixed(&folder, &[callers(2, false)]));
-    let reported = *reported.expect_err("it is not fixed").downcast::<String>().expect("a text");
+    let message = std::panic::catch_unwind(move || assert_fixed(&folder, &[callers(2, false)]));
+    let message = *message.expect_err("it is not fixed").downcast::<String>().expect("a text");
     let expected =
         format!("its plan still fails `answered` with the random choices of run {unlucky}:");
-    assert!(reported.contains(&expected), "{reported}");
+    assert!(message.contains(&expected), "{message}");
 }
 
 #[test]
@@ -451,41 +454,41 @@ fn nodes_that_are_correctly_idle_have_reached_the_goal() {
             true => Goal::nodes(stays, "All is well.", |_, _| true),
             false => Goal::nodes(never, "Nothing is well.", |_, _| false),
         };
-        scenario.storm = Storm::default()
+        scenario.storm = SimulationConfig::default()
             .lasts(1.s(), 1.s())
             .fault_kinds(FaultKinds::NONE)
             .repeats(false)
             .progress(goal);
         scenario.may_crash = Some(Vec::new());
-        let made = simulate(&scenario, &Campaign::new(3, 1), &mut Undisturbed).expect("runs");
+        let result = simulate(&scenario, &Campaign::new(3, 1), &mut NoObserver).expect("runs");
         let violated =
-            matches!(&made.verdict, Verdict::Violated { invariant, .. } if invariant == name);
-        assert_eq!(violated, !holds, "{}", made.verdict);
+            matches!(&result.verdict, Verdict::Violated { invariant, .. } if invariant == name);
+        assert_eq!(violated, !holds, "{}", result.verdict);
     }
 }
 
 #[test]
 fn on_set_links_a_rendered_message_comes_from_the_step_that_sent_it() {
     let scenario = callers(2, false).links(Links::Set);
-    let plan = Plan::calm(5.s()).fault(3.s(), 1.s(), Fault::Crash(A));
-    let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: Later::Stuck };
-    let story = tell_run(&scenario, &run, "answered");
-    assert!(matches!(story.ending, Ending::Stalls { .. }));
-    let ask = |moment: &&Moment| moment.label.starts_with("deliver Ask");
-    let sent: Vec<_> = story.steps.iter().filter(ask).map(|moment| moment.sent_at).collect();
+    let plan = Plan::fault_free(5.s()).fault(3.s(), 1.s(), Fault::Crash(A));
+    let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: StallKind::Stuck };
+    let rendered = render_run(&scenario, &run, "answered");
+    assert!(matches!(rendered.ending, Ending::Stalls { .. }));
+    let is_request = |step: &&RenderedStep| step.label.starts_with("deliver Ask");
+    let sent: Vec<_> = rendered.steps.iter().filter(is_request).map(|step| step.sent_at).collect();
     assert!(sent.len() > 3 && sent[1..].iter().all(Option::is_some), "{sent:?}");
 }
 
 #[test]
 fn a_progress_goal_has_its_own_name_and_timeout() {
     let same = callers(2, true).invariant(Invariant::node("answered", "", |_, _, _| Ok(())));
-    let mut hasty = callers(2, true);
-    hasty.storm = hasty.storm.lasts(1.s(), 0.s());
+    let mut no_timeout = callers(2, true);
+    no_timeout.storm = no_timeout.storm.lasts(1.s(), 0.s());
     for (scenario, expected) in [
         (same, "an invariant and the progress goal are both called `answered`: rename one"),
-        (hasty, "lengthen it (Storm::lasts)"),
+        (no_timeout, "lengthen it (Storm::lasts)"),
     ] {
-        let why = simulate(&scenario, &Campaign::new(1, 1), &mut Undisturbed).unwrap_err();
-        assert!(why.ends_with(expected), "{why}");
+        let error = simulate(&scenario, &Campaign::new(1, 1), &mut NoObserver).unwrap_err();
+        assert!(error.ends_with(expected), "{error}");
     }
 }

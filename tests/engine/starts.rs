@@ -2,10 +2,10 @@
 //! use.
 
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::{Replay, Undisturbed, follow_all, replay};
+use splitbrain::engine::{NoObserver, Replay, replay, replay_all};
 use splitbrain::explore::{Limits, explore, oracle, reference};
 use splitbrain::{
-    Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, broken,
+    Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, violated,
 };
 
 /// Each node starts with a random number and sends it to the next node, which keeps the larger one.
@@ -22,41 +22,41 @@ impl Protocol for Lots {
     type Event = Nothing;
 
     fn start(&self, out: &mut Outbox<Self>) -> u32 {
-        let lot = out.choose(self.of);
+        let value = out.choose(self.of);
         out.set_timer((), 1.ms()..9.ms());
-        lot
+        value
     }
 
-    fn on_timeout(&self, lot: &mut u32, (): (), out: &mut Outbox<Self>) {
-        out.broadcast(*lot);
+    fn on_timeout(&self, value: &mut u32, (): (), out: &mut Outbox<Self>) {
+        out.broadcast(*value);
     }
 
-    fn on_message(&self, lot: &mut u32, _: NodeId, other: u32, _: &mut Outbox<Self>) {
-        *lot = (*lot).max(other);
+    fn on_message(&self, value: &mut u32, _: NodeId, other: u32, _: &mut Outbox<Self>) {
+        *value = (*value).max(other);
     }
 }
 
-fn scenario(of: u32) -> Scenario<Lots> {
-    Scenario::new("lots", Lots { of }, 2).names(&["ann", "bob"]).invariant(Invariant::nodes(
-        "no-two-twos",
-        "Not both have 2.",
-        |_, nodes| match nodes.iter().all(|node| node.state == 2) {
-            true => broken("both have 2"),
-            false => Ok(()),
-        },
-    ))
+fn scenario(choices: u32) -> Scenario<Lots> {
+    Scenario::new("lots", Lots { of: choices }, 2).names(&["ann", "bob"]).invariant(
+        Invariant::nodes("no-two-twos", "Not both have 2.", |_, nodes| {
+            match nodes.iter().all(|node| node.state == 2) {
+                true => violated("both have 2"),
+                false => Ok(()),
+            }
+        }),
+    )
 }
 
-fn start(node: u8, lot: u32) -> Step<Lots> {
-    Step { choices: vec![lot], ..Step::new(NodeId(node), Act::Wiped) }
+fn start(node: u8, value: u32) -> Step<Lots> {
+    Step { choices: vec![value], ..Step::new(NodeId(node), Act::Wiped) }
 }
 
 #[test]
 fn searches_refuse_too_many_initial_states_and_simulation_samples_one() {
     for explore in [explore, reference::explore] {
-        let refused = explore(&scenario(2_000), &Limits::default(), &mut Undisturbed);
-        let why = refused.expect_err("millions of first worlds");
-        assert!(why.contains("can start in more than 1000000 ways"), "{why}");
+        let refused = explore(&scenario(2_000), &Limits::default(), &mut NoObserver);
+        let error = refused.expect_err("millions of first worlds");
+        assert!(error.contains("can start in more than 1000000 ways"), "{error}");
     }
     scenario(2_000).simulate(10, 1).assert_holds();
 }
@@ -66,8 +66,8 @@ fn every_start_is_an_initial_state_and_all_searches_count_the_same() {
     let mut scenario = scenario(4);
     scenario.invariants.clear();
     let limits = Limits::default();
-    let packed = explore(&scenario, &limits, &mut Undisturbed).expect("a valid scenario");
-    let plain = reference::explore(&scenario, &limits, &mut Undisturbed).expect("it does");
+    let packed = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+    let plain = reference::explore(&scenario, &limits, &mut NoObserver).expect("it does");
     let counted = oracle::count(scenario).expect("it does");
     assert_eq!(packed.levels[0], 16);
     assert_eq!(packed.levels, plain.levels);
@@ -80,13 +80,13 @@ fn a_trace_begins_with_how_nodes_started() {
     let found = scenario(3).explore().assert_violates("no-two-twos").clone();
     assert_eq!(found.steps, [start(0, 2), start(1, 2)], "the shortest breaks at once");
 
-    let one_more = |lots: [u32; 2]| {
-        vec![start(0, lots[0]), start(1, lots[1]), Step::new(NodeId(0), Act::Timeout(()))]
+    let one_more = |values: [u32; 2]| {
+        vec![start(0, values[0]), start(1, values[1]), Step::new(NodeId(0), Act::Timeout(()))]
     };
-    let there = follow_all(&scenario(3), &one_more([1, 2])).expect("it can happen");
-    assert_eq!((there.world.nodes[0].state, there.world.nodes[1].state), (1, 2));
-    assert_eq!(there.world.mail[1].letters()[0].message, 1);
-    let first = follow_all(&scenario(3), &one_more([1, 2])[2..]).expect("it can happen");
+    let state = replay_all(&scenario(3), &one_more([1, 2])).expect("it can happen");
+    assert_eq!((state.world.nodes[0].state, state.world.nodes[1].state), (1, 2));
+    assert_eq!(state.world.mail[1].envelopes()[0].message, 1);
+    let first = replay_all(&scenario(3), &one_more([1, 2])[2..]).expect("it can happen");
     assert_eq!(first.world.nodes[1].state, 0, "an unrecorded choice is the first one");
     let Replay::WentAnotherWay(detour) = replay(&scenario(3), &one_more([1, 3]), None) else {
         panic!("there is no lot 3");
@@ -99,9 +99,9 @@ fn simulated_runs_sample_their_start_and_shrink_to_the_shortest_trace() {
     let checked = scenario(3).simulate(100, 1);
     let found = checked.assert_violates("no-two-twos");
     assert_eq!(found.steps, [start(0, 2), start(1, 2)]);
-    let story = checked.story().expect("a violation");
+    let rendered = checked.render().expect("a violation");
     assert_eq!(
-        story.steps_in_words(),
+        rendered.steps_in_words(),
         ["  0  ann: start — state: 2", "  0  bob: start — state: 2"]
     );
 }
@@ -118,8 +118,8 @@ impl Protocol for Forgetful {
     type Event = u32;
 
     fn start(&self, out: &mut Outbox<Self>) {
-        let lot = out.choose(3);
-        out.emit(lot);
+        let value = out.choose(3);
+        out.emit(value);
     }
 
     fn on_message(&self, (): &mut (), _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
@@ -129,13 +129,13 @@ impl Protocol for Forgetful {
 
 #[test]
 fn a_goal_that_only_some_starts_show_is_reached_even_if_their_states_are_equal() {
-    let goal = |name, lot: fn(&u32) -> bool| Goal::event(name, "That lot is drawn.", lot);
+    let goal = |name, value: fn(&u32) -> bool| Goal::event(name, "That lot is drawn.", value);
     let scenario = Scenario::new("forgetful", Forgetful, 1)
         .invariant(Invariant::node("nothing", "There is nothing.", |_, _, _| Ok(())))
-        .goal(goal("first", |lot| *lot == 0))
-        .goal(goal("last", |lot| *lot == 2));
+        .goal(goal("first", |value| *value == 0))
+        .goal(goal("last", |value| *value == 2));
     scenario.explore().assert_holds();
-    let plain = reference::explore(&scenario, &Limits::default(), &mut Undisturbed);
+    let plain = reference::explore(&scenario, &Limits::default(), &mut NoObserver);
     assert!(plain.expect("a valid scenario").verdict.holds());
 }
 
@@ -171,7 +171,7 @@ fn the_oracle_reports_a_violation_even_if_an_earlier_start_is_outside_the_constr
         .node_constraint("the node set a timer", |_, _, node| node.state != Some(0))
         .invariant(Invariant::nodes("never-2", "Timer 2 never fires.", |_, nodes| {
             match nodes.iter().any(|node| node.state == Some(2)) {
-                true => broken("it did"),
+                true => violated("it did"),
                 false => Ok(()),
             }
         }));
@@ -182,11 +182,11 @@ fn the_oracle_reports_a_violation_even_if_an_earlier_start_is_outside_the_constr
 
 #[test]
 fn shrinking_terminates_with_very_many_initial_states() {
-    for of in [1_000, 1_000_000] {
-        let mut scenario = scenario(of);
+    for choices in [1_000, 1_000_000] {
+        let mut scenario = scenario(choices);
         scenario.invariants = vec![Invariant::node("small", "A lot is below 3.", |_, _, node| {
             match node.timers.is_empty() && node.state > 2 {
-                true => broken(format!("{} is not", node.state)),
+                true => violated(format!("{} is not", node.state)),
                 false => Ok(()),
             }
         })];

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::puppet::{AGAIN, Note, Order, Puppet};
-use splitbrain::engine::{Replay, Situation, Undisturbed, follow_all, replay};
+use splitbrain::engine::{NoObserver, Replay, SearchState, replay, replay_all};
 use splitbrain::explore::{Limits, explore};
-use splitbrain::settings::{Bound, Clocks, Firing, NO_PANIC};
+use splitbrain::settings::{Bound, Clocks, NO_PANIC, TimerBound};
 use splitbrain::{Faults, Links, NodeId, Scenario, Step, To, Units, Verdict};
 
 const A: NodeId = NodeId(0);
@@ -19,45 +19,45 @@ fn puppets(scripts: &[&[(NodeId, Order)]]) -> Scenario<Puppet> {
     })
 }
 
-fn enabled(scenario: &Scenario<Puppet>, here: &Situation<Puppet>) -> Vec<Step<Puppet>> {
-    here.acts(scenario, &mut BTreeSet::new())
+fn enabled(scenario: &Scenario<Puppet>, state: &SearchState<Puppet>) -> Vec<Step<Puppet>> {
+    state.acts(scenario, &mut BTreeSet::new())
 }
 
-/// Takes, for each prefix in `words`, the first enabled step whose description starts with it.
-fn steps(scenario: &Scenario<Puppet>, words: &[&str]) -> Vec<Step<Puppet>> {
+/// Takes, for each prefix in `labels`, the first enabled step whose description starts with it.
+fn steps(scenario: &Scenario<Puppet>, labels: &[&str]) -> Vec<Step<Puppet>> {
     let mut taken = Vec::new();
-    for said in words {
-        let here = follow_all(scenario, &taken).expect("enabled steps can happen");
-        let next = enabled(scenario, &here);
-        let fits = |step: &&Step<Puppet>| step.to_string().starts_with(said);
-        let step = next.iter().find(fits);
-        taken.push(step.unwrap_or_else(|| panic!("`{said}` is not among {next:?}")).clone());
+    for prefix in labels {
+        let state = replay_all(scenario, &taken).expect("enabled steps can happen");
+        let next = enabled(scenario, &state);
+        let is_match = |step: &&Step<Puppet>| step.to_string().starts_with(prefix);
+        let step = next.iter().find(is_match);
+        taken.push(step.unwrap_or_else(|| panic!("`{prefix}` is not among {next:?}")).clone());
     }
     taken
 }
 
-fn there(scenario: &Scenario<Puppet>, words: &[&str]) -> Situation<Puppet> {
-    follow_all(scenario, &steps(scenario, words)).expect("enabled steps can happen")
+fn state_after(scenario: &Scenario<Puppet>, labels: &[&str]) -> SearchState<Puppet> {
+    replay_all(scenario, &steps(scenario, labels)).expect("enabled steps can happen")
 }
 
 /// Describes the steps that are enabled after these.
-fn next(scenario: &Scenario<Puppet>, words: &[&str]) -> Vec<String> {
-    enabled(scenario, &there(scenario, words)).iter().map(ToString::to_string).collect()
+fn next(scenario: &Scenario<Puppet>, labels: &[&str]) -> Vec<String> {
+    enabled(scenario, &state_after(scenario, labels)).iter().map(ToString::to_string).collect()
 }
 
 /// Returns the bounds that disable a step after these.
-fn cut(scenario: &Scenario<Puppet>, words: &[&str]) -> Vec<Bound> {
-    let mut cut = BTreeSet::new();
-    there(scenario, words).acts(scenario, &mut cut);
-    cut.into_iter().collect()
+fn blocking_bounds(scenario: &Scenario<Puppet>, labels: &[&str]) -> Vec<Bound> {
+    let mut bounds = BTreeSet::new();
+    state_after(scenario, labels).acts(scenario, &mut bounds);
+    bounds.into_iter().collect()
 }
 
-fn notes(here: &Situation<Puppet>, node: NodeId) -> Vec<Note> {
-    here.world.nodes[node.index()].state.notes.clone()
+fn notes(state: &SearchState<Puppet>, node: NodeId) -> Vec<Note> {
+    state.world.nodes[node.index()].state.notes.clone()
 }
 
 /// Three numbers in flight from `n0` to `n1`, the first of them twice.
-fn letters(links: Links) -> Scenario<Puppet> {
+fn three_messages(links: Links) -> Scenario<Puppet> {
     let orders = [2, 1, 2].map(|number| (A, Order::Send(B, number)));
     puppets(&[&orders]).links(links)
 }
@@ -83,14 +83,14 @@ fn links_deliver_what_they_promise() {
         (Links::Set, vec![], vec![one, two]),
         (Links::Set, vec![two, two, two, one, two], vec![one, two]),
     ] {
-        let scenario = letters(links);
+        let scenario = three_messages(links);
         assert_eq!(next(&scenario, &sent(&taken)), expected, "{links:?} after {taken:?}");
     }
 }
 
 #[test]
 fn a_message_that_is_not_deliverable_is_refused_with_the_reason() {
-    let scenario = letters(Links::Fifo);
+    let scenario = three_messages(Links::Fifo);
     let mut trace = steps(&scenario, &SENT);
     let deliver = |message| splitbrain::Act::Deliver { from: A, message };
     trace.push(Step::new(B, deliver(1)));
@@ -107,42 +107,42 @@ fn a_message_that_is_not_deliverable_is_refused_with_the_reason() {
 fn drops_and_duplicates_use_up_their_budgets_and_are_then_disabled() {
     let faults = Faults { drops: 1, duplicates: 1, ..Faults::NONE };
     let (lost, twice) = ("n1: drop 2 from n0", "n1: duplicate 2 from n0");
-    let scenario = letters(Links::Fifo).faults(faults);
+    let scenario = three_messages(Links::Fifo).faults(faults);
     for (taken, cuts, left) in [
         (vec![], vec![], 3),
         (vec![lost], vec![Bound::Drops], 2),
         (vec![twice], vec![Bound::Duplicates], 4),
         (vec![twice, lost], vec![Bound::Drops, Bound::Duplicates], 3),
     ] {
-        let words = sent(&taken);
-        assert_eq!(cut(&scenario, &words), cuts, "after {taken:?}");
-        let mail = there(&scenario, &words).world.mail[B.index()].letters().len();
-        assert_eq!(mail, left, "after {taken:?}");
+        let labels = sent(&taken);
+        assert_eq!(blocking_bounds(&scenario, &labels), cuts, "after {taken:?}");
+        let in_flight = state_after(&scenario, &labels).world.mail[B.index()].envelopes().len();
+        assert_eq!(in_flight, left, "after {taken:?}");
     }
-    let heard = there(&scenario, &sent(&[twice, "n1: deliver 2", "n1: deliver 2"]));
-    assert_eq!(notes(&heard, B), vec![Note::Heard(A, 2); 2], "the copy comes right after");
+    let received = state_after(&scenario, &sent(&[twice, "n1: deliver 2", "n1: deliver 2"]));
+    assert_eq!(notes(&received, B), vec![Note::Heard(A, 2); 2], "the copy comes right after");
 }
 
 #[test]
 fn faults_without_a_budget_and_faults_of_set_links_are_not_enabled() {
     let lossy = Faults { drops: 5, duplicates: 5, ..Faults::NONE };
     for (links, faults) in [(Links::Unordered, Faults::NONE), (Links::Set, lossy)] {
-        let scenario = letters(links).faults(faults);
+        let scenario = three_messages(links).faults(faults);
         let expected = ["n1: deliver 1 from n0", "n1: deliver 2 from n0"];
         assert_eq!(next(&scenario, &SENT), expected, "{links:?}");
-        assert_eq!(cut(&scenario, &SENT), []);
+        assert_eq!(blocking_bounds(&scenario, &SENT), []);
     }
 }
 
 #[test]
 fn timers_fire_as_often_as_their_rule_says() {
     let (a, b) = ("n0: timeout 100", "n1: timeout 100");
-    let turns = Firing::Turns(vec![B, A, B]);
+    let turns = TimerBound::Turns(vec![B, A, B]);
     for (firing, taken, expected, is_cut) in [
-        (Firing::Any, vec![a, b, a, a], vec![a, b], false),
-        (Firing::Times(2), vec![a], vec![a, b], false),
-        (Firing::Times(2), vec![a, b], vec![], true),
-        (Firing::Times(0), vec![], vec![], true),
+        (TimerBound::Any, vec![a, b, a, a], vec![a, b], false),
+        (TimerBound::Times(2), vec![a], vec![a, b], false),
+        (TimerBound::Times(2), vec![a, b], vec![], true),
+        (TimerBound::Times(0), vec![], vec![], true),
         (turns.clone(), vec![], vec![b], true),
         (turns.clone(), vec![b], vec![a], true),
         (turns.clone(), vec![b, a], vec![b], true),
@@ -153,10 +153,10 @@ fn timers_fire_as_often_as_their_rule_says() {
             |timer| *timer >= AGAIN,
             firing.clone(),
         );
-        let words: Vec<&str> = ["n0: input", "n1: input"].into_iter().chain(taken).collect();
-        assert_eq!(next(&scenario, &words), expected, "{firing} after {words:?}");
-        let cuts = cut(&scenario, &words);
-        assert_eq!(cuts.contains(&Bound::Timer(0)), is_cut, "{firing} after {words:?}");
+        let labels: Vec<&str> = ["n0: input", "n1: input"].into_iter().chain(taken).collect();
+        assert_eq!(next(&scenario, &labels), expected, "{firing} after {labels:?}");
+        let cuts = blocking_bounds(&scenario, &labels);
+        assert_eq!(cuts.contains(&Bound::Timer(0)), is_cut, "{firing} after {labels:?}");
     }
 }
 
@@ -184,17 +184,17 @@ fn a_timer_with_a_timing_assumption_waits_only_for_the_named_messages() {
         |me, flight| flight.to == me && *flight.message == 7,
     );
     let all = ["n0: input", "n0: input", "n1: input", "n1: input"];
-    let held = ["n0: deliver 7 from n1", "n0: timeout 2", "n2: deliver 7 from n1"];
-    assert_eq!(next(&scenario, &all), held);
+    let blocked = ["n0: deliver 7 from n1", "n0: timeout 2", "n2: deliver 7 from n1"];
+    assert_eq!(next(&scenario, &all), blocked);
     let answered: Vec<&str> = all.into_iter().chain(["n0: deliver"]).collect();
     let free = ["n0: timeout 1", "n0: timeout 2", "n2: deliver 7 from n1"];
     assert_eq!(next(&scenario, &answered), free);
     let early = steps(&scenario, &all).into_iter();
     let early: Vec<_> = early.chain([Step::new(A, splitbrain::Act::Timeout(1))]).collect();
-    let why = follow_all(&scenario, &early).expect_err("it is held back");
-    assert_eq!(why, "1 is held back at n0: answers come before timer 1");
-    let why = scenario.links(Links::Set).validate().expect_err("nothing ever leaves a set");
-    assert!(why.starts_with("timers cannot wait for messages on set links"), "{why}");
+    let error = replay_all(&scenario, &early).expect_err("it is held back");
+    assert_eq!(error, "1 is held back at n0: answers come before timer 1");
+    let error = scenario.links(Links::Set).validate().expect_err("nothing ever leaves a set");
+    assert!(error.starts_with("timers cannot wait for messages on set links"), "{error}");
 }
 
 #[test]
@@ -204,26 +204,26 @@ fn a_client_script_runs_in_order_and_clients_run_concurrently() {
         .client([(To::Any, other), (To::Any, Order::Keep(4))]);
     let free = ["n0: input Keep(1) of c0", "n0: input Keep(3) of c1", "n1: input Keep(3) of c1"];
     assert_eq!(next(&scenario, &[])[..3], free, "a free input goes anywhere, a bound one to n0");
-    let words = next(&scenario, &["n0: input Keep(1)", "n2: input Keep(3)"]);
+    let labels = next(&scenario, &["n0: input Keep(1)", "n2: input Keep(3)"]);
     let expected = [
         "n0: input Keep(4) of c1",
         "n1: input Keep(2) of c0",
         "n1: input Keep(4) of c1",
         "n2: input Keep(4) of c1",
     ];
-    assert_eq!(words, expected);
+    assert_eq!(labels, expected);
 }
 
 #[test]
 fn an_input_that_is_not_accepted_is_not_offered() {
     let scenario = puppets(&[&[(B, Order::Send(A, 7))]]).client([(To::Any, Order::OnceHeard)]);
     assert_eq!(next(&scenario, &["n1: input"]), ["n0: deliver 7 from n1"]);
-    let heard = next(&scenario, &["n1: input", "n0: deliver"]);
-    assert_eq!(heard, ["n0: input OnceHeard of c1"]);
+    let received = next(&scenario, &["n1: input", "n0: deliver"]);
+    assert_eq!(received, ["n0: input OnceHeard of c1"]);
     let client = splitbrain::ClientId(1);
     let early = Step::new(C, splitbrain::Act::Input { client, input: Order::OnceHeard });
-    let why = follow_all(&scenario, &[early]).expect_err("it is not accepted");
-    assert_eq!(why, "n2 does not accept OnceHeard now");
+    let error = replay_all(&scenario, &[early]).expect_err("it is not accepted");
+    assert_eq!(error, "n2 does not accept OnceHeard now");
 }
 
 #[test]
@@ -240,56 +240,60 @@ fn a_perfect_detector_suspects_only_a_node_that_is_down() {
     assert_eq!(next(&scenario, &["n1: crash", "n1: restart"]), [""; 0]);
 }
 
-fn clocks(until: u64, apart: u64) -> Scenario<Puppet> {
+fn clocks(until: u64, skew: u64) -> Scenario<Puppet> {
     let of = vec![A, B];
-    puppets(&[&[(A, Order::Read)]]).clocks(Clocks { of, until, apart, tick: 1.ms() })
+    puppets(&[&[(A, Order::Read)]]).clocks(Clocks { of, until, apart: skew, tick: 1.ms() })
 }
 
 #[test]
 fn only_nodes_with_a_clock_tick_and_only_within_the_bounds() {
     let (a, b, read) = ("n0: tick", "n1: tick", "n0: input Read of c0");
-    for (until, apart, taken, expected, cuts) in [
+    for (until, skew, taken, expected, cuts) in [
         (2, 9, vec![], vec![read, a, b], vec![]),
         (2, 9, vec![a, a], vec![read, b], vec![Bound::Clocks]),
         (9, 1, vec![a], vec![read, b], vec![]),
         (9, 2, vec![a, b, b, b], vec![read, a], vec![]),
         (9, 1, vec![b, a], vec![read, a, b], vec![]),
     ] {
-        let scenario = clocks(until, apart);
-        assert_eq!(next(&scenario, &taken), expected, "until {until} apart {apart} {taken:?}");
-        assert_eq!(cut(&scenario, &taken), cuts, "until {until} apart {apart} {taken:?}");
+        let scenario = clocks(until, skew);
+        assert_eq!(next(&scenario, &taken), expected, "until {until} apart {skew} {taken:?}");
+        assert_eq!(
+            blocking_bounds(&scenario, &taken),
+            cuts,
+            "until {until} apart {skew} {taken:?}"
+        );
     }
-    let read = there(&clocks(9, 9), &["n0: tick", "n0: tick", "n1: tick", "n0: input"]);
+    let read = state_after(&clocks(9, 9), &["n0: tick", "n0: tick", "n1: tick", "n0: input"]);
     assert_eq!(notes(&read, A), [Note::Read(2)]);
 }
 
 #[test]
 fn a_clock_that_is_too_far_ahead_is_refused_even_in_a_replay_without_budgets() {
     let tick = || Step::new(A, splitbrain::Act::Tick);
-    let why = follow_all(&clocks(1, 2), &[tick(), tick(), tick()]).expect_err("two apart");
-    assert_eq!(why, "n0's clock is 2 ticks ahead of the slowest, which is the assumed maximum");
+    let error = replay_all(&clocks(1, 2), &[tick(), tick(), tick()]).expect_err("two apart");
+    assert_eq!(error, "n0's clock is 2 ticks ahead of the slowest, which is the assumed maximum");
     let clockless = Step::new(C, splitbrain::Act::Tick);
-    assert_eq!(follow_all(&clocks(9, 9), &[clockless]).expect_err("no clock"), "n2 has no clock");
+    assert_eq!(replay_all(&clocks(9, 9), &[clockless]).expect_err("no clock"), "n2 has no clock");
 }
 
 #[test]
 fn reading_a_clock_that_is_not_there_is_a_panic_with_its_trace() {
     let scenario = puppets(&[&[(C, Order::Keep(1)), (C, Order::Read)]]);
     let explored =
-        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
+        explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
     let reason = "n2's handler panicked: n2 read its clock, but the scenario gives it none \
                   (Scenario::clocks)";
     let (invariant, reason) = (NO_PANIC.to_string(), reason.to_string());
     assert_eq!(explored.verdict, Verdict::Violated { invariant, reason });
-    let words: Vec<String> = explored.found[0].trace.iter().map(ToString::to_string).collect();
-    assert_eq!(words, ["n2: input Keep(1) of c0", "n2: input Read of c0"]);
+    let labels: Vec<String> = explored.found[0].trace.iter().map(ToString::to_string).collect();
+    assert_eq!(labels, ["n2: input Keep(1) of c0", "n2: input Read of c0"]);
 }
 
 #[test]
 fn exploration_tries_every_choice_and_a_replay_takes_the_recorded_ones() {
     let scenario = puppets(&[&[(A, Order::Choose(3))]]);
     let explored =
-        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
+        explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
     assert_eq!((explored.states, explored.transitions), (4, 3));
     for (choices, expected) in [
         (vec![0], Ok(Note::Chose(0))),
@@ -300,13 +304,13 @@ fn exploration_tries_every_choice_and_a_replay_takes_the_recorded_ones() {
     ] {
         let mut step = steps(&scenario, &["n0: input"]).remove(0);
         step.choices = choices;
-        let found = follow_all(&scenario, &[step]).map(|here| notes(&here, A)[0].clone());
+        let found = replay_all(&scenario, &[step]).map(|state| notes(&state, A)[0].clone());
         assert_eq!(found, expected.map_err(str::to_string));
     }
 }
 
 /// A puppet that may crash, with durable state, volatile state and a timer.
-fn mortal(faults: Faults) -> Scenario<Puppet> {
+fn crashable(faults: Faults) -> Scenario<Puppet> {
     let orders =
         [(A, Order::Keep(7)), (A, Order::Set(1)), (A, Order::Set(2)), (B, Order::Send(A, 3))];
     puppets(&[&orders]).faults(faults).may_crash([A, B])
@@ -314,17 +318,17 @@ fn mortal(faults: Faults) -> Scenario<Puppet> {
 
 #[test]
 fn a_crash_loses_timers_and_volatile_state_and_a_wiped_disk_loses_all() {
-    let scenario = mortal(Faults { crashes: 2, restarts: 1, wipes: 1, ..Faults::NONE });
+    let scenario = crashable(Faults { crashes: 2, restarts: 1, wipes: 1, ..Faults::NONE });
     let alive = ["n0: input", "n0: input", "n0: input", "n0: timeout 2", "n1: input"];
     let and = |then: &[&'static str]| [&alive[..], then].concat();
-    let before = there(&scenario, &and(&[])).world.nodes[0].clone();
+    let before = state_after(&scenario, &and(&[])).world.nodes[0].clone();
     assert_eq!((before.up, before.timers.len(), before.state.notes.len()), (true, 1, 1));
     for (then, up, kept, notes) in [
         (vec!["n0: crash"], false, 7, 1),
         (vec!["n0: crash", "n0: restart"], true, 7, 0),
         (vec!["n0: crash", "n0: restart with"], true, 0, 0),
     ] {
-        let node = there(&scenario, &and(&then)).world.nodes[0].clone();
+        let node = state_after(&scenario, &and(&then)).world.nodes[0].clone();
         assert_eq!((node.up, node.timers.len()), (up, 0), "{then:?}");
         assert_eq!((node.state.kept, node.state.notes.len()), (kept, notes), "{then:?}");
     }
@@ -360,15 +364,15 @@ fn crashes_restarts_and_wiped_disks_have_separate_budgets() {
     ] {
         let scenario = puppets(&[]).faults(faults).may_crash([A, B]);
         assert_eq!(next(&scenario, &taken), expected, "{faults} after {taken:?}");
-        assert_eq!(cut(&scenario, &taken), cuts, "{faults} after {taken:?}");
+        assert_eq!(blocking_bounds(&scenario, &taken), cuts, "{faults} after {taken:?}");
     }
 }
 
 #[test]
 fn a_node_that_may_not_crash_does_not_even_in_a_replay() {
-    let scenario = mortal(Faults { crashes: 9, ..Faults::NONE });
+    let scenario = crashable(Faults { crashes: 9, ..Faults::NONE });
     let crash = Step::new(C, splitbrain::Act::Crash);
-    let why = follow_all(&scenario, &[crash]).expect_err("n2 may not crash");
-    assert_eq!(why, "n2 may not crash in this scenario");
+    let error = replay_all(&scenario, &[crash]).expect_err("n2 may not crash");
+    assert_eq!(error, "n2 may not crash in this scenario");
     assert!(next(&scenario, &[]).iter().all(|step| step != "n2: crash"));
 }

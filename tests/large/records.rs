@@ -5,17 +5,17 @@ use std::hash::Hasher;
 
 use rustc_hash::FxHasher;
 use serde_json::{Value, json};
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, explore};
-use splitbrain::{Invariant, Node, broken};
+use splitbrain::{Invariant, Node, violated};
 
-use super::{Counting, Impatient, contents, counting, kept_in};
+use super::{Counting, Interrupter, checkpoint_in, contents, counting};
 
 const STATES: u8 = 1;
 const CHECKPOINT: u8 = 2;
 
 /// The bytes before each record.
-const HEAD: usize = 24;
+const HEADER: usize = 24;
 
 /// The kind and the digest at the start of a checkpoint record.
 const PREFIX: usize = 9;
@@ -30,12 +30,12 @@ impl Interrupted {
     fn new() -> Interrupted {
         let mut it =
             Interrupted { folder: tempfile::tempdir().expect("a folder"), records: vec![] };
-        it.search(&mut Impatient::after(4)).expect("a valid scenario");
+        it.search(&mut Interrupter::after(4)).expect("a valid scenario");
         let bytes = fs::read(it.folder.path().join("by-name.states")).expect("the archive");
         let mut rest = &bytes[..];
         while let Some(len) = rest.first_chunk().map(|len| u64::from_le_bytes(*len) as usize) {
-            it.records.push(rest[HEAD..HEAD + len].to_vec());
-            rest = &rest[HEAD + len..];
+            it.records.push(rest[HEADER..HEADER + len].to_vec());
+            rest = &rest[HEADER + len..];
         }
         assert_eq!(it.resume(&resealed(it.records.clone())), Ok(16));
         it
@@ -43,11 +43,11 @@ impl Interrupted {
 
     fn search(&self, observer: &mut dyn splitbrain::engine::Observer) -> Result<usize, String> {
         let low = Invariant::node("low", "Stays below 2.", |_, _, node: &Node<Counting>| {
-            if node.state < 2 { Ok(()) } else { broken("it is 2") }
+            if node.state < 2 { Ok(()) } else { violated("it is 2") }
         });
         let scenario =
             counting(2).invariant(low).invariant(Invariant::nodes("any", "", |_, _| Ok(())));
-        let limits = Limits { all_invariants: true, ..kept_in(self.folder.path()) };
+        let limits = Limits { all_invariants: true, ..checkpoint_in(self.folder.path()) };
         explore(&scenario, &limits, observer).map(|explored| explored.states)
     }
 
@@ -57,14 +57,17 @@ impl Interrupted {
         let bytes: Vec<u8> = records.iter().flat_map(|record| framed(record)).collect();
         fs::write(self.folder.path().join("by-name.states"), bytes).expect("written");
         let before = contents(self.folder.path());
-        self.search(&mut Undisturbed)
+        self.search(&mut NoObserver)
             .inspect_err(|_| assert!(contents(self.folder.path()) == before))
     }
 
     #[track_caller]
     fn assert_damaged(&self, records: &[Vec<u8>], case: &str) {
         let result = self.resume(records);
-        assert!(result.as_ref().is_err_and(|why| why.contains("is damaged")), "{case}: {result:?}");
+        assert!(
+            result.as_ref().is_err_and(|error| error.contains("is damaged")),
+            "{case}: {result:?}"
+        );
     }
 }
 
@@ -75,8 +78,8 @@ fn checksum(bytes: &[u8]) -> u64 {
 }
 
 fn framed(record: &[u8]) -> Vec<u8> {
-    let head = [record.len() as u64, checksum(record)].map(u64::to_le_bytes).concat();
-    [&head[..], &checksum(&head).to_le_bytes(), record].concat()
+    let header = [record.len() as u64, checksum(record)].map(u64::to_le_bytes).concat();
+    [&header[..], &checksum(&header).to_le_bytes(), record].concat()
 }
 
 /// Gives each checkpoint the digest of the records before it.
@@ -94,13 +97,13 @@ fn resealed(mut records: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
 #[test]
 fn missing_repeated_and_swapped_records_are_refused() {
     let search = Interrupted::new();
-    for at in 0..search.records.len() - 1 {
+    for index in 0..search.records.len() - 1 {
         let [mut missing, mut repeated, mut swapped] = [(); 3].map(|()| search.records.clone());
-        repeated.insert(at, missing.remove(at));
-        swapped.swap(at, at + 1);
+        repeated.insert(index, missing.remove(index));
+        swapped.swap(index, index + 1);
         for (case, records) in [("missing", missing), ("repeated", repeated), ("swapped", swapped)]
         {
-            search.assert_damaged(&records, &format!("record {at} is {case}"));
+            search.assert_damaged(&records, &format!("record {index} is {case}"));
         }
     }
 }
@@ -173,9 +176,9 @@ fn impossible_checkpoints_are_refused() {
         let case = format!("{pointer} = {value}");
         search.assert_damaged(&changed(pointer, value), &case);
     }
-    for question in [&[12][..], &[1, 11], &[2, 1, 0], &[0x80; 20]] {
-        let result = search.resume(&resealed([earlier, &[[last, question].concat()]].concat()));
-        assert!(result.is_err_and(|why| why.contains("checkpoint")), "{question:?}");
+    for query in [&[12][..], &[1, 11], &[2, 1, 0], &[0x80; 20]] {
+        let result = search.resume(&resealed([earlier, &[[last, query].concat()]].concat()));
+        assert!(result.is_err_and(|error| error.contains("checkpoint")), "{query:?}");
     }
 }
 
@@ -185,12 +188,12 @@ fn a_sleep_set_with_an_unknown_base_is_refused() {
     let mut records = search.records.clone();
     let block = records.iter_mut().rfind(|it| it[0] == STATES).expect("a block");
     // A block ends with the place of its sleep sets, `[depth,[offset,checksum]]`, after its length.
-    let place = block.iter().enumerate().filter(|(_, byte)| **byte == b'[').nth_back(1);
-    block.truncate(place.expect("a place").0 - 1);
+    let location = block.iter().enumerate().filter(|(_, byte)| **byte == b'[').nth_back(1);
+    block.truncate(location.expect("a place").0 - 1);
     let sleep = [0xFF; 64];
     fs::write(search.folder.path().join("by-name.even"), framed(&sleep)).expect("written");
-    let place = format!("[0,[0,{}]]", checksum(&sleep));
-    block.push(place.len() as u8);
-    block.extend(place.bytes());
+    let location = format!("[0,[0,{}]]", checksum(&sleep));
+    block.push(location.len() as u8);
+    block.extend(location.bytes());
     search.assert_damaged(&resealed(records), "all bits set");
 }

@@ -9,9 +9,9 @@ fn ballot(round: u32, proposer: u8) -> Ballot {
 
 #[test]
 fn ballots_are_ordered_by_round_and_then_by_proposer() {
-    let rising =
+    let ascending =
         [Ballot::NONE, ballot(1, 0), ballot(1, 1), ballot(1, 4), ballot(2, 0), ballot(10, 0)];
-    assert!(rising.is_sorted_by(|one, next| one < next));
+    assert!(ascending.is_sorted_by(|one, next| one < next));
     assert_eq!(Ballot::default(), Ballot::NONE);
     assert_eq!(ballot(2, 1).to_string(), "2.n1");
 }
@@ -25,8 +25,8 @@ fn the_next_ballot_is_the_proposers_smallest_higher_one() {
         ("an earlier one needs the next round", ballot(1, 1), 0, ballot(2, 0)),
         ("one's own ballot is followed by the next round", ballot(3, 1), 1, ballot(4, 1)),
     ];
-    for (sentence, seen, me, next) in table {
-        assert_eq!(seen.next_for(NodeId(me)), next, "{sentence}");
+    for (description, seen, me, next) in table {
+        assert_eq!(seen.next_for(NodeId(me)), next, "{description}");
     }
 }
 

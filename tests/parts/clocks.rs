@@ -16,10 +16,10 @@ fn a_lamport_clock_exceeds_its_own_time_and_the_time_received() {
         ("a message of the same time counts as an event", 3, 3, 4),
         ("an old message does, too", 7, 2, 8),
     ];
-    for (sentence, time, sent, expected) in table {
+    for (description, time, sent, expected) in table {
         let mut clock = LamportClock::new();
         assert_eq!((0..time).map(|_| clock.tick()).last(), Some(time));
-        assert_eq!(clock.receive(sent), expected, "{sentence}");
+        assert_eq!(clock.receive(sent), expected, "{description}");
         assert_eq!(clock.time(), expected);
     }
 }
@@ -47,13 +47,13 @@ fn a_hybrid_clock_takes_the_largest_time_and_counts_within_it() {
         ("time jumps back", stamp(5, 0), 2, None, stamp(5, 1)),
         ("time goes on", stamp(5, 8), 6, None, stamp(6, 0)),
     ];
-    for (sentence, before, now, sent, expected) in table {
+    for (description, before, now, sent, expected) in table {
         let mut clock = HybridLogicalClock::unguarded().showing(before);
         let after = match sent {
             Some(sent) => clock.receive(now, sent),
             None => Ok(clock.tick(now)),
         };
-        assert_eq!(after, Ok(expected), "{sentence}");
+        assert_eq!(after, Ok(expected), "{description}");
         assert_eq!(clock.stamp(), expected);
     }
 }
@@ -61,11 +61,11 @@ fn a_hybrid_clock_takes_the_largest_time_and_counts_within_it() {
 #[test]
 fn a_guard_refuses_what_is_too_far_ahead_and_nothing_else() {
     let table = [(7, true), (8, true), (9, false), (u64::MAX, false)];
-    for (physical, believed) in table {
+    for (physical, accepted) in table {
         let mut clock = HybridLogicalClock::guarded(3);
         let received = clock.receive(5, stamp(physical, 0));
-        assert_eq!(received.is_ok(), believed, "{physical} at 5");
-        let expected = if believed { stamp(physical, 1) } else { stamp(0, 0) };
+        assert_eq!(received.is_ok(), accepted, "{physical} at 5");
+        let expected = if accepted { stamp(physical, 1) } else { stamp(0, 0) };
         assert_eq!(clock.stamp(), expected, "what is refused leaves no trace");
     }
 }

@@ -24,32 +24,32 @@ fn changes(kind: Kind) -> &'static [Change] {
 }
 
 /// A value with its history.
-type Copy = (AnyCrdt, Past);
+type Replica = (AnyCrdt, Past);
 
 /// Returns every value that two replicas can reach with `updates` updates and any merges in
 /// between.
-fn small_values(kind: Kind, updates: usize) -> BTreeSet<Copy> {
+fn small_values(kind: Kind, updates: usize) -> BTreeSet<Replica> {
     let fresh = [ALICE, BOB].map(|me| (AnyCrdt::new(kind, me), Past::default()));
-    let (mut seen, mut open) = (BTreeSet::from([fresh.clone()]), vec![fresh]);
-    while let Some(pair) = open.pop() {
+    let (mut seen, mut stack) = (BTreeSet::from([fresh.clone()]), vec![fresh]);
+    while let Some(pair) = stack.pop() {
         let mut reached = Vec::new();
-        for (at, me) in [(0, ALICE), (1, BOB)] {
+        for (index, me) in [(0, ALICE), (1, BOB)] {
             let mut merged = pair.clone();
-            merged[at].0.merge(&pair[1 - at].0);
-            merged[at].1.merge(&pair[1 - at].1);
+            merged[index].0.merge(&pair[1 - index].0);
+            merged[index].1.merge(&pair[1 - index].1);
             reached.push(merged);
             let mut all = pair[0].1.clone();
             all.merge(&pair[1].1);
             for &change in changes(kind) {
-                if all.updates().len() < updates && pair[at].0.admits(change) {
+                if all.updates().len() < updates && pair[index].0.admits(change) {
                     let mut updated = pair.clone();
-                    updated[at].0.apply(change);
-                    updated[at].1.record(me, change);
+                    updated[index].0.apply(change);
+                    updated[index].1.record(me, change);
                     reached.push(updated);
                 }
             }
         }
-        open.extend(reached.into_iter().filter(|pair| seen.insert(pair.clone())));
+        stack.extend(reached.into_iter().filter(|pair| seen.insert(pair.clone())));
     }
     seen.into_iter().flatten().collect()
 }
@@ -59,8 +59,8 @@ fn every_small_value_matches_its_history() {
     let mut counts = Vec::new();
     for kind in Kind::ALL {
         let values = small_values(kind, 3);
-        for (value, past) in &values {
-            assert_eq!(value.value(), past.meaning(kind), "{value:?} of {past:?}");
+        for (value, history) in &values {
+            assert_eq!(value.value(), history.meaning(kind), "{value:?} of {history:?}");
         }
         counts.push((kind.name(), values.len()));
     }
@@ -79,7 +79,7 @@ fn every_small_value_matches_its_history() {
 
 /// Returns whether two values can occur in the same history. Otherwise they may use one stamp for
 /// two writes, and need not merge.
-fn can_meet(one: &Copy, other: &Copy) -> bool {
+fn are_compatible(one: &Replica, other: &Replica) -> bool {
     let updates: BTreeMap<_, _> = one.1.updates().collect();
     other.1.updates().all(|(dot, update)| updates.get(dot).is_none_or(|same| *same == update))
 }
@@ -87,20 +87,20 @@ fn can_meet(one: &Copy, other: &Copy) -> bool {
 #[test]
 fn merging_obeys_its_laws_on_all_small_values() {
     for kind in Kind::ALL {
-        let all: BTreeSet<Copy> = small_values(kind, 3)
+        let all: BTreeSet<Replica> = small_values(kind, 3)
             .into_iter()
-            .map(|(value, past)| (value.fork(ALICE), past))
+            .map(|(value, history)| (value.fork(ALICE), history))
             .collect();
         for one in &all {
-            let meet: Vec<&AnyCrdt> =
-                all.iter().filter(|two| can_meet(one, two)).map(|two| &two.0).collect();
+            let compatible: Vec<&AnyCrdt> =
+                all.iter().filter(|two| are_compatible(one, two)).map(|two| &two.0).collect();
             let first = &one.0;
             assert_eq!(first.merged(first), *first, "idempotent");
-            for two in &meet {
-                let both = first.merged(two);
-                assert_eq!(both, two.merged(first), "commutative: {one:?}, {two:?}");
-                assert!(both.knows_as_much_as(first), "monotone: {one:?}, {two:?}");
-                assert!(both.knows_as_much_as(two), "monotone: {two:?}, {one:?}");
+            for two in &compatible {
+                let joined = first.merged(two);
+                assert_eq!(joined, two.merged(first), "commutative: {one:?}, {two:?}");
+                assert!(joined.includes(first), "monotone: {one:?}, {two:?}");
+                assert!(joined.includes(two), "monotone: {two:?}, {one:?}");
             }
         }
     }
@@ -109,17 +109,19 @@ fn merging_obeys_its_laws_on_all_small_values() {
 #[test]
 fn merging_is_associative_on_all_small_values() {
     for kind in Kind::ALL {
-        let all: BTreeSet<Copy> = small_values(kind, 2)
+        let all: BTreeSet<Replica> = small_values(kind, 2)
             .into_iter()
-            .map(|(value, past)| (value.fork(ALICE), past))
+            .map(|(value, history)| (value.fork(ALICE), history))
             .collect();
         for one in &all {
-            for two in all.iter().filter(|two| can_meet(one, two)) {
-                let both = one.0.merged(&two.0);
-                let meet = all.iter().filter(|three| can_meet(one, three) && can_meet(two, three));
-                for three in meet {
+            for two in all.iter().filter(|two| are_compatible(one, two)) {
+                let joined = one.0.merged(&two.0);
+                let compatible = all
+                    .iter()
+                    .filter(|three| are_compatible(one, three) && are_compatible(two, three));
+                for three in compatible {
                     let right = one.0.merged(&two.0.merged(&three.0));
-                    assert_eq!(both.merged(&three.0), right, "{one:?}, {two:?}, {three:?}");
+                    assert_eq!(joined.merged(&three.0), right, "{one:?}, {two:?}, {three:?}");
                 }
             }
         }
@@ -135,7 +137,7 @@ fn a_delta_carries_its_whole_update() {
             for &change in changes(kind).iter().filter(|change| value.admits(**change)) {
                 let mut updated = value.clone();
                 let delta = updated.apply(change);
-                assert!(updated.knows_as_much_as(value), "{change:?} only adds to {value:?}");
+                assert!(updated.includes(value), "{change:?} only adds to {value:?}");
                 assert_eq!(value.merged(&delta), updated, "{change:?} of {value:?}");
             }
         }
@@ -215,9 +217,9 @@ fn concurrent_updates_resolve_as_each_type_specifies() {
             Reading::Text("iqrj".to_string()),
         ),
     ];
-    for (sentence, kind, before, here, there, expected) in table {
+    for (description, kind, before, at_alice, at_bob, expected) in table {
         let mut alice = (AnyCrdt::new(kind, ALICE), Past::default());
-        let update = |to: &mut Copy, me, changes: &[Change]| {
+        let update = |to: &mut Replica, me, changes: &[Change]| {
             for &change in changes {
                 to.0.apply(change);
                 to.1.record(me, change);
@@ -225,13 +227,13 @@ fn concurrent_updates_resolve_as_each_type_specifies() {
         };
         update(&mut alice, ALICE, before);
         let mut bob = (alice.0.fork(BOB), alice.1.clone());
-        update(&mut alice, ALICE, here);
-        update(&mut bob, BOB, there);
+        update(&mut alice, ALICE, at_alice);
+        update(&mut bob, BOB, at_bob);
         alice.0.merge(&bob.0);
         alice.1.merge(&bob.1);
-        assert!(alice.1.is_concurrent(), "{sentence}");
-        assert_eq!(alice.0.value(), expected, "{sentence}");
-        assert_eq!(alice.1.meaning(kind), expected, "{sentence}, by its definition");
+        assert!(alice.1.is_concurrent(), "{description}");
+        assert_eq!(alice.0.value(), expected, "{description}");
+        assert_eq!(alice.1.meaning(kind), expected, "{description}, by its definition");
     }
 }
 
@@ -259,8 +261,8 @@ fn a_delta_buffer_sends_what_is_missing() {
         ("what was acknowledged stays so", NodeId(1), Due::Deltas(vec![&"c"])),
         ("each is missing something else", NodeId(2), Due::Deltas(vec![&"a", &"b", &"c"])),
     ];
-    for (sentence, to, due) in table {
-        assert_eq!(deltas.due(to), due, "{sentence}");
+    for (description, to, due) in table {
+        assert_eq!(deltas.due(to), due, "{description}");
     }
     deltas.acknowledge(NodeId(2), 2, &others);
     assert_eq!(deltas.due(NodeId(3)), Due::Everything, "the first two are forgotten");
@@ -278,8 +280,8 @@ fn a_message_waits_for_its_predecessor() {
     assert!(bob.is_empty());
     bob.merge(&first);
     assert_eq!(bob.value(), ['a', 'b']);
-    let gone = alice.remove(0);
-    bob.merge(&gone);
+    let removed = alice.remove(0);
+    bob.merge(&removed);
     bob.merge(&first);
     assert_eq!((bob.value(), bob.len()), (vec!['b'], 1), "a late copy brings nothing back");
 }

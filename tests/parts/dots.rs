@@ -50,11 +50,11 @@ fn it_is_a_set() {
             .max()
             .unwrap_or(0);
         assert_eq!(context.next(ReplicaId::new(0)), dot(0, next));
-        for gone in all {
+        for removed in all {
             let (mut without, mut expected) = (context.clone(), set.clone());
-            without.remove(gone);
-            expected.remove(&gone);
-            assert_eq!(without, expected.into_iter().collect(), "{context} without {gone}");
+            without.remove(removed);
+            expected.remove(&removed);
+            assert_eq!(without, expected.into_iter().collect(), "{context} without {removed}");
         }
         for other in 0..16 {
             let others: DotContext = chosen(other).into_iter().collect();
@@ -70,13 +70,13 @@ fn it_is_a_set() {
 
 #[test]
 fn names_are_read_as_they_are_written() {
-    for replica in [ReplicaId::new(3), ReplicaId::in_life(NodeId(1), 2)] {
+    for replica in [ReplicaId::new(3), ReplicaId::with_incarnation(NodeId(1), 2)] {
         assert_eq!(replica.to_string().parse(), Ok(replica));
         let dot = Dot { by: replica, number: 7 };
         assert_eq!(dot.to_string().parse(), Ok(dot));
     }
-    for wrong in ["", "n", "n0'", "x1", "n0.x", "n0."] {
-        assert!(wrong.parse::<Dot>().is_err(), "{wrong}");
+    for invalid in ["", "n", "n0'", "x1", "n0.x", "n0."] {
+        assert!(invalid.parse::<Dot>().is_err(), "{invalid}");
     }
     assert!("n0'x".parse::<ReplicaId>().is_err());
 }

@@ -13,11 +13,11 @@ fn items_are_delivered_in_the_order_of_their_numbers() {
         ("a gap further on stays one", &[4, 2, 1], &[0, 0, 2], &[1, 2]),
         ("what comes again is known", &[1, 1, 3, 3, 2, 2], &[1, 0, 0, 0, 2, 0], &[1, 2, 3]),
     ];
-    for (sentence, numbers, takes, taken) in table {
+    for (description, numbers, takes, taken) in table {
         let mut history = InOrder::default();
         let offer = |number: &u32| history.offer(Sequence(*number), *number);
-        assert_eq!(numbers.iter().map(offer).collect::<Vec<_>>(), *takes, "{sentence}");
-        assert_eq!(history.taken(), *taken, "{sentence}");
+        assert_eq!(numbers.iter().map(offer).collect::<Vec<_>>(), *takes, "{description}");
+        assert_eq!(history.taken(), *taken, "{description}");
     }
 }
 

@@ -18,9 +18,9 @@ fn neighbours() {
         ("whoever joins has a predecessor", &joining, d, Some(c), None),
         ("one alone has neither", &alone, a, None, None),
     ];
-    for (sentence, layout, of, before, after) in table {
-        assert_eq!(layout.predecessor(of), before, "{sentence}");
-        assert_eq!(layout.successor(of), after, "{sentence}");
+    for (description, layout, of, before, after) in table {
+        assert_eq!(layout.predecessor(of), before, "{description}");
+        assert_eq!(layout.successor(of), after, "{description}");
     }
 }
 
@@ -42,8 +42,8 @@ fn each_change_makes_a_layout_of_the_next_epoch() {
         ("a member left meanwhile", joining.without(b), layout(3, &[a], Some(c))),
         ("nothing changed but the number", both.renewed(), layout(2, &[a, b], None)),
     ];
-    for (sentence, found, expected) in table {
-        assert_eq!(found, expected, "{sentence}");
+    for (description, found, expected) in table {
+        assert_eq!(found, expected, "{description}");
     }
 }
 

@@ -5,23 +5,23 @@ use splitbrain_models::parts::machine::{Add, Applied, Replies, Request, Seen, Se
 
 #[test]
 fn sessions() {
-    let ask = |client, serial, add| Request {
+    let request = |client, serial, add| Request {
         client: ClientId(client),
         serial: Serial(serial),
         command: Add { add },
     };
     let mut applied = Applied::new(Total(0));
-    assert_eq!(applied.apply(&ask(0, 0, 1)), 1);
-    assert_eq!(applied.apply(&ask(1, 4, 10)), 11);
-    assert_eq!(applied.apply(&ask(0, 1, 5)), 16);
+    assert_eq!(applied.apply(&request(0, 0, 1)), 1);
+    assert_eq!(applied.apply(&request(1, 4, 10)), 11);
+    assert_eq!(applied.apply(&request(0, 1, 5)), 16);
     let table = [
         ("a client's next command is new", 0, 2, Seen::New),
         ("a client never heard of asks something new", 7, 0, Seen::New),
         ("a retry has its first answer", 1, 4, Seen::Again(11)),
         ("only the last answer is kept", 0, 0, Seen::Old),
     ];
-    for (sentence, client, serial, expected) in table {
-        assert_eq!(applied.seen(ClientId(client), Serial(serial)), expected, "{sentence}");
+    for (description, client, serial, expected) in table {
+        assert_eq!(applied.seen(ClientId(client), Serial(serial)), expected, "{description}");
     }
 }
 

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use splitbrain::NodeId;
-use splitbrain::catalog::Ask;
+use splitbrain::catalog::ScenarioRequest;
 use splitbrain_models::parts::named::nodes_named;
 
-fn named(number: u64, among: Range<u8>) -> Result<Vec<NodeId>, String> {
+fn named(number: u64, range: Range<u8>) -> Result<Vec<NodeId>, String> {
     let settings = BTreeMap::from([("turns".to_string(), number)]);
-    let ask = Ask { scenario: "any", bug: None, settings };
-    nodes_named(&ask, "turns", among, "set `nodes` higher")
+    let request = ScenarioRequest { scenario: "any", bug: None, settings };
+    nodes_named(&request, "turns", range, "set `nodes` higher")
 }
 
 #[test]
@@ -25,8 +25,8 @@ fn digits_name_nodes_from_the_first_one_on() {
     assert_eq!(named(121, 0..3), Ok(vec![NodeId(0), NodeId(1), NodeId(0)]));
     assert_eq!(named(2, 3..5), Ok(vec![NodeId(4)]), "the second of n3 and n4");
     assert_eq!(named(0, 0..3), Ok(Vec::new()));
-    for wrong in [4, 101] {
-        let why = named(wrong, 0..3).expect_err("no such node");
-        assert!(why.contains("names nodes by digits from 1 to 3 (1 is n0)"), "{why}");
+    for invalid in [4, 101] {
+        let error = named(invalid, 0..3).expect_err("no such node");
+        assert!(error.contains("names nodes by digits from 1 to 3 (1 is n0)"), "{error}");
     }
 }

@@ -13,9 +13,9 @@ const SETTINGS: Settings = Settings {
     longest_sample: Some(4_000),
 };
 
-fn heard(settings: &Settings, moments: &[u64]) -> History {
+fn history_of(settings: &Settings, times: &[u64]) -> History {
     let mut history = History::default();
-    moments.iter().for_each(|&at| history.heartbeat(settings, at));
+    times.iter().for_each(|&at| history.heartbeat(settings, at));
     history
 }
 
@@ -30,45 +30,48 @@ fn a_window_has_the_latest_samples() {
         ("the longest sample is one", &[0, 4_000], &[750, 1_250, 4_000]),
         ("a clock that went back measures nothing", &[100, 50, 1_050], &[750, 1_250, 1_000]),
     ];
-    for (sentence, moments, intervals) in table {
-        let history = heard(&SETTINGS, moments);
-        assert_eq!(history.intervals, intervals, "{sentence}");
-        assert_eq!(history.last, moments.last().copied(), "{sentence}");
+    for (description, times, intervals) in table {
+        let history = history_of(&SETTINGS, times);
+        assert_eq!(history.intervals, intervals, "{description}");
+        assert_eq!(history.last, times.last().copied(), "{description}");
     }
 }
 
 #[test]
 fn nothing_is_suspected_without_samples() {
     let later = u64::from(u32::MAX);
-    assert_eq!(heard(&SETTINGS, &[]).phi(&SETTINGS, later), Phi::NONE, "never heard");
-    let unready = Settings { first_estimate: None, ..SETTINGS };
-    assert_eq!(heard(&unready, &[5]).phi(&unready, later), Phi::NONE, "heard once");
-    assert!(heard(&unready, &[5, 1_005]).phi(&unready, later) > Phi::whole(8), "heard twice");
-    let back = heard(&SETTINGS, &[5_000]);
+    assert_eq!(history_of(&SETTINGS, &[]).phi(&SETTINGS, later), Phi::NONE, "never heard");
+    let no_estimate = Settings { first_estimate: None, ..SETTINGS };
+    assert_eq!(history_of(&no_estimate, &[5]).phi(&no_estimate, later), Phi::NONE, "heard once");
+    assert!(
+        history_of(&no_estimate, &[5, 1_005]).phi(&no_estimate, later) > Phi::whole(8),
+        "heard twice"
+    );
+    let back = history_of(&SETTINGS, &[5_000]);
     assert_eq!(back.phi(&SETTINGS, 3_000), back.phi(&SETTINGS, 5_000), "the clock went back");
 }
 
 #[test]
 fn an_exact_period_gives_an_infinite_level_only_without_a_minimum_deviation() {
-    let sure = Settings { least_deviation: 0, first_estimate: None, ..SETTINGS };
-    let punctual = heard(&sure, &[0, 1_000, 2_000]);
+    let exact = Settings { least_deviation: 0, first_estimate: None, ..SETTINGS };
+    let punctual = history_of(&exact, &[0, 1_000, 2_000]);
     assert!(punctual.is_uniform());
-    assert_eq!(punctual.phi(&sure, 3_000), Phi(301_030), "on time");
-    assert_eq!(punctual.phi(&sure, 3_001), Phi::INFINITE, "late by a millisecond");
+    assert_eq!(punctual.phi(&exact, 3_000), Phi(301_030), "on time");
+    assert_eq!(punctual.phi(&exact, 3_001), Phi::INFINITE, "late by a millisecond");
     assert!(punctual.phi(&SETTINGS, 3_001) < Phi::whole(1));
 }
 
 #[test]
 fn the_longest_silence_has_a_level() {
-    assert!(heard(&SETTINGS, &[0]).phi(&SETTINGS, u64::MAX) < Phi::INFINITE);
+    assert!(history_of(&SETTINGS, &[0]).phi(&SETTINGS, u64::MAX) < Phi::INFINITE);
 }
 
 #[test]
 fn pauses_are_accepted() {
-    let patient = Settings { acceptable_pause: 3_000, ..SETTINGS };
-    let [history, patiently] = [SETTINGS, patient].map(|settings| heard(&settings, &[0]));
+    let tolerant = Settings { acceptable_pause: 3_000, ..SETTINGS };
+    let [history, with_pause] = [SETTINGS, tolerant].map(|settings| history_of(&settings, &[0]));
     let late = |history: &History, at| history.phi(&SETTINGS, at);
-    assert_eq!(patiently.phi(&patient, 4_200), late(&history, 1_200));
+    assert_eq!(with_pause.phi(&tolerant, 4_200), late(&history, 1_200));
 }
 
 /// Covers all histories of three samples, and all silences.
@@ -111,22 +114,22 @@ fn the_rate_of_false_suspicions_matches_the_threshold() {
     };
     let settings = Settings { window: 400, least_deviation: 1, longest_sample: None, ..SETTINGS };
     let mut history = History::default();
-    let (mut at, mut wrong) = (0_u64, [0_u64; 3]);
+    let (mut at, mut false_alarms) = (0_u64, [0_u64; 3]);
     history.heartbeat(&settings, at);
     for _ in 0..beats {
         // 48 uniform numbers up to 10,000 have a deviation of 20,000; the mean is 240,000.
         let interval: u64 = (0..48).map(|_| uniform()).sum();
         at += interval;
         let level = history.phi(&settings, at);
-        for (count, threshold) in wrong.iter_mut().zip(1..) {
+        for (count, threshold) in false_alarms.iter_mut().zip(1..) {
             *count += u64::from(level >= Phi::whole(threshold));
         }
         history.heartbeat(&settings, at);
     }
     // φ is 3 at 3.05 deviations, not at 3.09: 1.13 in a thousand lie beyond.
-    for (count, expected) in wrong.into_iter().zip([40_000, 4_000, 453]) {
-        let apart = count.abs_diff(expected);
-        assert!(apart <= expected / 10, "{count} wrong suspicions, about {expected} expected");
+    for (count, expected) in false_alarms.into_iter().zip([40_000, 4_000, 453]) {
+        let error = count.abs_diff(expected);
+        assert!(error <= expected / 10, "{count} wrong suspicions, about {expected} expected");
     }
 }
 

@@ -42,8 +42,8 @@ fn quorums() {
         ("a row is not a column", COLUMNS, &[0, 1, 2], false),
         ("more than a quorum is one", COLUMNS, &[0, 1, 2, 5], true),
     ];
-    for (sentence, system, votes, is_quorum) in table {
-        assert_eq!(system.is_quorum(&nodes(votes)), *is_quorum, "{sentence}");
+    for (description, system, votes, is_quorum) in table {
+        assert_eq!(system.is_quorum(&nodes(votes)), *is_quorum, "{description}");
     }
 }
 
@@ -84,9 +84,9 @@ fn whether_quorums_intersect() {
         ),
         ("nobody meets nobody", count(2, 0), count(2, 2), Some((&[], &[0, 1]))),
     ];
-    for (sentence, one, other, apart) in table {
-        let apart = apart.map(|(mine, theirs)| (nodes(mine), nodes(theirs)));
-        assert_eq!(one.disjoint_from(other), apart, "{sentence}");
+    for (description, one, other, disjoint) in table {
+        let disjoint = disjoint.map(|(mine, theirs)| (nodes(mine), nodes(theirs)));
+        assert_eq!(one.disjoint_from(other), disjoint, "{description}");
     }
 }
 
@@ -125,12 +125,12 @@ fn phases_that_do_not_intersect_are_refused() {
             Some("17 nodes are too many to see whether quorums meet: take at most 16"),
         ),
     ];
-    for (sentence, prepare, accept, expected) in table {
+    for (description, prepare, accept, expected) in table {
         let unchecked = Phases::unchecked(prepare.clone(), accept.clone());
         match (Phases::checked(prepare, accept), expected) {
-            (Ok(phases), None) => assert_eq!(phases, unchecked, "{sentence}"),
-            (Err(refused), Some(expected)) => assert_eq!(refused, expected, "{sentence}"),
-            (answer, _) => panic!("{sentence}: {answer:?}"),
+            (Ok(phases), None) => assert_eq!(phases, unchecked, "{description}"),
+            (Err(refused), Some(expected)) => assert_eq!(refused, expected, "{description}"),
+            (answer, _) => panic!("{description}: {answer:?}"),
         }
     }
     assert_eq!(
@@ -140,14 +140,14 @@ fn phases_that_do_not_intersect_are_refused() {
 }
 
 #[test]
-fn systems_in_words() {
+fn systems_are_displayed() {
     let table = [
         (Count { of: 3, least: 2 }, "any 2 of 3"),
         (weights(&[2, 1, 1, 1], 3), "weight 3 of 2+1+1+1"),
         (Rows { rows: 2, columns: 2 }, "a row of 2x2"),
         (COLUMNS, "a column of 2x3"),
     ];
-    for (system, words) in table {
-        assert_eq!(system.to_string(), words);
+    for (system, expected) in table {
+        assert_eq!(system.to_string(), expected);
     }
 }

@@ -6,7 +6,7 @@ use splitbrain_models::parts::segments::Segments;
 
 /// Returns a segmented and a plain list of a log that was truncated at both ends.
 fn pair(from: usize, to: usize, more: usize) -> (Segments<usize>, Vec<usize>) {
-    let mut segments: Segments<usize> = (0..200).collect::<Segments<_>>().behind(from);
+    let mut segments: Segments<usize> = (0..200).collect::<Segments<_>>().skip(from);
     segments.truncate(to.saturating_sub(from));
     (500..500 + more).for_each(|value| segments.push(value));
     (segments, (from..to.max(from)).chain(500..500 + more).collect())
@@ -19,17 +19,17 @@ fn a_list_has_the_same_values_wherever_it_was_truncated() {
             for more in [0, 1, 31, 32, 70] {
                 let (segments, plain) = pair(from, to, more);
                 let rebuilt: Segments<usize> = plain.iter().copied().collect();
-                let what = format!("{from}..{to} and {more}");
-                assert_eq!(segments.len(), plain.len(), "{what}");
-                assert!(segments.iter().eq(&plain), "{what}: {segments:?}");
-                assert!(segments.iter().rev().eq(plain.iter().rev()), "{what}");
-                assert_eq!((segments.last(), &segments), (plain.last(), &rebuilt), "{what}");
-                for place in [0, 1, 31, 32, 33, 63, 64, 100, 269, 270] {
-                    assert_eq!(segments.get(place), plain.get(place), "{what} at {place}");
-                    let (place, end) = (place.min(plain.len()), plain.len());
-                    assert!(segments.range(place, end).eq(&plain[place..]), "{what}");
-                    assert!(segments.range(0, place).eq(&plain[..place]), "{what}");
-                    assert!(segments.behind(place).iter().eq(&plain[place..]), "{what}");
+                let case = format!("{from}..{to} and {more}");
+                assert_eq!(segments.len(), plain.len(), "{case}");
+                assert!(segments.iter().eq(&plain), "{case}: {segments:?}");
+                assert!(segments.iter().rev().eq(plain.iter().rev()), "{case}");
+                assert_eq!((segments.last(), &segments), (plain.last(), &rebuilt), "{case}");
+                for index in [0, 1, 31, 32, 33, 63, 64, 100, 269, 270] {
+                    assert_eq!(segments.get(index), plain.get(index), "{case} at {index}");
+                    let (index, end) = (index.min(plain.len()), plain.len());
+                    assert!(segments.range(index, end).eq(&plain[index..]), "{case}");
+                    assert!(segments.range(0, index).eq(&plain[..index]), "{case}");
+                    assert!(segments.skip(index).iter().eq(&plain[index..]), "{case}");
                 }
             }
         }
@@ -39,13 +39,13 @@ fn a_list_has_the_same_values_wherever_it_was_truncated() {
 #[test]
 fn lists_agree_up_to_where_they_first_differ() {
     let numbers: Segments<usize> = (0..150).collect();
-    for place in [0, 1, 31, 32, 33, 90] {
+    for index in [0, 1, 31, 32, 33, 90] {
         for differs in [0, 1, 31, 32, 40, 59, 500] {
-            let others = (place..140).map(|n| if n == place + differs { 999 } else { n });
+            let others = (index..140).map(|n| if n == index + differs { 999 } else { n });
             let others = others.collect::<Segments<_>>();
-            let agreeing = numbers.agreeing(place, &others, |one, other| one == other);
-            assert_eq!(agreeing, differs.min(140 - place), "{place} {differs}");
-            assert_eq!(others.agreeing(0, &numbers.behind(place), PartialEq::eq), agreeing);
+            let agreeing = numbers.agreeing(index, &others, |one, other| one == other);
+            assert_eq!(agreeing, differs.min(140 - index), "{index} {differs}");
+            assert_eq!(others.agreeing(0, &numbers.skip(index), PartialEq::eq), agreeing);
         }
     }
     assert_eq!(numbers.agreeing(150, &numbers, |_, _| true), 0, "nothing comes after its end");
@@ -73,6 +73,6 @@ fn it_is_compared_hashed_shown_and_written_like_a_list() {
 #[test]
 fn full_segments_are_shared() {
     let list: Segments<usize> = (0..100).collect();
-    let cut = list.behind(40);
+    let cut = list.skip(40);
     assert!(std::ptr::eq(list.get(40).unwrap(), cut.get(0).unwrap()));
 }

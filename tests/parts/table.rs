@@ -7,16 +7,16 @@ use splitbrain_models::parts::table::Table;
 /// Compares every sequence of insertions and removals of three keys with a `BTreeMap`.
 #[test]
 fn it_is_a_map() {
-    for way in 0..6_u32.pow(4) {
+    for sequence in 0..6_u32.pow(4) {
         let (mut table, mut map) = (Table::new(), BTreeMap::new());
         for step in 0..4 {
-            let what = way / 6_u32.pow(step) % 6;
-            let key = what % 3;
-            let (was, expected) = match what < 3 {
+            let operation = sequence / 6_u32.pow(step) % 6;
+            let key = operation % 3;
+            let (previous, expected) = match operation < 3 {
                 true => (table.insert(key, step), map.insert(key, step)),
                 false => (table.remove(&key), map.remove(&key)),
             };
-            assert_eq!(was, expected);
+            assert_eq!(previous, expected);
             assert!(table.iter().eq(&map));
             assert_eq!((table.len(), table.is_empty()), (map.len(), map.is_empty()));
             assert_eq!(format!("{table:?}"), format!("{map:?}"));

@@ -24,8 +24,8 @@ fn vectors_are_ordered_entry_by_entry() {
         ("one larger and one smaller are concurrent", &[2, 1], &[1, 2], Causality::Concurrent),
         ("entries of different nodes are concurrent", &[1], &[0, 1], Causality::Concurrent),
     ];
-    for (sentence, one, other, expected) in table {
-        assert_eq!(vector(one).compare(&vector(other)), expected, "{sentence}");
+    for (description, one, other, expected) in table {
+        assert_eq!(vector(one).compare(&vector(other)), expected, "{description}");
     }
 }
 
@@ -47,8 +47,8 @@ fn merging_gives_the_least_upper_bound() {
             both.merge(&other);
             assert!(both.includes(&one));
             assert!(both.includes(&other));
-            let least = all().filter(|any| any.includes(&one) && any.includes(&other));
-            assert!(least.into_iter().all(|any| any.includes(&both)), "{one} and {other}");
+            let min = all().filter(|any| any.includes(&one) && any.includes(&other));
+            assert!(min.into_iter().all(|any| any.includes(&both)), "{one} and {other}");
             assert_eq!(one.concurrent(&other), both != one && both != other);
         }
     }

@@ -20,12 +20,12 @@ fn roles_in_the_next_view() {
         ("a newcomer never follows", &[4], &[2, 3], None),
         ("one comes and one goes", &[1, 3, 4], &[2, 3], Some((1, &[3, 4]))),
     ];
-    for (sentence, alive, heirs, expected) in table {
+    for (description, alive, eligible, expected) in table {
         let expected = expected.map(|(primary, backups)| View {
             number: 8,
             primary: NodeId(primary),
             backups: servers(backups),
         });
-        assert_eq!(view.next(&servers(alive), &servers(heirs)), expected, "{sentence}");
+        assert_eq!(view.next(&servers(alive), &servers(eligible)), expected, "{description}");
     }
 }

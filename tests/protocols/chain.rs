@@ -20,13 +20,13 @@ fn the_chain_holds_in_every_small_scenario() {
         ("join-return", (122_142, 587_124, 22)),
         ("four", (89_494, 301_107, 21)),
     ];
-    common::small_scenarios_are(&ChainModel, &table.map(|(name, _)| name));
-    common::hold_as_large(&ChainModel, &table, &common::up_to(400_000));
+    common::assert_small_scenarios(&ChainModel, &table.map(|(name, _)| name));
+    common::assert_counts(&ChainModel, &table, &common::up_to(400_000));
 }
 
 #[test]
 fn the_chain_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&ChainModel, 400_000, |_| true);
+    common::assert_bug_scenarios_hold(&ChainModel, 400_000, |_| true);
 }
 
 #[test]
@@ -42,8 +42,8 @@ fn a_server_removed_while_it_serves_never_rejoins() {
     let limits = common::only(whole, 400_000);
     let found = common::shortest(&ChainModel, "joins", "no-lives", &settings, &limits);
     assert_eq!(found, Some(7));
-    let storm = common::scenario(&ChainModel, "storm", Some("no-lives"), &[]);
-    let found = common::simulated(&storm, Some(whole), 20);
+    let scenario = common::scenario(&ChainModel, "storm", Some("no-lives"), &[]);
+    let found = common::simulated(&scenario, Some(whole), 20);
     assert!(found.failure.is_some(), "{}", found.verdict);
 }
 
@@ -64,23 +64,23 @@ fn stalls_are_not_visible_to_clients() {
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = ChainModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
 fn more_restarts_than_crashes_are_refused() {
     let refused = "set `crashes` to `restarts` at least";
-    common::are_refused(&ChainModel, &[("small", &[("restarts", 1)], refused)]);
+    common::assert_refused(&ChainModel, &[("small", &[("restarts", 1)], refused)]);
 }
 
 #[test]
 fn the_chain_holds_in_simulation() {
-    for storm in ["storm", "storm-craq", "storm-join", "storm-fail-stop"] {
-        let found = common::storm_breaks_nothing(&ChainModel, storm, &[], 50);
-        assert!(found.asked_to_settle > 0, "{storm} is asked whether it recovers");
+    for name in ["storm", "storm-craq", "storm-join", "storm-fail-stop"] {
+        let found = common::assert_simulation_holds(&ChainModel, name, &[], 50);
+        assert!(found.asked_to_settle > 0, "{name} is asked whether it recovers");
         // Only this scenario has an invariant of quiescent states.
-        assert!(storm != "storm-fail-stop" || found.quiet > 0, "{storm} comes to rest");
+        assert!(name != "storm-fail-stop" || found.quiet > 0, "{name} comes to rest");
     }
 }

@@ -19,19 +19,19 @@ fn clocks_hold_in_every_small_scenario() {
         ("broadcast", (1_818, 6_354, 12)),
         ("broadcast-copies", (214, 532, 8)),
     ];
-    common::small_scenarios_are(&ClocksModel, &table.map(|(name, _)| name));
-    common::hold_as_large(&ClocksModel, &table, &common::up_to(200_000));
+    common::assert_small_scenarios(&ClocksModel, &table.map(|(name, _)| name));
+    common::assert_counts(&ClocksModel, &table, &common::up_to(200_000));
 }
 
 #[test]
 fn clocks_hold_in_the_scenarios_of_their_bugs() {
-    common::protocol_holds_where_bugs_show(&ClocksModel, 200_000, |_| true);
+    common::assert_bug_scenarios_hold(&ClocksModel, 200_000, |_| true);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = ClocksModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 /// The mutant vc-double-increment is equivalent: its vectors have larger entries but the same
@@ -40,22 +40,22 @@ fn bugs_are_found_by_their_names() {
 fn a_vector_clock_that_counts_twice_is_no_bug() {
     let space = |increment: u64| {
         let scenario = common::scenario(&ClocksModel, "vector", None, &[("increment", increment)]);
-        common::counts(&common::holds(&scenario, &common::up_to(200_000)))
+        common::counts(&common::assert_holds(&scenario, &common::up_to(200_000)))
     };
     assert_eq!(space(1), (6_337, 14_492, 11));
     assert_eq!(space(5), space(1), "however much it counts");
-    common::storm_breaks_nothing(&ClocksModel, "storm-vector", &[("increment", 2)], 10);
+    common::assert_simulation_holds(&ClocksModel, "storm-vector", &[("increment", 2)], 10);
 }
 
 /// A hybrid clock stays near physical time without a guard if the physical clocks are close, and no
 /// guard helps if they are not.
 #[test]
 fn hybrid_clocks_stay_within_the_skew_of_physical_time() {
-    for apart in [1, 2] {
+    for skew in [1, 2] {
         let settings: Settings<'_> =
-            &[("apart", apart), ("ahead", apart), ("sends", 1), ("ticks", 3)];
+            &[("apart", skew), ("ahead", skew), ("sends", 1), ("ticks", 3)];
         let scenario = common::scenario(&ClocksModel, "hybrid", None, settings);
-        common::holds(&scenario, &common::up_to(200_000));
+        common::assert_holds(&scenario, &common::up_to(200_000));
     }
 }
 
@@ -66,13 +66,13 @@ fn invalid_settings_are_refused() {
         ("broadcast", &[("crashes", 1)], "set `crashes` to 0"),
         ("storm-vector", &[("nodes", 4)], "set `nodes` to 3"),
     ];
-    common::are_refused(&ClocksModel, &table);
+    common::assert_refused(&ClocksModel, &table);
 }
 
 #[test]
 fn clocks_hold_in_simulation() {
     for name in ["storm-lamport", "storm-vector", "storm-hybrid", "storm-broadcast"] {
-        let found = common::storm_breaks_nothing(&ClocksModel, name, &[], 25);
+        let found = common::assert_simulation_holds(&ClocksModel, name, &[], 25);
         assert_eq!(common::unreached(&found), [""; 0], "{name}");
     }
 }

@@ -8,7 +8,7 @@ use std::fmt::Debug;
 use serde::de::value::Error as Misread;
 use serde::de::{DeserializeOwned, IntoDeserializer};
 use splitbrain::catalog::{BugInfo, Engine, Model, build};
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::simulate::{Campaign, Simulation, simulate};
 use splitbrain::{Protocol, Scenario};
@@ -20,15 +20,15 @@ pub type Settings<'a> = &'a [(&'a str, u64)];
 pub type Counts = (usize, u64, u32);
 
 /// Builds a scenario from the catalog, or returns why the settings are invalid.
-fn built<M: Model>(
+fn try_build<M: Model>(
     model: &M,
     name: &str,
     bug: Option<&str>,
     settings: Settings<'_>,
 ) -> Result<Scenario<M::Protocol>, String> {
-    let given: BTreeMap<String, u64> =
+    let parameters: BTreeMap<String, u64> =
         settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    build(model, name, bug, &given).map_err(|misfit| misfit.to_string())
+    build(model, name, bug, &parameters).map_err(|error| error.to_string())
 }
 
 /// Builds a scenario from the catalog.
@@ -38,14 +38,14 @@ pub fn scenario<M: Model>(
     bug: Option<&str>,
     settings: Settings<'_>,
 ) -> Scenario<M::Protocol> {
-    built(model, name, bug, settings).unwrap_or_else(|why| panic!("{name}: {why}"))
+    try_build(model, name, bug, settings).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
 /// Asserts that each scenario refuses its settings with an error that contains the given text.
-pub fn are_refused<M: Model>(model: &M, table: &[(&str, Settings<'_>, &str)]) {
+pub fn assert_refused<M: Model>(model: &M, table: &[(&str, Settings<'_>, &str)]) {
     for (name, settings, expected) in table {
-        let why = built(model, name, None, settings).expect_err(expected);
-        assert!(why.contains(expected), "{name} with {settings:?}: {why}");
+        let error = try_build(model, name, None, settings).expect_err(expected);
+        assert!(error.contains(expected), "{name} with {settings:?}: {error}");
     }
 }
 
@@ -61,7 +61,7 @@ pub fn only(invariant: &str, states: usize) -> Limits {
 
 /// Explores a scenario.
 pub fn explored<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploration<P> {
-    explore(scenario, limits, &mut Undisturbed).expect("a valid scenario")
+    explore(scenario, limits, &mut NoObserver).expect("a valid scenario")
 }
 
 /// Returns the length of a shortest violation of `limits.only`, if the search finds one. Asserts
@@ -85,35 +85,35 @@ pub fn counts<P: Protocol>(report: &Exploration<P>) -> Counts {
 }
 
 /// Asserts that the scenario passes exhaustively, reaches every goal, and runs no buggy line.
-pub fn holds<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploration<P> {
+pub fn assert_holds<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploration<P> {
     let (name, report) = (&scenario.name, explored(scenario, limits));
     assert!(report.verdict.holds(), "{name}: {}", report.verdict);
     assert!(report.exhausted, "{name} is explored to the end");
     assert!(report.marks.is_empty(), "{name}: a buggy line ran");
-    let unreached: Vec<_> = report.goals.iter().filter(|(_, at)| at.is_none()).collect();
+    let unreached: Vec<_> = report.goals.iter().filter(|(_, depth)| depth.is_none()).collect();
     assert!(unreached.is_empty(), "{name} never reaches {unreached:?}");
     report
 }
 
 /// Asserts that `names` are the model's small scenarios.
-pub fn small_scenarios_are<M: Model>(model: &M, names: &[&str]) {
+pub fn assert_small_scenarios<M: Model>(model: &M, names: &[&str]) {
     let listed = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
     let listed: Vec<&str> = listed.map(|info| info.name).collect();
     assert_eq!(names, listed, "every small scenario has a row");
 }
 
 /// Asserts that each scenario passes with the counts in its row.
-pub fn hold_as_large<M: Model>(
+pub fn assert_counts<M: Model>(
     model: &M,
     table: &[(&str, Counts)],
     limits: &Limits,
 ) -> Vec<Exploration<M::Protocol>> {
-    let held = table.iter().map(|(name, expected)| {
-        let report = holds(&scenario(model, name, None, &[]), limits);
+    let reports = table.iter().map(|(name, expected)| {
+        let report = assert_holds(&scenario(model, name, None, &[]), limits);
         assert_eq!(counts(&report), *expected, "{name}, in full: {}", limits.full);
         report
     });
-    held.collect()
+    reports.collect()
 }
 
 /// Larger spaces are searched with their obsolete messages only in the thorough suite.
@@ -121,21 +121,21 @@ const LARGE: usize = 40_000;
 
 /// Asserts that every small scenario has a row and passes with its counts, first with obsolete
 /// messages and then without.
-pub fn small_scenarios_hold<M: Model>(
+pub fn assert_small_scenarios_hold<M: Model>(
     model: &M,
     table: &[(&str, Counts, Counts)],
     limits: &Limits,
 ) {
-    small_scenarios_are(model, &table.iter().map(|(name, ..)| *name).collect::<Vec<_>>());
-    let in_full = table.iter().filter(|(_, full, _)| full.0 <= LARGE || crate::thorough());
-    let in_full: Vec<_> = in_full.map(|(name, full, _)| (*name, *full)).collect();
-    hold_as_large(model, &in_full, &Limits { full: true, ..limits.clone() });
-    let without: Vec<_> = table.iter().map(|(name, _, without)| (*name, *without)).collect();
-    hold_as_large(model, &without, limits);
+    assert_small_scenarios(model, &table.iter().map(|(name, ..)| *name).collect::<Vec<_>>());
+    let unreduced = table.iter().filter(|(_, full, _)| full.0 <= LARGE || crate::thorough());
+    let unreduced: Vec<_> = unreduced.map(|(name, full, _)| (*name, *full)).collect();
+    assert_counts(model, &unreduced, &Limits { full: true, ..limits.clone() });
+    let reduced: Vec<_> = table.iter().map(|(name, _, reduced)| (*name, *reduced)).collect();
+    assert_counts(model, &reduced, limits);
 }
 
 /// Asserts that each bug violates its own invariant before any other.
-pub fn bugs_break_their_own_invariant_first<M: Model>(model: &M, states: usize) {
+pub fn assert_first_violations<M: Model>(model: &M, states: usize) {
     for info in model.bugs() {
         let faulty = scenario(model, info.explored.0, Some(info.name), &[]);
         let report = explored(&faulty, &up_to(states));
@@ -145,12 +145,12 @@ pub fn bugs_break_their_own_invariant_first<M: Model>(model: &M, states: usize) 
 }
 
 /// Asserts that the correct protocol passes in each bug's scenario and runs no buggy line. The
-/// search is exhaustive for the bugs that `to_the_end` selects, and stops at `states` otherwise.
+/// search is exhaustive for the bugs that `exhaustive` selects, and stops at `states` otherwise.
 /// Unchanged small scenarios are skipped, since other tests cover them.
-pub fn protocol_holds_where_bugs_show<M: Model>(
+pub fn assert_bug_scenarios_hold<M: Model>(
     model: &M,
     states: usize,
-    to_the_end: impl Fn(&str) -> bool,
+    exhaustive: impl Fn(&str) -> bool,
 ) {
     let is_small = |name: &str| {
         let mut scenarios = model.scenarios().iter();
@@ -168,7 +168,7 @@ pub fn protocol_holds_where_bugs_show<M: Model>(
         });
         assert!(report.found.is_empty(), "{name}: {}", report.verdict);
         assert!(report.marks.is_empty(), "{name}: a buggy line ran");
-        if to_the_end(name) {
+        if exhaustive(name) {
             assert!(report.exhausted, "{name}: its scenario is explored to the end");
             assert!(report.verdict.holds(), "{name}: {}", report.verdict);
         }
@@ -183,11 +183,11 @@ pub fn simulated<P: Protocol>(
 ) -> Simulation<P> {
     let only = invariant.map(str::to_string);
     let campaign = Campaign { threads: 2, only, ..Campaign::new(runs, 1) };
-    simulate(scenario, &campaign, &mut Undisturbed).expect("a valid scenario")
+    simulate(scenario, &campaign, &mut NoObserver).expect("a valid scenario")
 }
 
 /// Asserts that no simulated run of the scenario fails.
-pub fn storm_breaks_nothing<M: Model>(
+pub fn assert_simulation_holds<M: Model>(
     model: &M,
     name: &str,
     settings: Settings<'_>,
@@ -204,28 +204,28 @@ pub fn unreached<P: Protocol>(found: &Simulation<P>) -> Vec<&'static str> {
 }
 
 /// Asserts that the correct protocol passes each bug's simulation and runs no buggy line.
-pub fn protocol_holds_in_storms_where_bugs_show<M: Model>(model: &M, runs: u64) {
-    let storms: BTreeSet<_> = model.bugs().iter().map(|info| info.simulated).collect();
-    for (name, settings) in storms {
-        let found = storm_breaks_nothing(model, name, settings, runs);
+pub fn assert_bug_simulations_hold<M: Model>(model: &M, runs: u64) {
+    let simulations: BTreeSet<_> = model.bugs().iter().map(|info| info.simulated).collect();
+    for (name, settings) in simulations {
+        let found = assert_simulation_holds(model, name, settings, runs);
         assert!(found.marks.is_empty(), "{name} with {settings:?}: a buggy line ran");
     }
 }
 
 /// Asserts that the bugs are listed in this order, and have the same names on the command line and
 /// in files.
-pub fn bugs_are_found_by_their_names<B: Copy + PartialEq + Debug + DeserializeOwned>(
+pub fn assert_bug_names<B: Copy + PartialEq + Debug + DeserializeOwned>(
     listed: &[BugInfo],
     bugs: &[B],
     name: fn(B) -> &'static str,
-    named: fn(&str) -> Option<B>,
+    from_name: fn(&str) -> Option<B>,
 ) {
     let listed: Vec<&str> = listed.iter().map(|info| info.name).collect();
     assert_eq!(listed, bugs.iter().map(|bug| name(*bug)).collect::<Vec<_>>());
     for bug in bugs {
-        assert_eq!(named(name(*bug)), Some(*bug));
-        let in_files: Result<B, Misread> = B::deserialize(name(*bug).into_deserializer());
-        assert_eq!(in_files, Ok(*bug), "its name in files is that on the command line");
+        assert_eq!(from_name(name(*bug)), Some(*bug));
+        let deserialized: Result<B, Misread> = B::deserialize(name(*bug).into_deserializer());
+        assert_eq!(deserialized, Ok(*bug), "its name in files is that on the command line");
     }
-    assert_eq!(named("no-such-bug"), None);
+    assert_eq!(from_name("no-such-bug"), None);
 }

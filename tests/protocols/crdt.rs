@@ -21,7 +21,7 @@ fn small_scenarios_hold_exhaustively() {
         ("amnesia", (37_272, 159_856, 16), (37_272, 159_856, 16)),
         ("deltas", (29_835, 161_304, 15), (29_835, 161_304, 15)),
     ];
-    common::small_scenarios_hold(&CrdtModel, &table, &common::up_to(500_000));
+    common::assert_small_scenarios_hold(&CrdtModel, &table, &common::up_to(500_000));
 }
 
 /// The counting invariant sees the lost increments, but the merge laws fail sooner.
@@ -41,29 +41,30 @@ fn a_sequence_that_loses_characters_is_not_a_list() {
 
 #[test]
 fn replicas_hold_in_the_scenarios_of_their_bugs() {
-    common::protocol_holds_where_bugs_show(&CrdtModel, 500_000, |_| true);
+    common::assert_bug_scenarios_hold(&CrdtModel, 500_000, |_| true);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
-    common::bugs_are_found_by_their_names(CrdtModel.bugs(), &Bug::ALL, Bug::name, Bug::named);
+fn bug_names_round_trip() {
+    common::assert_bug_names(CrdtModel.bugs(), &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
 fn invalid_settings_are_refused() {
     let table: [(&str, Settings<'_>, &str); 1] =
         [("deltas", &[("disk", 0)], "set `disk` to 1, or `deltas` to 0")];
-    common::are_refused(&CrdtModel, &table);
+    common::assert_refused(&CrdtModel, &table);
 }
 
 #[test]
 fn replicas_hold_in_simulation() {
     for info in CrdtModel.scenarios().iter().filter(|info| info.name.starts_with("storm-")) {
-        let found = common::storm_breaks_nothing(&CrdtModel, info.name, &[], 20);
+        let found = common::assert_simulation_holds(&CrdtModel, info.name, &[], 20);
         assert_eq!(common::unreached(&found), [""; 0], "{}", info.name);
         // A replica that forgets everything cannot acknowledge deltas.
         if info.name != "storm-amnesia" {
-            let found = common::storm_breaks_nothing(&CrdtModel, info.name, &[("deltas", 1)], 20);
+            let found =
+                common::assert_simulation_holds(&CrdtModel, info.name, &[("deltas", 1)], 20);
             assert_eq!(common::unreached(&found), [""; 0], "{}, by deltas", info.name);
         }
     }
@@ -71,5 +72,5 @@ fn replicas_hold_in_simulation() {
 
 #[test]
 fn replicas_hold_in_the_simulated_scenarios_of_their_bugs() {
-    common::protocol_holds_in_storms_where_bugs_show(&CrdtModel, 5);
+    common::assert_bug_simulations_hold(&CrdtModel, 5);
 }

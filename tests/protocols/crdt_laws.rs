@@ -8,7 +8,7 @@ const REPLICAS: u8 = 3;
 
 /// One step of a history: a replica updates, or merges an earlier copy from any replica.
 #[derive(Clone, Debug)]
-enum Happens {
+enum Operation {
     Update(u8, Change),
     /// A replica, and an index into all copies so far.
     Merge(u8, prop::sample::Index),
@@ -30,44 +30,46 @@ fn changes(kind: Kind) -> BoxedStrategy<Change> {
         ]
         .boxed(),
         Kind::Sequence => prop_oneof![
-            (small.clone(), prop::char::range('a', 'z')).prop_map(|(at, c)| Change::Insert(at, c)),
+            (small.clone(), prop::char::range('a', 'z'))
+                .prop_map(|(index, c)| Change::Insert(index, c)),
             small.prop_map(Change::Erase),
         ]
         .boxed(),
     }
 }
 
-fn histories() -> impl Strategy<Value = (Kind, Vec<Happens>)> {
+fn histories() -> impl Strategy<Value = (Kind, Vec<Operation>)> {
     prop::sample::select(&Kind::ALL[..]).prop_flat_map(|kind| {
-        let happens = prop_oneof![
-            (0..REPLICAS, changes(kind)).prop_map(|(at, change)| Happens::Update(at, change)),
+        let operation = prop_oneof![
+            (0..REPLICAS, changes(kind))
+                .prop_map(|(index, change)| Operation::Update(index, change)),
             (0..REPLICAS, any::<prop::sample::Index>())
-                .prop_map(|(at, which)| Happens::Merge(at, which)),
+                .prop_map(|(index, pick)| Operation::Merge(index, pick)),
         ];
-        (Just(kind), prop::collection::vec(happens, 0..40))
+        (Just(kind), prop::collection::vec(operation, 0..40))
     })
 }
 
 /// Returns every copy and delta that occurs in `history`, each with its own history.
-fn lived_through(kind: Kind, history: &[Happens]) -> Vec<(AnyCrdt, Past)> {
+fn replay_history(kind: Kind, history: &[Operation]) -> Vec<(AnyCrdt, Past)> {
     let fresh = |me| (AnyCrdt::new(kind, ReplicaId::new(me)), Past::default());
     let mut replicas: Vec<(AnyCrdt, Past)> = (0..REPLICAS).map(fresh).collect();
     let mut copies = replicas.clone();
-    for happens in history {
-        match happens {
-            Happens::Update(at, change) => {
-                let (value, past) = &mut replicas[usize::from(*at)];
+    for operation in history {
+        match operation {
+            Operation::Update(index, change) => {
+                let (value, past) = &mut replicas[usize::from(*index)];
                 if value.admits(*change) {
                     let before = value.clone();
                     let delta = value.apply(*change);
                     assert_eq!(before.merged(&delta), *value, "{delta:?} carries {change:?}");
-                    past.record(ReplicaId::new(*at), *change);
+                    past.record(ReplicaId::new(*index), *change);
                     copies.push((value.clone(), past.clone()));
                 }
             }
-            Happens::Merge(at, which) => {
-                let (theirs, seen) = which.get(&copies).clone();
-                let (value, past) = &mut replicas[usize::from(*at)];
+            Operation::Merge(index, pick) => {
+                let (theirs, seen) = pick.get(&copies).clone();
+                let (value, past) = &mut replicas[usize::from(*index)];
                 value.merge(&theirs);
                 past.merge(&seen);
                 copies.push((value.clone(), past.clone()));
@@ -82,30 +84,30 @@ proptest! {
 
     #[test]
     fn every_copy_matches_its_history((kind, history) in histories()) {
-        for (value, past) in lived_through(kind, &history) {
+        for (value, past) in replay_history(kind, &history) {
             prop_assert_eq!(value.value(), past.meaning(kind), "{:?} of {:?}", value, past);
         }
     }
 
     #[test]
     fn merging_is_a_join((kind, history) in histories(), picks in prop::array::uniform3(any::<prop::sample::Index>())) {
-        let copies = lived_through(kind, &history);
-        let nobody = ReplicaId::new(0);
-        let [one, two, three] = picks.map(|which| which.get(&copies).0.fork(nobody));
+        let copies = replay_history(kind, &history);
+        let id = ReplicaId::new(0);
+        let [one, two, three] = picks.map(|pick| pick.get(&copies).0.fork(id));
         let both = one.merged(&two);
         prop_assert_eq!(&one.merged(&one), &one, "idempotent");
         prop_assert_eq!(&two.merged(&one), &both, "commutative");
         prop_assert_eq!(both.merged(&three), one.merged(&two.merged(&three)), "associative");
-        prop_assert!(both.knows_as_much_as(&one) && both.knows_as_much_as(&two), "monotone");
+        prop_assert!(both.includes(&one) && both.includes(&two), "monotone");
     }
 
     #[test]
     fn copies_with_the_same_history_are_equal((kind, history) in histories()) {
-        let copies = lived_through(kind, &history);
+        let copies = replay_history(kind, &history);
         for (one, first) in &copies {
             for (other, second) in &copies {
                 prop_assert!(first != second || one.is_equal_to(other), "{:?} and {:?}", one, other);
-                let includes = !first.includes(second) || one.knows_as_much_as(other);
+                let includes = !first.includes(second) || one.includes(other);
                 prop_assert!(includes, "{:?} has seen all of {:?}", one, other);
             }
         }

@@ -19,28 +19,28 @@ fn small_scenarios_hold_exhaustively() {
         ("removes", (1_042, 3_544, 10), (668, 1_470, 10)),
         ("amnesia", (161_969, 1_211_128, 28), (161_969, 1_211_128, 28)),
     ];
-    common::small_scenarios_hold(&CrdtStoreModel, &table, &common::up_to(300_000));
+    common::assert_small_scenarios_hold(&CrdtStoreModel, &table, &common::up_to(300_000));
 }
 
 #[test]
 fn stores_hold_in_the_scenarios_of_their_bugs() {
-    common::protocol_holds_where_bugs_show(&CrdtStoreModel, 300_000, |_| true);
+    common::assert_bug_scenarios_hold(&CrdtStoreModel, 300_000, |_| true);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
-    common::bugs_are_found_by_their_names(CrdtStoreModel.bugs(), &Bug::ALL, Bug::name, Bug::named);
+fn bug_names_round_trip() {
+    common::assert_bug_names(CrdtStoreModel.bugs(), &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
 fn stores_hold_in_simulation() {
     for info in CrdtStoreModel.scenarios().iter().filter(|info| info.name.starts_with("storm-")) {
-        let found = common::storm_breaks_nothing(&CrdtStoreModel, info.name, &[], 20);
+        let found = common::assert_simulation_holds(&CrdtStoreModel, info.name, &[], 20);
         assert_eq!(common::unreached(&found), [""; 0], "{}", info.name);
     }
 }
 
 #[test]
 fn stores_hold_in_the_simulated_scenarios_of_their_bugs() {
-    common::protocol_holds_in_storms_where_bugs_show(&CrdtStoreModel, 5);
+    common::assert_bug_simulations_hold(&CrdtStoreModel, 5);
 }

@@ -29,8 +29,8 @@ fn small_scenarios_hold_exhaustively() {
         ("randomized", (1_141, 1_998, 21)),
         ("randomized-twice", (1_584, 3_157, 28)),
     ];
-    common::small_scenarios_are(&ElectionModel, &table.map(|(name, _)| name));
-    for report in common::hold_as_large(&ElectionModel, &table, &common::up_to(200_000)) {
+    common::assert_small_scenarios(&ElectionModel, &table.map(|(name, _)| name));
+    for report in common::assert_counts(&ElectionModel, &table, &common::up_to(200_000)) {
         assert!(report.quiet > 0, "it comes to rest: {}", report.verdict);
     }
 }
@@ -43,7 +43,7 @@ fn small_scenarios_hold_with_four_nodes() {
         ("randomized", &[("nodes", 4), ("callers", 4)], (14_095, 29_432, 36)),
     ];
     for (name, settings, expected) in table {
-        let report = common::holds(&scenario(name, settings), &common::up_to(200_000));
+        let report = common::assert_holds(&scenario(name, settings), &common::up_to(200_000));
         assert_eq!(common::counts(&report), expected, "{name}: states, transitions, depth");
     }
 }
@@ -61,39 +61,39 @@ fn rings_hold_in_any_order_of_names() {
         (&[("order", 1_342), ("nodes", 4), ("callers", 4)], (13_265, 40_036, 39)),
     ];
     for (settings, expected) in table {
-        let report = common::holds(&scenario("ring", settings), &common::up_to(200_000));
+        let report = common::assert_holds(&scenario("ring", settings), &common::up_to(200_000));
         assert_eq!(common::counts(&report), expected, "{settings:?}: states, transitions, depth");
     }
 }
 
 #[test]
-fn each_bug_breaks_its_own_invariant_first() {
-    common::bugs_break_their_own_invariant_first(&ElectionModel, 200_000);
+fn each_bug_violates_its_own_invariant_first() {
+    common::assert_first_violations(&ElectionModel, 200_000);
 }
 
 #[test]
 fn elections_hold_in_the_scenarios_of_their_bugs() {
-    common::protocol_holds_where_bugs_show(&ElectionModel, 200_000, |_| true);
+    common::assert_bug_scenarios_hold(&ElectionModel, 200_000, |_| true);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = ElectionModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 /// The bully algorithm is correct only if silence means a crash, and every verdict states that
 /// assumption.
 #[test]
 fn without_its_assumption_the_bully_breaks_in_two_steps() {
-    let says = |scenario: &Scenario<Election>, part: &str| {
+    let describes = |scenario: &Scenario<Election>, part: &str| {
         scenario.in_words().iter().any(|line| line.contains(part))
     };
     let assuming = scenario("bully-calls", &[]);
-    assert!(says(&assuming, "assuming `Answer` never fires at a node while"));
-    assert!(says(&assuming, "assuming messages are lost only at nodes that are down"));
+    assert!(describes(&assuming, "assuming `Answer` never fires at a node while"));
+    assert!(describes(&assuming, "assuming messages are lost only at nodes that are down"));
     let without = scenario("bully-calls", &[("synchrony", 0)]);
-    assert!(!says(&without, "`Answer`"));
+    assert!(!describes(&without, "`Answer`"));
     let report = common::explored(&without, &common::up_to(200_000));
     let first = &report.found[0];
     assert_eq!(first.reason, "n0 and n2 both lead in epoch 0");
@@ -134,13 +134,13 @@ fn invalid_settings_are_refused() {
         ("randomized", &[("crashes", 1)], "set `crashes` to 0"),
         ("randomized", &[("rounds", 4)], "set `rounds` to 3 at most"),
     ];
-    common::are_refused(&ElectionModel, &table);
+    common::assert_refused(&ElectionModel, &table);
 }
 
 #[test]
 fn elections_hold_in_simulation() {
     for name in ["storm-bully", "storm-ring", "storm-randomized"] {
-        let found = common::storm_breaks_nothing(&ElectionModel, name, &[], 50);
+        let found = common::assert_simulation_holds(&ElectionModel, name, &[], 50);
         assert!(found.quiet > 0, "{name} comes to rest");
         assert_eq!(common::unreached(&found), [""; 0], "{name}");
     }
@@ -148,5 +148,5 @@ fn elections_hold_in_simulation() {
 
 #[test]
 fn elections_hold_in_the_simulated_scenarios_of_their_bugs() {
-    common::protocol_holds_in_storms_where_bugs_show(&ElectionModel, 30);
+    common::assert_bug_simulations_hold(&ElectionModel, 30);
 }

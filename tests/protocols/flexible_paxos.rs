@@ -18,18 +18,18 @@ fn small_scenarios_hold_exhaustively() {
         ("weights", (23_208, 576_932, 16), (733, 10_684, 10)),
         ("half-heard", (1_217, 16_342, 16), (141, 960, 12)),
     ];
-    common::small_scenarios_hold(&FlexiblePaxosModel, &table, &Limits::default());
+    common::assert_small_scenarios_hold(&FlexiblePaxosModel, &table, &Limits::default());
 }
 
 #[test]
 fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&FlexiblePaxosModel, 50_000, |_| false);
+    common::assert_bug_scenarios_hold(&FlexiblePaxosModel, 50_000, |_| false);
 }
 
 #[test]
 fn it_holds_in_simulation() {
-    for storm in ["storm", "storm-grid", "storm-weights"] {
-        common::storm_breaks_nothing(&FlexiblePaxosModel, storm, &[], 30);
+    for name in ["storm", "storm-grid", "storm-weights"] {
+        common::assert_simulation_holds(&FlexiblePaxosModel, name, &[], 30);
     }
 }
 
@@ -42,11 +42,11 @@ fn systems_that_need_not_intersect_are_refused_by_name() {
         ("weights", &[("accept", 2)], "{n0, n1} may promise while {n2, n3} accept"),
         ("grid", &[("accept", 3)], "set `accept` to 1 or 2, not 3"),
     ];
-    common::are_refused(&FlexiblePaxosModel, &table);
+    common::assert_refused(&FlexiblePaxosModel, &table);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let (listed, bugs) = (FlexiblePaxosModel.bugs(), Bug::OF_FLEXIBLE_PAXOS);
-    common::bugs_are_found_by_their_names(listed, &bugs, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &bugs, Bug::name, Bug::named);
 }

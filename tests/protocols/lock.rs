@@ -20,24 +20,24 @@ fn the_lock_holds_in_every_small_scenario() {
         ("reads", (4_622, 13_994, 30)),
         ("three", (85_960, 430_934, 26)),
     ];
-    common::small_scenarios_are(&LockModel, &table.map(|(name, _)| name));
-    common::hold_as_large(&LockModel, &table, &common::up_to(300_000));
+    common::assert_small_scenarios(&LockModel, &table.map(|(name, _)| name));
+    common::assert_counts(&LockModel, &table, &common::up_to(300_000));
 }
 
 #[test]
-fn each_bug_breaks_its_own_invariant_first() {
-    common::bugs_break_their_own_invariant_first(&LockModel, 300_000);
+fn each_bug_violates_its_own_invariant_first() {
+    common::assert_first_violations(&LockModel, 300_000);
 }
 
 #[test]
 fn the_lock_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&LockModel, 300_000, |_| true);
+    common::assert_bug_scenarios_hold(&LockModel, 300_000, |_| true);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = LockModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
@@ -74,10 +74,10 @@ fn updates_add_up_if_each_lease_has_its_own_token() {
 #[test]
 fn a_lease_no_longer_than_the_skew_is_refused() {
     let refused = "make `lease` greater than `skew`";
-    common::are_refused(&LockModel, &[("small", &[("lease", 2), ("skew", 2)], refused)]);
+    common::assert_refused(&LockModel, &[("small", &[("lease", 2), ("skew", 2)], refused)]);
 }
 
 #[test]
 fn the_lock_holds_in_simulation() {
-    common::storm_breaks_nothing(&LockModel, "storm", &[], 150);
+    common::assert_simulation_holds(&LockModel, "storm", &[], 150);
 }

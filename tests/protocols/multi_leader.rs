@@ -19,18 +19,18 @@ fn leaders_hold_in_every_small_scenario() {
         ("causes", (92, 176, 9), (86, 166, 9)),
         ("repair", (9_404, 28_934, 14), (4_728, 14_594, 12)),
     ];
-    common::small_scenarios_hold(&MultiLeaderModel, &table, &common::up_to(300_000));
+    common::assert_small_scenarios_hold(&MultiLeaderModel, &table, &common::up_to(300_000));
 }
 
 #[test]
 fn leaders_hold_in_the_scenarios_of_their_bugs() {
-    common::protocol_holds_where_bugs_show(&MultiLeaderModel, 200_000, |_| true);
+    common::assert_bug_scenarios_hold(&MultiLeaderModel, 200_000, |_| true);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = MultiLeaderModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 /// A bug's effect depends on how conflicts are resolved, so each is tried beyond its listed
@@ -56,13 +56,13 @@ fn version_bugs_show_however_conflicts_are_resolved() {
 fn invalid_settings_are_refused() {
     let table: [(&str, Settings<'_>, &str); 1] =
         [("storm-merge", &[("leaders", 5)], "set `leaders` to 3")];
-    common::are_refused(&MultiLeaderModel, &table);
+    common::assert_refused(&MultiLeaderModel, &table);
 }
 
 #[test]
 fn leaders_hold_in_simulation() {
     for name in ["storm-siblings", "storm-last-writer", "storm-merge", "storm-custom"] {
-        let found = common::storm_breaks_nothing(&MultiLeaderModel, name, &[], 150);
+        let found = common::assert_simulation_holds(&MultiLeaderModel, name, &[], 150);
         assert_eq!(common::unreached(&found), [""; 0], "{name}");
     }
 }

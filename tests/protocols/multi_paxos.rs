@@ -22,13 +22,13 @@ fn small_scenarios_hold_exhaustively() {
         ("catch-up", (1_169, 14_893, 17), (162, 1_218, 12)),
         ("crash", (370_721, 1_937_035, 24), (15_482, 67_731, 17)),
     ];
-    common::small_scenarios_hold(&MultiPaxosModel, &table, &Limits::default());
+    common::assert_small_scenarios_hold(&MultiPaxosModel, &table, &Limits::default());
 }
 
 #[test]
 fn the_smaller_deep_scenarios_hold() {
     let table = [("deep-crash", (252_538, 3_157_447, 23)), ("retry", (79_066, 1_685_336, 20))];
-    common::hold_as_large(&MultiPaxosModel, &table, &Limits::default());
+    common::assert_counts(&MultiPaxosModel, &table, &Limits::default());
 }
 
 #[test]
@@ -40,29 +40,29 @@ fn answers_reveal_a_lost_command() {
 
 #[test]
 fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&MultiPaxosModel, 50_000, |_| false);
+    common::assert_bug_scenarios_hold(&MultiPaxosModel, 50_000, |_| false);
 }
 
 #[test]
 fn it_holds_in_simulation() {
-    common::storm_breaks_nothing(&MultiPaxosModel, "storm", &[], 50);
+    common::assert_simulation_holds(&MultiPaxosModel, "storm", &[], 50);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let (listed, bugs) = (MultiPaxosModel.bugs(), Bug::OF_MULTI_PAXOS);
-    common::bugs_are_found_by_their_names(listed, &bugs, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &bugs, Bug::name, Bug::named);
 }
 
 #[test]
 fn parameters_must_name_existing_nodes() {
-    let there_are = "names nodes by digits from 1 to 3";
-    common::are_refused(
+    let expected = "names nodes by digits from 1 to 3";
+    common::assert_refused(
         &MultiPaxosModel,
         &[
-            ("deep", &[("turns", 14), ("commands", 1)], there_are),
-            ("deep", &[("turns", 101), ("commands", 1)], there_are),
-            ("deep", &[("at", 4), ("commands", 1)], there_are),
+            ("deep", &[("turns", 14), ("commands", 1)], expected),
+            ("deep", &[("turns", 101), ("commands", 1)], expected),
+            ("deep", &[("at", 4), ("commands", 1)], expected),
         ],
     );
 }

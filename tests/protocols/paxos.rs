@@ -5,8 +5,8 @@ mod invariants;
 use super::common::{self, Settings, only, up_to};
 use splitbrain::Node;
 use splitbrain::catalog::Model;
-use splitbrain::engine::Undisturbed;
-use splitbrain::explore::{Limits, way};
+use splitbrain::engine::NoObserver;
+use splitbrain::explore::{Limits, path_to};
 use splitbrain_models::paxos::{Bug, Paxos, PaxosModel, Phase, State, Value};
 
 /// The state limit of these searches.
@@ -28,7 +28,7 @@ fn small_scenarios_hold_exhaustively() {
         ("flexible", (1_764, 24_276, 22), (1_704, 5_733, 21)),
         ("reborn", (11_287, 197_584, 23), (1_905, 6_751, 20)),
     ];
-    common::small_scenarios_hold(&PaxosModel, &table, &up_to(STATES));
+    common::assert_small_scenarios_hold(&PaxosModel, &table, &up_to(STATES));
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn votes_reveal_a_violation_sooner_than_learned_values() {
 }
 
 #[test]
-fn every_invariant_is_broken_by_a_bug() {
+fn every_invariant_is_violated_by_a_bug() {
     let collision: Settings<'_> = &[("acceptors", 2), ("prepare", 1), ("accept", 2)];
     let table: [(&str, &str, Bug, Settings<'_>, usize); 6] = [
         ("validity", "race", Bug::ValueForgotten, &[], 7),
@@ -93,14 +93,14 @@ fn quorums_that_are_one_too_small() {
 
 #[test]
 fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&PaxosModel, STATES, |_| true);
+    common::assert_bug_scenarios_hold(&PaxosModel, STATES, |_| true);
 }
 
 /// An acceptor with one of the two votes for v1 restarts. It and the acceptor without a vote then
 /// promise to p2, which can learn of v1 only from the former.
 #[test]
 fn a_choice_survives_a_restart() {
-    let stations = common::scenario(&PaxosModel, "restart", None, &[])
+    let waypoints = common::scenario(&PaxosModel, "restart", None, &[])
         .waypoint("a1 and a2 have chosen v1, and a1 is down.", |_, nodes| {
             voted_v1(&nodes[0]) && voted_v1(&nodes[1]) && !nodes[0].up
         })
@@ -114,7 +114,7 @@ fn a_choice_survives_a_restart() {
                 _ => unreachable!("acceptors come first"),
             }
         });
-    let steps = way(&stations, &Limits::default(), &mut Undisturbed).map(|steps| steps.len());
+    let steps = path_to(&waypoints, &Limits::default(), &mut NoObserver).map(|steps| steps.len());
     assert_eq!(steps, Ok(14));
 }
 
@@ -137,8 +137,8 @@ fn some_bugs_are_harmless_within_smaller_bounds() {
         ("retry", Bug::BallotCollision, true),
     ];
     for (name, bug, marked) in table {
-        let mistaken = common::scenario(&PaxosModel, name, Some(bug.name()), majorities);
-        let report = common::explored(&mistaken, &up_to(STATES));
+        let buggy = common::scenario(&PaxosModel, name, Some(bug.name()), majorities);
+        let report = common::explored(&buggy, &up_to(STATES));
         assert!(report.found.is_empty(), "{name} with {bug:?}: {}", report.verdict);
         assert!(report.exhausted, "{name} with {bug:?} is explored to the end");
         assert_eq!(report.marks.contains_key(bug.name()), marked, "{name}: {bug:?} runs");
@@ -146,9 +146,9 @@ fn some_bugs_are_harmless_within_smaller_bounds() {
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = PaxosModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
@@ -167,16 +167,16 @@ fn invalid_parameters_are_refused() {
             "`turns` names nodes by digits from 1 to 2 (1 is n3), and 3 is none",
         ),
     ];
-    common::are_refused(&PaxosModel, &table);
+    common::assert_refused(&PaxosModel, &table);
 }
 
 #[test]
 fn paxos_holds_in_simulation() {
-    let found = common::storm_breaks_nothing(&PaxosModel, "storm", &[], 150);
+    let found = common::assert_simulation_holds(&PaxosModel, "storm", &[], 150);
     assert_eq!(common::unreached(&found), [""; 0]);
     for info in PaxosModel.bugs() {
-        let (storm, settings) = info.simulated;
-        let found = common::storm_breaks_nothing(&PaxosModel, storm, settings, 50);
+        let (name, settings) = info.simulated;
+        let found = common::assert_simulation_holds(&PaxosModel, name, settings, 50);
         assert_eq!(common::unreached(&found), [""; 0], "settings of {}", info.name);
     }
 }

@@ -22,7 +22,7 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::invariants::Agreement;
 use splitbrain::{
@@ -157,8 +157,8 @@ impl Protocol for Specification {
 fn is_safe(nodes: &Nodes<Specification>, leader: NodeId, Phase2a(value): &Phase2a) -> bool {
     let promise = |acceptor: NodeId| match &nodes[acceptor.index()].state {
         State::Acceptor(acceptor) => {
-            let mut said = acceptor.promises.iter();
-            said.find(|(ballot, _)| *ballot == ballot_of(leader)).map(|(_, voted)| *voted)
+            let mut sent = acceptor.promises.iter();
+            sent.find(|(ballot, _)| *ballot == ballot_of(leader)).map(|(_, voted)| *voted)
         }
         State::Leader(_) => unreachable!("acceptors come first"),
     };
@@ -191,8 +191,8 @@ fn scenario(ballots: u8) -> Scenario<Specification> {
                 .collect();
             let mut chosen = Agreement::<(), Value>::new();
             votes.iter().try_for_each(|(ballot, value, _)| {
-                let alike = votes.iter().filter(|vote| (vote.0, vote.1) == (*ballot, *value));
-                match alike.count() {
+                let matching = votes.iter().filter(|vote| (vote.0, vote.1) == (*ballot, *value));
+                match matching.count() {
                     0 | 1 => Ok(()),
                     _ => chosen.agree((), *value),
                 }
@@ -215,7 +215,7 @@ fn scenario(ballots: u8) -> Scenario<Specification> {
 fn the_state_count_is_the_published_one() {
     for (full, transitions) in [(true, 51_506), (false, 22_994)] {
         let limits = Limits { full, ..Limits::default() };
-        let report = explore(&scenario(2), &limits, &mut Undisturbed).expect("a valid scenario");
+        let report = explore(&scenario(2), &limits, &mut NoObserver).expect("a valid scenario");
         assert!(report.verdict.holds(), "{}", report.verdict);
         let counts = (report.states, report.transitions, report.depth());
         assert_eq!(counts, (3_921, transitions, 16), "in full: {full}");

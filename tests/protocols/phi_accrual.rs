@@ -17,19 +17,19 @@ fn the_detector_holds_in_every_small_scenario() {
         ("set-back", (12_500, 36_646, 18)),
         ("long", (5_012, 12_694, 24)),
     ];
-    common::small_scenarios_are(&PhiAccrualModel, &table.map(|(name, _)| name));
-    common::hold_as_large(&PhiAccrualModel, &table, &common::up_to(300_000));
+    common::assert_small_scenarios(&PhiAccrualModel, &table.map(|(name, _)| name));
+    common::assert_counts(&PhiAccrualModel, &table, &common::up_to(300_000));
 }
 
 #[test]
 fn the_detector_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&PhiAccrualModel, 300_000, |_| true);
+    common::assert_bug_scenarios_hold(&PhiAccrualModel, 300_000, |_| true);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = PhiAccrualModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
@@ -38,28 +38,28 @@ fn invalid_settings_are_refused() {
         ("small", &[("estimate", 4)], "make `longest` at least 5"),
         ("small", &[("period", 3)], "make `period` less, or `deviation` or `pause` greater"),
     ];
-    common::are_refused(&PhiAccrualModel, &table);
+    common::assert_refused(&PhiAccrualModel, &table);
 }
 
 #[test]
 fn the_detector_holds_in_simulation() {
-    let found = common::storm_breaks_nothing(&PhiAccrualModel, "storm", &[], 150);
+    let found = common::assert_simulation_holds(&PhiAccrualModel, "storm", &[], 150);
     assert_eq!(common::unreached(&found), [""; 0]);
 }
 
 /// Counts the false suspicions in `runs` ten-minute runs, on a network with the given loss rate and
 /// no other fault.
-fn wrong_suspicions(loss: u32, pause: u64, runs: u64) -> u64 {
-    static WRONG: AtomicU64 = AtomicU64::new(0);
-    let counted =
+fn false_suspicions(loss: u32, pause: u64, runs: u64) -> u64 {
+    static COUNT: AtomicU64 = AtomicU64::new(0);
+    let counter =
         Invariant::history("counted", "Every suspicion is counted.", (), |(), observed| {
             if matches!(observed, Observed::Event { event: Event::Suspects(_), .. }) {
-                WRONG.fetch_add(1, Ordering::Relaxed);
+                COUNT.fetch_add(1, Ordering::Relaxed);
             }
             Ok(())
         });
     let settings: Settings<'_> = &[("nodes", 2), ("pause", pause)];
-    let scenario = common::scenario(&PhiAccrualModel, "storm", None, settings).invariant(counted);
+    let scenario = common::scenario(&PhiAccrualModel, "storm", None, settings).invariant(counter);
     let plan = Plan {
         stormy: 600.s(),
         latency: Latency::Constant(1.ms()),
@@ -70,12 +70,12 @@ fn wrong_suspicions(loss: u32, pause: u64, runs: u64) -> u64 {
         clocks: Vec::new(),
         faults: Vec::new(),
     };
-    WRONG.store(0, Ordering::Relaxed);
+    COUNT.store(0, Ordering::Relaxed);
     for seed in 0..runs {
         let outcome = run(&scenario, &plan, seed);
         assert_eq!(outcome.violation, None, "seed {seed}");
     }
-    WRONG.load(Ordering::Relaxed)
+    COUNT.load(Ordering::Relaxed)
 }
 
 /// Accuracy is probabilistic. With heartbeats 10 ticks apart, an accepted pause of 5 and a
@@ -93,7 +93,7 @@ fn false_suspicions_match_the_loss_rate() {
         (50_000, 15, 100, 2..=14), // 60,000 · 0.000125 · 0.95 = 7.1
     ];
     for (loss, pause, runs, expected) in table {
-        let wrong = wrong_suspicions(loss, pause, runs);
-        assert!(expected.contains(&wrong), "loss {loss}, pause {pause}: {wrong} of {expected:?}");
+        let count = false_suspicions(loss, pause, runs);
+        assert!(expected.contains(&count), "loss {loss}, pause {pause}: {count} of {expected:?}");
     }
 }

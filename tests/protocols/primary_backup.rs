@@ -20,12 +20,12 @@ fn primary_and_backup_hold_in_every_small_scenario() {
         ("return", (494_066, 2_346_751, 24), (61_783, 258_218, 20)),
         ("reboot", (14_226, 52_832, 18), (9_724, 34_379, 17)),
     ];
-    common::small_scenarios_hold(&PrimaryBackupModel, &table, &common::up_to(1_000_000));
+    common::assert_small_scenarios_hold(&PrimaryBackupModel, &table, &common::up_to(1_000_000));
 }
 
 #[test]
 fn they_hold_in_the_scenarios_of_their_bugs() {
-    common::protocol_holds_where_bugs_show(&PrimaryBackupModel, 400_000, |_| true);
+    common::assert_bug_scenarios_hold(&PrimaryBackupModel, 400_000, |_| true);
 }
 
 #[test]
@@ -36,21 +36,21 @@ fn semi_synchronous_replication_also_forbids_an_early_answer() {
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = PrimaryBackupModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
 fn more_restarts_than_crashes_are_refused() {
     let refused = "set `crashes` to `restarts` at least";
-    common::are_refused(&PrimaryBackupModel, &[("small", &[("restarts", 1)], refused)]);
+    common::assert_refused(&PrimaryBackupModel, &[("small", &[("restarts", 1)], refused)]);
 }
 
 #[test]
 fn they_hold_in_simulation() {
-    for storm in ["storm", "storm-semi", "storm-async", "storm-mixed"] {
-        let found = common::storm_breaks_nothing(&PrimaryBackupModel, storm, &[], 30);
-        assert!(found.asked_to_settle > 0, "{storm} is asked whether it recovers");
+    for name in ["storm", "storm-semi", "storm-async", "storm-mixed"] {
+        let found = common::assert_simulation_holds(&PrimaryBackupModel, name, &[], 30);
+        assert!(found.asked_to_settle > 0, "{name} is asked whether it recovers");
     }
 }

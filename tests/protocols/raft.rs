@@ -22,45 +22,45 @@ fn small_scenarios_hold_exhaustively() {
         ("rivals", (672, 12_208, 10), (132, 1_972, 7)),
         ("retry", (279, 2_240, 12), (279, 1_964, 12)),
     ];
-    common::small_scenarios_hold(&RaftModel, &table, &Limits::default());
+    common::assert_small_scenarios_hold(&RaftModel, &table, &Limits::default());
 }
 
 #[test]
 fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&RaftModel, 20_000, |_| false);
+    common::assert_bug_scenarios_hold(&RaftModel, 20_000, |_| false);
 }
 
 /// One enum has the bugs of Raft itself, of membership changes and of the extensions.
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed =
         [RaftModel.bugs(), RaftMembershipModel.bugs(), RaftExtensionsModel.bugs()].concat();
-    common::bugs_are_found_by_their_names(&listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(&listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
 fn parameters_must_name_existing_nodes() {
-    let there_are = "names nodes by digits from 1 to 3";
-    common::are_refused(
+    let expected = "names nodes by digits from 1 to 3";
+    common::assert_refused(
         &RaftModel,
         &[
-            ("deep", &[("turns", 14), ("commands", 1)], there_are),
-            ("deep", &[("turns", 101), ("commands", 1)], there_are),
-            ("deep", &[("at", 4), ("commands", 1)], there_are),
+            ("deep", &[("turns", 14), ("commands", 1)], expected),
+            ("deep", &[("turns", 101), ("commands", 1)], expected),
+            ("deep", &[("at", 4), ("commands", 1)], expected),
         ],
     );
 }
 
 #[test]
 fn a_file_from_before_the_model_changed_its_inputs_replays_as_recorded() {
-    let place = format!("{}/raft-candidate-never-retries.json", crate::COUNTEREXAMPLES);
-    let text = std::fs::read_to_string(&place).expect("a file");
+    let path = format!("{}/raft-candidate-never-retries.json", crate::COUNTEREXAMPLES);
+    let text = std::fs::read_to_string(&path).expect("a file");
     let catalog = splitbrain_models::catalog();
-    for asked in ["without further faults, not within 20s: ", ""] {
-        let older = text.replace("once calm, a run ends: ", asked);
+    for prefix in ["without further faults, not within 20s: ", ""] {
+        let older = text.replace("once calm, a run ends: ", prefix);
         assert_ne!(older, text);
-        let model = catalog.model_of(&older, &place).expect("a model of the catalog");
-        let replayed = model.replay(&older, &place, false).expect("a valid file").outcome;
+        let model = catalog.model_of(&older, &path).expect("a model of the catalog");
+        let replayed = model.replay(&older, &path, false).expect("a valid file").outcome;
         let is_as_recorded = matches!(replayed, ReplayOutcome::Breaks { as_recorded: true, .. });
         assert!(is_as_recorded, "{replayed:?}");
     }

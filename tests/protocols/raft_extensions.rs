@@ -4,7 +4,7 @@ mod reads;
 
 use super::common::{self, Counts};
 use splitbrain::Span;
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::simulate::{Campaign, Plan, Plans, simulate};
 use splitbrain_models::raft::RaftExtensionsModel;
@@ -23,39 +23,42 @@ fn small_scenarios_hold_exhaustively() {
         ("transfer", Some((56_561, 1_087_021, 24)), (5_909, 83_656, 21)),
         ("snapshot", Some((120_839, 1_990_495, 20)), (120_839, 1_829_383, 20)),
     ];
-    common::small_scenarios_are(&RaftExtensionsModel, &table.map(|(name, ..)| name));
+    common::assert_small_scenarios(&RaftExtensionsModel, &table.map(|(name, ..)| name));
     let in_full: Vec<(&str, Counts)> =
         table.iter().filter_map(|(name, full, _)| full.map(|full| (*name, full))).collect();
     let limits = Limits { full: true, ..Limits::default() };
-    common::hold_as_large(&RaftExtensionsModel, &in_full, &limits);
-    let without_dead_mail = table.map(|(name, _, without)| (name, without));
-    common::hold_as_large(&RaftExtensionsModel, &without_dead_mail, &Limits::default());
+    common::assert_counts(&RaftExtensionsModel, &in_full, &limits);
+    let reduced = table.map(|(name, _, without)| (name, without));
+    common::assert_counts(&RaftExtensionsModel, &reduced, &Limits::default());
 }
 
 #[test]
 fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&RaftExtensionsModel, 50_000, |_| false);
+    common::assert_bug_scenarios_hold(&RaftExtensionsModel, 50_000, |_| false);
 }
 
 #[test]
 fn a_lease_no_longer_than_the_skew_is_refused() {
     let refused = "make `lease` greater than `skew`";
-    common::are_refused(&RaftExtensionsModel, &[("lease", &[("lease", 2), ("skew", 2)], refused)]);
+    common::assert_refused(
+        &RaftExtensionsModel,
+        &[("lease", &[("lease", 2), ("skew", 2)], refused)],
+    );
 }
 
 #[test]
 fn a_lease_depends_on_the_assumed_clock_skew() {
     // The skew is as assumed, larger, and so large that n0 misses the end of its lease.
-    for (apart, holds) in [(1, true), (2, true), (3, false)] {
-        let settings = [("skew", 1), ("apart", apart)];
+    for (skew, holds) in [(1, true), (2, true), (3, false)] {
+        let settings = [("skew", 1), ("apart", skew)];
         let lease = common::scenario(&RaftExtensionsModel, "lease", None, &settings);
         let report = common::explored(&lease, &common::only("linearizability", 1_000_000));
-        assert_eq!(report.found.is_empty(), holds, "{apart} apart: {}", report.verdict);
+        assert_eq!(report.found.is_empty(), holds, "{skew} apart: {}", report.verdict);
     }
 }
 
 /// n0 leads, and its followers hear it, but it does not hear them.
-const DEAF: &str = r#"
+const ONE_WAY_PARTITION: &str = r#"
     stormy = "60s"
     latency = { constant = "2ms" }
     workload = { clients = 3, think = "200ms", gives_up = 0 }
@@ -76,11 +79,12 @@ fn clients_are_served_if_a_leader_that_hears_nobody_steps_down() {
     // Bounds the latency of the slowest request from below or above.
     for (check_quorum, served) in [(0, false), (1, true)] {
         let settings = [("check-quorum", check_quorum)];
-        let storm = common::scenario(&RaftExtensionsModel, "storm-check-quorum", None, &settings);
-        let plan = Plan::from_toml_for(DEAF, &storm).expect("a plan that fits");
+        let scenario =
+            common::scenario(&RaftExtensionsModel, "storm-check-quorum", None, &settings);
+        let plan = Plan::from_toml_for(ONE_WAY_PARTITION, &scenario).expect("a plan that fits");
         let plans = Plans::Given(Box::new(plan));
         let campaign = Campaign { plans, ..Campaign::new(20, 1) };
-        let report = simulate(&storm, &campaign, &mut Undisturbed).expect("a valid scenario");
+        let report = simulate(&scenario, &campaign, &mut NoObserver).expect("a valid scenario");
         assert_eq!(report.failures, 0, "{}", report.verdict);
         let slowest = report.measures.latency.most();
         assert_eq!(slowest < Span::seconds(5), served, "check-quorum {check_quorum}: {slowest}");
@@ -90,6 +94,6 @@ fn clients_are_served_if_a_leader_that_hears_nobody_steps_down() {
 #[test]
 fn the_protocol_holds_in_simulation() {
     for scenario in ["storm", "storm-lease", "storm-pre-vote", "storm-check-quorum"] {
-        common::storm_breaks_nothing(&RaftExtensionsModel, scenario, &[], 50);
+        common::assert_simulation_holds(&RaftExtensionsModel, scenario, &[], 50);
     }
 }

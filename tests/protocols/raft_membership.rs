@@ -4,7 +4,7 @@ mod changes;
 
 use super::common::{self, Settings, only};
 use splitbrain::explore::Limits;
-use splitbrain::settings::{Clocks, Firing};
+use splitbrain::settings::{Clocks, TimerBound};
 use splitbrain::{ClientId, Goal, Links, NodeId, Observed, Scenario, To, Units};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{
@@ -35,12 +35,12 @@ fn small_scenarios_hold_exhaustively() {
         ("needed-again", (3_373, 32_590, 22), (747, 3_931, 19)),
         ("crash", (16_631, 238_439, 24), (4_726, 47_540, 21)),
     ];
-    common::small_scenarios_hold(&RaftMembershipModel, &table, &Limits::default());
+    common::assert_small_scenarios_hold(&RaftMembershipModel, &table, &Limits::default());
 }
 
 #[test]
 fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&RaftMembershipModel, 50_000, |_| false);
+    common::assert_bug_scenarios_hold(&RaftMembershipModel, 50_000, |_| false);
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn a_leader_without_an_entry_of_its_own_term_changes_nothing() {
 
 #[test]
 fn simulations_name_only_existing_servers() {
-    common::are_refused(
+    common::assert_refused(
         &RaftMembershipModel,
         &[
             ("storm", &[("nodes", 3)], "set `nodes` accordingly"),
@@ -82,7 +82,7 @@ fn simulations_name_only_existing_servers() {
 
 #[test]
 fn simulated_membership_changes_make_progress() {
-    for (name, given) in [
+    for (name, settings) in [
         ("storm", &[][..]),
         ("storm-joint", &[]),
         // The settings under which bugs are searched for.
@@ -90,15 +90,15 @@ fn simulated_membership_changes_make_progress() {
         ("storm-joint", &[("noop", 0)]),
         ("storm-joint", &[("nodes", 3)]),
     ] {
-        let report = common::simulated(&scenario(name, None, given), None, 30);
-        assert!(report.verdict.holds(), "{name}, {given:?}: {}", report.verdict);
+        let report = common::simulated(&scenario(name, None, settings), None, 30);
+        assert!(report.verdict.holds(), "{name}, {settings:?}: {}", report.verdict);
     }
 }
 
 #[test]
 fn removed_servers_block_progress_unless_the_others_are_loyal() {
-    let storm = scenario("storm", None, &[("loyal", 0)]);
-    let report = common::simulated(&storm, None, 200);
+    let name = scenario("storm", None, &[("loyal", 0)]);
+    let report = common::simulated(&name, None, 200);
     let failure = report.failure.expect("a run that stalls");
     assert_eq!(failure.violation.invariant, "entry-committed", "{}", failure.violation.reason);
 }
@@ -115,17 +115,17 @@ fn leased_alone() -> Scenario<Counter> {
     let options = Options { members: Some(1), noop: true, reads, ..Options::default() };
     let protocol = Raft { options, ..Raft::new(Total(0)) };
     let read = |serial| (To::Node(n0), Input::Read(request(0, serial, Add { add: 0 })));
-    let take_in = |serial, node| {
+    let add_voter = |serial, node| {
         (To::Node(n0), Input::Change(request(1, serial, Change::Voter(NodeId(node)))))
     };
     let add = (To::Node(n1), Input::Command(request(2, 0, Add { add: 1 })));
     Scenario::new("leased-alone", protocol, 3)
-        .timer("elections", |timer| *timer == Timer::Election, Firing::Turns(vec![n0, n1]))
-        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, Firing::Times(0))
+        .timer("elections", |timer| *timer == Timer::Election, TimerBound::Turns(vec![n0, n1]))
+        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, TimerBound::Times(0))
         .clocks(Clocks { of: [n0, n1, NodeId(2)].into(), until: 0, apart: 1, tick: 250.ms() })
         .links(Links::Set)
         .client([read(0), read(1)])
-        .client([take_in(0, 1), take_in(1, 2)])
+        .client([add_voter(0, 1), add_voter(1, 2)])
         .client([add])
         .invariant(linearizability(Total(0)))
         .goal(Goal::seen("read-at-once", "n0 answers a read while it is alone.", |_, observed| {
@@ -149,14 +149,14 @@ fn a_lease_ends_with_the_configuration_that_granted_it() {
 }
 
 /// Mixes additions, reads, membership changes and leadership transfers.
-fn wish(client: ClientId, asked: u32) -> Option<(To, Input<Add>)> {
+fn next_input(client: ClientId, serial: u32) -> Option<(To, Input<Add>)> {
     let server = |step: u32| NodeId((step % 5) as u8);
-    let input = match (client, asked % 2) {
-        (ClientId(0), 0) => Input::Change(request(0, asked, Change::Remove(server(asked)))),
-        (ClientId(0), _) => Input::Change(request(0, asked, Change::Voter(server(3 * asked)))),
-        (ClientId(1), 0) => Input::Transfer(server(asked / 2)),
-        (client, 0) => Input::Read(request(client.0, asked, Add { add: 0 })),
-        (client, _) => Input::Command(request(client.0, asked, Add { add: 1 })),
+    let input = match (client, serial % 2) {
+        (ClientId(0), 0) => Input::Change(request(0, serial, Change::Remove(server(serial)))),
+        (ClientId(0), _) => Input::Change(request(0, serial, Change::Voter(server(3 * serial)))),
+        (ClientId(1), 0) => Input::Transfer(server(serial / 2)),
+        (client, 0) => Input::Read(request(client.0, serial, Add { add: 0 })),
+        (client, _) => Input::Command(request(client.0, serial, Add { add: 1 })),
     };
     Some((To::Any, input))
 }
@@ -174,7 +174,7 @@ fn membership_changes_work_together_with_every_other_feature() {
         }
         let options = &mut scenario.protocol.options;
         (options.reads, options.pre_vote, options.compact) = (reads, pre_vote, Some(3));
-        scenario.storm = scenario.storm.clients(4, |_, client, asked| wish(client, asked));
+        scenario.storm = scenario.storm.clients(4, |_, client, serial| next_input(client, serial));
         scenario = scenario
             .goal(Goal::seen("read", "A read is answered without the log.", |_, observed| {
                 matches!(observed, Observed::Event { event: Event::Read { .. }, .. })

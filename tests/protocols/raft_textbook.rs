@@ -4,7 +4,7 @@ use super::common;
 use splitbrain::catalog::Model;
 use splitbrain::conformance::Log;
 use splitbrain::engine::Embeds;
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::{Links, NodeId, Nothing, Outbox, Protocol, Scenario, data};
 use splitbrain_models::raft_textbook::{
     Bug, Event, Message, RaftTextbook, RaftTextbookModel, Role, Server, Timer,
@@ -21,13 +21,13 @@ fn it_holds_in_every_small_scenario() {
         ("figure-8", (4_804, 70_184, 10)),
         ("stale-ack", (12_544, 346_000, 11)),
     ];
-    common::small_scenarios_are(&RaftTextbookModel, &table.map(|(name, _)| name));
-    common::hold_as_large(&RaftTextbookModel, &table, &common::up_to(300_000));
+    common::assert_small_scenarios(&RaftTextbookModel, &table.map(|(name, _)| name));
+    common::assert_counts(&RaftTextbookModel, &table, &common::up_to(300_000));
 }
 
 #[test]
 fn it_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&RaftTextbookModel, 300_000, |_| true);
+    common::assert_bug_scenarios_hold(&RaftTextbookModel, 300_000, |_| true);
 }
 
 #[test]
@@ -38,19 +38,19 @@ fn it_holds_with_an_empty_entry_and_with_a_durable_commit_index() {
         ("replication", &[("noop", 1), ("durable-commit", 1), ("commands", 0)]),
     ] {
         let scenario = common::scenario(&RaftTextbookModel, name, None, settings);
-        let _ = common::holds(&scenario, &common::up_to(300_000));
+        let _ = common::assert_holds(&scenario, &common::up_to(300_000));
     }
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = RaftTextbookModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
 fn a_leader_may_send_any_part_of_its_log_and_nothing_else() {
-    let storm = common::scenario(&RaftTextbookModel, "storm", None, &[]);
+    let scenario = common::scenario(&RaftTextbookModel, "storm", None, &[]);
     let sends = |prev: u32, entries: u32, commit: u32| {
         let part = format!(r#""prev_index":{prev},"entries":{entries},"commit":{commit}"#);
         let lines = format!(
@@ -60,17 +60,17 @@ fn a_leader_may_send_any_part_of_its_log_and_nothing_else() {
                {{"node":"n0","send":"append","to":"n2",{part}}}"#
         );
         let log = Log::new("election", include_str!("../../docs/logs/election.jsonl"));
-        storm.follow(&log.and("append", lines).always("all"))
+        scenario.check_log(&log.and("append", lines).always("all"))
     };
     for (prev, entries) in [(0, 0), (0, 1), (0, 2), (1, 0), (1, 1), (2, 0)] {
-        sends(prev, entries, 0).assert_fits();
+        sends(prev, entries, 0).assert_conforms();
     }
-    for (found, why) in [
+    for (found, error) in [
         (sends(3, 0, 0), "prev_index is 3, but this leader may send 2 at most"),
         (sends(1, 2, 0), "entries is 2, but this leader may send 1 at most"),
         (sends(0, 2, 1), "commit is 1, but this leader may send 0 at most"),
     ] {
-        assert!(found.assert_does_not_fit().could[0].why.contains(why), "{found}");
+        assert!(found.assert_does_not_conform().could[0].why.contains(error), "{found}");
     }
 }
 
@@ -79,9 +79,9 @@ fn an_append_without_its_input_is_guessed() {
     let append = r#"{"node":"n0","input":{"command":"a"}}
                     {"node":"n0","send":"append","to":"n1","entries":1}"#;
     let log = Log::new("election", include_str!("../../docs/logs/election.jsonl"));
-    let found =
-        common::scenario(&RaftTextbookModel, "storm", None, &[]).follow(&log.and("append", append));
-    found.assert_fits();
+    let found = common::scenario(&RaftTextbookModel, "storm", None, &[])
+        .check_log(&log.and("append", append));
+    found.assert_conforms();
     assert_eq!(found.guessed, [("input replicate".to_string(), 1)]);
 }
 
@@ -149,7 +149,7 @@ fn a_leader_is_elected_after_faults_stop_only_if_candidates_retry() {
     for (retries, code) in [(true, 0), (false, 1)] {
         let scenario = Scenario::new("mutant", Mutant { raft: model.protocol.clone(), retries }, 3)
             .links(Links::Set)
-            .timer("elections", |_| true, Firing::Times(2))
+            .timer("elections", |_| true, TimerBound::Times(2))
             .invariant(recovers.clone().seen_through());
         let verdict = common::explored(&scenario, &common::up_to(300_000)).verdict;
         assert_eq!(verdict.exit_code(), code, "{verdict}");

@@ -20,13 +20,13 @@ fn the_replicated_lock_holds_in_every_small_scenario() {
         ("failover", (16_192, 346_848, 25), (16_192, 301_680, 25)),
         ("restart", (39_576, 776_388, 19), (3_972, 58_846, 15)),
     ];
-    common::small_scenarios_hold(&ReplicatedLockModel, &table, &Limits::default());
+    common::assert_small_scenarios_hold(&ReplicatedLockModel, &table, &Limits::default());
 }
 
 #[test]
 fn the_replicated_lock_holds_in_the_scenarios_of_its_bugs() {
-    let to_the_end = |bug: &str| bug != "async-failover";
-    common::protocol_holds_where_bugs_show(&ReplicatedLockModel, 400_000, to_the_end);
+    let exhaustive = |bug: &str| bug != "async-failover";
+    common::assert_bug_scenarios_hold(&ReplicatedLockModel, 400_000, exhaustive);
 }
 
 #[test]
@@ -56,9 +56,9 @@ fn a_store_without_a_fence_is_not_linearizable() {
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = ReplicatedLockModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
@@ -77,10 +77,10 @@ fn invalid_settings_are_refused() {
         ),
         ("elections", &[("turns", 3)], "the starting state of the exploration is unreachable"),
     ];
-    common::are_refused(&ReplicatedLockModel, &table);
+    common::assert_refused(&ReplicatedLockModel, &table);
 }
 
 #[test]
 fn the_replicated_lock_holds_in_simulation() {
-    common::storm_breaks_nothing(&ReplicatedLockModel, "storm", &[], 150);
+    common::assert_simulation_holds(&ReplicatedLockModel, "storm", &[], 150);
 }

@@ -27,8 +27,8 @@ fn the_group_holds_in_every_small_scenario() {
         ("patient-all", (8_426, 23_088, 38)),
         ("broken-link", (89, 140, 36)),
     ];
-    common::small_scenarios_are(&SwimModel, &table.map(|(name, _)| name));
-    for report in common::hold_as_large(&SwimModel, &table, &common::up_to(200_000)) {
+    common::assert_small_scenarios(&SwimModel, &table.map(|(name, _)| name));
+    for report in common::assert_counts(&SwimModel, &table, &common::up_to(200_000)) {
         assert!(report.quiet > 0, "it comes to rest: {}", report.verdict);
     }
 }
@@ -36,8 +36,8 @@ fn the_group_holds_in_every_small_scenario() {
 /// The scenario of `dead-incarnation-hole` is a deep one.
 #[test]
 fn the_group_holds_in_the_scenarios_of_its_bugs() {
-    let to_the_end = |name: &str| name != "dead-incarnation-hole" && !is_without_goal(name);
-    common::protocol_holds_where_bugs_show(&SwimModel, 100_000, to_the_end);
+    let exhaustive = |name: &str| name != "dead-incarnation-hole" && !is_without_goal(name);
+    common::assert_bug_scenarios_hold(&SwimModel, 100_000, exhaustive);
 }
 
 /// Returns whether the bug shows with fewer rounds or nodes than the scenario's goals need.
@@ -46,27 +46,27 @@ fn is_without_goal(name: &str) -> bool {
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = SwimModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 /// Accuracy is not a safety property: without timing assumptions, a slow member is declared dead.
 /// Every verdict states the assumption.
 #[test]
 fn without_timing_assumptions_a_healthy_member_is_declared_dead() {
-    let says = |scenario: &Scenario<Swim>| {
+    let states_assumption = |scenario: &Scenario<Swim>| {
         let mut lines = scenario.in_words().into_iter();
         lines.any(|line| line.contains("assuming nobody gives a probe up while"))
     };
-    assert!(says(&scenario("patient", &[])));
-    let mut hasty = scenario("patient", &[("suspicion", 0)]);
-    hasty.patience.clear();
-    assert!(!says(&hasty));
-    let report = common::explored(&hasty, &common::only("no-false-death", 100_000));
+    assert!(states_assumption(&scenario("patient", &[])));
+    let mut untimed = scenario("patient", &[("suspicion", 0)]);
+    untimed.patience.clear();
+    assert!(!states_assumption(&untimed));
+    let report = common::explored(&untimed, &common::only("no-false-death", 100_000));
     assert_eq!(report.found[0].reason, "n0 knows n1 as dead@1; it is up");
-    let waits_thrice = vec![Step::new(NodeId(0), Act::Timeout(Timer::Probe)); 3];
-    assert_eq!(report.found[0].trace, waits_thrice, "no ack, none through n2, dead");
+    let three_timeouts = vec![Step::new(NodeId(0), Act::Timeout(Timer::Probe)); 3];
+    assert_eq!(report.found[0].trace, three_timeouts, "no ack, none through n2, dead");
 }
 
 /// A probe fails only if two messages are lost: the ping, and the request for an indirect ping. A
@@ -75,11 +75,11 @@ fn without_timing_assumptions_a_healthy_member_is_declared_dead() {
 fn accuracy_fails_if_losses_outnumber_the_probes_of_a_suspicion() {
     let limits = common::only("no-false-death", 100_000);
     let table = [(2, 1, true), (2, 2, false), (3, 2, false), (4, 2, true), (4, 4, false)];
-    for (drops, suspicion, broken) in table {
+    for (drops, suspicion, violated) in table {
         let settings: Settings<'_> =
             &[("drops", drops), ("suspicion", suspicion), ("turns", 1_111_111_111)];
         let report = common::explored(&scenario("patient", settings), &limits);
-        assert_eq!(!report.found.is_empty(), broken, "{drops} lost, suspected for {suspicion}");
+        assert_eq!(!report.found.is_empty(), violated, "{drops} lost, suspected for {suspicion}");
     }
 }
 
@@ -88,11 +88,11 @@ fn accuracy_fails_if_losses_outnumber_the_probes_of_a_suspicion() {
 #[test]
 fn a_relayed_suspicion_must_last_one_period_longer() {
     let limits = common::only("no-false-death", 100_000);
-    for (suspicion, broken) in [(2, true), (3, false)] {
+    for (suspicion, violated) in [(2, true), (3, false)] {
         let report =
             common::explored(&scenario("patient-all", &[("suspicion", suspicion)]), &limits);
-        assert_eq!(!report.found.is_empty(), broken, "suspected for {suspicion}");
-        assert_eq!(report.exhausted, !broken);
+        assert_eq!(!report.found.is_empty(), violated, "suspected for {suspicion}");
+        assert_eq!(report.exhausted, !violated);
     }
 }
 
@@ -106,7 +106,7 @@ fn the_incarnation_hole_needs_deliveries_at_only_one_node() {
     let found = &report.found[0];
     assert!(found.reason.contains("n2 has heard of n1's death in incarnation 2"));
     let at_n2 = found.trace.iter().filter(|step| step.node == NodeId(2));
-    let heard: Vec<String> = at_n2
+    let received: Vec<String> = at_n2
         .map(|step| match &step.act {
             Act::Deliver { message, .. } => {
                 assert_eq!(message.purpose, Purpose::Ping { asker: NodeId(0) });
@@ -115,11 +115,11 @@ fn the_incarnation_hole_needs_deliveries_at_only_one_node() {
             act => panic!("only deliveries: {act:?}"),
         })
         .collect();
-    let reported = ["n1 dead@1", "n1 dead@2", "n1 alive@2"];
-    assert_eq!(heard.len(), reported.len(), "{heard:?}");
+    let expected = ["n1 dead@1", "n1 dead@2", "n1 alive@2"];
+    assert_eq!(received.len(), expected.len(), "{received:?}");
     assert!(
-        heard.iter().zip(reported).all(|(heard, reported)| heard.contains(reported)),
-        "{heard:?}"
+        received.iter().zip(expected).all(|(received, expected)| received.contains(expected)),
+        "{received:?}"
     );
 }
 
@@ -130,13 +130,13 @@ fn invalid_settings_are_refused() {
         ("patient", &[("crashes", 1)], "set `crashes` or `patience` to 0"),
         ("small", &[("turns", 14)], "`turns` names nodes by digits from 1 to 3"),
     ];
-    common::are_refused(&SwimModel, &table);
+    common::assert_refused(&SwimModel, &table);
 }
 
 #[test]
 fn the_group_holds_in_simulation() {
     for name in ["storm", "storm-lossy", "storm-cut"] {
-        let found = common::storm_breaks_nothing(&SwimModel, name, &[], 30);
+        let found = common::assert_simulation_holds(&SwimModel, name, &[], 30);
         assert!(found.quiet > 0, "{name} comes to rest");
         assert_eq!(common::unreached(&found), [""; 0], "{name}");
     }
@@ -144,17 +144,17 @@ fn the_group_holds_in_simulation() {
 
 /// Counts how often a live member is declared dead, in `runs` four-minute runs with 10% message
 /// loss.
-fn wrong_verdicts(suspicion: u64, runs: u64) -> u64 {
-    static WRONG: AtomicU64 = AtomicU64::new(0);
-    let counted = Invariant::history("counted", "Every death is counted.", (), |(), observed| {
+fn false_deaths(suspicion: u64, runs: u64) -> u64 {
+    static COUNT: AtomicU64 = AtomicU64::new(0);
+    let counter = Invariant::history("counted", "Every death is counted.", (), |(), observed| {
         if let Observed::Event { event: Event::News(_, record), .. } = observed
             && record.status == Status::Dead
         {
-            WRONG.fetch_add(1, Ordering::Relaxed);
+            COUNT.fetch_add(1, Ordering::Relaxed);
         }
         Ok(())
     });
-    let mut scenario = scenario("storm-lossy", &[("suspicion", suspicion)]).invariant(counted);
+    let mut scenario = scenario("storm-lossy", &[("suspicion", suspicion)]).invariant(counter);
     scenario.invariants.retain(|invariant| invariant.name != "no-false-death");
     let plan = Plan {
         stormy: 240.s(),
@@ -166,11 +166,11 @@ fn wrong_verdicts(suspicion: u64, runs: u64) -> u64 {
         clocks: Vec::new(),
         faults: Vec::new(),
     };
-    WRONG.store(0, Ordering::Relaxed);
+    COUNT.store(0, Ordering::Relaxed);
     for seed in 0..runs {
         assert_eq!(run(&scenario, &plan, seed).violation, None, "seed {seed}");
     }
-    WRONG.load(Ordering::Relaxed)
+    COUNT.load(Ordering::Relaxed)
 }
 
 /// With 10% loss, a probe in a group of three fails with probability (1 − 0.9²)(1 − 0.9⁴) = 0.065.
@@ -182,7 +182,7 @@ fn longer_suspicion_gives_fewer_false_verdicts_at_a_given_loss_rate() {
     // The periods that a suspicion lasts, and the bounds on false verdicts in 20 runs.
     let table = [(0, 3_300..=4_300), (2, 150..=450), (4, 0..=30)];
     for (suspicion, expected) in table {
-        let wrong = wrong_verdicts(suspicion, 20);
-        assert!(expected.contains(&wrong), "{suspicion} periods: {wrong} of {expected:?}");
+        let count = false_deaths(suspicion, 20);
+        assert!(expected.contains(&count), "{suspicion} periods: {count} of {expected:?}");
     }
 }

@@ -8,24 +8,24 @@ use splitbrain_models::token_ring::{Bug, TokenRingModel};
 fn the_ring_holds_in_every_small_scenario() {
     // States, transitions, depth.
     let table = [("ring", (806, 2_254, 13)), ("crash", (9_230, 31_657, 16))];
-    common::small_scenarios_are(&TokenRingModel, &table.map(|(name, _)| name));
-    common::hold_as_large(&TokenRingModel, &table, &common::up_to(300_000));
+    common::assert_small_scenarios(&TokenRingModel, &table.map(|(name, _)| name));
+    common::assert_counts(&TokenRingModel, &table, &common::up_to(300_000));
 }
 
 #[test]
 fn the_ring_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&TokenRingModel, 300_000, |_| true);
+    common::assert_bug_scenarios_hold(&TokenRingModel, 300_000, |_| true);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = TokenRingModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]
 fn the_ring_holds_in_simulation() {
-    let found = common::storm_breaks_nothing(&TokenRingModel, "storm", &[], 100);
+    let found = common::assert_simulation_holds(&TokenRingModel, "storm", &[], 100);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
 }

@@ -15,19 +15,19 @@ fn the_log_holds_in_every_small_scenario() {
         ("reads", (458, 844, 9)),
         ("checkpoint", (9_939, 18_524, 14)),
     ];
-    common::small_scenarios_are(&WriteAheadLogModel, &table.map(|(name, _)| name));
-    common::hold_as_large(&WriteAheadLogModel, &table, &common::up_to(300_000));
+    common::assert_small_scenarios(&WriteAheadLogModel, &table.map(|(name, _)| name));
+    common::assert_counts(&WriteAheadLogModel, &table, &common::up_to(300_000));
 }
 
 #[test]
 fn the_log_holds_in_the_scenarios_of_its_bugs() {
-    common::protocol_holds_where_bugs_show(&WriteAheadLogModel, 300_000, |_| true);
+    common::assert_bug_scenarios_hold(&WriteAheadLogModel, 300_000, |_| true);
 }
 
 #[test]
-fn bugs_are_found_by_their_names() {
+fn bug_names_round_trip() {
     let listed = WriteAheadLogModel.bugs();
-    common::bugs_are_found_by_their_names(listed, &Bug::ALL, Bug::name, Bug::named);
+    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 /// Each goal is declared exactly where it is reachable.
@@ -42,13 +42,13 @@ fn the_log_holds_with_other_bounds() {
     ];
     for (name, settings) in table {
         let scenario = common::scenario(&WriteAheadLogModel, name, None, settings);
-        common::holds(&scenario, &common::up_to(300_000));
+        common::assert_holds(&scenario, &common::up_to(300_000));
     }
 }
 
 #[test]
 fn the_log_holds_in_simulation() {
-    let found = common::storm_breaks_nothing(&WriteAheadLogModel, "storm", &[], 100);
+    let found = common::assert_simulation_holds(&WriteAheadLogModel, "storm", &[], 100);
     assert_eq!(common::unreached(&found), [""; 0]);
     assert!(found.tally.torn > 0, "records are torn");
 }

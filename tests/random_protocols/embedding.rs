@@ -1,12 +1,12 @@
 //! An embedded protocol behaves as it does alone, and its invariants apply through the outer one.
 
-use super::table::{Table, claims, scenarios, with_a_sink};
+use super::table::{Table, claims, scenarios, with_sink};
 use proptest::prelude::*;
 use serde::{Deserialize, Serialize};
 use splitbrain::InvariantKind;
-use splitbrain::engine::{Embeds, Flight, Undisturbed, World};
+use splitbrain::engine::{Embeds, InFlightRef, NoObserver, World};
 use splitbrain::explore::{Exploration, Limits, explore};
-use splitbrain::settings::{Lane, TimerRule, Timers};
+use splitbrain::settings::{ClientScript, TimerRule, Timers};
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{Act, Invariant, Links, NodeId, Outbox, Protocol, Scenario, Step, Units};
 
@@ -64,8 +64,8 @@ impl Protocol for Shell {
         }
     }
 
-    fn on_message(&self, state: &mut State, from: NodeId, what: Inner, out: &mut Outbox<Self>) {
-        self.run(out, |table, inner| table.on_message(state.inside(), from, what.0, inner));
+    fn on_message(&self, state: &mut State, from: NodeId, message: Inner, out: &mut Outbox<Self>) {
+        self.run(out, |table, inner| table.on_message(state.inside(), from, message.0, inner));
     }
 
     fn on_timeout(&self, state: &mut State, timer: Inner, out: &mut Outbox<Self>) {
@@ -123,12 +123,12 @@ impl Embeds<Table> for Shell {
 
 /// Returns the number of messages in flight.
 fn in_flight<P: Protocol>(world: &World<P>) -> usize {
-    world.mail.iter().map(|mail| mail.letters().len()).sum()
+    world.mail.iter().map(|mailbox| mailbox.envelopes().len()).sum()
 }
 
 /// Wraps a scenario in a shell, and adds `outside` nodes that have no clocks and do not crash.
 /// Invariants of the global state cannot be embedded and are dropped.
-fn in_a_shell(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
+fn wrap(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
     let shell = Shell { table: bare.protocol.clone(), nodes: bare.nodes };
     let mut scenario = Scenario::new("random", shell, bare.nodes + outside)
         .links(bare.links)
@@ -143,21 +143,22 @@ fn in_a_shell(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
     }
     for script in &bare.lanes {
         let inputs = script.inputs.iter().map(|&(to, input)| (to, Inner(input))).collect();
-        scenario.lanes.push(Lane { inputs });
+        scenario.lanes.push(ClientScript { inputs });
     }
     if bare.links != Links::Set {
-        let awaits =
-            |me: NodeId, flight: &Flight<'_, Shell>| flight.to == me && *flight.message == Inner(2);
+        let awaits = |me: NodeId, flight: &InFlightRef<'_, Shell>| {
+            flight.to == me && *flight.message == Inner(2)
+        };
         scenario = scenario.timers_wait_for("timer 2 waits", |timer| *timer == Inner(2), awaits);
     }
-    let through = |held: &Invariant<Table>| held.clone().seen_through();
-    scenario.invariants = bare.invariants.iter().map(through).collect();
+    let embed = |invariant: &Invariant<Table>| invariant.clone().seen_through();
+    scenario.invariants = bare.invariants.iter().map(embed).collect();
     scenario.goals = bare.goals.iter().map(|goal| goal.clone().seen_through()).collect();
     scenario
 }
 
 /// Unwraps a step.
-fn without_shell(step: &Step<Shell>) -> Step<Table> {
+fn unwrap_step(step: &Step<Shell>) -> Step<Table> {
     let act = match &step.act {
         Act::Deliver { from, message } => Act::Deliver { from: *from, message: message.0 },
         Act::Drop { from, message } => Act::Drop { from: *from, message: message.0 },
@@ -174,14 +175,14 @@ fn without_shell(step: &Step<Shell>) -> Step<Table> {
 
 fn explored<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let limits = Limits { all_invariants: true, states: Some(2_000), ..Limits::default() };
-    explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
+    explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
 }
 
 /// Describes an exploration, without its traces.
-fn reported<P: Protocol>(found: &Exploration<P>) -> String {
-    let broken: Vec<_> = found.found.iter().map(|one| (&one.invariant, &one.reason)).collect();
+fn summary<P: Protocol>(found: &Exploration<P>) -> String {
+    let violations: Vec<_> = found.found.iter().map(|one| (&one.invariant, &one.reason)).collect();
     let counts = (found.states, found.transitions, &found.levels, found.quiet, found.exhausted);
-    format!("{counts:?} {broken:?} {:?} {:?}", found.goals, found.cut)
+    format!("{counts:?} {violations:?} {:?} {:?}", found.goals, found.cut)
 }
 
 proptest! {
@@ -197,14 +198,14 @@ proptest! {
     ) {
         let mut bare = bare;
         if let Some(ignored) = ignored {
-            bare.protocol = Table { ignored, ..with_a_sink(bare.protocol) };
+            bare.protocol = Table { ignored, ..with_sink(bare.protocol) };
         }
-        bare.invariants.retain(|held| held.kind() != InvariantKind::World);
-        let shell = in_a_shell(&bare, outside);
+        bare.invariants.retain(|invariant| invariant.kind() != InvariantKind::World);
+        let shell = wrap(&bare, outside);
         let (bare, shell) = (explored(&bare), explored(&shell));
-        prop_assert_eq!(reported(&bare), reported(&shell));
+        prop_assert_eq!(summary(&bare), summary(&shell));
         for (one, other) in bare.found.iter().zip(&shell.found) {
-            let steps: Vec<Step<Table>> = other.trace.iter().map(without_shell).collect();
+            let steps: Vec<Step<Table>> = other.trace.iter().map(unwrap_step).collect();
             prop_assert_eq!(&one.trace, &steps, "{}", one.invariant);
         }
     }
@@ -212,24 +213,24 @@ proptest! {
     #[test]
     fn an_embedded_protocol_is_simulated_like_the_bare_one(bare in scenarios(), seed: u64) {
         let mut bare = bare;
-        bare.invariants.retain(|held| held.kind() != InvariantKind::World);
+        bare.invariants.retain(|invariant| invariant.kind() != InvariantKind::World);
         // Answering duplicated messages would multiply them too quickly.
         let table = &mut bare.protocol;
         for effect in table.messages.iter_mut().flat_map(|rule| &mut rule.effects) {
             effect.sends.clear();
         }
         let campaign = Campaign::new(2, seed);
-        let mut shell = in_a_shell(&bare, 0);
+        let mut shell = wrap(&bare, 0);
         shell.storm = shell.storm.lasts(300.ms(), 100.ms());
         bare.storm = bare.storm.lasts(300.ms(), 100.ms());
-        let shell = simulate(&shell, &campaign, &mut Undisturbed).expect("sense");
-        let bare = simulate(&bare, &campaign, &mut Undisturbed).expect("sense");
+        let shell = simulate(&shell, &campaign, &mut NoObserver).expect("sense");
+        let bare = simulate(&bare, &campaign, &mut NoObserver).expect("sense");
         prop_assert_eq!(bare.failures, shell.failures);
         prop_assert_eq!(bare.goals, shell.goals);
         prop_assert_eq!(bare.lasted, shell.lasted);
         prop_assert_eq!(format!("{:?}", bare.tally), format!("{:?}", shell.tally));
         if let (Some(one), Some(other)) = (bare.failure, shell.failure) {
-            let steps: Vec<Step<Table>> = other.trace.iter().map(without_shell).collect();
+            let steps: Vec<Step<Table>> = other.trace.iter().map(unwrap_step).collect();
             prop_assert_eq!(&one.violation.reason, &other.violation.reason);
             prop_assert_eq!(&one.trace, &steps);
             prop_assert_eq!(one.replays, other.replays);
@@ -240,7 +241,7 @@ proptest! {
 #[test]
 #[should_panic(expected = "`mail` reads the messages in flight, so it cannot be seen through")]
 fn invariants_of_the_global_state_cannot_be_embedded() {
-    let held: Invariant<Table> =
+    let invariant: Invariant<Table> =
         Invariant::world("mail", "Any message in flight is allowed.", |_, _| Ok(()));
-    let _: Invariant<Shell> = held.seen_through();
+    let _: Invariant<Shell> = invariant.seen_through();
 }

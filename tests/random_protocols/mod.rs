@@ -12,24 +12,24 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseResult;
 use splitbrain::InvariantKind;
-use splitbrain::engine::{Replay, Undisturbed, follow_all, replay, walk};
+use splitbrain::engine::{NoObserver, Replay, replay, replay_all, walk};
 use splitbrain::explore::oracle;
 use splitbrain::explore::{
-    DeadMail, Exploration, Fingerprint, Limits, Searched, explore, reference,
+    Exploration, Fingerprint, Limits, ObsoleteMessages, SearchStats, explore, reference,
 };
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::shrink::{Effort, shrink};
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{Links, NodeId, Scenario, Step, Verdict};
-use table::{Table, claims, scenarios, to_everybody, with_a_sink};
+use table::{Table, claims, make_symmetric, scenarios, with_sink};
 
 /// Larger spaces take longer and add little.
-const ENOUGH: usize = 2_000;
+const MAX_STATES: usize = 2_000;
 
 /// Explores a scenario, unless its space is too large.
 fn explored(scenario: &Scenario<Table>) -> Option<Exploration<Table>> {
-    let limits = Limits { all_invariants: true, states: Some(ENOUGH), ..Limits::default() };
-    let explored = explore(scenario, &limits, &mut Undisturbed).ok();
+    let limits = Limits { all_invariants: true, states: Some(MAX_STATES), ..Limits::default() };
+    let explored = explore(scenario, &limits, &mut NoObserver).ok();
     explored.filter(|explored| explored.exhausted)
 }
 
@@ -41,7 +41,7 @@ fn stateright_agrees(scenario: &Scenario<Table>, ours: &Exploration<Table>) -> T
     // Our first trace to an invariant may end beyond the state constraint, where Stateright does
     // not check. So we find whatever it finds, and it finds whatever we find within the constraint.
     prop_assert!(theirs.holds || !ours.found.is_empty());
-    let within = ours.found.iter().any(|found| within_boundary(scenario, &found.trace));
+    let within = ours.found.iter().any(|found| within_constraint(scenario, &found.trace));
     prop_assert!(!theirs.holds || !within);
     Ok(())
 }
@@ -76,14 +76,14 @@ fn no_walk_is_shorter(
 }
 
 /// Describes an exploration, without the details of how it searched.
-fn reported(explored: Exploration<Table>) -> String {
+fn summary(explored: Exploration<Table>) -> String {
     let evidence = splitbrain::Evidence::default();
-    format!("{:#?}", Exploration { searched: Searched::default(), evidence, ..explored })
+    format!("{:#?}", Exploration { searched: SearchStats::default(), evidence, ..explored })
 }
 
 /// Removes the odds of a collision from an exploration with fingerprints.
 fn without_odds(explored: Exploration<Table>) -> Exploration<Table> {
-    let exactly = |covered: String| {
+    let strip_odds = |covered: String| {
         let covered = covered.replace(
             "within these bounds, unless fingerprints collided",
             "exhaustively within these bounds",
@@ -91,12 +91,12 @@ fn without_odds(explored: Exploration<Table>) -> Exploration<Table> {
         covered.split("; states compared").next().expect("a first part").to_string()
     };
     let verdict = match explored.verdict {
-        Verdict::Holds { covered } => Verdict::Holds { covered: exactly(covered) },
-        Verdict::Inconclusive { why, covered } => {
-            Verdict::Inconclusive { why, covered: exactly(covered) }
+        Verdict::Holds { covered } => Verdict::Holds { covered: strip_odds(covered) },
+        Verdict::Inconclusive { why: error, covered } => {
+            Verdict::Inconclusive { why: error, covered: strip_odds(covered) }
         }
         Verdict::Vacuous { missing } => {
-            Verdict::Vacuous { missing: missing.into_iter().map(exactly).collect() }
+            Verdict::Vacuous { missing: missing.into_iter().map(strip_odds).collect() }
         }
         same @ Verdict::Violated { .. } => same,
     };
@@ -105,17 +105,17 @@ fn without_odds(explored: Exploration<Table>) -> Exploration<Table> {
 
 /// Returns whether a trace ends within the state constraint. Our search checks states beyond it,
 /// but Stateright does not.
-fn within_boundary(scenario: &Scenario<Table>, trace: &[Step<Table>]) -> bool {
-    let there = follow_all(scenario, trace).expect("a trace that was found");
-    let boundary = scenario.boundary.as_ref().expect("random scenarios have one");
-    there.panicked.is_some() || boundary.includes(&scenario.protocol, &there.world)
+fn within_constraint(scenario: &Scenario<Table>, trace: &[Step<Table>]) -> bool {
+    let state = replay_all(scenario, trace).expect("a trace that was found");
+    let constraint = scenario.boundary.as_ref().expect("random scenarios have one");
+    state.panicked.is_some() || constraint.includes(&scenario.protocol, &state.world)
 }
 
 fn config() -> ProptestConfig {
-    let usual = ProptestConfig::default();
+    let defaults = ProptestConfig::default();
     let cases = crate::cases(100);
     let max_global_rejects = cases * 100;
-    ProptestConfig { cases, max_global_rejects, failure_persistence: None, ..usual }
+    ProptestConfig { cases, max_global_rejects, failure_persistence: None, ..defaults }
 }
 
 fn thread_counts() -> impl Strategy<Value = usize> {
@@ -176,15 +176,15 @@ proptest! {
             }
             2 => {
                 scenario = scenario.global_input_guard(|world, me, input| {
-                    let mut mail = world.mail.iter().flat_map(|mail| mail.letters());
-                    world.nodes[me.index()].state == 0 || mail.any(|it| it.message == *input)
+                    let mut mailbox = world.mail.iter().flat_map(|mailbox| mailbox.envelopes());
+                    world.nodes[me.index()].state == 0 || mailbox.any(|it| it.message == *input)
                 });
             }
             _ => {}
         }
         if any_number {
             // Timer 0 may fire any number of times, and some counted timers never stop.
-            scenario.timers[0].firing = Firing::Any;
+            scenario.timers[0].firing = TimerBound::Any;
         }
         if waypoint {
             scenario = scenario
@@ -193,27 +193,27 @@ proptest! {
                     nodes.iter().any(|node| node.state == 2)
                 });
         }
-        let states = states.or(Some(ENOUGH));
+        let states = states.or(Some(MAX_STATES));
         let parallel = Limits { threads, force_parallel: true, ..Limits::default() };
-        let exactly = Limits { all_invariants, states, at_least_bits, ..parallel };
-        let packed = explore(&scenario, &exactly, &mut Undisturbed).expect("a valid scenario");
-        let plain = reference::explore(&scenario, &exactly, &mut Undisturbed).expect("it does");
+        let exact_limits = Limits { all_invariants, states, at_least_bits, ..parallel };
+        let packed = explore(&scenario, &exact_limits, &mut NoObserver).expect("a valid scenario");
+        let plain = reference::explore(&scenario, &exact_limits, &mut NoObserver).expect("it does");
         prop_assert_eq!(&packed.searched.fallback, &None);
-        let plain = reported(plain);
-        prop_assert_eq!(reported(packed), plain.clone());
+        let plain = summary(plain);
+        prop_assert_eq!(summary(packed), plain.clone());
         let (spill, in_memory) = (Some(std::env::temp_dir()), Some(200));
-        let on_disk = Limits { spill, in_memory, ..exactly.clone() };
-        let on_disk = explore(&scenario, &on_disk, &mut Undisturbed).expect("a valid scenario");
-        prop_assert_eq!(reported(on_disk), plain.clone());
+        let on_disk = Limits { spill, in_memory, ..exact_limits.clone() };
+        let on_disk = explore(&scenario, &on_disk, &mut NoObserver).expect("a valid scenario");
+        prop_assert_eq!(summary(on_disk), plain.clone());
         if print.is_some() && at_least_bits > 0 {
-            let printed = Limits { fingerprint: print, ..exactly };
-            let printed = explore(&scenario, &printed, &mut Undisturbed).expect("a valid scenario");
-            prop_assert_eq!(printed.searched.fingerprint, Some(64));
-            if let Verdict::Holds { covered } = &printed.verdict {
+            let hashed = Limits { fingerprint: print, ..exact_limits };
+            let hashed = explore(&scenario, &hashed, &mut NoObserver).expect("a valid scenario");
+            prop_assert_eq!(hashed.searched.fingerprint, Some(64));
+            if let Verdict::Holds { covered } = &hashed.verdict {
                 prop_assert!(!covered.contains("exhaustively"), "{}", covered);
                 prop_assert!(covered.contains("the odds"), "{}", covered);
             }
-            prop_assert_eq!(reported(without_odds(printed)), plain);
+            prop_assert_eq!(summary(without_odds(hashed)), plain);
         }
     }
 
@@ -225,16 +225,16 @@ proptest! {
         depth in 3..12_u32,
         at_least_bits in prop_oneof![3 => Just(0), 1 => Just(128), 1 => Just(256)],
     ) {
-        let boundary = scenario.boundary.clone().filter(|_| bounded);
-        let mut scenario = Scenario { depth: Some(depth), boundary, ..scenario };
+        let constraint = scenario.boundary.clone().filter(|_| bounded);
+        let mut scenario = Scenario { depth: Some(depth), boundary: constraint, ..scenario };
         if offered {
             scenario = scenario.input_guard(|nodes, _, input| {
                 nodes.iter().any(|node| !node.up || node.state > *input)
             });
         }
         if symmetric {
-            scenario.protocol = to_everybody(scenario.protocol, scenario.nodes, strays);
-            scenario.timers[1].firing = Firing::Times(1);
+            scenario.protocol = make_symmetric(scenario.protocol, scenario.nodes, strays);
+            scenario.timers[1].firing = TimerBound::Times(1);
         }
         let whole = explored(&scenario);
         prop_assume!(whole.is_some());
@@ -242,8 +242,8 @@ proptest! {
         // With a threshold of 1, it uses symmetry at once, and finds violations again without it.
         let by_name = Some(if symmetric { 1 } else { usize::MAX });
         let limits = Limits { all_invariants, by_name, at_least_bits, ..Limits::default() };
-        crate::large::assert_alike_in_every_way("random", states, &limits, &|limits, observer| {
-            reported(explore(&scenario, limits, observer).expect("a valid scenario"))
+        crate::large::assert_same_in_every_mode("random", states, &limits, &|limits, observer| {
+            summary(explore(&scenario, limits, observer).expect("a valid scenario"))
         });
     }
 
@@ -253,15 +253,15 @@ proptest! {
         bits in 1..16_u32,
         threads in thread_counts(),
     ) {
-        let exactly = Limits { all_invariants: true, states: Some(ENOUGH), ..Limits::default() };
+        let exact_limits = Limits { all_invariants: true, states: Some(MAX_STATES), ..Limits::default() };
         let fingerprint = Some(Fingerprint::narrow(bits));
-        let printed = Limits { fingerprint, threads, force_parallel: true, ..exactly.clone() };
-        let exact = explore(&scenario, &exactly, &mut Undisturbed).expect("a valid scenario");
-        let printed = explore(&scenario, &printed, &mut Undisturbed).expect("a valid scenario");
-        prop_assert!(printed.states <= exact.states || !exact.exhausted);
+        let hashed = Limits { fingerprint, threads, force_parallel: true, ..exact_limits.clone() };
+        let exact = explore(&scenario, &exact_limits, &mut NoObserver).expect("a valid scenario");
+        let hashed = explore(&scenario, &hashed, &mut NoObserver).expect("a valid scenario");
+        prop_assert!(hashed.states <= exact.states || !exact.exhausted);
         // All initial states are kept, whatever their fingerprints.
-        prop_assert!(printed.states <= exact.levels[0] + (1 << bits));
-        match &printed.verdict {
+        prop_assert!(hashed.states <= exact.levels[0] + (1 << bits));
+        match &hashed.verdict {
             Verdict::Holds { covered } | Verdict::Inconclusive { covered, .. } => {
                 prop_assert!(covered.contains("the odds that one was missed"), "{}", covered);
             }
@@ -271,7 +271,7 @@ proptest! {
             }
             Verdict::Violated { .. } => {}
         }
-        for found in &printed.found {
+        for found in &hashed.found {
             let replayed = replay(&scenario, &found.trace, Some(&found.invariant));
             prop_assert!(matches!(replayed, Replay::Breaks { .. }), "{:?}", replayed);
         }
@@ -280,36 +280,36 @@ proptest! {
     #[test]
     fn discarding_obsolete_messages_finds_the_same_violations_with_equally_short_traces(
         scenario in scenarios(),
-        (kept, ignored) in any::<bool>().prop_flat_map(|kept| (Just(kept), claims(kept))),
+        (in_sink, ignored) in any::<bool>().prop_flat_map(|in_sink| (Just(in_sink), claims(in_sink))),
         set: bool,
     ) {
         let mut scenario = scenario;
-        if kept {
-            scenario.protocol = with_a_sink(scenario.protocol);
+        if in_sink {
+            scenario.protocol = with_sink(scenario.protocol);
         }
         scenario.protocol.ignored = ignored;
         // A check that reads messages in flight would keep them all.
         scenario.boundary = None;
         scenario.patience.clear();
         scenario.links = if set { Links::Set } else { Links::Unordered };
-        scenario.invariants.retain(|held| ![InvariantKind::World, InvariantKind::Quiescent].contains(&held.kind()));
+        scenario.invariants.retain(|invariant| ![InvariantKind::World, InvariantKind::Quiescent].contains(&invariant.kind()));
         scenario.depth = Some(9);
         let limits = Limits { all_invariants: true, states: Some(10_000), ..Limits::default() };
-        let in_full = Limits { full: true, ..limits.clone() };
-        let full = explore(&scenario, &in_full, &mut Undisturbed).expect("a valid scenario");
+        let full_limits = Limits { full: true, ..limits.clone() };
+        let full = explore(&scenario, &full_limits, &mut NoObserver).expect("a valid scenario");
         prop_assume!(full.exhausted);
-        let smaller = explore(&scenario, &limits, &mut Undisturbed).expect("it does");
-        if matches!(smaller.searched.dead_mail, DeadMail::Refuted { .. }) {
-            prop_assert!(!smaller.exhausted || smaller.states == full.states);
+        let reduced = explore(&scenario, &limits, &mut NoObserver).expect("it does");
+        if matches!(reduced.searched.dead_mail, ObsoleteMessages::Refuted { .. }) {
+            prop_assert!(!reduced.exhausted || reduced.states == full.states);
         } else {
             let found = |explored: &Exploration<Table>| -> BTreeMap<String, usize> {
                 let found = explored.found.iter();
                 found.map(|one| (one.invariant.clone(), one.trace.len())).collect()
             };
-            prop_assert_eq!(found(&smaller), found(&full));
-            prop_assert_eq!(&smaller.goals, &full.goals);
-            prop_assert!(smaller.states <= full.states);
-            for one in &smaller.found {
+            prop_assert_eq!(found(&reduced), found(&full));
+            prop_assert_eq!(&reduced.goals, &full.goals);
+            prop_assert!(reduced.states <= full.states);
+            for one in &reduced.found {
                 let replayed = replay(&scenario, &one.trace, Some(&one.invariant));
                 prop_assert!(matches!(replayed, Replay::Breaks { .. }), "{:?}", replayed);
             }
@@ -325,18 +325,18 @@ proptest! {
         full: bool,
     ) {
         let mut scenario = scenario;
-        scenario.protocol = to_everybody(scenario.protocol, scenario.nodes, strays);
+        scenario.protocol = make_symmetric(scenario.protocol, scenario.nodes, strays);
         scenario.depth = Some(8);
         if !turns {
-            scenario.timers[1].firing = Firing::Times(1);
+            scenario.timers[1].firing = TimerBound::Times(1);
         }
         let parallel = Limits { threads, force_parallel: true, ..Limits::default() };
         let limits = Limits { all_invariants: true, full, ..parallel };
-        let few = Limits { states: Some(20_000), ..limits.clone() };
-        let by_name = explore(&scenario, &few, &mut Undisturbed).expect("a valid scenario");
+        let limited = Limits { states: Some(20_000), ..limits.clone() };
+        let by_name = explore(&scenario, &limited, &mut NoObserver).expect("a valid scenario");
         prop_assume!(by_name.exhausted);
         let all = Limits { by_name: Some(0), ..limits };
-        let found = explore(&scenario, &all, &mut Undisturbed).expect("it does");
+        let found = explore(&scenario, &all, &mut NoObserver).expect("it does");
         traces_replay(&scenario, &found)?;
         let reported = |it: &Exploration<Table>| {
             let found = it.found.iter().map(|one| (one.invariant.clone(), one.trace.len()));
@@ -354,19 +354,19 @@ proptest! {
     ) {
         let mut scenario = scenario;
         scenario.storm.kinds.wipes = true;
-        let simulated = simulate(&scenario, &Campaign::new(20, seed), &mut Undisturbed)
+        let simulated = simulate(&scenario, &Campaign::new(20, seed), &mut NoObserver)
             .expect("a valid scenario");
         if let Some(failure) = simulated.failure {
             prop_assert!(failure.replays, "{:?}", failure.violation);
             let effort = Effort { tries: 300, states: 300, runs: 0 };
             let sought = &failure.violation.invariant;
             let shrunk =
-                shrink(&scenario, &failure.trace, sought, None, effort, &mut Undisturbed)
+                shrink(&scenario, &failure.trace, sought, None, effort, &mut NoObserver)
                     .expect("a trace that fails");
             prop_assert!(shrunk.trace.len() <= failure.trace.len());
             let replayed = replay(&shrunk.scenario, &shrunk.trace, Some(sought));
-            let breaks = matches!(&replayed, Replay::Breaks { steps, .. } if *steps == shrunk.trace.len());
-            prop_assert!(breaks, "{:?}", replayed);
+            let violates = matches!(&replayed, Replay::Breaks { steps, .. } if *steps == shrunk.trace.len());
+            prop_assert!(violates, "{:?}", replayed);
         }
     }
 }

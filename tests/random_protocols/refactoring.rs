@@ -8,7 +8,7 @@ use splitbrain::testing::assert_fixed;
 use splitbrain::{Scenario, Step, Units};
 
 use super::table::{Effect, Table, scenarios};
-use super::{explored, within_boundary};
+use super::{explored, within_constraint};
 
 /// The invariant that is violated when the event 2 is emitted twice.
 const INVARIANT: &str = "history";
@@ -54,8 +54,8 @@ fn without_the_bug(mut scenario: Scenario<Table>) -> Scenario<Table> {
 
 /// Beyond the state constraint a random protocol has no finite state space, and nothing can be
 /// proved.
-fn stays_within_boundary(scenario: &Scenario<Table>, trace: &[Step<Table>]) -> bool {
-    (0..trace.len()).all(|taken| within_boundary(scenario, &trace[..taken]))
+fn stays_within_constraint(scenario: &Scenario<Table>, trace: &[Step<Table>]) -> bool {
+    (0..trace.len()).all(|taken| within_constraint(scenario, &trace[..taken]))
 }
 
 proptest! {
@@ -72,7 +72,7 @@ proptest! {
         let checked = if by_simulation { scenario.simulate(20, 1) } else { scenario.explore() };
         prop_assume!(checked.counterexample.is_some());
         let file = checked.assert_violates(INVARIANT);
-        prop_assume!(stays_within_boundary(&scenario, &file.steps));
+        prop_assume!(stays_within_constraint(&scenario, &file.steps));
         let folder = tempfile::tempdir().expect("a folder");
         file.save(&folder.path().join("found.json")).expect("saved");
         let passes = |scenario: &Scenario<Table>| {

@@ -6,13 +6,13 @@ use std::mem::discriminant;
 
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
-use splitbrain::engine::{Undisturbed, follow_all, walk};
+use splitbrain::engine::{NoObserver, replay_all, walk};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::settings::Clocks;
-use splitbrain::simulate::{Campaign, Sampler, Storm, plan_of, record, simulate_with};
+use splitbrain::simulate::{Campaign, Sampler, SimulationConfig, plan_of, record, simulate_with};
 use splitbrain::{
-    Act, Calm, Enabled, Faults, Held, Invariant, Links, Mapping, NodeId, Nodes, Observed, Scenario,
-    Step, To, Transitions, Units, broken, data,
+    Act, Enabled, Faults, Invariant, InvariantResult, Links, Mapping, NodeId, Nodes, Observed,
+    RecoveryConfig, Scenario, Step, To, Transitions, Units, data, violated,
 };
 
 use super::table::{Table, tables};
@@ -52,11 +52,11 @@ impl Transitions for Growing {
     }
 }
 
-fn require(holds: bool) -> Held {
-    if holds { Ok(()) } else { broken("the table says so") }
+fn require(holds: bool) -> InvariantResult {
+    if holds { Ok(()) } else { violated("the table says so") }
 }
 
-fn agree(_: &Table, nodes: &Nodes<Table>) -> Held {
+fn agree(_: &Table, nodes: &Nodes<Table>) -> InvariantResult {
     require(nodes[0].state != 2 || nodes[1].state == 2)
 }
 
@@ -64,22 +64,22 @@ fn agree(_: &Table, nodes: &Nodes<Table>) -> Held {
 const INVARIANTS: usize = 8;
 
 fn with_invariant(scenario: Scenario<Table>, kind: usize) -> Scenario<Table> {
-    let (name, sentence) = ("it", "It holds.");
+    let (name, description) = ("it", "It holds.");
     let invariant = match kind {
-        0 => Invariant::node(name, sentence, |_, _, node| require(node.state != 2)),
-        1 => Invariant::nodes(name, sentence, |_, nodes| {
+        0 => Invariant::node(name, description, |_, _, node| require(node.state != 2)),
+        1 => Invariant::nodes(name, description, |_, nodes| {
             require(nodes[0].state + nodes[1].state != 3)
         }),
-        2 => {
-            Invariant::world(name, sentence, |_, world| require(world.mail[0].letters().len() < 2))
-        }
-        3 => Invariant::history(name, sentence, 0_u8, |events, observed| {
+        2 => Invariant::world(name, description, |_, world| {
+            require(world.mail[0].envelopes().len() < 2)
+        }),
+        3 => Invariant::history(name, description, 0_u8, |events, observed| {
             *events += u8::from(matches!(observed, Observed::Event { .. }));
             require(*events < 2)
         }),
-        4 => Invariant::quiescent(name, sentence, agree),
-        5 => Invariant::recovers(name, sentence, Calm::default(), agree),
-        6 => Invariant::converges(name, sentence, 60.s(), agree),
+        4 => Invariant::quiescent(name, description, agree),
+        5 => Invariant::recovers(name, description, RecoveryConfig::default(), agree),
+        6 => Invariant::converges(name, description, 60.s(), agree),
         _ => {
             let count = Mapping::<Table, _>::world(|_, world| {
                 world.nodes.iter().filter(|node| node.state == 2).count()
@@ -112,13 +112,13 @@ fn scenarios() -> Vec<Scenario<Table>> {
             for case in 0..3 * 3 * INVARIANTS {
                 let (constraint, timing, invariant) = (case % 3, case / 3 % 3, case / 9);
                 let name = format!("{links:?}, {faults:?}, {constraint}, {timing}, {invariant}");
-                let mut storm = Storm::default().lasts(3.s(), 0.s()).repeats(false);
-                storm.steps = 60;
+                let mut config = SimulationConfig::default().lasts(3.s(), 0.s()).repeats(false);
+                config.steps = 60;
                 let mut scenario = Scenario::new(&name, table(&mut runner, faults.is_none()), 2)
                     .links(links)
                     .faults(faults.unwrap_or(Faults::NONE))
                     .client([(To::Any, 1)])
-                    .storm(storm);
+                    .simulation(config);
                 if faults.is_none() {
                     let of = vec![NodeId(0), NodeId(1)];
                     scenario = scenario.clocks(Clocks { of, until: 2, apart: 1, tick: 200.ms() });
@@ -129,7 +129,8 @@ fn scenarios() -> Vec<Scenario<Table>> {
                         me == NodeId(0) || node.state != 1
                     }),
                     _ => scenario.constraint("at most 3 messages", |_, world| {
-                        world.mail.iter().map(|mail| mail.letters().len()).sum::<usize>() <= 3
+                        world.mail.iter().map(|mailbox| mailbox.envelopes().len()).sum::<usize>()
+                            <= 3
                     }),
                 };
                 scenario = match timing {
@@ -157,14 +158,16 @@ fn starts(scenario: &Scenario<Table>) -> usize {
 
 /// Returns how many of `steps` a search of the scenario could take in turn.
 fn explorable(scenario: &Scenario<Table>, steps: &[Step<Table>]) -> usize {
-    let is_explorable = |at: &usize| {
-        let state = follow_all(scenario, &steps[..*at]).expect("the earlier steps are enabled");
+    let is_explorable = |index: &usize| {
+        let state = replay_all(scenario, &steps[..*index]).expect("the earlier steps are enabled");
         let mut constraint = scenario.boundary.iter();
         let enabled = state.acts(scenario, &mut BTreeSet::new());
         constraint.all(|it| it.includes(&scenario.protocol, &state.world))
-            && enabled.iter().any(|it| (it.node, &it.act) == (steps[*at].node, &steps[*at].act))
+            && enabled
+                .iter()
+                .any(|it| (it.node, &it.act) == (steps[*index].node, &steps[*index].act))
     };
-    (starts(scenario)..steps.len()).find(|at| !is_explorable(at)).unwrap_or(steps.len())
+    (starts(scenario)..steps.len()).find(|index| !is_explorable(index)).unwrap_or(steps.len())
 }
 
 #[test]
@@ -220,12 +223,12 @@ fn simulation_finds_the_violations_that_are_within_five_steps() {
     let (mut violated, mut missed) = (0, [Vec::new(), Vec::new()]);
     for scenario in scenarios() {
         let limits = Limits { states: Some(5_000), ..Limits::default() };
-        let explored = explore(&scenario.clone().depth(DEPTH), &limits, &mut Undisturbed);
+        let explored = explore(&scenario.clone().depth(DEPTH), &limits, &mut NoObserver);
         let Some(found) = explored.expect("a valid scenario").found.pop() else { continue };
         violated += 1;
         for (sampler, missed) in SAMPLERS.into_iter().zip(&mut missed) {
             let simulated =
-                simulate_with(&scenario, &Campaign::new(RUNS, 1), sampler, &mut Undisturbed);
+                simulate_with(&scenario, &Campaign::new(RUNS, 1), sampler, &mut NoObserver);
             match simulated.expect("a valid scenario").failure {
                 Some(failure) => {
                     assert!(failure.replays, "{}: {:?}", scenario.name, failure.violation)

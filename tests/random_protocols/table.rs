@@ -4,10 +4,10 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::subsequence;
 use serde::{Deserialize, Serialize};
-use splitbrain::settings::{Clocks, Firing};
+use splitbrain::settings::{Clocks, TimerBound};
 use splitbrain::{
     Faults, Goal, Invariant, Links, NodeId, Observed, Outbox, Protocol, Scenario, Span, To, Units,
-    broken,
+    violated,
 };
 
 /// The number of states, messages, timers and inputs in a random protocol.
@@ -62,8 +62,8 @@ pub struct Table {
 }
 
 impl Table {
-    fn act(&self, rules: &[Rule], state: &mut u8, what: u8, out: &mut Outbox<Self>) {
-        let rule = &rules[usize::from(*state * KINDS + what)];
+    fn apply(&self, rules: &[Rule], state: &mut u8, trigger: u8, out: &mut Outbox<Self>) {
+        let rule = &rules[usize::from(*state * KINDS + trigger)];
         let effect = match &rule.effects[..] {
             [only] => only.clone(),
             several => out.pick(several),
@@ -72,8 +72,8 @@ impl Table {
         if effect.reads_clock {
             *state = ((u64::from(*state) + out.now()) % u64::from(KINDS)) as u8;
         }
-        for (far, message) in effect.sends {
-            let to = (usize::from(out.me().0) + usize::from(far)) % out.cluster();
+        for (offset, message) in effect.sends {
+            let to = (usize::from(out.me().0) + usize::from(offset)) % out.cluster();
             out.send(NodeId(to as u8), message);
         }
         match effect.timer {
@@ -110,15 +110,15 @@ impl Protocol for Table {
     }
 
     fn on_message(&self, state: &mut u8, _: NodeId, message: u8, out: &mut Outbox<Self>) {
-        self.act(&self.messages, state, message, out);
+        self.apply(&self.messages, state, message, out);
     }
 
     fn on_timeout(&self, state: &mut u8, timer: u8, out: &mut Outbox<Self>) {
-        self.act(&self.timers, state, timer, out);
+        self.apply(&self.timers, state, timer, out);
     }
 
     fn on_input(&self, state: &mut u8, input: u8, out: &mut Outbox<Self>) {
-        self.act(&self.inputs, state, input, out);
+        self.apply(&self.inputs, state, input, out);
     }
 
     fn accepts(&self, _: NodeId, state: &u8, input: &u8) -> bool {
@@ -142,9 +142,9 @@ impl Protocol for Table {
 /// Generates scenarios of random protocols: two or three nodes, all kinds of links, faults and
 /// clocks, and every applicable kind of invariant.
 pub fn scenarios() -> impl Strategy<Value = Scenario<Table>> {
-    let few = || prop_oneof![4 => Just(0_u16), 4 => Just(1), 1 => Just(Faults::ANY)];
+    let budget = || prop_oneof![4 => Just(0_u16), 4 => Just(1), 1 => Just(Faults::ANY)];
     let some = 0..=1_u16;
-    let faults = (few(), few(), 0..=1_u16, few(), some).prop_map(
+    let faults = (budget(), budget(), 0..=1_u16, budget(), some).prop_map(
         |(crashes, restarts, wipes, drops, duplicates)| Faults {
             crashes,
             restarts,
@@ -155,15 +155,15 @@ pub fn scenarios() -> impl Strategy<Value = Scenario<Table>> {
     );
     let links = prop_oneof![Just(Links::Unordered), Just(Links::Fifo), Just(Links::Set)];
     let clocks = prop_oneof![3 => Just(false), 1 => Just(true)];
-    let lanes =
+    let scripts =
         vec(vec((prop_oneof![Just(None), (0..2_u8).prop_map(Some)], 0..KINDS), 0..=2), 0..=2);
     clocks
         .prop_flat_map(move |clocks| (Just(clocks), tables(clocks)))
         .prop_flat_map(move |(clocks, table)| {
-            (Just((clocks, table)), 2..=4_usize, links.clone(), faults.clone(), lanes.clone())
+            (Just((clocks, table)), 2..=4_usize, links.clone(), faults.clone(), scripts.clone())
         })
-        .prop_map(|((clocks, table), nodes, links, faults, lanes)| {
-            scenario(table, nodes, links, faults, lanes, clocks)
+        .prop_map(|((clocks, table), nodes, links, faults, scripts)| {
+            scenario(table, nodes, links, faults, scripts, clocks)
         })
 }
 
@@ -172,39 +172,39 @@ fn scenario(
     nodes: usize,
     links: Links,
     faults: Faults,
-    lanes: Vec<Vec<(Option<u8>, u8)>>,
+    scripts: Vec<Vec<(Option<u8>, u8)>>,
     clocks: bool,
 ) -> Scenario<Table> {
     let mut scenario = Scenario::new("random", table, nodes)
         .links(links)
         .faults(faults)
-        .timer("timers 0", |timer| *timer == 0, Firing::Times(2))
-        .timer("timers 1", |timer| *timer == 1, Firing::Turns(vec![NodeId(1), NodeId(0)]))
-        .timer("timers 2", |timer| *timer == 2, Firing::Times(1))
+        .timer("timers 0", |timer| *timer == 0, TimerBound::Times(2))
+        .timer("timers 1", |timer| *timer == 1, TimerBound::Turns(vec![NodeId(1), NodeId(0)]))
+        .timer("timers 2", |timer| *timer == 2, TimerBound::Times(1))
         .constraint("at most 3 messages in flight", |_, world| {
-            world.mail.iter().map(|mail| mail.letters().len()).sum::<usize>() <= 3
+            world.mail.iter().map(|mailbox| mailbox.envelopes().len()).sum::<usize>() <= 3
         })
         .invariant(Invariant::node("node", "No node is in state 2 and down.", |_, _, node| {
-            if node.up || node.state != 2 { Ok(()) } else { broken("down in state 2") }
+            if node.up || node.state != 2 { Ok(()) } else { violated("down in state 2") }
         }))
         .invariant(Invariant::nodes(
             "nodes",
             "Not all nodes are in state 1.",
             |_, nodes| match nodes.iter().any(|node| node.state != 1) {
                 true => Ok(()),
-                false => broken("all nodes are in state 1"),
+                false => violated("all nodes are in state 1"),
             },
         ))
         .invariant(Invariant::world("world", "No node has three messages waiting.", |_, world| {
-            match world.mail.iter().all(|mail| mail.letters().len() < 3) {
+            match world.mail.iter().all(|mailbox| mailbox.envelopes().len() < 3) {
                 true => Ok(()),
-                false => broken("three messages wait at one node"),
+                false => violated("three messages wait at one node"),
             }
         }))
         .invariant(Invariant::history("history", "Event 2 comes once.", 0_u8, |seen, observed| {
             match observed {
                 Observed::Event { event: 2, node, .. } if *seen == 1 => {
-                    broken(format!("event 2 comes again, at {node}"))
+                    violated(format!("event 2 comes again, at {node}"))
                 }
                 Observed::Event { event: 2, .. } => {
                     *seen = 1;
@@ -219,7 +219,7 @@ fn scenario(
             false,
             |armed, observed| match observed {
                 Observed::Event { event: 0, node, .. } if *armed => {
-                    broken(format!("event 0 comes after event 1, at {node}"))
+                    violated(format!("event 0 comes after event 1, at {node}"))
                 }
                 Observed::Event { event: 1, .. } => {
                     *armed = true;
@@ -241,7 +241,7 @@ fn scenario(
                 .all(|pair| pair[0].state == pair[1].state)
             {
                 true => Ok(()),
-                false => broken("quiet nodes differ"),
+                false => violated("quiet nodes differ"),
             }))
             .timers_wait_for(
                 "timer 2 waits for messages 2 to its node",
@@ -255,7 +255,7 @@ fn scenario(
         let of = (0..nodes).map(NodeId::at).collect();
         scenario = scenario.clocks(Clocks { of, until: 2, apart: 1, tick: 1.s() });
     }
-    for script in lanes {
+    for script in scripts {
         let to = |node: Option<u8>| node.map_or(To::Any, |node| To::Node(NodeId(node)));
         scenario = scenario.client(script.into_iter().map(|(node, input)| (to(node), input)));
     }
@@ -290,14 +290,15 @@ pub fn tables(clocks: bool) -> impl Strategy<Value = Table> {
 }
 
 /// Makes a protocol symmetric: each message goes to all other nodes or to the sender. The rule
-/// `strays`, if given, is the exception.
-pub fn to_everybody(mut table: Table, nodes: usize, strays: Option<usize>) -> Table {
+/// `exception`, if given, is the exception.
+pub fn make_symmetric(mut table: Table, nodes: usize, exception: Option<usize>) -> Table {
     let rules = [&mut table.messages, &mut table.timers, &mut table.inputs].into_iter().flatten();
-    for (_, rule) in rules.enumerate().filter(|(at, _)| Some(*at) != strays) {
+    for (_, rule) in rules.enumerate().filter(|(index, _)| Some(*index) != exception) {
         for effect in &mut rule.effects {
-            let sends = effect.sends.iter().flat_map(|(far, message)| {
-                let to = if usize::from(*far) % nodes == 0 { 0..=0 } else { 1..=nodes as u8 - 1 };
-                to.map(|far| (far, *message))
+            let sends = effect.sends.iter().flat_map(|(offset, message)| {
+                let to =
+                    if usize::from(*offset) % nodes == 0 { 0..=0 } else { 1..=nodes as u8 - 1 };
+                to.map(|offset| (offset, *message))
             });
             effect.sends = sends.collect();
         }
@@ -305,18 +306,18 @@ pub fn to_everybody(mut table: Table, nodes: usize, strays: Option<usize>) -> Ta
     table
 }
 
-/// Generates claims that messages are obsolete. If `kept`, they are about state 2, which only a
+/// Generates claims that messages are obsolete. If `in_sink`, they are about state 2, which only a
 /// wiped disk leaves. Some false claims about other states are mixed in.
-pub fn claims(kept: bool) -> impl Strategy<Value = Vec<bool>> {
+pub fn claims(in_sink: bool) -> impl Strategy<Value = Vec<bool>> {
     let claim = move |state: u8| match state {
-        2 if kept => prop_oneof![Just(true), Just(false)].boxed(),
+        2 if in_sink => prop_oneof![Just(true), Just(false)].boxed(),
         _ => prop_oneof![9 => Just(false), 1 => Just(true)].boxed(),
     };
-    (0..KINDS * KINDS).map(move |at| claim(at / KINDS)).collect::<Vec<_>>()
+    (0..KINDS * KINDS).map(move |index| claim(index / KINDS)).collect::<Vec<_>>()
 }
 
 /// Makes state 2 a sink, in which no message has an effect.
-pub fn with_a_sink(mut table: Table) -> Table {
+pub fn with_sink(mut table: Table) -> Table {
     let nothing = Effect {
         next: 2,
         sends: vec![],

@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 
 use splitbrain::counterexample::Counterexample;
-use splitbrain::engine::{Replay, Undisturbed};
+use splitbrain::engine::{NoObserver, Replay};
 use splitbrain::explore::{Limits, explore};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{
-    Calm, Faults, Held, Invariant, Links, NodeId, Nodes, Nothing, Outbox, Protocol, Scenario,
-    Terms, Units, Verdict, data,
+    Faults, Invariant, InvariantResult, Links, NodeId, Nodes, Nothing, Outbox, Protocol,
+    RecoveryConfig, Scenario, Terms, Units, Verdict, data,
 };
 
 use super::protocols::{Commit, FIRST, Party};
-use super::{CRASH, recovers, said, when};
+use super::{CRASH, recovers, require, summary};
 
 /// The two phases of Paxos without values. Acceptors come first, and proposers start at once.
 #[data(Saved)]
@@ -42,14 +42,14 @@ struct Peer {
 }
 
 impl Duel {
-    fn ask(&self, peer: &mut Peer, call: Call, out: &mut Outbox<Self>) {
+    fn request(&self, peer: &mut Peer, call: Call, out: &mut Outbox<Self>) {
         (peer.accepting, peer.votes) = (call == Call::Accept, BTreeSet::new());
         (0..self.acceptors).for_each(|to| out.send(NodeId(to), (call, peer.ballot)));
     }
 
     fn retry(&self, peer: &mut Peer, out: &mut Outbox<Self>) {
         peer.ballot = (peer.ballot.0 + 1, out.me().0);
-        self.ask(peer, Call::Prepare, out);
+        self.request(peer, Call::Prepare, out);
         if self.timer {
             out.set_timer((), 100.ms()..400.ms());
         }
@@ -100,7 +100,7 @@ impl Protocol for Duel {
                 if 2 * peer.votes.len() > usize::from(self.acceptors) {
                     match peer.accepting {
                         true => peer.done = true,
-                        false => self.ask(peer, Call::Accept, out),
+                        false => self.request(peer, Call::Accept, out),
                     }
                 }
                 if peer.done {
@@ -124,26 +124,26 @@ impl Protocol for Duel {
     }
 }
 
-fn has_finished(_: &Duel, nodes: &Nodes<Duel>) -> Held {
-    when(nodes.iter().any(|node| node.state.done), "no proposer has finished")
+fn has_finished(_: &Duel, nodes: &Nodes<Duel>) -> InvariantResult {
+    require(nodes.iter().any(|node| node.state.done), "no proposer has finished")
 }
 
 fn chosen() -> Invariant<Duel> {
-    Invariant::recovers("chosen", "A proposer finishes.", Calm::default(), has_finished)
+    Invariant::recovers("chosen", "A proposer finishes.", RecoveryConfig::default(), has_finished)
 }
 
 fn chosen_despite_loss() -> Invariant<Duel> {
     Invariant::recovers_despite_loss(
         "chosen",
         "A proposer finishes.",
-        Calm::default(),
+        RecoveryConfig::default(),
         has_finished,
     )
 }
 
 fn proposers(acceptors: u8, proposers: usize, timer: bool) -> Scenario<Duel> {
     Scenario::new("duel", Duel { acceptors, timer }, usize::from(acceptors) + proposers)
-        .timer("retries", |()| true, Firing::Times(0))
+        .timer("retries", |()| true, TimerBound::Times(0))
         .node_constraint("the first round", |_, _, node| node.state.ballot.0 <= 1)
 }
 
@@ -155,9 +155,9 @@ fn duelling_proposers_livelock_without_any_fault() {
         let checked = scenario.explore();
         let file = checked.assert_violates("chosen");
         assert!(file.reason.starts_with("after faults stop, a run can loop"), "{}", file.reason);
-        let story = checked.story().expect("a counterexample").steps_in_words().join("\n");
-        assert!(story.contains("and again from step"), "{story}");
-        assert!(!story.contains("timeout") && !story.contains("drop"), "{story}");
+        let rendered = checked.render().expect("a counterexample").steps_in_words().join("\n");
+        assert!(rendered.contains("and again from step"), "{rendered}");
+        assert!(!rendered.contains("timeout") && !rendered.contains("drop"), "{rendered}");
     }
 }
 
@@ -180,9 +180,9 @@ fn a_lone_proposer_recovers_unless_the_scenario_loses_too_much() {
     for (scenario, losses) in losses {
         let checked = scenario.explore();
         checked.assert_violates("chosen");
-        let story = checked.story().expect("a counterexample").steps_in_words();
-        let drops = story.iter().filter(|step| step.contains(": drop "));
-        assert_eq!(drops.count(), losses, "{story:#?}");
+        let rendered = checked.render().expect("a counterexample").steps_in_words();
+        let drops = rendered.iter().filter(|step| step.contains(": drop "));
+        assert_eq!(drops.count(), losses, "{rendered:#?}");
     }
 }
 
@@ -252,16 +252,16 @@ impl Protocol for PingPong {
 fn ping_pong(declared: bool, counts_from_zero: bool) -> Scenario<PingPong> {
     let scenario = Scenario::new("ping-pong", PingPong { declared, counts_from_zero }, 3);
     let scenario = scenario.node_constraint("terms up to 6", |_, _, node| node.state <= 6);
-    recovers(scenario, |_, _| when(false, "it goes on"))
+    recovers(scenario, |_, _| require(false, "it goes on"))
 }
 
 #[test]
 fn a_term_of_zero_hides_no_loop_and_every_search_ends() {
-    let found = said(&ping_pong(true, false));
+    let found = summary(&ping_pong(true, false));
     assert_eq!(found, "behind 0: after faults stop, a run loops for ever (2 steps): it goes on");
-    let pinned = said(&ping_pong(true, true));
+    let pinned = summary(&ping_pong(true, true));
     assert!(pinned.contains("after 3000 steps") && pinned.contains("term of 0"), "{pinned}");
-    let undeclared = said(&ping_pong(false, false));
+    let undeclared = summary(&ping_pong(false, false));
     assert!(undeclared.ends_with("name them in Protocol::terms_in_state"), "{undeclared}");
 }
 
@@ -269,7 +269,8 @@ fn a_term_of_zero_hides_no_loop_and_every_search_ends() {
 fn a_loop_that_ends_at_a_higher_term_is_no_violation() {
     let mut scenario = ping_pong(true, false);
     scenario.invariants.clear();
-    let answer = said(&recovers(scenario, |_, nodes| when(nodes[0].state >= 50, "it is low")));
+    let answer =
+        summary(&recovers(scenario, |_, nodes| require(nodes[0].state >= 50, "it is low")));
     assert!(
         answer.contains("within at most") || answer.contains("their absolute values"),
         "{answer}"
@@ -278,14 +279,14 @@ fn a_loop_that_ends_at_a_higher_term_is_no_violation() {
 
 #[test]
 fn a_simulation_delivers_the_messages_in_flight() {
-    let short = Storm::default().lasts(20.ms(), 1.s());
-    let lone = proposers(3, 1, false).storm(short).invariant(chosen());
+    let short = SimulationConfig::default().lasts(20.ms(), 1.s());
+    let lone = proposers(3, 1, false).simulation(short).invariant(chosen());
     lone.simulate(200, 1).assert_holds();
     let endless = |declared| {
         let scenario =
             Scenario::new("ping-pong", PingPong { declared, counts_from_zero: false }, 3);
-        let scenario = scenario.storm(Storm::default().lasts(20.ms(), 1.s()));
-        recovers(scenario, |_, _| when(false, "it goes on")).simulate(2, 1)
+        let scenario = scenario.simulation(SimulationConfig::default().lasts(20.ms(), 1.s()));
+        recovers(scenario, |_, _| require(false, "it goes on")).simulate(2, 1)
     };
     endless(true).assert_violates("well");
     let verdict = endless(false).verdict;
@@ -297,14 +298,14 @@ fn a_simulation_leaves_nodes_down_if_the_scenario_has_no_restarts() {
     let commit = |faults| {
         let crashes = FaultKinds { crashes: true, ..FaultKinds::NONE };
         let scenario = Scenario::new("commit", Commit, 3).links(Links::Fifo).faults(faults);
-        let scenario = scenario
-            .may_crash([FIRST])
-            .storm(Storm::default().lasts(200.ms(), 1.s()).fault_kinds(crashes).repeats(false));
+        let scenario = scenario.may_crash([FIRST]).simulation(
+            SimulationConfig::default().lasts(200.ms(), 1.s()).fault_kinds(crashes).repeats(false),
+        );
         recovers(scenario, |_, nodes| {
-            when(nodes.iter().all(|node| node.state != Party::Prepared), "it blocks")
+            require(nodes.iter().all(|node| node.state != Party::Prepared), "it blocks")
         })
     };
-    commit(super::AND_BACK).simulate(2_000, 1).assert_holds();
+    commit(super::CRASH_AND_RESTART).simulate(2_000, 1).assert_holds();
     commit(CRASH).simulate(2_000, 1).assert_violates("well");
 }
 
@@ -349,8 +350,8 @@ impl Protocol for Relapse {
 #[test]
 fn a_claim_about_obsolete_messages_is_checked_during_recovery_too() {
     let scenario =
-        Scenario::new("relapse", Relapse, 2).timer("timeouts", |()| true, Firing::Times(0));
-    let scenario = recovers(scenario, |_, nodes| when(nodes[0].state, "it waits"));
-    let explored = explore(&scenario, &Limits::default(), &mut Undisturbed).expect("it is valid");
+        Scenario::new("relapse", Relapse, 2).timer("timeouts", |()| true, TimerBound::Times(0));
+    let scenario = recovers(scenario, |_, nodes| require(nodes[0].state, "it waits"));
+    let explored = explore(&scenario, &Limits::default(), &mut NoObserver).expect("it is valid");
     assert!(matches!(explored.verdict, Verdict::Violated { .. }), "{}", explored.verdict);
 }

@@ -9,26 +9,27 @@ mod soundness;
 mod witnesses;
 
 use lock::Lock;
-use protocols::{Behind, Commit, FIRST, Ill, Party, Ring, Trap, Vote};
-use splitbrain::engine::Undisturbed;
-use splitbrain::explain::tell;
+use protocols::{Commit, FIRST, Ill, Party, Ring, StaleLog, Trap, Vote};
+use splitbrain::engine::NoObserver;
+use splitbrain::explain::render;
 use splitbrain::explore::{Exploration, Fingerprint, Limits, explore};
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::{
-    Calm, Faults, Held, Invariant, Links, NodeId, Nodes, Protocol, Scenario, Verdict, broken,
+    Faults, Invariant, InvariantResult, Links, NodeId, Nodes, Protocol, RecoveryConfig, Scenario,
+    Verdict, violated,
 };
 
 use crate::threads::explore_on_any_threads;
 
 const CRASH: Faults = Faults { crashes: 1, ..Faults::NONE };
-const AND_BACK: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
+const CRASH_AND_RESTART: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
 
 /// Explores with both searches, with symmetry reduction and on several threads, all of which must
 /// agree.
-fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
-    let search = |plain: bool, by_name: usize| {
-        let limits = Limits { plain, by_name: Some(by_name), ..Limits::default() };
-        explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
+fn explore_and_compare<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
+    let search = |plain: bool, threshold: usize| {
+        let limits = Limits { plain, by_name: Some(threshold), ..Limits::default() };
+        explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
     };
     let (plain, fast) = (search(true, usize::MAX), search(false, usize::MAX));
     assert_eq!(fast.verdict, plain.verdict);
@@ -36,14 +37,15 @@ fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
         // A fair loop is built greedily, so a renamed one may be longer and lose to another run.
         let ends =
             explored.found.iter().filter(|_| !fast.verdict.to_string().contains(" for ever "));
-        let traces = ends.map(|it| tell(scenario, &it.trace, Some(&it.invariant)).steps.len());
+        let traces = ends.map(|it| render(scenario, &it.trace, Some(&it.invariant)).steps.len());
         let traces: Vec<usize> = traces.collect();
         (explored.verdict.exit_code(), explored.recovers.clone(), traces, explored.states)
     };
     assert_eq!(found(&search(false, 0)), found(&fast));
-    for by_name in [Some(usize::MAX), Some(0)] {
+    for threshold in [Some(usize::MAX), Some(0)] {
         // Batches change the order of the search, and so perhaps the run that it reports.
-        let batched = explore_on_any_threads(scenario, &Limits { by_name, ..Limits::default() });
+        let batched =
+            explore_on_any_threads(scenario, &Limits { by_name: threshold, ..Limits::default() });
         assert_eq!(batched.verdict.exit_code(), fast.verdict.exit_code(), "{}", batched.verdict);
         assert_eq!(batched.recovers, fast.recovers);
     }
@@ -51,8 +53,8 @@ fn both<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
 }
 
 /// Summarizes whether the scenario recovers.
-fn said<P: Protocol>(scenario: &Scenario<P>) -> String {
-    let explored = both(scenario);
+fn summary<P: Protocol>(scenario: &Scenario<P>) -> String {
+    let explored = explore_and_compare(scenario);
     match explored.verdict {
         Verdict::Holds { covered } => {
             let (_, within) = covered.split_once("after faults stop: ").expect("it is said");
@@ -61,23 +63,32 @@ fn said<P: Protocol>(scenario: &Scenario<P>) -> String {
         Verdict::Violated { reason, .. } => {
             format!("behind {}: {reason}", explored.found[0].trace.len())
         }
-        Verdict::Inconclusive { why, .. } => why,
+        Verdict::Inconclusive { why: error, .. } => error,
         Verdict::Vacuous { missing } => missing.join(", "),
     }
 }
 
-fn recovers<P: Protocol>(scenario: Scenario<P>, well: fn(&P, &Nodes<P>) -> Held) -> Scenario<P> {
-    scenario.invariant(Invariant::recovers("well", "All is well.", Calm::default(), well))
+fn recovers<P: Protocol>(
+    scenario: Scenario<P>,
+    recovered: fn(&P, &Nodes<P>) -> InvariantResult,
+) -> Scenario<P> {
+    scenario.invariant(Invariant::recovers(
+        "well",
+        "All is well.",
+        RecoveryConfig::default(),
+        recovered,
+    ))
 }
 
-fn when(holds: bool, otherwise: &str) -> Held {
-    if holds { Ok(()) } else { broken(otherwise) }
+fn require(holds: bool, reason: &str) -> InvariantResult {
+    if holds { Ok(()) } else { violated(reason) }
 }
 
 /// Compares the summaries with those expected, one per line.
-fn check(said: &[(String, String)], expected: &[&str]) {
-    let said: Vec<String> = said.iter().map(|(what, said)| format!("{what}: {said}")).collect();
-    assert_eq!(said, expected, "\n{}", said.join("\n"));
+fn assert_summaries(summary: &[(String, String)], expected: &[&str]) {
+    let summary: Vec<String> =
+        summary.iter().map(|(name, summary)| format!("{name}: {summary}")).collect();
+    assert_eq!(summary, expected, "\n{}", summary.join("\n"));
 }
 
 #[test]
@@ -89,8 +100,8 @@ fn a_lock_that_favors_the_lowest_client_starves_the_last_of_three() {
         ("lowest first, 3 clients", lock::scenario(Lock::Lowest, 3)),
         ("by coin, 3 clients", lock::scenario(Lock::Drawn, 3)),
     ];
-    check(
-        &locks.map(|(name, lock)| (name.to_string(), said(&lock))),
+    assert_summaries(
+        &locks.map(|(name, lock)| (name.to_string(), summary(&lock))),
         &[
             "first come, 2 clients: `last-is-served` within at most 1 timeout",
             "first come, 3 clients: `last-is-served` within at most 3 timeouts",
@@ -106,11 +117,12 @@ fn a_token_ring_recovers_unless_the_token_is_lost() {
     let ring = |faults| {
         let scenario = Scenario::new("ring", Ring, 3).links(Links::Fifo).faults(faults);
         recovers(scenario.may_crash([NodeId(1)]), |_, nodes| {
-            when(!nodes[2].state.wants || nodes[2].state.has, "n2 waits for the token")
+            require(!nodes[2].state.wants || nodes[2].state.has, "n2 waits for the token")
         })
     };
-    let all = [Faults::NONE, AND_BACK].map(|faults| (faults.to_string(), said(&ring(faults))));
-    check(
+    let all = [Faults::NONE, CRASH_AND_RESTART]
+        .map(|faults| (faults.to_string(), summary(&ring(faults))));
+    assert_summaries(
         &all,
         &[
             "no faults: `well` within at most 4 timeouts",
@@ -123,15 +135,16 @@ fn a_token_ring_recovers_unless_the_token_is_lost() {
 fn two_phase_commit_blocks_while_its_coordinator_is_down() {
     let commit = |faults| {
         let scenario = Scenario::new("commit", Commit, 3).links(Links::Fifo).faults(faults);
-        let scenario = scenario.timer("timeouts", |()| true, Firing::Times(2));
+        let scenario = scenario.timer("timeouts", |()| true, TimerBound::Times(2));
         recovers(scenario.may_crash([FIRST]), |_, nodes| {
             let waits = nodes.iter().position(|node| node.state == Party::Prepared);
-            waits.map_or(Ok(()), |at| broken(format!("n{at} is prepared, and told nothing")))
+            waits
+                .map_or(Ok(()), |index| violated(format!("n{index} is prepared, and told nothing")))
         })
     };
-    let all = [Faults::NONE, CRASH, AND_BACK];
-    check(
-        &all.map(|faults| (faults.to_string(), said(&commit(faults)))),
+    let all = [Faults::NONE, CRASH, CRASH_AND_RESTART];
+    assert_summaries(
+        &all.map(|faults| (faults.to_string(), summary(&commit(faults)))),
         &[
             "no faults: `well` within at most 0 timeouts",
             "1 crash: behind 2: after faults stop, a run ends: n1 is prepared, and told nothing",
@@ -140,37 +153,37 @@ fn two_phase_commit_blocks_while_its_coordinator_is_down() {
     );
 }
 
-const GOOD: Vote = Vote { odd_only: false, once: false, behind: Behind::No, shows: true };
+const GOOD: Vote = Vote { odd_only: false, once: false, behind: StaleLog::No, shows: true };
 
 fn votes(vote: Vote, nodes: usize, faults: Faults) -> Scenario<Vote> {
     let scenario = Scenario::new("votes", vote, nodes).faults(faults);
-    recovers(scenario.timer("elections", |()| true, Firing::Times(2)), |_, nodes| {
-        when(nodes.iter().any(|node| node.up && node.state.leads), "nobody leads")
+    recovers(scenario.timer("elections", |()| true, TimerBound::Times(2)), |_, nodes| {
+        require(nodes.iter().any(|node| node.up && node.state.leads), "nobody leads")
     })
 }
 
 #[test]
 fn elections_recover_or_loop_forever() {
-    let behind = |behind| Vote { behind, ..GOOD };
+    let stale_log = |stale_log| Vote { behind: stale_log, ..GOOD };
     let once = Vote { once: true, ..GOOD };
     let all = [
         ("2 nodes", votes(GOOD, 2, Faults::NONE)),
         ("3 nodes", votes(GOOD, 3, Faults::NONE)),
-        ("3 nodes, a crash and a restart", votes(GOOD, 3, AND_BACK)),
+        ("3 nodes, a crash and a restart", votes(GOOD, 3, CRASH_AND_RESTART)),
         ("candidates never retry", votes(once, 2, Faults::NONE)),
-        ("n1 is behind, others wait on", votes(behind(Behind::RunsOn), 3, Faults::NONE)),
+        ("n1 is behind, others wait on", votes(stale_log(StaleLog::RunsOn), 3, Faults::NONE)),
         (
             "n1 is behind, others reset their timers",
-            votes(behind(Behind::SetAnew), 3, Faults::NONE),
+            votes(stale_log(StaleLog::SetAnew), 3, Faults::NONE),
         ),
         (
             "the same, terms unknown",
-            votes(Vote { shows: false, ..behind(Behind::SetAnew) }, 3, Faults::NONE),
+            votes(Vote { shows: false, ..stale_log(StaleLog::SetAnew) }, 3, Faults::NONE),
         ),
         ("odd terms only", votes(Vote { odd_only: true, ..GOOD }, 2, Faults::NONE)),
     ];
-    check(
-        &all.map(|(name, votes)| (name.to_string(), said(&votes))),
+    assert_summaries(
+        &all.map(|(name, votes)| (name.to_string(), summary(&votes))),
         &[
             "2 nodes: `well` within at most 1 timeout",
             "3 nodes: `well` within at most 1 timeout",
@@ -186,9 +199,9 @@ fn elections_recover_or_loop_forever() {
 
 #[test]
 fn known_traps_for_liveness_checkers_are_avoided() {
-    let ill = Scenario::new("ill", Ill, 2).timer("timeouts", |_| true, Firing::Times(2));
-    let ill = recovers(ill, |_, nodes| when(nodes[1].state, "n1 has not taken over"));
-    let mut all = vec![("a timer that heartbeats reset".to_string(), said(&ill))];
+    let stalled = Scenario::new("ill", Ill, 2).timer("timeouts", |_| true, TimerBound::Times(2));
+    let stalled = recovers(stalled, |_, nodes| require(nodes[1].state, "n1 has not taken over"));
+    let mut all = vec![("a timer that heartbeats reset".to_string(), summary(&stalled))];
     for (trap, nodes, links) in [
         (Trap::Joins, 1, Links::Unordered),
         (Trap::Cycles, 1, Links::Unordered),
@@ -201,14 +214,14 @@ fn known_traps_for_liveness_checkers_are_avoided() {
     ] {
         let name = format!("{trap:?}, {links:?}");
         let scenario = Scenario::new("trap", trap, nodes).links(links);
-        let scenario = scenario.timer("timeouts", |()| true, Firing::Times(2));
+        let scenario = scenario.timer("timeouts", |()| true, TimerBound::Times(2));
         let scenario = recovers(scenario, |trap, nodes| {
             let goal = if matches!(trap, Trap::Cycles | Trap::Chatters) { 1 } else { 3 };
-            when(nodes.iter().any(|node| node.state == goal), "nobody is there")
+            require(nodes.iter().any(|node| node.state == goal), "nobody is there")
         });
-        all.push((name, said(&scenario)));
+        all.push((name, summary(&scenario)));
     }
-    check(
+    assert_summaries(
         &all,
         &[
             "a timer that heartbeats reset: behind 0: after faults stop, a run loops for ever (2 steps): n1 has not taken over",
@@ -245,9 +258,9 @@ const STARVES: &str = "
 fn a_loop_is_rendered_up_to_its_repetition() {
     lock::main();
     let scenario = lock::scenario(Lock::Lowest, 3);
-    let trace = &both(&scenario).found[0].trace;
-    let story = tell(&scenario, trace, Some("last-is-served"));
-    assert_eq!(story.steps_in_words().join("\n"), STARVES.trim_start_matches('\n'));
+    let trace = &explore_and_compare(&scenario).found[0].trace;
+    let rendered = render(&scenario, trace, Some("last-is-served"));
+    assert_eq!(rendered.steps_in_words().join("\n"), STARVES.trim_start_matches('\n'));
 }
 
 /// The simulator samples a few fault-free continuations after faults stop.
@@ -255,7 +268,7 @@ fn a_loop_is_rendered_up_to_its_repetition() {
 fn simulation_finds_the_same_bugs() {
     let once = Vote { once: true, ..GOOD };
     for (name, vote, holds) in [("votes", GOOD, true), ("candidates never retry", once, false)] {
-        let simulated = votes(vote, 3, AND_BACK).simulate(300, 1);
+        let simulated = votes(vote, 3, CRASH_AND_RESTART).simulate(300, 1);
         assert_eq!(simulated.verdict.holds(), holds, "{name}: {}", simulated.verdict);
         if let Verdict::Violated { invariant, reason } = simulated.verdict {
             assert_eq!(invariant, "well", "{reason}");
@@ -267,7 +280,7 @@ fn simulation_finds_the_same_bugs() {
 fn fingerprints_cannot_check_recovery() {
     let limits =
         Limits { fingerprint: Some(Fingerprint::BITS_64), at_least_bits: 65, ..Limits::default() };
-    let explored = explore(&lock::scenario(Lock::FirstCome, 2), &limits, &mut Undisturbed);
+    let explored = explore(&lock::scenario(Lock::FirstCome, 2), &limits, &mut NoObserver);
     let verdict = explored.expect("a valid scenario").verdict.to_string();
     assert!(verdict.contains("only fingerprints of the states are kept"), "{verdict}");
 }

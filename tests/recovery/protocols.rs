@@ -20,7 +20,7 @@ pub struct Member {
 pub struct Token;
 
 #[data]
-pub enum Wish {
+pub enum RingTimer {
     Want,
     Work,
 }
@@ -35,24 +35,24 @@ impl Ring {
 impl Protocol for Ring {
     type State = Member;
     type Message = Token;
-    type Timer = Wish;
+    type Timer = RingTimer;
     type Input = Nothing;
     type Event = Nothing;
 
     fn start(&self, out: &mut Outbox<Self>) -> Member {
-        out.set_timer(Wish::Want, 10.ms());
+        out.set_timer(RingTimer::Want, 10.ms());
         if out.me() == FIRST {
             out.send(FIRST, Token);
         }
         Member { wants: false, has: false }
     }
 
-    fn on_timeout(&self, me: &mut Member, wish: Wish, out: &mut Outbox<Self>) {
-        match wish {
-            Wish::Want => me.wants = true,
-            Wish::Work => {
+    fn on_timeout(&self, me: &mut Member, timer: RingTimer, out: &mut Outbox<Self>) {
+        match timer {
+            RingTimer::Want => me.wants = true,
+            RingTimer::Work => {
                 *me = Member { wants: false, has: false };
-                out.set_timer(Wish::Want, 10.ms());
+                out.set_timer(RingTimer::Want, 10.ms());
                 self.pass(out);
             }
         }
@@ -61,14 +61,14 @@ impl Protocol for Ring {
     fn on_message(&self, me: &mut Member, _: NodeId, _: Token, out: &mut Outbox<Self>) {
         if me.wants {
             me.has = true;
-            out.set_timer(Wish::Work, 10.ms());
+            out.set_timer(RingTimer::Work, 10.ms());
         } else {
             self.pass(out);
         }
     }
 
     fn restart(&self, _: &Member, out: &mut Outbox<Self>) -> Member {
-        out.set_timer(Wish::Want, 10.ms());
+        out.set_timer(RingTimer::Want, 10.ms());
         Member { wants: false, has: false }
     }
 }
@@ -152,7 +152,7 @@ pub struct Vote {
     pub odd_only: bool,
     /// A bug: a candidate never retries.
     pub once: bool,
-    pub behind: Behind,
+    pub behind: StaleLog,
     /// Whether it declares its terms.
     pub shows: bool,
 }
@@ -160,7 +160,7 @@ pub struct Vote {
 /// Whether n1's log is out of date, so that nobody votes for it, and whether its requests reset the
 /// others' timers.
 #[data(Copy, Saved)]
-pub enum Behind {
+pub enum StaleLog {
     No,
     RunsOn,
     SetAnew,
@@ -182,7 +182,7 @@ pub enum Call {
 }
 
 impl Voter {
-    fn hears(&mut self, term: u16) -> bool {
+    fn observe_term(&mut self, term: u16) -> bool {
         let higher = term > self.term;
         if higher {
             *self = Voter { term, votes: BTreeSet::new(), leads: false, follows: false };
@@ -204,7 +204,7 @@ impl Protocol for Vote {
     }
 
     fn on_timeout(&self, me: &mut Voter, (): (), out: &mut Outbox<Self>) {
-        me.hears(me.term + 1);
+        me.observe_term(me.term + 1);
         me.votes.insert(out.me());
         out.broadcast(Call::Ask(me.term));
         if !self.once {
@@ -212,13 +212,13 @@ impl Protocol for Vote {
         }
     }
 
-    fn on_message(&self, me: &mut Voter, from: NodeId, call: Call, out: &mut Outbox<Self>) {
-        match call {
+    fn on_message(&self, me: &mut Voter, from: NodeId, message: Call, out: &mut Outbox<Self>) {
+        match message {
             Call::Ask(term) => {
-                let led = me.leads || me.follows;
-                if me.hears(term) && !(self.odd_only && term.is_multiple_of(2)) {
-                    let refused = self.behind != Behind::No && from == NodeId(1);
-                    if !refused || led || self.behind == Behind::SetAnew {
+                let had_leader = me.leads || me.follows;
+                if me.observe_term(term) && !(self.odd_only && term.is_multiple_of(2)) {
+                    let refused = self.behind != StaleLog::No && from == NodeId(1);
+                    if !refused || had_leader || self.behind == StaleLog::SetAnew {
                         out.set_timer((), 100.ms()..200.ms());
                     }
                     if !refused {
@@ -236,7 +236,7 @@ impl Protocol for Vote {
             }
             Call::Yes(_) => {}
             Call::Lead(term) => {
-                me.hears(term);
+                me.observe_term(term);
                 if term == me.term {
                     (me.votes, me.follows) = (BTreeSet::new(), true);
                     out.cancel_timer(());
@@ -251,8 +251,8 @@ impl Protocol for Vote {
         }
     }
 
-    fn terms_in_message(&self, call: &mut Call, terms: &mut Terms<'_>) {
-        let (Call::Ask(term) | Call::Yes(term) | Call::Lead(term)) = call;
+    fn terms_in_message(&self, message: &mut Call, terms: &mut Terms<'_>) {
+        let (Call::Ask(term) | Call::Yes(term) | Call::Lead(term)) = message;
         if self.shows {
             terms.current(term);
         }
@@ -269,7 +269,7 @@ impl Protocol for Vote {
 pub struct Ill;
 
 #[data]
-pub enum Wait {
+pub enum LeaderTimer {
     Beat,
     Election,
 }
@@ -277,28 +277,31 @@ pub enum Wait {
 impl Protocol for Ill {
     type State = bool;
     type Message = ();
-    type Timer = Wait;
+    type Timer = LeaderTimer;
     type Input = Nothing;
     type Event = Nothing;
 
     fn start(&self, out: &mut Outbox<Self>) -> bool {
-        out.set_timer(if out.me() == FIRST { Wait::Beat } else { Wait::Election }, 100.ms());
+        out.set_timer(
+            if out.me() == FIRST { LeaderTimer::Beat } else { LeaderTimer::Election },
+            100.ms(),
+        );
         false
     }
 
-    fn on_timeout(&self, took_over: &mut bool, wait: Wait, out: &mut Outbox<Self>) {
-        match wait {
-            Wait::Beat => {
+    fn on_timeout(&self, took_over: &mut bool, timer: LeaderTimer, out: &mut Outbox<Self>) {
+        match timer {
+            LeaderTimer::Beat => {
                 out.send(NodeId(1), ());
-                out.set_timer(Wait::Beat, 50.ms());
+                out.set_timer(LeaderTimer::Beat, 50.ms());
             }
-            Wait::Election => *took_over = true,
+            LeaderTimer::Election => *took_over = true,
         }
     }
 
     fn on_message(&self, took_over: &mut bool, _: NodeId, (): (), out: &mut Outbox<Self>) {
         if !*took_over {
-            out.set_timer(Wait::Election, 100.ms());
+            out.set_timer(LeaderTimer::Election, 100.ms());
         }
     }
 }
@@ -343,31 +346,31 @@ impl Protocol for Trap {
         0
     }
 
-    fn on_timeout(&self, at: &mut u8, (): (), out: &mut Outbox<Self>) {
-        *at = match (self, *at) {
+    fn on_timeout(&self, state: &mut u8, (): (), out: &mut Outbox<Self>) {
+        *state = match (self, *state) {
             (Trap::Joins, 0) => 1 + out.choose(2) as u8,
             (Trap::Joins, _) => 3,
             (Trap::Cycles, 0) => [1, 2][out.choose(2) as usize],
             (Trap::Cycles, 2) => 4,
             (Trap::Cycles, 4) => 2,
-            (Trap::AsksAgain, at) => {
+            (Trap::AsksAgain, state) => {
                 out.send(NodeId(1), 0);
                 out.set_timer((), 10.ms());
-                at
+                state
             }
             _ => 1,
         };
-        if matches!((self, *at), (Trap::Joins, 1 | 2) | (Trap::Cycles, 2 | 4)) {
+        if matches!((self, *state), (Trap::Joins, 1 | 2) | (Trap::Cycles, 2 | 4)) {
             out.set_timer((), 10.ms());
         }
     }
 
-    fn on_message(&self, at: &mut u8, from: NodeId, _: u8, out: &mut Outbox<Self>) {
+    fn on_message(&self, state: &mut u8, from: NodeId, _: u8, out: &mut Outbox<Self>) {
         match (self, from == FIRST) {
-            (Trap::CallsOnce, _) if *at == 1 => *at = 3,
+            (Trap::CallsOnce, _) if *state == 1 => *state = 3,
             (Trap::CallsOnce, _) => {}
             (Trap::AsksAgain, false) => {
-                *at = 3;
+                *state = 3;
                 out.cancel_timer(());
             }
             _ => out.send(from, 0),

@@ -8,13 +8,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::engine::{Replay, replay};
-use splitbrain::explain::tell;
+use splitbrain::explain::render;
 use splitbrain::{
-    Calm, Faults, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Units, Verdict,
-    broken, data,
+    Faults, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, Units,
+    Verdict, data, violated,
 };
 
-use super::both;
+use super::explore_and_compare;
 
 /// The rules of two nodes in three states, for two messages and the timer.
 #[data]
@@ -28,8 +28,8 @@ struct Rule {
 }
 
 impl Tables {
-    fn rule(&self, me: usize, state: u8, what: usize) -> Rule {
-        let rule = self.0[(me * 3 + usize::from(state)) * 3 + what];
+    fn rule(&self, me: usize, state: u8, trigger: usize) -> Rule {
+        let rule = self.0[(me * 3 + usize::from(state)) * 3 + trigger];
         Rule {
             state: rule % 3,
             sends: [Some(0), Some(1), None, None, None][usize::from(rule / 3 % 5)],
@@ -37,8 +37,8 @@ impl Tables {
         }
     }
 
-    fn go(&self, state: &mut u8, what: usize, out: &mut Outbox<Self>) {
-        let Rule { state: next, sends, sets } = self.rule(out.me().index(), *state, what);
+    fn apply(&self, state: &mut u8, trigger: usize, out: &mut Outbox<Self>) {
+        let Rule { state: next, sends, sets } = self.rule(out.me().index(), *state, trigger);
         *state = next;
         if let Some(message) = sends {
             out.send(NodeId(1 - out.me().0), message);
@@ -63,14 +63,14 @@ impl Protocol for Tables {
         0
     }
     fn on_message(&self, state: &mut u8, _: NodeId, message: u8, out: &mut Outbox<Self>) {
-        self.go(state, usize::from(message), out);
+        self.apply(state, usize::from(message), out);
     }
     fn on_timeout(&self, state: &mut u8, (): (), out: &mut Outbox<Self>) {
-        self.go(state, 2, out);
+        self.apply(state, 2, out);
     }
 }
 
-fn is_well(first: u8, second: u8) -> bool {
+fn is_recovered(first: u8, second: u8) -> bool {
     first != 1 || second == 2
 }
 
@@ -80,9 +80,9 @@ struct World {
     /// How often a timer that is set was overtaken.
     timer: [Option<u8>; 2],
     up: [bool; 2],
-    mail: [Vec<u8>; 2],
+    mailbox: [Vec<u8>; 2],
     /// The remaining fault budget: crashes, restarts, drops.
-    left: [u8; 3],
+    budget: [u8; 3],
 }
 
 struct System {
@@ -106,7 +106,7 @@ const RESTART: usize = 2;
 const TIMER: usize = 3;
 
 #[derive(PartialEq, Eq, Debug)]
-enum Answer {
+enum Outcome {
     Within(u32),
     /// A run ends, or loops fairly.
     Never {
@@ -118,8 +118,8 @@ enum Answer {
 }
 
 impl System {
-    fn react(&self, world: &World, me: usize, what: usize) -> World {
-        let rule = self.tables.rule(me, world.state[me], what);
+    fn react(&self, world: &World, me: usize, trigger: usize) -> World {
+        let rule = self.tables.rule(me, world.state[me], trigger);
         let mut next = world.clone();
         next.state[me] = rule.state;
         match rule.sets {
@@ -128,26 +128,28 @@ impl System {
             None => {}
         }
         if let Some(message) = rule.sends {
-            next.mail[1 - me].push(message);
+            next.mailbox[1 - me].push(message);
             if !self.fifo {
-                next.mail[1 - me].sort_unstable();
+                next.mailbox[1 - me].sort_unstable();
             }
         }
         next
     }
 
     /// Returns the indices of the messages that can arrive next.
-    fn heads(&self, mail: &[u8]) -> Vec<usize> {
-        (0..mail.len()).filter(|&at| at == 0 || !self.fifo && mail[at] != mail[at - 1]).collect()
+    fn heads(&self, mailbox: &[u8]) -> Vec<usize> {
+        (0..mailbox.len())
+            .filter(|&index| index == 0 || !self.fifo && mailbox[index] != mailbox[index - 1])
+            .collect()
     }
 
-    fn without(world: &World, me: usize, at: usize) -> (World, usize) {
+    fn take_message(world: &World, me: usize, index: usize) -> (World, usize) {
         let mut next = world.clone();
-        let message = next.mail[me].remove(at);
+        let message = next.mailbox[me].remove(index);
         (next, usize::from(message))
     }
 
-    fn fires(&self, world: &World, me: usize) -> World {
+    fn fire_timer(&self, world: &World, me: usize) -> World {
         let mut next = world.clone();
         next.timer[me] = None;
         self.react(&next, me, 2)
@@ -163,43 +165,43 @@ impl System {
     fn faulty_successors(&self, world: &World) -> Vec<World> {
         let mut all = Vec::new();
         for me in 0..2 {
-            let [crashes, restarts, drops] = world.left;
-            for at in self.heads(&world.mail[me]) {
-                let (taken, message) = Self::without(world, me, at);
+            let [crashes, restarts, drops] = world.budget;
+            for index in self.heads(&world.mailbox[me]) {
+                let (taken, message) = Self::take_message(world, me, index);
                 if drops > 0 {
-                    all.push(World { left: [crashes, restarts, drops - 1], ..taken.clone() });
+                    all.push(World { budget: [crashes, restarts, drops - 1], ..taken.clone() });
                 }
                 if world.up[me] {
                     all.push(self.react(&taken, me, message));
                 }
             }
             if world.up[me] && world.timer[me].is_some() {
-                all.push(self.fires(world, me));
+                all.push(self.fire_timer(world, me));
             }
             if world.up[me] && crashes > 0 {
                 let mut next = world.clone();
                 (next.up[me], next.timer[me]) = (false, None);
-                all.push(World { left: [crashes - 1, restarts, drops], ..next });
+                all.push(World { budget: [crashes - 1, restarts, drops], ..next });
             }
             if !world.up[me] && restarts > 0 {
-                let left = [crashes, restarts - 1, drops];
-                all.push(World { left, ..Self::restarted(world, me) });
+                let remaining = [crashes, restarts - 1, drops];
+                all.push(World { budget: remaining, ..Self::restarted(world, me) });
             }
         }
         // Overtaken timers are not counted before faults stop.
         all.iter_mut().for_each(|next| next.timer = next.timer.map(|timer| timer.map(|_| 0)));
-        all.retain(|next| next.mail.iter().all(|mail| mail.len() <= 2));
+        all.retain(|next| next.mailbox.iter().all(|mailbox| mailbox.len() <= 2));
         all
     }
 
     /// Returns the steps that are enabled after faults stop.
-    fn calm(&self, world: &World) -> Vec<Move> {
+    fn fault_free_steps(&self, world: &World) -> Vec<Move> {
         let [_, restarts, drops] = self.faults;
         // Each step has its node, its obligation, and whether it sets the node's timer.
         let mut enabled = Vec::new();
         for me in 0..2 {
-            for at in self.heads(&world.mail[me]) {
-                let (taken, message) = Self::without(world, me, at);
+            for index in self.heads(&world.mailbox[me]) {
+                let (taken, message) = Self::take_message(world, me, index);
                 if world.up[me] {
                     let sets = self.tables.rule(me, world.state[me], message).sets.is_some();
                     enabled.push((self.react(&taken, me, message), me, message, sets));
@@ -217,28 +219,28 @@ impl System {
             for me in (0..2).filter(|&me| world.timer[me].is_some_and(due)) {
                 let mut aged = world.clone();
                 aged.timer[1 - me] = aged.timer[1 - me].map(|age| age + 1);
-                enabled.push((self.fires(&aged, me), me, TIMER, true));
+                enabled.push((self.fire_timer(&aged, me), me, TIMER, true));
             }
         }
         let mut idle = [[true; 4]; 2];
-        enabled.iter().for_each(|(_, me, duty, _)| idle[*me][*duty] = false);
+        enabled.iter().for_each(|(_, me, obligation, _)| idle[*me][*obligation] = false);
         (0..2).for_each(|me| idle[me][TIMER] = world.timer[me].is_none());
-        let step = |(to, me, duty, sets): (World, usize, usize, bool)| {
+        let step = |(to, me, obligation, sets): (World, usize, usize, bool)| {
             let mut serves = idle;
-            serves[me][duty] = true;
+            serves[me][obligation] = true;
             serves[me][TIMER] |= sets;
-            Move { to, fires: duty == TIMER, serves }
+            Move { to, fires: obligation == TIMER, serves }
         };
         enabled.into_iter().map(step).collect()
     }
 
-    fn decide(&self) -> Answer {
+    fn decide(&self) -> Outcome {
         let first = World {
             state: [0, 0],
             timer: [Some(0), Some(0)],
             up: [true, true],
-            mail: [vec![], vec![]],
-            left: self.faults,
+            mailbox: [vec![], vec![]],
+            budget: self.faults,
         };
         let mut reached = BTreeSet::from([first.clone()]);
         let mut work = vec![first];
@@ -251,105 +253,109 @@ impl System {
         }
         for world in reached {
             if self.despite_loss && !self.fifo {
-                work.push(World { left: [0; 3], mail: Default::default(), ..world.clone() });
+                work.push(World { budget: [0; 3], mailbox: Default::default(), ..world.clone() });
             }
-            work.push(World { left: [0; 3], ..world });
+            work.push(World { budget: [0; 3], ..world });
         }
-        let mut waiting: BTreeMap<World, Vec<Move>> = BTreeMap::new();
+        let mut unrecovered: BTreeMap<World, Vec<Move>> = BTreeMap::new();
         while let Some(world) = work.pop() {
-            if !is_well(world.state[0], world.state[1]) && !waiting.contains_key(&world) {
-                let moves = self.calm(&world);
+            if !is_recovered(world.state[0], world.state[1]) && !unrecovered.contains_key(&world) {
+                let moves = self.fault_free_steps(&world);
                 work.extend(moves.iter().map(|step| step.to.clone()));
-                waiting.insert(world, moves);
+                unrecovered.insert(world, moves);
             }
         }
-        let (ends, loops) = (waiting.values().any(Vec::is_empty), loops_fairly(&waiting, 4));
+        let (ends, loops) =
+            (unrecovered.values().any(Vec::is_empty), loops_fairly(&unrecovered, 4));
         if ends || loops {
-            return Answer::Never { ends, loops };
+            return Outcome::Never { ends, loops };
         }
-        if loops_fairly(&waiting, TIMER) {
-            return Answer::Unknown;
+        if loops_fairly(&unrecovered, TIMER) {
+            return Outcome::Unknown;
         }
         // No loop has a timeout, so the longest paths converge.
         let mut within: BTreeMap<&World, u32> = BTreeMap::new();
         loop {
             let after = |step: &Move| within.get(&step.to).unwrap_or(&0) + u32::from(step.fires);
             let longest = |moves: &[Move]| moves.iter().map(after).max().unwrap_or(0);
-            let next = waiting.iter().map(|(world, moves)| (world, longest(moves))).collect();
+            let next = unrecovered.iter().map(|(world, moves)| (world, longest(moves))).collect();
             if within == next {
-                return Answer::Within(within.into_values().max().unwrap_or(0));
+                return Outcome::Within(within.into_values().max().unwrap_or(0));
             }
             within = next;
         }
     }
 }
 
-/// Returns whether an infinite run among these states serves the first `duties` obligations of each
+/// Returns whether an infinite run among these states serves the first `obligations` obligations of each
 /// node infinitely often.
-fn loops_fairly(waiting: &BTreeMap<World, Vec<Move>>, duties: usize) -> bool {
-    let mut left: BTreeSet<&World> = waiting.keys().collect();
+fn loops_fairly(unrecovered: &BTreeMap<World, Vec<Move>>, obligations: usize) -> bool {
+    let mut remaining: BTreeSet<&World> = unrecovered.keys().collect();
     loop {
-        let before = left.len();
-        for (me, duty) in (0..2).flat_map(|me| (0..duties).map(move |duty| (me, duty))) {
+        let before = remaining.len();
+        for (me, obligation) in
+            (0..2).flat_map(|me| (0..obligations).map(move |obligation| (me, obligation)))
+        {
             let mut can_serve: BTreeSet<&World> = BTreeSet::new();
-            while let Some(more) = left.difference(&can_serve).copied().find(|world| {
-                waiting[*world].iter().any(|step| {
-                    step.serves[me][duty] && left.contains(&step.to) || can_serve.contains(&step.to)
+            while let Some(more) = remaining.difference(&can_serve).copied().find(|world| {
+                unrecovered[*world].iter().any(|step| {
+                    step.serves[me][obligation] && remaining.contains(&step.to)
+                        || can_serve.contains(&step.to)
                 })
             }) {
                 can_serve.insert(more);
             }
-            left = can_serve;
+            remaining = can_serve;
         }
-        if left.len() == before {
-            return !left.is_empty();
+        if remaining.len() == before {
+            return !remaining.is_empty();
         }
     }
 }
 
 /// The number of random protocols, unless `PROPTEST_CASES` is set.
-const ALL: u32 = 1_000;
+const DEFAULT_CASES: u32 = 1_000;
 
 #[test]
 fn recovers_agrees_with_a_brute_force_search_on_random_protocols() {
-    let cases = crate::cases(ALL);
+    let cases = crate::cases(DEFAULT_CASES);
     let mut seed = 0x9e37_79b9_7f4a_7c15_u64;
-    let mut draw = |below: u64| {
+    let mut sample = |bound: u64| {
         seed ^= seed << 13;
         seed ^= seed >> 7;
         seed ^= seed << 17;
-        (seed >> 32) % below
+        (seed >> 32) % bound
     };
     let mut seen: BTreeMap<&str, u32> = BTreeMap::new();
     for case in 0..cases {
-        let tables = Tables(std::array::from_fn(|_| draw(45) as u8));
-        let fifo = draw(2) == 0;
-        let faults = [[1, 1, 0], [1, 0, 0], [0, 0, 1], [1, 1, 1], [0, 0, 0]][draw(5) as usize];
-        let (overtaken, despite_loss) = (draw(4) as u8, draw(4) == 0);
+        let tables = Tables(std::array::from_fn(|_| sample(45) as u8));
+        let fifo = sample(2) == 0;
+        let faults = [[1, 1, 0], [1, 0, 0], [0, 0, 1], [1, 1, 1], [0, 0, 0]][sample(5) as usize];
+        let (overtaken, despite_loss) = (sample(4) as u8, sample(4) == 0);
         let system = System { tables: tables.clone(), fifo, faults, overtaken, despite_loss };
         let [crashes, restarts, drops] = faults.map(u16::from);
-        let calm = Calm { overtaken: system.overtaken, timeouts: 1_000 };
+        let config = RecoveryConfig { overtaken: system.overtaken, timeouts: 1_000 };
         let make = if despite_loss {
             Invariant::recovers_despite_loss
         } else {
             Invariant::<Tables>::recovers
         };
-        let recovers = make("well", "It is.", calm, |_, nodes| {
-            let well = is_well(nodes[0].state, nodes[1].state);
-            if well { Ok(()) } else { broken("it is not") }
+        let recovers = make("well", "It is.", config, |_, nodes| {
+            let recovered = is_recovered(nodes[0].state, nodes[1].state);
+            if recovered { Ok(()) } else { violated("it is not") }
         });
         let scenario = Scenario::new("random", tables, 2)
             .links(if fifo { Links::Fifo } else { Links::Unordered })
             .faults(Faults { crashes, restarts, drops, ..Faults::NONE })
             .constraint("at most 2 letters to a node", |_, world| {
-                world.mail.iter().all(|mail| mail.letters().len() <= 2)
+                world.mail.iter().all(|mailbox| mailbox.envelopes().len() <= 2)
             })
             .invariant(recovers);
-        let explored = both(&scenario);
+        let explored = explore_and_compare(&scenario);
         let text = format!("case {case}: {:?}, {scenario:?}", explored.verdict);
-        let answer = match explored.verdict {
+        let outcome = match explored.verdict {
             Verdict::Holds { covered } => {
-                let Answer::Within(timeouts) = system.decide() else {
+                let Outcome::Within(timeouts) = system.decide() else {
                     panic!("it does not: {text}")
                 };
                 let expected = format!("within at most {timeouts} timeout");
@@ -368,27 +374,27 @@ fn recovers_agrees_with_a_brute_force_search_on_random_protocols() {
                     }
                     other => panic!("{other:?}: {text}"),
                 }
-                let story = tell(&scenario, trace, Some("well")).steps_in_words();
+                let rendered = render(&scenario, trace, Some("well")).steps_in_words();
                 let ends = reason.contains("ends");
                 let last = if ends { "nothing happens any more" } else { "and again from step" };
-                let reported = story.last().is_none_or(|line| line.contains(last));
-                assert!(reported, "{story:#?}: {text}");
+                let report = rendered.last().is_none_or(|line| line.contains(last));
+                assert!(report, "{rendered:#?}: {text}");
                 let found = system.decide();
-                let Answer::Never { ends: can_end, loops } = found else {
+                let Outcome::Never { ends: can_end, loops } = found else {
                     panic!("{found:?}: {text}")
                 };
                 assert!(if ends { can_end } else { loops }, "{found:?}: {text}");
-                let loses = story.iter().any(|line| line.contains(": drop "));
-                assert!(!loses || despite_loss || drops > 0, "{story:#?}: {text}");
+                let loses = rendered.iter().any(|line| line.contains(": drop "));
+                assert!(!loses || despite_loss || drops > 0, "{rendered:#?}: {text}");
                 if ends { "ends" } else { "loops" }
             }
             Verdict::Inconclusive { .. } => {
-                assert_eq!(system.decide(), Answer::Unknown, "{text}");
+                assert_eq!(system.decide(), Outcome::Unknown, "{text}");
                 "is not known"
             }
             Verdict::Vacuous { .. } => panic!("{text}"),
         };
-        *seen.entry(answer).or_default() += 1;
+        *seen.entry(outcome).or_default() += 1;
     }
-    assert!(seen.len() == 4 || cases < ALL, "all answers are met: {seen:?}");
+    assert!(seen.len() == 4 || cases < DEFAULT_CASES, "all answers are met: {seen:?}");
 }

@@ -1,16 +1,16 @@
 //! Limits, reductions and simulated faults must not turn a recovery check into a wrong verdict.
 
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, explore};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{Campaign, FaultKinds, Storm, simulate};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{Campaign, FaultKinds, SimulationConfig, simulate};
 use splitbrain::{
-    Calm, Faults, Goal, Held, Invariant, Links, NodeId, Nodes, Nothing, Outbox, Protocol, Scenario,
-    Terms, Units, data,
+    Faults, Goal, Invariant, InvariantResult, Links, NodeId, Nodes, Nothing, Outbox, Protocol,
+    RecoveryConfig, Scenario, Terms, Units, data,
 };
 
 use super::protocols::{FIRST, Trap};
-use super::{AND_BACK, CRASH, recovers, said, when};
+use super::{CRASH, CRASH_AND_RESTART, recovers, require, summary};
 use crate::threads::explore_on_any_threads;
 
 /// Keeps timers from firing before faults stop, so that only the recovery search sees their
@@ -18,16 +18,16 @@ use crate::threads::explore_on_any_threads;
 fn without_timeouts<P: Protocol>(scenario: Scenario<P>) -> Scenario<P> {
     // Without a goal, a search that takes no step is vacuous.
     let starts = Goal::nodes("starts", "The nodes start.", |_, _| true);
-    scenario.timer("timeouts", |_| true, Firing::Times(0)).goal(starts)
+    scenario.timer("timeouts", |_| true, TimerBound::Times(0)).goal(starts)
 }
 
-fn explored<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> String {
+fn explore_verdict<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> String {
     explore_on_any_threads(scenario, limits);
-    explore(scenario, limits, &mut Undisturbed).expect("it is valid").verdict.to_string()
+    explore(scenario, limits, &mut NoObserver).expect("it is valid").verdict.to_string()
 }
 
 fn simulated<P: Protocol>(scenario: &Scenario<P>, runs: u64) -> String {
-    let simulated = simulate(scenario, &Campaign::new(runs, 1), &mut Undisturbed);
+    let simulated = simulate(scenario, &Campaign::new(runs, 1), &mut NoObserver);
     simulated.expect("it is valid").verdict.to_string()
 }
 
@@ -75,39 +75,45 @@ impl Protocol for Counter {
 
 /// A counter that has recovered once it has counted to `last`.
 fn counts_to(last: u32) -> Scenario<Counter> {
-    let calm = Calm { timeouts: u16::MAX, ..Calm::default() };
-    let done = Invariant::<Counter>::recovers("done", "It counts.", calm, |counter, nodes| {
-        when(nodes[0].state == counter.last, "it is counting")
+    let config = RecoveryConfig { timeouts: u16::MAX, ..RecoveryConfig::default() };
+    let done = Invariant::<Counter>::recovers("done", "It counts.", config, |counter, nodes| {
+        require(nodes[0].state == counter.last, "it is counting")
     });
     without_timeouts(Scenario::new("counter", Counter { is_term: false, last }, 1)).invariant(done)
 }
 
 #[test]
 fn every_recovery_invariant_is_checked() {
-    let scenario = recovers(counts_to(3), |_, _| when(false, "it never recovers"));
-    assert_verdict(&explored(&scenario, &Limits::default()), "inconclusive", "`well`");
+    let scenario = recovers(counts_to(3), |_, _| require(false, "it never recovers"));
+    assert_verdict(&explore_verdict(&scenario, &Limits::default()), "inconclusive", "`well`");
 }
 
 #[test]
 fn a_limit_that_ends_the_recovery_search_is_inconclusive() {
-    let verdict = explored(&counts_to(5_000), &Limits { states: Some(100), ..Limits::default() });
+    let verdict =
+        explore_verdict(&counts_to(5_000), &Limits { states: Some(100), ..Limits::default() });
     assert_verdict(&verdict, "inconclusive", "`done`: state limit reached");
 }
 
 /// The search first looks for a failing run after 32,768 states.
 #[test]
 fn the_recovery_search_continues_after_its_first_analysis() {
-    let verdict = explored(&counts_to(33_001), &Limits::default());
+    let verdict = explore_verdict(&counts_to(33_001), &Limits::default());
     assert_verdict(&verdict, "holds", "within at most 33000 timeouts");
 }
 
 #[test]
-fn terms_are_not_merged_if_the_invariant_depends_on_their_height() {
+fn terms_are_not_merged_if_the_invariant_reads_their_values() {
     let scenario = Scenario::new("counter", Counter { is_term: true, last: 2 }, 1);
-    let scenario = scenario.timer("timeouts", |()| true, Firing::Times(2));
+    let scenario = scenario.timer("timeouts", |()| true, TimerBound::Times(2));
     // Term 3 never recovers, but term 1, with which it would be merged, does.
-    let scenario = recovers(scenario, |it, nodes| when(nodes[0].state == it.last, "it is not 2"));
-    assert!(said(&scenario).contains("depends on their absolute values"), "{}", said(&scenario));
+    let scenario =
+        recovers(scenario, |it, nodes| require(nodes[0].state == it.last, "it is not 2"));
+    assert!(
+        summary(&scenario).contains("depends on their absolute values"),
+        "{}",
+        summary(&scenario)
+    );
 }
 
 /// Sends itself rising terms, two at a time, until one overtakes the other.
@@ -151,18 +157,28 @@ impl Protocol for Leapfrog {
 fn a_loop_that_renumbers_its_messages_is_fair() {
     let scenario = Scenario::new("leapfrog", Leapfrog, 1)
         .node_constraint("terms up to 2", |_, _, node| node.state <= Some(2));
-    let scenario = recovers(scenario, |_, nodes| when(nodes[0].state.is_none(), "it goes on"));
-    assert_verdict(&explored(&scenario, &Limits::default()), "violated", "can loop for ever");
+    let scenario = recovers(scenario, |_, nodes| require(nodes[0].state.is_none(), "it goes on"));
+    assert_verdict(
+        &explore_verdict(&scenario, &Limits::default()),
+        "violated",
+        "can loop for ever",
+    );
 }
 
 #[test]
 fn recovering_after_loss_does_not_excuse_the_case_without_loss() {
-    let well =
-        Invariant::<Trap>::recovers_despite_loss("well", "It is.", Calm::default(), |_, nodes| {
-            when(nodes[0].state == 1, "the timer has not fired")
-        });
-    let scenario = Scenario::new("chatter", Trap::Chatters, 2).invariant(well);
-    assert_verdict(&explored(&scenario, &Limits::default()), "inconclusive", "a timer stays set");
+    let recovered = Invariant::<Trap>::recovers_despite_loss(
+        "well",
+        "It is.",
+        RecoveryConfig::default(),
+        |_, nodes| require(nodes[0].state == 1, "the timer has not fired"),
+    );
+    let scenario = Scenario::new("chatter", Trap::Chatters, 2).invariant(recovered);
+    assert_verdict(
+        &explore_verdict(&scenario, &Limits::default()),
+        "inconclusive",
+        "a timer stays set",
+    );
 }
 
 /// Ways in which node 1 wrongly claims to ignore the message `false`. When the timer of node 0
@@ -204,18 +220,18 @@ impl Protocol for FalseClaim {
         }
     }
 
-    fn on_message(&self, heard: &mut bool, from: NodeId, message: bool, out: &mut Outbox<Self>) {
-        assert!(message || !*heard);
+    fn on_message(&self, received: &mut bool, from: NodeId, message: bool, out: &mut Outbox<Self>) {
+        assert!(message || !*received);
         if message || *self == FalseClaim::ActsAtOnce {
-            *heard = true;
+            *received = true;
             if from == FIRST {
                 out.send(from, true);
             }
         }
     }
 
-    fn ignores(&self, _: NodeId, heard: &bool, _: NodeId, message: &bool) -> bool {
-        !(*message || *self == FalseClaim::Lapses && *heard)
+    fn ignores(&self, _: NodeId, received: &bool, _: NodeId, message: &bool) -> bool {
+        !(*message || *self == FalseClaim::Lapses && *received)
     }
 }
 
@@ -227,27 +243,30 @@ fn false_claims_about_obsolete_messages_decide_no_verdict() {
         (FalseClaim::Lapses, "inconclusive", "n1 ignores a message in false, but no longer in"),
     ] {
         let scenario = without_timeouts(Scenario::new("claim", claim, 2));
-        let scenario = recovers(scenario, |_, nodes| when(nodes[0].state, "n0 waits"));
-        assert_verdict(&explored(&scenario, &Limits::default()), start, part);
+        let scenario = recovers(scenario, |_, nodes| require(nodes[0].state, "n0 waits"));
+        assert_verdict(&explore_verdict(&scenario, &Limits::default()), start, part);
     }
 }
 
 /// Two nodes that pass a message back and forth forever. Faults stop before any timer is due.
 fn chatter(trap: Trap) -> Scenario<Trap> {
-    let storm = Storm::default().lasts(1.ms(), 5.ms()).fault_kinds(FaultKinds::NONE).repeats(false);
-    Scenario::new("chatter", trap, 2).links(Links::Fifo).storm(storm)
+    let config = SimulationConfig::default()
+        .lasts(1.ms(), 5.ms())
+        .fault_kinds(FaultKinds::NONE)
+        .repeats(false);
+    Scenario::new("chatter", trap, 2).links(Links::Fifo).simulation(config)
 }
 
 #[test]
 fn a_simulation_with_a_starved_timer_is_inconclusive() {
-    let scenario = recovers(chatter(Trap::Chatters), |_, nodes| when(nodes[0].state == 1, "no"));
+    let scenario = recovers(chatter(Trap::Chatters), |_, nodes| require(nodes[0].state == 1, "no"));
     assert_verdict(&simulated(&scenario, 1), "inconclusive", "recovery is undecided");
 }
 
 #[test]
 fn a_simulation_that_never_evaluates_an_invariant_is_vacuous() {
     let unchecked =
-        Invariant::quiescent("unchecked", "Nothing.", |_, _| when(false, "it is checked"));
+        Invariant::quiescent("unchecked", "Nothing.", |_, _| require(false, "it is checked"));
     let verdict = simulated(&chatter(Trap::OnlyChatters).invariant(unchecked), 1);
     assert_verdict(&verdict, "vacuous", "`unchecked`");
 }
@@ -256,9 +275,10 @@ fn a_simulation_that_never_evaluates_an_invariant_is_vacuous() {
 fn a_simulation_leaves_no_more_nodes_down_than_may_crash() {
     let crashes = FaultKinds { crashes: true, ..FaultKinds::NONE };
     let scenario = Scenario::new("joins", Trap::Joins, 2).may_crash([FIRST]);
-    let scenario =
-        scenario.storm(Storm::default().lasts(200.ms(), 1.s()).fault_kinds(crashes).repeats(false));
-    let scenario = recovers(scenario, |_, nodes| when(nodes[0].up, "n0 is down"));
+    let scenario = scenario.simulation(
+        SimulationConfig::default().lasts(200.ms(), 1.s()).fault_kinds(crashes).repeats(false),
+    );
+    let scenario = recovers(scenario, |_, nodes| require(nodes[0].up, "n0 is down"));
     assert_verdict(&simulated(&scenario.clone().faults(Faults::NONE), 50), "holds", "");
     assert_verdict(&simulated(&scenario.faults(CRASH), 50), "violated", "n0 is down");
 }
@@ -313,20 +333,21 @@ impl Protocol for Handover {
     }
 }
 
-fn has_received(_: &Handover, nodes: &Nodes<Handover>) -> Held {
-    when(nodes[1].state == Stage::Received, "n1 waits")
+fn has_received(_: &Handover, nodes: &Nodes<Handover>) -> InvariantResult {
+    require(nodes[1].state == Stage::Received, "n1 waits")
 }
 
 #[test]
 fn a_message_to_a_node_that_is_down_is_lost_only_where_loss_is_allowed() {
     let scenario = Scenario::new("handover", Handover { defers: false }, 2)
         .links(Links::Fifo)
-        .faults(AND_BACK)
+        .faults(CRASH_AND_RESTART)
         .may_crash([NodeId(1)]);
-    let verdict = explored(&recovers(scenario.clone(), has_received), &Limits::default());
+    let verdict = explore_verdict(&recovers(scenario.clone(), has_received), &Limits::default());
     assert_verdict(&verdict, "holds", "");
-    let lossy = Invariant::recovers_despite_loss("well", "It is.", Calm::default(), has_received);
-    let verdict = explored(&scenario.invariant(lossy), &Limits::default());
+    let lossy =
+        Invariant::recovers_despite_loss("well", "It is.", RecoveryConfig::default(), has_received);
+    let verdict = explore_verdict(&scenario.invariant(lossy), &Limits::default());
     assert_verdict(&verdict, "violated", "a run ends: n1 waits");
 }
 
@@ -338,7 +359,12 @@ fn a_simulation_delivers_messages_that_wait_at_a_deferring_or_paused_node() {
         let scenario = Scenario::new("handover", Handover { defers }, 3)
             .faults(CRASH)
             .may_crash([NodeId(2)])
-            .storm(Storm::default().lasts(400.ms(), 2.s()).fault_kinds(kinds).repeats(false));
+            .simulation(
+                SimulationConfig::default()
+                    .lasts(400.ms(), 2.s())
+                    .fault_kinds(kinds)
+                    .repeats(false),
+            );
         let scenario = recovers(scenario, has_received);
         assert_verdict(&simulated(&scenario, 300), "holds", "");
     }

@@ -2,16 +2,16 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use splitbrain::engine::{Replay, Undisturbed, replay};
+use splitbrain::engine::{NoObserver, Replay, replay};
 use splitbrain::explore::{Limits, explore};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{
     Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Terms, Units, data,
 };
 
-use super::{both, recovers, said, when};
+use super::{explore_and_compare, recovers, require, summary};
 
 /// How a bidder gets to a term that does not follow from a current one.
 #[data(Copy)]
@@ -76,8 +76,10 @@ impl Protocol for Origin {
 #[test]
 fn terms_are_not_lowered_to_where_a_stale_bid_wins() {
     for origin in [Origin::Undeclared, Origin::Forgotten, Origin::Recorded] {
-        let scenario = Scenario::new("bid", origin, 2).timer("bids", |()| true, Firing::Times(0));
-        let found = said(&recovers(scenario, |_, nodes| when(nodes[1].state.2, "no bid won")));
+        let scenario =
+            Scenario::new("bid", origin, 2).timer("bids", |()| true, TimerBound::Times(0));
+        let found =
+            summary(&recovers(scenario, |_, nodes| require(nodes[1].state.2, "no bid won")));
         assert!(found.ends_with("a run ends: no bid won"), "{origin:?}: {found}");
     }
 }
@@ -144,7 +146,7 @@ fn a_message_that_is_accepted_only_sometimes_is_not_withheld_forever() {
     let found = |open: &[u8], timed, shortcut, echoes| {
         let window = Window { open: open.to_vec(), timed, shortcut, echoes };
         let scenario = Scenario::new("window", window, 2);
-        said(&recovers(scenario, |_, nodes| when(nodes[0].state == TAKEN, "it waits")))
+        summary(&recovers(scenario, |_, nodes| require(nodes[0].state == TAKEN, "it waits")))
     };
     assert_eq!(found(&[2], false, false, false), "`well` within at most 0 timeouts");
     assert!(found(&[2], true, false, false).contains("timers can fire any number of times"));
@@ -189,8 +191,9 @@ impl Protocol for Clockwork {
 
 #[test]
 fn a_loop_beyond_the_limit_on_timeouts_replays() {
-    let scenario = recovers(Scenario::new("clock", Clockwork, 1), |_, _| when(false, "it ticks"));
-    let explored = both(&scenario);
+    let scenario =
+        recovers(Scenario::new("clock", Clockwork, 1), |_, _| require(false, "it ticks"));
+    let explored = explore_and_compare(&scenario);
     let replayed = replay(&scenario, &explored.found[0].trace, Some("well"));
     assert!(matches!(replayed, Replay::Breaks { .. }), "{}", explored.verdict);
 }
@@ -239,17 +242,19 @@ fn rally(declared: bool) -> Scenario<Rally> {
 
 #[test]
 fn a_simulation_loses_no_messages_on_set_links_that_may_not() {
-    let storm =
-        Storm::default().fault_kinds(FaultKinds::NONE).repeats(false).lasts(Span::micros(1), 1.s());
-    let scenario = rally(false).links(Links::Set).lost_only_when_down().storm(storm);
-    let scenario = recovers(scenario, |_, nodes| when(nodes[1].state > 1, "it waits"));
+    let config = SimulationConfig::default()
+        .fault_kinds(FaultKinds::NONE)
+        .repeats(false)
+        .lasts(Span::micros(1), 1.s());
+    let scenario = rally(false).links(Links::Set).lost_only_when_down().simulation(config);
+    let scenario = recovers(scenario, |_, nodes| require(nodes[1].state > 1, "it waits"));
     scenario.explore().assert_holds();
     scenario.simulate(20, 1).assert_holds();
 }
 
 #[test]
 fn a_sample_that_was_cut_off_does_not_make_a_livelock_fixed() {
-    let endless = |declared| recovers(rally(declared), |_, _| when(false, "it goes on"));
+    let endless = |declared| recovers(rally(declared), |_, _| require(false, "it goes on"));
     let folder = tempfile::tempdir().expect("a folder");
     let checked = endless(true).explore();
     checked.assert_violates("well").save(&folder.path().join("rally.json")).expect("it is saved");
@@ -295,14 +300,14 @@ impl Protocol for Lazy {
 fn a_counterexample_replays_if_nodes_differ_only_after_faults_stop() {
     for lazy in [1, 2] {
         let scenario = Scenario::new("lazy", Lazy(lazy), 3)
-            .timer("work", |()| true, Firing::Times(1))
+            .timer("work", |()| true, TimerBound::Times(1))
             .faults(Faults { drops: 1, ..Faults::NONE });
         // Only a worker that is alone with the work can get stuck.
         let scenario = recovers(scenario, |_, nodes| {
-            when(nodes[1].state == nodes[2].state, "a worker is stuck")
+            require(nodes[1].state == nodes[2].state, "a worker is stuck")
         });
         let limits = Limits { by_name: Some(0), ..Limits::default() };
-        let explored = explore(&scenario, &limits, &mut Undisturbed).expect("it is valid");
+        let explored = explore(&scenario, &limits, &mut NoObserver).expect("it is valid");
         let replayed = replay(&scenario, &explored.found[0].trace, Some("well"));
         assert!(matches!(replayed, Replay::Breaks { .. }), "{lazy}: {}", explored.verdict);
     }

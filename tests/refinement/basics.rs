@@ -1,8 +1,8 @@
 //! Verdicts, failure reports and bad input, on systems that are small enough to follow by hand.
 
 use splitbrain::conformance::Log;
-use splitbrain::engine::{Replay, Undisturbed};
-use splitbrain::explore::{DeadMail, Limits, Symmetry, explore};
+use splitbrain::engine::{NoObserver, Replay};
+use splitbrain::explore::{Limits, ObsoleteMessages, Symmetry, explore};
 use splitbrain::{
     Enabled, Faults, Mapping, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Transitions,
     Units, Verdict, data,
@@ -108,12 +108,12 @@ fn a_pass_says_what_it_covers_and_which_reductions_are_off() {
 #[test]
 fn a_mapping_of_messages_keeps_obsolete_ones() {
     let sent = Mapping::<Greeters, _>::world(|_, world| {
-        let in_flight = world.mail.iter().map(|mail| mail.letters().len() as u32);
+        let in_flight = world.mail.iter().map(|mailbox| mailbox.envelopes().len() as u32);
         in_flight.chain(world.nodes.iter().map(|node| node.state)).sum()
     });
     let explored = explored(&greeters().refines(counter(&[2], 6), sent), &Limits::default());
     assert!(explored.verdict.holds(), "{}", explored.verdict);
-    assert!(matches!(explored.searched.dead_mail, DeadMail::Kept { .. }));
+    assert!(matches!(explored.searched.dead_mail, ObsoleteMessages::Kept { .. }));
 }
 
 #[test]
@@ -212,7 +212,7 @@ fn a_log_that_violates_a_mapping_does_not_pass() {
     let text = r#"{"node":"n0","timeout":"hello"}
 {"node":"n1","receive":"hello","from":"n0"}"#;
     let verdict =
-        |spec, mapping| greeters().refines(spec, mapping).follow(&Log::new("log", text)).verdict;
+        |spec, mapping| greeters().refines(spec, mapping).check_log(&Log::new("log", text)).verdict;
     assert!(verdict(counter(&[1], 6), total()).holds());
     assert!(!verdict(counter(&[2], 6), total()).holds());
     assert!(!verdict(counter(&[1], 6), Mapping::nodes(|_, _| 1)).holds());
@@ -222,8 +222,7 @@ fn a_log_that_violates_a_mapping_does_not_pass() {
 fn a_checkpoint_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let limits = Limits { checkpoint: Some(folder.path().to_path_buf()), ..Limits::default() };
-    let refused =
-        explore(&greeters().refines(counter(&[1], 6), total()), &limits, &mut Undisturbed);
+    let refused = explore(&greeters().refines(counter(&[1], 6), total()), &limits, &mut NoObserver);
     assert!(refused.unwrap_err().contains("refinement mapping"));
 }
 

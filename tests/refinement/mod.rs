@@ -5,7 +5,7 @@ mod models;
 #[cfg(thorough)]
 mod random;
 
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::{Protocol, Scenario};
 
@@ -15,11 +15,11 @@ const NAME: &str = "refinement";
 /// Explores a scenario until it violates its refinement.
 fn explored<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Exploration<P> {
     let limits = Limits { only: Some(NAME.to_string()), ..limits.clone() };
-    explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
+    explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
 }
 
 /// Removes the invariants and goals, so that only a refinement can decide the verdict.
-fn bare<P: Protocol>(mut scenario: Scenario<P>) -> Scenario<P> {
+fn without_checks<P: Protocol>(mut scenario: Scenario<P>) -> Scenario<P> {
     scenario.invariants.clear();
     scenario.goals.clear();
     scenario.storm.progress = None;

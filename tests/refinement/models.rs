@@ -1,7 +1,7 @@
 //! The bundled protocols refine their specifications, and their bugs do not.
 
 use splitbrain::catalog::{Model, build};
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{ClientId, Protocol, Scenario, To, Units};
@@ -10,7 +10,7 @@ use splitbrain_models::paxos::{Consensus, PaxosModel, refining_consensus};
 use splitbrain_models::raft::{CommandLog, Input, Raft, RaftModel, refining_log};
 use splitbrain_models::two_phase_commit::{TwoPhaseCommitModel, refining_transaction_commit};
 
-use super::{NAME, bare, explored};
+use super::{NAME, explored, without_checks};
 
 type Settings<'a> = &'a [(&'a str, u64)];
 
@@ -21,7 +21,7 @@ fn scenario<M: Model>(
     bug: Option<&str>,
 ) -> Scenario<M::Protocol> {
     let settings = settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
-    bare(build(model, name, bug, &settings).expect("a scenario"))
+    without_checks(build(model, name, bug, &settings).expect("a scenario"))
 }
 
 fn assert_refines<P: Protocol>(scenario: &Scenario<P>) {
@@ -36,13 +36,14 @@ fn assert_does_not_refine<P: Protocol>(scenario: &Scenario<P>) {
 }
 
 fn assert_runs_refine<P: Protocol>(scenario: &Scenario<P>, runs: u64) {
-    let simulated = simulate(scenario, &Campaign::new(runs, 1), &mut Undisturbed).expect("valid");
+    let simulated = simulate(scenario, &Campaign::new(runs, 1), &mut NoObserver).expect("valid");
     assert!(simulated.verdict.holds(), "{}", simulated.verdict);
 }
 
 #[test]
 fn two_phase_commit_refines_transaction_commit() {
-    let refining = |at, bug| refining_transaction_commit(scenario(&TwoPhaseCommitModel, at, bug));
+    let refining =
+        |setup, bug| refining_transaction_commit(scenario(&TwoPhaseCommitModel, setup, bug));
     assert_refines(&refining(("crash", &[]), None));
     assert_runs_refine(&refining(("storm", &[]), None), 30);
     for bug in TwoPhaseCommitModel.bugs() {
@@ -55,8 +56,9 @@ fn two_phase_commit_refines_transaction_commit() {
 
 #[test]
 fn paxos_refines_consensus() {
-    let refining =
-        |at, bug, values| refining_consensus(scenario(&PaxosModel, at, bug), Consensus { values });
+    let refining = |setup, bug, values| {
+        refining_consensus(scenario(&PaxosModel, setup, bug), Consensus { values })
+    };
     assert_refines(&refining(("race", &[]), None, 2));
     assert_runs_refine(&refining(("storm", &[]), None, 150), 2);
     let bugs = PaxosModel.bugs().iter().filter(|bug| bug.invariant != "learned-in-the-end");
@@ -72,8 +74,8 @@ fn request(client: u8, serial: u32) -> Request<Add> {
     Request { client: ClientId(client), serial: Serial(serial), command: Add { add: 1 << client } }
 }
 
-fn raft(at: (&str, Settings<'_>), bug: Option<&str>) -> Scenario<Raft<Total>> {
-    let mut scenario = scenario(&RaftModel, at, bug);
+fn raft(setup: (&str, Settings<'_>), bug: Option<&str>) -> Scenario<Raft<Total>> {
+    let mut scenario = scenario(&RaftModel, setup, bug);
     scenario.storm = scenario.storm.lasts(20.s(), 1.s()).clients(3, |_, client, serial| {
         (serial < COMMANDS).then(|| (To::Any, Input::Command(request(client.0, serial))))
     });

@@ -9,15 +9,15 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseResult;
-use splitbrain::engine::{Replay, Situation, World, follow_all, replay};
+use splitbrain::engine::{Replay, SearchState, World, replay, replay_all};
 use splitbrain::explore::Limits;
 use splitbrain::simulate::{plan_of, record};
 use splitbrain::{
     Act, Enabled, Mapping, NodeId, Nodes, Observed, Scenario, Step, Transitions, data,
 };
 
-use super::{NAME, bare, explored};
-use crate::random_protocols::table::{Table, scenarios, to_everybody, with_a_sink};
+use super::{NAME, explored, without_checks};
+use crate::random_protocols::table::{Table, make_symmetric, scenarios, with_sink};
 
 type Abstract = Vec<u64>;
 
@@ -51,14 +51,14 @@ struct Reads {
     history: bool,
 }
 
-fn of_nodes(nodes: &Nodes<Table>, history: u8) -> Abstract {
+fn map_nodes(nodes: &Nodes<Table>, history: u8) -> Abstract {
     let clocks = nodes.iter().filter_map(|node| node.clock).sum();
     nodes.iter().map(|node| node.state.into()).chain([clocks, history.into()]).collect()
 }
 
-fn of_world(world: &World<Table>, history: u8) -> Abstract {
-    let messages = world.mail.iter().map(|mail| mail.letters().len() as u64);
-    of_nodes(&world.nodes, history).into_iter().chain(messages).collect()
+fn map_world(world: &World<Table>, history: u8) -> Abstract {
+    let messages = world.mail.iter().map(|mailbox| mailbox.envelopes().len() as u64);
+    map_nodes(&world.nodes, history).into_iter().chain(messages).collect()
 }
 
 fn event_in(observed: &Observed<'_, Table>) -> Option<u8> {
@@ -71,35 +71,35 @@ impl Reads {
             *last = event_in(observed).unwrap_or(*last);
         };
         match (self.messages, self.history) {
-            (false, false) => Mapping::nodes(|_, nodes| of_nodes(nodes, 0)),
-            (true, false) => Mapping::world(|_, world| of_world(world, 0)),
-            (false, true) => Mapping::history(0, last_event, |_, nodes, it| of_nodes(nodes, *it)),
+            (false, false) => Mapping::nodes(|_, nodes| map_nodes(nodes, 0)),
+            (true, false) => Mapping::world(|_, world| map_world(world, 0)),
+            (false, true) => Mapping::history(0, last_event, |_, nodes, it| map_nodes(nodes, *it)),
             (true, true) => {
-                Mapping::world_and_history(0, last_event, |_, world, it| of_world(world, *it))
+                Mapping::world_and_history(0, last_event, |_, world, it| map_world(world, *it))
             }
         }
     }
 
     fn map(self, world: &World<Table>, history: u8) -> Abstract {
         let history = if self.history { history } else { 0 };
-        if self.messages { of_world(world, history) } else { of_nodes(&world.nodes, history) }
+        if self.messages { map_world(world, history) } else { map_nodes(&world.nodes, history) }
     }
 }
 
 /// Looks up the event of a step in the protocol's table.
-fn event_of(table: &Table, before: &Situation<Table>, step: &Step<Table>) -> Option<u8> {
-    let (rules, what) = match &step.act {
+fn event_of(table: &Table, before: &SearchState<Table>, step: &Step<Table>) -> Option<u8> {
+    let (rules, trigger) = match &step.act {
         Act::Deliver { message, .. } => (&table.messages, message),
         Act::Timeout(timer) => (&table.timers, timer),
         Act::Input { input, .. } => (&table.inputs, input),
         _ => return None,
     };
-    let rule = &rules[usize::from(before.world.nodes[step.node.index()].state * 3 + what)];
+    let rule = &rules[usize::from(before.world.nodes[step.node.index()].state * 3 + trigger)];
     rule.effects[step.choices.first().map_or(0, |it| *it as usize)].event
 }
 
 /// Returns the number of steps that record initial choices.
-fn starts_in(trace: &[Step<Table>]) -> usize {
+fn start_steps(trace: &[Step<Table>]) -> usize {
     trace.iter().take_while(|step| step.act == Act::Wiped && !step.choices.is_empty()).count()
 }
 
@@ -121,42 +121,42 @@ fn brute_force(
 ) -> Option<Behaviour> {
     let is_within = |world: &World<Table>| match scenario.depth {
         Some(_) => world.nodes[0].state != 1,
-        None => world.mail.iter().map(|mail| mail.letters().len()).sum::<usize>() <= 3,
+        None => world.mail.iter().map(|mailbox| mailbox.envelopes().len()).sum::<usize>() <= 3,
     };
-    let (mut starts, ways) = (vec![Vec::new()], scenario.protocol.starts.len() as u32);
-    for node in scenario.node_ids().filter(|_| ways > 1) {
-        let start = |way| Step { node, act: Act::Wiped, choices: vec![way] };
-        let longer = |way| starts.iter().map(move |it| [&it[..], &[start(way)]].concat());
-        starts = (0..ways).flat_map(longer).collect();
+    let (mut starts, choices_at_start) = (vec![Vec::new()], scenario.protocol.starts.len() as u32);
+    for node in scenario.node_ids().filter(|_| choices_at_start > 1) {
+        let start = |choice| Step { node, act: Act::Wiped, choices: vec![choice] };
+        let longer = |choice| starts.iter().map(move |it| [&it[..], &[start(choice)]].concat());
+        starts = (0..choices_at_start).flat_map(longer).collect();
     }
     let with_state =
-        |trace: Vec<_>| (follow_all(scenario, &trace).expect("a start"), history, trace);
+        |trace: Vec<_>| (replay_all(scenario, &trace).expect("a start"), history, trace);
     let mut queue: VecDeque<_> = starts.into_iter().map(with_state).collect();
-    let initial = queue.iter().map(|(here, ..)| map(&here.world, history)).collect();
-    if queue.iter().any(|(here, ..)| is_within(&here.world)) {
-        queue.retain(|(here, ..)| is_within(&here.world));
+    let initial = queue.iter().map(|(state, ..)| map(&state.world, history)).collect();
+    if queue.iter().any(|(state, ..)| is_within(&state.world)) {
+        queue.retain(|(state, ..)| is_within(&state.world));
     }
     let (mut steps, mut seen, mut has_event) = (BTreeMap::new(), BTreeSet::new(), false);
-    while let Some((here, history, trace)) = queue.pop_front() {
-        let depth = trace.len() - starts_in(&trace);
-        if scenario.depth == Some(depth as u32) || !seen.insert((here.clone(), history)) {
+    while let Some((state, history, trace)) = queue.pop_front() {
+        let depth = trace.len() - start_steps(&trace);
+        if scenario.depth == Some(depth as u32) || !seen.insert((state.clone(), history)) {
             continue;
         }
         if seen.len() > 150 {
             return None;
         }
-        for act in here.acts(scenario, &mut BTreeSet::new()) {
+        for act in state.acts(scenario, &mut BTreeSet::new()) {
             for choices in [vec![], vec![0], vec![1], vec![2]] {
                 let step = Step { choices, ..act.clone() };
                 let trace = [&trace[..], std::slice::from_ref(&step)].concat();
-                let Ok(next) = follow_all(scenario, &trace) else { continue };
+                let Ok(next) = replay_all(scenario, &trace) else { continue };
                 if next.panicked.is_some() {
                     continue;
                 }
-                let event = event_of(&scenario.protocol, &here, &step);
+                let event = event_of(&scenario.protocol, &state, &step);
                 has_event |= event.is_some();
                 let after = event.map_or(history, |event| remember(history, event));
-                let (from, to) = (map(&here.world, history), map(&next.world, after));
+                let (from, to) = (map(&state.world, history), map(&next.world, after));
                 if from != to {
                     steps.entry((from, to)).or_insert(depth + 1);
                 }
@@ -176,7 +176,7 @@ fn brute_force(
 /// which a constraint on messages turns off.
 fn implementations() -> impl Strategy<Value = Scenario<Table>> {
     (scenarios(), any::<[bool; 3]>()).prop_map(|(scenario, [reducible, symmetric, obsolete])| {
-        let mut scenario = bare(scenario);
+        let mut scenario = without_checks(scenario);
         scenario.nodes = scenario.nodes.min(3);
         scenario.clocks.of.truncate(3);
         if !reducible {
@@ -185,12 +185,12 @@ fn implementations() -> impl Strategy<Value = Scenario<Table>> {
         (scenario.boundary, scenario.faults.wipes) = (None, 0);
         scenario.patience.clear();
         if symmetric {
-            scenario.protocol = to_everybody(scenario.protocol, scenario.nodes, None);
+            scenario.protocol = make_symmetric(scenario.protocol, scenario.nodes, None);
             scenario.timers.remove(1);
         }
         if obsolete {
-            scenario.protocol = with_a_sink(scenario.protocol);
-            scenario.protocol.ignored = (0..9).map(|at| at >= 6).collect();
+            scenario.protocol = with_sink(scenario.protocol);
+            scenario.protocol.ignored = (0..9).map(|index| index >= 6).collect();
         }
         let within =
             |_: &Table, me, node: &splitbrain::Node<Table>| me != NodeId(0) || node.state != 1;
@@ -214,7 +214,7 @@ fn searches_agree(
         let explored = explored(scenario, &limits);
         prop_assert_eq!(explored.searched.packed, !limits.plain, "{:?}", explored.searched);
         let found = explored.found.iter().find(|found| found.invariant == NAME);
-        let steps = found.map(|found| found.trace.len() - starts_in(&found.trace));
+        let steps = found.map(|found| found.trace.len() - start_steps(&found.trace));
         prop_assert_eq!(steps, length, "{:?}: {}", limits, explored.verdict);
         if let Some(found) = found {
             let Replay::Breaks { steps, violation } = replay(scenario, &found.trace, Some(NAME))
@@ -318,11 +318,11 @@ proptest! {
         if outcome.violation.is_some() {
             return Ok(());
         }
-        let mut here = follow_all(&scenario, &trace[..starts_in(&trace)]).expect("a start");
+        let mut here = replay_all(&scenario, &trace[..start_steps(&trace)]).expect("a start");
         let (mut exact, mut history, mut lengths) = (Graph::default(), 0, BTreeMap::new());
         exact.initial.insert(reads.map(&here.world, history));
-        for (at, step) in trace.iter().enumerate().skip(starts_in(&trace)) {
-            let next = follow_all(&scenario, &trace[..=at]).expect("a recorded run replays");
+        for (at, step) in trace.iter().enumerate().skip(start_steps(&trace)) {
+            let next = replay_all(&scenario, &trace[..=at]).expect("a recorded run replays");
             let from = reads.map(&here.world, history);
             history = event_of(&scenario.protocol, &here, step).unwrap_or(history);
             let to = reads.map(&next.world, history);

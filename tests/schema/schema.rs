@@ -28,7 +28,7 @@ fn saved() -> Vec<(PathBuf, String)> {
 
 /// Returns a counterexample that is a seeded run instead of a list of steps: removed servers depose
 /// every leader.
-fn of_a_run(folder: &Path) -> Vec<(PathBuf, String)> {
+fn seeded_run(folder: &Path) -> Vec<(PathBuf, String)> {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(REPOSITORY).args(["run", "--quiet", "--locked", "--"]);
     cargo.args([
@@ -42,8 +42,8 @@ fn of_a_run(folder: &Path) -> Vec<(PathBuf, String)> {
         "2",
     ]);
     cargo.arg("--save").arg(folder);
-    let reported = cargo.output().expect("cargo runs");
-    assert_eq!(reported.status.code(), Some(1), "{}", String::from_utf8_lossy(&reported.stderr));
+    let output = cargo.output().expect("cargo runs");
+    assert_eq!(output.status.code(), Some(1), "{}", String::from_utf8_lossy(&output.stderr));
     files(folder)
 }
 
@@ -52,12 +52,13 @@ fn every_counterexample_matches_the_schema() {
     let schema: Value = serde_json::from_str(SCHEMA).expect("the schema is JSON");
     let schema = jsonschema::validator_for(&schema).expect("the schema is a schema");
     let folder = tempfile::tempdir().expect("a folder");
-    let run = of_a_run(folder.path());
+    let run = seeded_run(folder.path());
     assert!(run.iter().any(|(_, text)| text.contains("\"run\": {")), "one is a run");
     for (path, text) in saved().into_iter().chain(run) {
         let file: Value = serde_json::from_str(&text).expect("JSON");
-        let wrong: Vec<String> = schema.iter_errors(&file).map(|error| error.to_string()).collect();
-        assert!(wrong.is_empty(), "{}: {wrong:?}", path.display());
+        let errors: Vec<String> =
+            schema.iter_errors(&file).map(|error| error.to_string()).collect();
+        assert!(errors.is_empty(), "{}: {errors:?}", path.display());
     }
 }
 
@@ -98,15 +99,15 @@ fn the_schema_rejects_invalid_files() {
     assert!(schema.is_valid(&good));
     let seeds = [json!(7), json!(u64::MAX), json!(u64::MAX.to_string()), json!("seven"), json!(-7)];
     let valid = seeds.map(|seed| {
-        let mut drawn = good.clone();
-        drawn["found_by"] = json!({ "engine": "simulate", "seed": seed, "run": 0 });
-        schema.is_valid(&drawn)
+        let mut simulated = good.clone();
+        simulated["found_by"] = json!({ "engine": "simulate", "seed": seed, "run": 0 });
+        schema.is_valid(&simulated)
     });
     assert_eq!(valid, [true, true, true, false, false], "a number, or its digits");
-    for (what, place, value) in table {
+    for (description, pointer, value) in table {
         let mut bad = good.clone();
-        *bad.pointer_mut(place).expect("a place in the file") = value;
-        assert!(!schema.is_valid(&bad), "{what}");
+        *bad.pointer_mut(pointer).expect("a place in the file") = value;
+        assert!(!schema.is_valid(&bad), "{description}");
     }
     for field in good.as_object().expect("an object").keys() {
         let mut bad = good.clone();

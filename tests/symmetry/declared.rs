@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::engine::{Replay, Undisturbed, replay};
+use splitbrain::engine::{NoObserver, Replay, replay};
 use splitbrain::explore::{Exploration, Limits, Symmetry, explore};
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::{
     Invariant, NodeId, Nodes, Omission, Outbox, Protocol, Scenario, To, Units, Verdict,
 };
-use splitbrain::{broken, data};
+use splitbrain::{data, violated};
 
 /// Each node pings its peers and remembers who has answered.
 #[data(Copy)]
@@ -114,18 +114,17 @@ impl Protocol for Ping {
 }
 
 fn pings(ping: Ping, nodes: usize) -> Scenario<Ping> {
-    Scenario::new("pings", ping, nodes).timer("pings", |_| true, Firing::Times(3))
+    Scenario::new("pings", ping, nodes).timer("pings", |_| true, TimerBound::Times(3))
 }
 
 fn declared<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let alike = scenario.node_ids().map(|node| node.to_string()).collect();
-    explore(scenario, &Limits { alike, ..Limits::default() }, &mut Undisturbed)
-        .expect("it is valid")
+    explore(scenario, &Limits { alike, ..Limits::default() }, &mut NoObserver).expect("it is valid")
 }
 
 fn without_symmetry<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let limits = Limits { by_name: Some(usize::MAX), ..Limits::default() };
-    explore(scenario, &limits, &mut Undisturbed).expect("it is valid")
+    explore(scenario, &limits, &mut NoObserver).expect("it is valid")
 }
 
 const PROVABLE: [Ping; 4] =
@@ -150,7 +149,7 @@ fn a_counterexample_with_renamed_choices_and_timers_replays() {
         let next = |node: NodeId| nodes[node.index()].state.answered.iter().copied();
         let cycle = |one: NodeId| next(one).flat_map(next).flat_map(next).any(|last| last == one);
         if (0..nodes.len()).map(NodeId::at).any(cycle) {
-            broken("three form a cycle")
+            violated("three form a cycle")
         } else {
             Ok(())
         }
@@ -176,7 +175,7 @@ fn symmetric_nodes_without_a_proof_are_inconclusive() {
         pings(Ping::RemembersLowest, 3),
         // The workload, a bound and a timing assumption that single out n0.
         pings(Ping::AsAsked, 3).client([(To::Any, NodeId(0))]),
-        pings(Ping::TimerPerPeer, 3).timer("pings of n0", of_n0, Firing::Times(1)),
+        pings(Ping::TimerPerPeer, 3).timer("pings of n0", of_n0, TimerBound::Times(1)),
         pings(Ping::TimerPerPeer, 3).timers_wait_for("Pings of n0 wait.", of_n0, |_, _| true),
     ] {
         let (explored, ping) = (declared(&scenario), scenario.protocol);
@@ -188,7 +187,7 @@ fn symmetric_nodes_without_a_proof_are_inconclusive() {
 
 #[test]
 fn nodes_that_behave_differently_are_a_violation_with_a_run_that_shows_it() {
-    for (ping, shown) in [
+    for (ping, expected) in [
         (Ping::NeverPicksLast, "timeout Any (choosing ["),
         (Ping::IgnoresOnePeer, "deliver Ping from n"),
     ] {
@@ -198,7 +197,7 @@ fn nodes_that_behave_differently_are_a_violation_with_a_run_that_shows_it() {
         };
         assert_eq!(invariant, "interchangeable");
         let evidence = reason.split(';').next().expect("a first part");
-        assert!(evidence.contains("behave differently") && evidence.contains(shown), "{reason}");
+        assert!(evidence.contains("behave differently") && evidence.contains(expected), "{reason}");
     }
 }
 
@@ -210,8 +209,8 @@ struct RandomSymmetric(u64);
 impl RandomSymmetric {
     fn react(self, node: &mut Pinger, cause: u64, peer: NodeId, out: &mut Outbox<Self>) {
         let (known, same) = (node.answered.contains(&peer), node.remembered == Some(peer));
-        let situation = cause * 4 + u64::from(known) * 2 + u64::from(same);
-        let mut bits = (self.0 * 16 + situation + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        let case = cause * 4 + u64::from(known) * 2 + u64::from(same);
+        let mut bits = (self.0 * 16 + case + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         bits = (bits ^ bits >> 29).wrapping_mul(0xbf58_476d_1ce4_e5b9) >> 32;
         let peers: Vec<NodeId> = out.peers().collect();
         for action in [bits % 6, bits / 6 % 6] {
@@ -254,7 +253,7 @@ impl Protocol for RandomSymmetric {
 fn random_symmetric_protocols_are_proved_symmetric_with_the_same_counts() {
     for seed in 0..u64::from(crate::cases(120)) {
         let scenario = Scenario::new("random", RandomSymmetric(seed), 3);
-        let scenario = scenario.timer("timeouts", |_| true, Firing::Times(2));
+        let scenario = scenario.timer("timeouts", |_| true, TimerBound::Times(2));
         let (reduced, full) = (declared(&scenario), without_symmetry(&scenario));
         assert!(reduced.verdict.holds(), "seed {seed}: {}", reduced.verdict);
         let counts = |it: Exploration<_>| (it.states, it.transitions, it.levels);

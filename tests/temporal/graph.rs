@@ -58,18 +58,20 @@ impl Graph {
     }
 
     /// Returns its scenario with the property `p` of the given form.
-    pub fn scenario(&self, form: &Form) -> Scenario<Graph> {
+    pub fn scenario(&self, property: &Property) -> Scenario<Graph> {
         let mut scenario = Scenario::of("graph", self.clone());
         if self.within != !0 {
             scenario = scenario.node_constraint("within", |it, _, node| has(it.within, node.state));
         }
         let good = |graph: &Graph, state: &u8| has(graph.good, *state);
-        match form {
-            Form::Eventually => scenario.eventually("p", "P.", good),
-            Form::AlwaysEventually => scenario.always_eventually("p", "P.", good),
-            Form::EventuallyAlways => scenario.eventually_always("p", "P.", good),
-            Form::LeadsTo => scenario.leads_to("p", "P.", |it, state| has(it.left, *state), good),
-            Form::Refines(spec) => {
+        match property {
+            Property::Eventually => scenario.eventually("p", "P.", good),
+            Property::AlwaysEventually => scenario.always_eventually("p", "P.", good),
+            Property::EventuallyAlways => scenario.eventually_always("p", "P.", good),
+            Property::LeadsTo => {
+                scenario.leads_to("p", "P.", |it, state| has(it.left, *state), good)
+            }
+            Property::Refines(spec) => {
                 let map = |graph: &Graph, state: &u8| graph.map[usize::from(*state)];
                 scenario.refines(spec.clone(), splitbrain::Mapping::state(map).named("p", "P."))
             }
@@ -78,7 +80,7 @@ impl Graph {
 }
 
 #[data(Saved)]
-pub enum Form {
+pub enum Property {
     Eventually,
     AlwaysEventually,
     EventuallyAlways,
@@ -103,11 +105,11 @@ impl Transitions for Graph {
 
     fn fairness(&self) -> Vec<Fairness<'_, Self>> {
         let mut conditions = Vec::new();
-        for (at, fair) in self.fair.iter().enumerate() {
+        for (index, fair) in self.fair.iter().enumerate() {
             let kind = if fair.is_strong { Fairness::strong } else { Fairness::weak };
             let includes =
                 |from: &u8, action: &u8| has(fair.states, *from) && has(fair.actions, *action);
-            conditions.push(kind(format!("f{at}"), includes));
+            conditions.push(kind(format!("f{index}"), includes));
         }
         conditions
     }

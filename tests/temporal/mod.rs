@@ -5,15 +5,15 @@ mod graph;
 mod random_graphs;
 
 use splitbrain::counterexample::Counterexample;
-use splitbrain::engine::{Observer, Progress, Replay, Undisturbed, replay};
-use splitbrain::explore::{Exploration, Limits, explore, ways};
+use splitbrain::engine::{NoObserver, Observer, Progress, Replay, replay};
+use splitbrain::explore::{Exploration, Limits, distinct_counterexamples, explore};
 use splitbrain::play::Play;
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::shrink::{Effort, Minimality, shrink};
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{Act, NodeId, Scenario, Step, Temporal, Transitions};
 
-use graph::{Edge, Fair, Form, Graph};
+use graph::{Edge, Fair, Graph, Property};
 
 /// Action 0 leads into a loop of the states 1 and 2. Action 1 leaves it, but only from state 2.
 const LOOP: [Edge; 4] = [(0, 0, 1), (1, 0, 2), (2, 0, 1), (2, 1, 3)];
@@ -22,11 +22,11 @@ const LINE: [Edge; 3] = [(0, 0, 1), (1, 0, 2), (2, 0, 3)];
 
 /// Returns the scenario in which state 3 must be reached. It is if `exit` is strongly fair.
 fn looping(exit: Fair) -> Scenario<Graph> {
-    Graph::new(&LOOP, &[Fair::weak(0), exit], 3).scenario(&Form::Eventually)
+    Graph::new(&LOOP, &[Fair::weak(0), exit], 3).scenario(&Property::Eventually)
 }
 
 fn explored(scenario: &Scenario<Graph>, limits: Limits) -> Exploration<Graph> {
-    explore(scenario, &limits, &mut Undisturbed).expect("a valid scenario")
+    explore(scenario, &limits, &mut NoObserver).expect("a valid scenario")
 }
 
 fn steps(actions: &[u8]) -> Vec<Step<Graph>> {
@@ -34,14 +34,18 @@ fn steps(actions: &[u8]) -> Vec<Step<Graph>> {
 }
 
 #[track_caller]
-fn assert_says(verdict: impl ToString, start: &str, part: &str) {
+fn assert_verdict(verdict: impl ToString, start: &str, part: &str) {
     let text = verdict.to_string();
     assert!(text.starts_with(start) && text.contains(part), "{text}");
 }
 
 #[test]
 fn an_action_that_is_enabled_only_at_times_needs_strong_fairness() {
-    assert_says(looping(Fair::strong(1)).explore().verdict, "holds", "; `p` under WF(f0), SF(f1)");
+    assert_verdict(
+        looping(Fair::strong(1)).explore().verdict,
+        "holds",
+        "; `p` under WF(f0), SF(f1)",
+    );
     let checked = looping(Fair::weak(1)).explore();
     let file = checked.assert_violates("p");
     assert_eq!((&file.steps, &file.minimality), (&steps(&[0, 0, 0]), &Minimality::AsFound));
@@ -55,57 +59,57 @@ fn an_action_that_is_enabled_only_at_times_needs_strong_fairness() {
 #[test]
 fn a_step_that_changes_nothing_neither_enables_nor_takes_a_fair_action() {
     let idle = Graph::new(&[(0, 0, 0), (0, 1, 1)], &[Fair::weak(0)], 1);
-    let verdict = idle.scenario(&Form::Eventually).explore().verdict;
-    assert_says(verdict, "violated", "in the initial state; fair actions disabled: WF(f0)");
+    let verdict = idle.scenario(&Property::Eventually).explore().verdict;
+    assert_verdict(verdict, "violated", "in the initial state; fair actions disabled: WF(f0)");
     let moves = Graph::new(&[(0, 0, 0), (0, 0, 1)], &[Fair::weak(0)], 1);
-    moves.scenario(&Form::Eventually).explore().assert_holds();
+    moves.scenario(&Property::Eventually).explore().assert_holds();
     assert_eq!(moves.successors(&0), [(0, 0), (0, 1)]);
 }
 
 #[test]
 fn a_replay_checks_that_the_loop_closes_is_fair_and_violates_the_property() {
-    let breaks = |exit, actions: &[u8]| match replay(&looping(exit), &steps(actions), Some("p")) {
+    let violates = |exit, actions: &[u8]| match replay(&looping(exit), &steps(actions), Some("p")) {
         Replay::Breaks { .. } => true,
         Replay::RanToEnd => false,
         Replay::WentAnotherWay(detour) => panic!("{}", detour.why),
     };
-    assert!(breaks(Fair::weak(1), &[0, 0, 0]));
-    assert!(!breaks(Fair::weak(1), &[0, 0]), "the loop does not close");
-    assert!(!breaks(Fair::strong(1), &[0, 0, 0]), "the loop is unfair");
-    assert!(!breaks(Fair::weak(1), &[0, 0, 1]), "the property holds");
+    assert!(violates(Fair::weak(1), &[0, 0, 0]));
+    assert!(!violates(Fair::weak(1), &[0, 0]), "the loop does not close");
+    assert!(!violates(Fair::strong(1), &[0, 0, 0]), "the loop is unfair");
+    assert!(!violates(Fair::weak(1), &[0, 0, 1]), "the property holds");
 }
 
 #[test]
 fn a_saved_lasso_reproduces_until_it_is_fixed() {
-    let (folder, broken) = (tempfile::tempdir().expect("a folder"), [looping(Fair::weak(1))]);
+    let (folder, buggy) = (tempfile::tempdir().expect("a folder"), [looping(Fair::weak(1))]);
     let path = folder.path().join("lasso.json");
-    broken[0].explore().assert_violates("p").save(&path).expect("it is saved");
+    buggy[0].explore().assert_violates("p").save(&path).expect("it is saved");
     assert_eq!(Counterexample::<Graph>::load(&path).expect("it loads").version, 1);
-    assert_reproduces(folder.path(), &broken);
+    assert_reproduces(folder.path(), &buggy);
     assert_fixed(folder.path(), &[looping(Fair::strong(1))]);
     // The saved loop is unfair here, but the behaviour can stutter in a new dead end.
     let mut moved = looping(Fair::strong(1));
     moved.protocol.edges.push((1, 2, 4));
-    for (scenario, message) in [(broken, "still violates `p`"), ([moved], "another run of 2 steps")]
+    for (scenario, message) in [(buggy, "still violates `p`"), ([moved], "another run of 2 steps")]
     {
         let fixed = std::panic::AssertUnwindSafe(|| assert_fixed(folder.path(), &scenario));
         let panic = std::panic::catch_unwind(fixed).expect_err("it is not fixed");
-        assert_says(panic.downcast_ref::<String>().expect("a message"), "", message);
+        assert_verdict(panic.downcast_ref::<String>().expect("a message"), "", message);
     }
 }
 
 #[test]
-fn a_lasso_is_drawn_played_and_exported_with_its_loop() {
-    let stuck = Graph::new(&LINE[..1], &[Fair::weak(0)], 3).scenario(&Form::Eventually);
+fn a_lasso_is_rendered_played_and_exported_with_its_loop() {
+    let stuck = Graph::new(&LINE[..1], &[Fair::weak(0)], 3).scenario(&Property::Eventually);
     for (scenario, remark, first_in_loop, states) in [
         (looping(Fair::weak(1)), "and again from step 2", 2, 4),
         (stuck, "the behaviour stutters forever", 2, 3),
     ] {
         let checked = scenario.explore();
         let file = checked.assert_violates("p");
-        let story = file.story(&scenario);
-        for picture in [story.to_text(), story.to_svg(), story.to_mermaid()] {
-            assert!(picture.contains(remark), "{picture}");
+        let rendered = file.render(&scenario);
+        for diagram in [rendered.to_text(), rendered.to_svg(), rendered.to_mermaid()] {
+            assert!(diagram.contains(remark), "{diagram}");
         }
         let itf: serde_json::Value = serde_json::from_str(&file.to_itf(&scenario)).expect("JSON");
         assert_eq!(itf["loop"], first_in_loop);
@@ -115,10 +119,10 @@ fn a_lasso_is_drawn_played_and_exported_with_its_loop() {
 
         let play = Play::new(&scenario, &[]);
         assert_eq!(play.look("").once_calm, ["p"], "the page must not show it as satisfied");
-        let found = play.find("", "p", &Limits::default(), &mut Undisturbed).expect("a lasso");
+        let found = play.find("", "p", &Limits::default(), &mut NoObserver).expect("a lasso");
         assert_eq!(found.way.len(), file.steps.len());
 
-        let shrunk = shrink(&scenario, &file.steps, "p", None, Effort::default(), &mut Undisturbed);
+        let shrunk = shrink(&scenario, &file.steps, "p", None, Effort::default(), &mut NoObserver);
         assert_eq!(shrunk.expect("it violates `p`").trace, file.steps);
     }
 }
@@ -126,26 +130,26 @@ fn a_lasso_is_drawn_played_and_exported_with_its_loop() {
 #[test]
 fn a_property_that_nothing_tests_is_vacuous() {
     let line = Graph::new(&LINE, &[Fair::weak(0)], 3);
-    let never = Graph { left: 0, ..line.clone() }.scenario(&Form::LeadsTo);
-    assert_says(never.explore().verdict, "vacuous", "the left side of `p`");
+    let never = Graph { left: 0, ..line.clone() }.scenario(&Property::LeadsTo);
+    assert_verdict(never.explore().verdict, "vacuous", "the left side of `p`");
     let none = Scenario::of("line", line.clone()).temporal("p", "P.", |_| Vec::new());
-    assert_says(none.explore().verdict, "vacuous", "any formula of `p`");
-    let each = Scenario::of("line", line).temporal("p", "P.", |_| {
+    assert_verdict(none.explore().verdict, "vacuous", "any formula of `p`");
+    let per_state = Scenario::of("line", line).temporal("p", "P.", |_| {
         let from = |first: u8| {
             Temporal::leads_to(move |it| *it == first, |it| *it == 3).labelled(format!("{first}"))
         };
         vec![from(5), from(6)]
     });
-    assert_says(each.explore().verdict, "vacuous", "the left side of `p`");
+    assert_verdict(per_state.explore().verdict, "vacuous", "the left side of `p`");
 }
 
 #[test]
-fn a_bound_neither_invents_stuttering_nor_hides_it_in_silence() {
+fn a_bound_neither_adds_nor_silently_hides_stuttering() {
     // Each graph is cut after state 1, by a state constraint and by a depth limit.
     let verdicts = |edges: &[Edge], fair: &[Fair], good| {
         let graph = Graph::new(edges, fair, good);
-        let within = Graph { within: !0b1100, ..graph.clone() }.scenario(&Form::Eventually);
-        [within, graph.scenario(&Form::Eventually).depth(1)].map(|it| it.explore().verdict)
+        let within = Graph { within: !0b1100, ..graph.clone() }.scenario(&Property::Eventually);
+        [within, graph.scenario(&Property::Eventually).depth(1)].map(|it| it.explore().verdict)
     };
     let with_exit = [&LINE[..], &[(0, 0, 4)]].concat();
     let exits_always = [&with_exit[..], &[(1, 0, 4)]].concat();
@@ -155,7 +159,7 @@ fn a_bound_neither_invents_stuttering_nor_hides_it_in_silence() {
         (&with_exit, &[Fair::weak(0)], 4, "inconclusive", "cuts off a behaviour"),
         (&exits_always, &[Fair::weak(0)], 4, "holds", "never leave the bounds (some do)"),
     ] {
-        verdicts(edges, fair, good).iter().for_each(|verdict| assert_says(verdict, start, part));
+        verdicts(edges, fair, good).iter().for_each(|verdict| assert_verdict(verdict, start, part));
     }
     // A loop whose last step starts at the depth limit is within it.
     looping(Fair::weak(1)).depth(2).explore().assert_violates("p");
@@ -165,18 +169,20 @@ fn a_bound_neither_invents_stuttering_nor_hides_it_in_silence() {
 fn a_check_that_cannot_decide_liveness_is_inconclusive() {
     let scenario = looping(Fair::strong(1));
     let undecided = "the liveness property `p` is undecided";
-    assert_says(scenario.simulate(5, 1).verdict, "inconclusive", undecided);
+    assert_verdict(scenario.simulate(5, 1).verdict, "inconclusive", undecided);
     for limits in [
         Limits { plain: true, ..Limits::default() },
         Limits { coverage: true, ..Limits::default() },
     ] {
-        assert_says(explored(&scenario, limits).verdict, "inconclusive", undecided);
+        assert_verdict(explored(&scenario, limits).verdict, "inconclusive", undecided);
     }
-    let bounded = scenario.clone().timer("steps", |_| true, Firing::Times(9));
-    assert_says(bounded.explore().verdict, "inconclusive", undecided);
-    let few = Limits { states: Some(3), ..Limits::default() };
-    assert_says(explored(&scenario, few).verdict, "inconclusive", "state limit");
-    assert!(ways(&scenario, "p", 2, &Limits::default(), &mut Undisturbed).is_err());
+    let bounded = scenario.clone().timer("steps", |_| true, TimerBound::Times(9));
+    assert_verdict(bounded.explore().verdict, "inconclusive", undecided);
+    let low_limit = Limits { states: Some(3), ..Limits::default() };
+    assert_verdict(explored(&scenario, low_limit).verdict, "inconclusive", "state limit");
+    assert!(
+        distinct_counterexamples(&scenario, "p", 2, &Limits::default(), &mut NoObserver).is_err()
+    );
     #[cfg(feature = "stateright")]
     assert!(splitbrain::explore::oracle::Oracle::new(scenario.clone()).is_err());
 
@@ -188,7 +194,7 @@ fn a_check_that_cannot_decide_liveness_is_inconclusive() {
         }
     }
     let stopped = explore(&scenario, &Limits::default(), &mut StopsLate).expect("it is valid");
-    assert_says(stopped.verdict, "inconclusive", "undecided: time");
+    assert_verdict(stopped.verdict, "inconclusive", "undecided: time");
 }
 
 #[test]
@@ -197,16 +203,17 @@ fn a_search_that_stops_early_still_finds_a_lasso_in_what_it_has_seen() {
     scenario.protocol.edges.push((3, 0, 4));
     let stopped = explored(&scenario, Limits { states: Some(4), ..Limits::default() });
     assert!(!stopped.exhausted);
-    assert_says(stopped.verdict, "violated", "steps 2 to 3 repeat forever");
+    assert_verdict(stopped.verdict, "violated", "steps 2 to 3 repeat forever");
 }
 
 #[test]
 fn the_steps_before_a_search_count() {
     let line = Graph::new(&LINE, &[Fair::weak(0)], 1);
-    let after = |graph: &Graph, form| graph.scenario(&form).after("two steps", steps(&[0, 0]));
-    after(&line, Form::Eventually).explore().assert_holds();
-    after(&line, Form::LeadsTo).explore().assert_holds();
-    let checked = after(&Graph { good: 0, ..line }, Form::LeadsTo).explore();
+    let after =
+        |graph: &Graph, property| graph.scenario(&property).after("two steps", steps(&[0, 0]));
+    after(&line, Property::Eventually).explore().assert_holds();
+    after(&line, Property::LeadsTo).explore().assert_holds();
+    let checked = after(&Graph { good: 0, ..line }, Property::LeadsTo).explore();
     assert_eq!(checked.assert_violates("p").steps, steps(&[0, 0, 0]));
 }
 
@@ -218,7 +225,7 @@ fn a_predicate_that_panics_violates_its_property() {
     });
     let checked = scenario.explore();
     let file = checked.assert_violates("q");
-    assert_says(&file.reason, "its check panicked", "two");
+    assert_verdict(&file.reason, "its check panicked", "two");
     assert!(matches!(file.replay(&scenario), Replay::Breaks { steps: 2, .. }));
     let only = explored(&scenario, Limits { only: Some("p".to_string()), ..Limits::default() });
     assert!(only.verdict.holds(), "{}", only.verdict);
@@ -241,7 +248,7 @@ fn every_engine_checks_a_predicate_on_steps() {
     }
     let plain = explored(&bad, Limits { plain: true, ..Limits::default() });
     assert_eq!(plain.found[0].trace, steps(&[0, 0, 0]));
-    assert_says(grows(&[(0, 0, 0)]).explore().verdict, "vacuous", "`grows`");
+    assert_verdict(grows(&[(0, 0, 0)]).explore().verdict, "vacuous", "`grows`");
 }
 
 #[test]
@@ -250,30 +257,34 @@ fn a_refinement_must_keep_the_fairness_of_its_specification() {
     let refines = |exit, spec: &[Edge]| {
         let map = [0, 0, 0, 1, 0, 0, 0, 0];
         let graph = Graph { map, ..Graph::new(&LOOP, &[Fair::weak(0), exit], 0) };
-        graph.scenario(&Form::Refines(Graph::new(spec, &[Fair::weak(0)], 0)))
+        graph.scenario(&Property::Refines(Graph::new(spec, &[Fair::weak(0)], 0)))
     };
     let (fair, unfair) = (refines(Fair::strong(1), &LINE[..1]), refines(Fair::weak(1), &LINE[..1]));
     let verdict = fair.explore().verdict;
     assert!(verdict.holds() && !verdict.to_string().contains("safety only"), "{verdict}");
     let checked = unfair.explore();
     let file = checked.assert_violates("p");
-    assert_says(&file.reason, "the specification's WF(f0) stays enabled", "steps 2 to 3 repeat");
+    assert_verdict(&file.reason, "the specification's WF(f0) stays enabled", "steps 2 to 3 repeat");
     assert!(matches!(file.replay(&unfair), Replay::Breaks { steps: 3, .. }));
-    assert_says(unfair.simulate(20, 1).verdict, "holds", "`p`: safety only");
+    assert_verdict(unfair.simulate(20, 1).verdict, "holds", "`p`: safety only");
     let plain = Limits { plain: true, ..Limits::default() };
-    assert_says(explored(&unfair, plain).verdict, "inconclusive", "`p` is undecided");
+    assert_verdict(explored(&unfair, plain).verdict, "inconclusive", "`p` is undecided");
     // A forbidden step is reported as that, although the trace is a lasso too.
     let unsafe_step = refines(Fair::weak(1), &[(0, 0, 2), (1, 0, 2)]).explore();
-    assert_says(&unsafe_step.assert_violates("p").reason, "the last step changes", "from 0 to 1");
-    assert!(unsafe_step.story().expect("a trace").remarks.is_empty());
+    assert_verdict(
+        &unsafe_step.assert_violates("p").reason,
+        "the last step changes",
+        "from 0 to 1",
+    );
+    assert!(unsafe_step.render().expect("a trace").remarks.is_empty());
 }
 
 #[test]
 fn a_refinement_checks_a_step_back_from_the_depth_limit() {
     let spec = Graph::new(&LINE[..1], &[Fair::weak(0)], 0);
     let back = Graph::new(&[(0, 0, 1), (1, 0, 0)], &[Fair::weak(0)], 0);
-    let verdict = back.scenario(&Form::Refines(spec)).depth(1).explore().verdict;
-    assert_says(verdict, "violated", "from 1 to 0");
+    let verdict = back.scenario(&Property::Refines(spec)).depth(1).explore().verdict;
+    assert_verdict(verdict, "violated", "from 1 to 0");
 }
 
 #[test]
@@ -282,16 +293,16 @@ fn a_sample_does_not_show_that_a_lasso_is_fixed() {
         let edges: Vec<Edge> = (0..last).map(|from| (from, 0, from + 1)).collect();
         Graph::new(&edges, &[Fair::weak(0)], 7)
     };
-    for form in [Form::Eventually, Form::Refines(line(7))] {
+    for property in [Property::Eventually, Property::Refines(line(7))] {
         let folder = tempfile::tempdir().expect("a folder");
-        let checked = line(1).scenario(&form).explore();
+        let checked = line(1).scenario(&property).explore();
         checked.assert_violates("p").save(&folder.path().join("lasso.json")).expect("it is saved");
         // The dead end has only moved beyond the limit on states.
         let effort = Recheck::default().states(3).accept_sample();
-        let fixed = || assert_fixed_with(folder.path(), &[line(6).scenario(&form)], effort);
+        let fixed = || assert_fixed_with(folder.path(), &[line(6).scenario(&property)], effort);
         let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(fixed));
         let panic = panic.expect_err("it is not fixed");
         let message = panic.downcast_ref::<String>().expect("a message");
-        assert_says(message, "", "a sample cannot check liveness");
+        assert_verdict(message, "", "a sample cannot check liveness");
     }
 }

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use splitbrain::engine::{Replay, Undisturbed, follow_all, replay};
+use splitbrain::engine::{NoObserver, Replay, replay, replay_all};
 use splitbrain::explore::{Found, Limits, explore};
 use splitbrain::{Act, Scenario, Verdict};
 
-use super::graph::{Edge, Fair, Form, Graph, States, has};
+use super::graph::{Edge, Fair, Graph, Property, States, has};
 use crate::threads::explore_on_any_threads;
 
 /// SplitMix64.
@@ -36,7 +36,7 @@ impl Random {
 }
 
 /// Returns a graph of up to six states, and a property. One in four has a state constraint.
-pub fn random_case(seed: u64) -> (Graph, Form) {
+pub fn random_case(seed: u64) -> (Graph, Property) {
     let random = &mut Random(seed);
     let states = 3 + u16::from(random.below(4));
     let (edges, conditions) = (states as u8 + random.below(2 * states + 1), random.below(6));
@@ -51,11 +51,11 @@ pub fn random_case(seed: u64) -> (Graph, Form) {
         within,
         map: [(); 8].map(|()| random.below(4)),
     };
-    let form = match random.below(6) {
-        0 => Form::Eventually,
-        1 => Form::AlwaysEventually,
-        2 => Form::EventuallyAlways,
-        3 | 4 => Form::LeadsTo,
+    let property = match random.below(6) {
+        0 => Property::Eventually,
+        1 => Property::AlwaysEventually,
+        2 => Property::EventuallyAlways,
+        3 | 4 => Property::LeadsTo,
         _ => {
             // The specification allows every step of the graph, and some more.
             let map = |state: u8| graph.map[usize::from(state)];
@@ -63,13 +63,13 @@ pub fn random_case(seed: u64) -> (Graph, Form) {
             edges
                 .extend(graph.edges.iter().map(|edge| (map(edge.0), random.below(4), map(edge.2))));
             let conditions = 1 + random.below(2);
-            Form::Refines(Graph {
+            Property::Refines(Graph {
                 initial: 15,
                 ..Graph::new(&edges, &random.fairness(conditions), 0)
             })
         }
     };
-    (graph, form)
+    (graph, property)
 }
 
 fn members(states: States) -> impl Iterator<Item = u8> {
@@ -104,18 +104,25 @@ fn takes(graph: &Graph, spec: &Graph, fair: &Fair, (from, _, to): Edge) -> bool 
 
 /// Whether a behaviour has the property. It visits `prefix` in order, and then the states and edges
 /// of a loop infinitely often.
-fn holds(graph: &Graph, form: &Form, prefix: &[u8], states: States, edges: &[Edge]) -> bool {
+fn holds(
+    graph: &Graph,
+    property: &Property,
+    prefix: &[u8],
+    states: States,
+    edges: &[Edge],
+) -> bool {
     let in_loop = states & graph.good != 0;
-    let good_from = |at: usize| in_loop || prefix[at..].iter().any(|it| has(graph.good, *it));
-    match form {
-        Form::Eventually => good_from(0),
-        Form::AlwaysEventually => in_loop,
-        Form::EventuallyAlways => states & !graph.good == 0,
-        Form::LeadsTo => {
+    let good_from = |index: usize| in_loop || prefix[index..].iter().any(|it| has(graph.good, *it));
+    match property {
+        Property::Eventually => good_from(0),
+        Property::AlwaysEventually => in_loop,
+        Property::EventuallyAlways => states & !graph.good == 0,
+        Property::LeadsTo => {
             (in_loop || states & graph.left == 0)
-                && (0..prefix.len()).all(|at| !has(graph.left, prefix[at]) || good_from(at))
+                && (0..prefix.len())
+                    .all(|index| !has(graph.left, prefix[index]) || good_from(index))
         }
-        Form::Refines(spec) => spec.fair.iter().all(|fair| {
+        Property::Refines(spec) => spec.fair.iter().all(|fair| {
             let mapped = members(states).map(|state| graph.map[usize::from(state)]);
             satisfies(spec, fair, mapped, edges.iter().any(|edge| takes(graph, spec, fair, *edge)))
         }),
@@ -132,9 +139,9 @@ fn reachable(mut states: States, edges: &[Edge]) -> States {
 /// Returns the fair loops within `reached`, each as its states and edges. Taking more edges never
 /// makes a loop unfair, so it takes all that it can, or all but those of one fair action of a
 /// specification.
-fn fair_loops(graph: &Graph, form: &Form, reached: States) -> Vec<(States, Vec<Edge>)> {
+fn fair_loops(graph: &Graph, property: &Property, reached: States) -> Vec<(States, Vec<Edge>)> {
     let mut edge_sets = vec![graph.edges.clone()];
-    if let Form::Refines(spec) = form {
+    if let Property::Refines(spec) = property {
         for fair in &spec.fair {
             let edges = graph.edges.iter().filter(|edge| !takes(graph, spec, fair, **edge));
             edge_sets.push(edges.copied().collect());
@@ -155,14 +162,18 @@ fn fair_loops(graph: &Graph, form: &Form, reached: States) -> Vec<(States, Vec<E
 }
 
 /// Returns the number of steps in the shortest prefix of a counterexample, if there is one.
-fn shortest_prefix(graph: &Graph, form: &Form, loops: &[(States, Vec<Edge>)]) -> Option<usize> {
+fn shortest_prefix(
+    graph: &Graph,
+    property: &Property,
+    loops: &[(States, Vec<Edge>)],
+) -> Option<usize> {
     let mut paths: Vec<Vec<u8>> =
         members(graph.initial & graph.within).map(|it| vec![it]).collect();
     // A shortest prefix visits a state at most twice: before and after the left side holds.
     for steps in 0..12 {
         let violates = |path: &Vec<u8>| {
             let mut entered = loops.iter().filter(|(states, _)| has(*states, path[steps]));
-            entered.any(|(states, edges)| !holds(graph, form, path, *states, edges))
+            entered.any(|(states, edges)| !holds(graph, property, path, *states, edges))
         };
         if paths.iter().any(violates) {
             return Some(steps);
@@ -175,7 +186,7 @@ fn shortest_prefix(graph: &Graph, form: &Form, loops: &[(States, Vec<Edge>)]) ->
                 graph.edges.iter().filter(|it| it.0 == path[steps] && has(graph.within, it.2))
             {
                 let path = [&path[..], &[edge.2]].concat();
-                longer.insert((edge.2, holds(graph, form, &path, 0, &[])), path);
+                longer.insert((edge.2, holds(graph, property, &path, 0, &[])), path);
             }
         }
         paths = longer.into_values().collect();
@@ -185,13 +196,17 @@ fn shortest_prefix(graph: &Graph, form: &Form, loops: &[(States, Vec<Edge>)]) ->
 
 /// Checks that a counterexample is a fair lasso that violates the property, and returns the number
 /// of steps in its prefix and in its loop.
-fn evaluate(scenario: &Scenario<Graph>, form: &Form, found: &Found<Graph>) -> (usize, usize) {
+fn evaluate(
+    scenario: &Scenario<Graph>,
+    property: &Property,
+    found: &Found<Graph>,
+) -> (usize, usize) {
     let (graph, trace) = (&scenario.protocol, &found.trace);
     let starts = trace.iter().take_while(|step| step.act == Act::Wiped).count();
-    let state = |taken| follow_all(scenario, &trace[..taken]).expect("a path").world.nodes[0].state;
+    let state = |taken| replay_all(scenario, &trace[..taken]).expect("a path").world.nodes[0].state;
     let states: Vec<u8> = (starts..=trace.len()).map(state).collect();
-    let edge = |at: usize| match trace[starts + at].act {
-        Act::Timeout(action) => (states[at], action, states[at + 1]),
+    let edge = |index: usize| match trace[starts + index].act {
+        Act::Timeout(action) => (states[index], action, states[index + 1]),
         _ => panic!("not an action"),
     };
     let edges: Vec<Edge> = (0..states.len() - 1).map(edge).collect();
@@ -206,41 +221,45 @@ fn evaluate(scenario: &Scenario<Graph>, form: &Form, found: &Found<Graph>) -> (u
     assert_eq!(states[prefix], states[edges.len()], "the loop closes");
     let looping = states[prefix..].iter().fold(0, |all, state| all | 1 << state);
     assert!(is_fair(graph, looping, &edges[prefix..]), "the loop is fair");
-    assert!(!holds(graph, form, &states[..prefix], looping, &edges[prefix..]), "it is a violation");
+    assert!(
+        !holds(graph, property, &states[..prefix], looping, &edges[prefix..]),
+        "it is a violation"
+    );
     (prefix, edges.len() - prefix)
 }
 
 /// Checks one case, and returns the kind of its result.
-pub fn check(graph: &Graph, form: &Form) -> &'static str {
-    let scenario = graph.scenario(form);
+pub fn check(graph: &Graph, property: &Property) -> &'static str {
+    let scenario = graph.scenario(property);
     let explored =
-        explore(&scenario, &Limits::default(), &mut Undisturbed).expect("a valid scenario");
+        explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
     let mut edges = graph.edges.clone();
     edges.retain(|edge| has(graph.within, edge.2));
     let reached = reachable(graph.initial & graph.within, &edges);
     let is_cut = reachable(graph.initial, &graph.edges) != reached;
-    let loops = fair_loops(graph, form, reached);
-    if let Some(shortest) = shortest_prefix(graph, form, &loops) {
+    let loops = fair_loops(graph, property, reached);
+    if let Some(shortest) = shortest_prefix(graph, property, &loops) {
         let found = explored.found.first().expect("a counterexample");
-        let (prefix, round) = evaluate(&scenario, form, found);
+        let (prefix, loop_len) = evaluate(&scenario, property, found);
         assert_eq!(prefix, shortest, "{}", found.reason);
         assert!(matches!(replay(&scenario, &found.trace, Some("p")), Replay::Breaks { .. }));
-        return if round == 0 { "stutters" } else { "loops" };
+        return if loop_len == 0 { "stutters" } else { "loops" };
     }
     let from_reached = || graph.edges.iter().filter(|edge| has(reached, edge.0));
     let map = |state: u8| graph.map[usize::from(state)];
     let is_vacuous = loops.is_empty()
         || from_reached().all(|edge| !has(graph.within, edge.2))
-        || *form == Form::LeadsTo && reached & graph.left == 0
-        || matches!(form, Form::Refines(_)) && from_reached().all(|it| map(it.0) == map(it.2));
+        || *property == Property::LeadsTo && reached & graph.left == 0
+        || matches!(property, Property::Refines(_))
+            && from_reached().all(|it| map(it.0) == map(it.2));
     match &explored.verdict {
         Verdict::Holds { covered } if !is_vacuous => {
             assert_eq!(covered.contains("never leave the bounds"), is_cut, "{covered}");
             "holds"
         }
         Verdict::Vacuous { .. } if is_vacuous => "vacuous",
-        Verdict::Inconclusive { why, .. } if is_cut && !loops.is_empty() => {
-            assert!(why.contains("cuts off a behaviour"), "{why}");
+        Verdict::Inconclusive { why: error, .. } if is_cut && !loops.is_empty() => {
+            assert!(error.contains("cuts off a behaviour"), "{error}");
             "cut off"
         }
         verdict => panic!("brute force finds no counterexample, but: {verdict}"),
@@ -252,14 +271,14 @@ fn verdicts_and_prefixes_equal_those_of_brute_force() {
     let cases = if std::env::var_os("THOROUGH").is_some() { 30_000 } else { 2_000 };
     let mut results: BTreeMap<&str, u64> = BTreeMap::new();
     for seed in 0..cases {
-        let (graph, form) = random_case(seed);
+        let (graph, property) = random_case(seed);
         let result = std::panic::catch_unwind(|| {
             if seed % 10 == 0 {
-                explore_on_any_threads(&graph.scenario(&form), &Limits::default());
+                explore_on_any_threads(&graph.scenario(&property), &Limits::default());
             }
-            check(&graph, &form)
+            check(&graph, &property)
         });
-        let result = result.unwrap_or_else(|_| panic!("seed {seed}: {form:?} in {graph:?}"));
+        let result = result.unwrap_or_else(|_| panic!("seed {seed}: {property:?} in {graph:?}"));
         *results.entry(result).or_default() += 1;
     }
     println!("{results:?}");

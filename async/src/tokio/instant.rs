@@ -8,20 +8,20 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use crate::shared::current_node;
-use crate::sleeps::{Deadline, FOREVER, Moment};
+use crate::sleeps::{Deadline, FOREVER, StepTime};
 
 #[expect(clippy::disallowed_types, reason = "the time outside a check")]
-type Clock = std::time::Instant;
+type StdInstant = std::time::Instant;
 
 /// The real instant that corresponds to [`START`].
-static ORIGIN: LazyLock<Clock> = LazyLock::new(Clock::now);
+static ORIGIN: LazyLock<StdInstant> = LazyLock::new(StdInstant::now);
 
 /// A time on the clock of a node, or on tokio's clock outside a check.
 #[derive(Clone, Copy)]
 pub struct Instant {
     at: Duration,
     /// The reading of the node's clock that it was computed from.
-    from: Moment,
+    from: StepTime,
 }
 
 /// The time at which a node starts. Earlier instants exist, as on a long-running machine.
@@ -73,21 +73,21 @@ impl Instant {
         }
     }
 
-    /// Returns the instant `span` after `from`.
-    pub(super) fn after(from: Moment, span: Duration) -> Instant {
-        Instant { at: START + from.clock + span, from }
+    /// Returns the instant `duration` after `from`.
+    pub(super) fn after(from: StepTime, duration: Duration) -> Instant {
+        Instant { at: START + from.clock + duration, from }
     }
 
     /// Returns it as the deadline of a sleep in a check, unless it is before the node's start.
     pub(super) fn deadline(self) -> Option<Deadline> {
-        self.at.checked_sub(START).map(|ends| Deadline::At(ends, self.from))
+        self.at.checked_sub(START).map(|expires_at| Deadline::At(expires_at, self.from))
     }
 
     /// Converts an instant of the standard library.
     ///
     /// In a check, use it only on what [`into_std`](Instant::into_std) returned: the real clock is
     /// not the node's.
-    pub fn from_std(std: Clock) -> Instant {
+    pub fn from_std(std: StdInstant) -> Instant {
         let at = match std.checked_duration_since(*ORIGIN) {
             Some(since) => START + since,
             None => START.saturating_sub(*ORIGIN - std),
@@ -96,7 +96,7 @@ impl Instant {
     }
 
     /// Converts it to an instant of the standard library, or to a distant one if it does not fit.
-    pub fn into_std(self) -> Clock {
+    pub fn into_std(self) -> StdInstant {
         match self.at.checked_sub(START) {
             Some(since) => ORIGIN.checked_add(since).unwrap_or_else(|| *ORIGIN + FOREVER),
             None => ORIGIN.checked_sub(START - self.at).unwrap_or(*ORIGIN),
@@ -123,40 +123,40 @@ impl Instant {
         self.at.checked_sub(earlier.at)
     }
 
-    /// Returns the instant `span` later, unless that overflows.
-    pub fn checked_add(&self, span: Duration) -> Option<Instant> {
-        self.at.checked_add(span).map(|at| Instant { at, ..*self })
+    /// Returns the instant `duration` later, unless that overflows.
+    pub fn checked_add(&self, duration: Duration) -> Option<Instant> {
+        self.at.checked_add(duration).map(|at| Instant { at, ..*self })
     }
 
-    /// Returns the instant `span` earlier, unless that overflows.
-    pub fn checked_sub(&self, span: Duration) -> Option<Instant> {
-        self.at.checked_sub(span).map(|at| Instant { at, ..*self })
+    /// Returns the instant `duration` earlier, unless that overflows.
+    pub fn checked_sub(&self, duration: Duration) -> Option<Instant> {
+        self.at.checked_sub(duration).map(|at| Instant { at, ..*self })
     }
 }
 
 impl Add<Duration> for Instant {
     type Output = Instant;
-    fn add(self, span: Duration) -> Instant {
-        Instant { at: self.at + span, ..self }
+    fn add(self, duration: Duration) -> Instant {
+        Instant { at: self.at + duration, ..self }
     }
 }
 
 impl AddAssign<Duration> for Instant {
-    fn add_assign(&mut self, span: Duration) {
-        *self = *self + span;
+    fn add_assign(&mut self, duration: Duration) {
+        *self = *self + duration;
     }
 }
 
 impl Sub<Duration> for Instant {
     type Output = Instant;
-    fn sub(self, span: Duration) -> Instant {
-        Instant { at: self.at.saturating_sub(span), ..self }
+    fn sub(self, duration: Duration) -> Instant {
+        Instant { at: self.at.saturating_sub(duration), ..self }
     }
 }
 
 impl SubAssign<Duration> for Instant {
-    fn sub_assign(&mut self, span: Duration) {
-        *self = *self - span;
+    fn sub_assign(&mut self, duration: Duration) {
+        *self = *self - duration;
     }
 }
 
@@ -167,14 +167,14 @@ impl Sub for Instant {
     }
 }
 
-impl From<Clock> for Instant {
-    fn from(std: Clock) -> Instant {
+impl From<StdInstant> for Instant {
+    fn from(std: StdInstant) -> Instant {
         Instant::from_std(std)
     }
 }
 
-impl From<Instant> for Clock {
-    fn from(instant: Instant) -> Clock {
+impl From<Instant> for StdInstant {
+    fn from(instant: Instant) -> StdInstant {
         instant.into_std()
     }
 }

@@ -8,7 +8,7 @@ use super::time::{Duration, Instant, MissedTickBehavior, Sleep};
 use crate::sleeps::FOREVER;
 
 /// A tick that is at most this late does not count as missed, as on tokio.
-const ON_TIME: Duration = Duration::from_millis(5);
+const MISSED_TICK_TOLERANCE: Duration = Duration::from_millis(5);
 
 /// Ticks periodically.
 #[derive(Debug)]
@@ -51,7 +51,7 @@ impl Interval {
         // Of two equal instants, the one from this step orders more sleeps.
         let next = if due == now { now } else { due } + self.period;
         self.reset_at(match self.missed {
-            _ if now <= due + ON_TIME => next,
+            _ if now <= due + MISSED_TICK_TOLERANCE => next,
             MissedTickBehavior::Burst => next,
             MissedTickBehavior::Delay => now + self.period,
             MissedTickBehavior::Skip => {

@@ -14,22 +14,22 @@ use crate::shared::current_node;
 #[derive(Debug)]
 pub struct JoinSet<T> {
     /// Its tasks in a check, once there are any.
-    checked: Option<Checked<T>>,
+    simulated: Option<SimulatedSet<T>>,
     real: ::tokio::task::JoinSet<T>,
 }
 
 #[derive(Debug)]
-struct Checked<T> {
+struct SimulatedSet<T> {
     done: mpsc::UnboundedSender<Result<T, JoinError>>,
     results: mpsc::UnboundedReceiver<Result<T, JoinError>>,
     running: Vec<AbortHandle>,
     len: usize,
 }
 
-impl<T: Send + 'static> Checked<T> {
-    fn new() -> Checked<T> {
+impl<T: Send + 'static> SimulatedSet<T> {
+    fn new() -> SimulatedSet<T> {
         let (done, results) = mpsc::unbounded_channel();
-        Checked { done, results, running: Vec::new(), len: 0 }
+        SimulatedSet { done, results, running: Vec::new(), len: 0 }
     }
 
     /// Returns the function that a task calls with its result.
@@ -56,12 +56,12 @@ impl<T> Default for JoinSet<T> {
 impl<T> JoinSet<T> {
     /// Creates an empty set.
     pub fn new() -> JoinSet<T> {
-        JoinSet { checked: None, real: ::tokio::task::JoinSet::new() }
+        JoinSet { simulated: None, real: ::tokio::task::JoinSet::new() }
     }
 
     /// Returns the number of tasks that have not been joined.
     pub fn len(&self) -> usize {
-        self.real.len() + self.checked.as_ref().map_or(0, |checked| checked.len)
+        self.real.len() + self.simulated.as_ref().map_or(0, |simulated| simulated.len)
     }
 
     /// Returns whether all tasks have been joined.
@@ -69,8 +69,8 @@ impl<T> JoinSet<T> {
         self.len() == 0
     }
 
-    fn abort_checked(&self) {
-        self.checked.iter().flat_map(|checked| &checked.running).for_each(AbortHandle::abort);
+    fn abort_simulated(&self) {
+        self.simulated.iter().flat_map(|simulated| &simulated.running).for_each(AbortHandle::abort);
     }
 }
 
@@ -82,8 +82,8 @@ impl<T: Send + 'static> JoinSet<T> {
             let owner = Owner::current();
             return adopt(&owner, self.real.spawn(owner.scope(future)));
         };
-        let checked = self.checked.get_or_insert_with(Checked::new);
-        checked.add(start(&node, Location::caller(), future, checked.done()))
+        let simulated = self.simulated.get_or_insert_with(SimulatedSet::new);
+        simulated.add(start(&node, Location::caller(), future, simulated.done()))
     }
 
     /// Spawns a blocking function in the set. See [`spawn_blocking`](super::task::spawn_blocking).
@@ -93,8 +93,8 @@ impl<T: Send + 'static> JoinSet<T> {
             let owner = Owner::current();
             return adopt(&owner, self.real.spawn_blocking(owner.sync_scope(call)));
         };
-        let checked = self.checked.get_or_insert_with(Checked::new);
-        checked.add(start_blocking(&node, Location::caller(), call, checked.done()))
+        let simulated = self.simulated.get_or_insert_with(SimulatedSet::new);
+        simulated.add(start_blocking(&node, Location::caller(), call, simulated.done()))
     }
 
     /// Waits for the next task that finishes. Returns `None` if the set is empty. It is cancel
@@ -105,21 +105,21 @@ impl<T: Send + 'static> JoinSet<T> {
 
     /// Polls for the next task that finishes.
     pub fn poll_join_next(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<T, JoinError>>> {
-        let Some(checked) = self.checked.as_mut().filter(|checked| checked.len > 0) else {
+        let Some(simulated) = self.simulated.as_mut().filter(|simulated| simulated.len > 0) else {
             return self.real.poll_join_next(cx).map_err(JoinError::real);
         };
-        let result = ready!(checked.results.poll_recv(cx));
-        checked.len -= 1;
+        let result = ready!(simulated.results.poll_recv(cx));
+        simulated.len -= 1;
         Poll::Ready(result)
     }
 
     /// Joins a task that has already finished, if there is one.
     pub fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {
-        let Some(checked) = self.checked.as_mut().filter(|checked| checked.len > 0) else {
+        let Some(simulated) = self.simulated.as_mut().filter(|simulated| simulated.len > 0) else {
             return self.real.try_join_next().map(|result| result.map_err(JoinError::real));
         };
-        let result = checked.results.try_recv().ok()?;
-        checked.len -= 1;
+        let result = simulated.results.try_recv().ok()?;
+        simulated.len -= 1;
         Some(result)
     }
 
@@ -141,13 +141,13 @@ impl<T: Send + 'static> JoinSet<T> {
 
     /// Aborts all tasks. They stay in the set until they are joined.
     pub fn abort_all(&mut self) {
-        self.abort_checked();
+        self.abort_simulated();
         self.real.abort_all();
     }
 
     /// Removes all tasks from the set without aborting them.
     pub fn detach_all(&mut self) {
-        self.checked = None;
+        self.simulated = None;
         self.real.detach_all();
     }
 
@@ -181,6 +181,6 @@ impl<T: Send + 'static, F: Future<Output = T> + Send + 'static> FromIterator<F> 
 
 impl<T> Drop for JoinSet<T> {
     fn drop(&mut self) {
-        self.abort_checked();
+        self.abort_simulated();
     }
 }

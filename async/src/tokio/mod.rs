@@ -40,7 +40,7 @@ pub fn starts_of(branches: usize) -> impl FnMut() -> u32 {
     let is_v1 = current_node().is_some_and(|node| node.inner().schedule.is_v1());
     let mut first = is_v1.then(|| first_of(branches) as u32);
     move || match (first, current_node()) {
-        (Some(first), Some(node)) => node.inner().schedule.branch_again(first, branches as u32),
+        (Some(first), Some(node)) => node.inner().schedule.repoll_branch(first, branches as u32),
         _ => *first.insert(first_of(branches) as u32),
     }
 }

@@ -18,11 +18,11 @@ use crate::blocking::Blocking;
 use crate::real::Owner;
 use crate::shared::{Shared, current_node};
 use crate::sleeps::Deadline;
-use crate::tasks::{Origin, Place, keep, locked};
+use crate::tasks::{Origin, SourceLocation, locked, store_waker};
 
 /// Aborts a task without awaiting it.
 #[derive(Clone, Debug)]
-pub struct AbortHandle(Either<Arc<Abort>, ::tokio::task::AbortHandle>);
+pub struct AbortHandle(Either<Arc<AbortState>, ::tokio::task::AbortHandle>);
 
 /// The node's own version of something, or tokio's.
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ pub(super) enum Either<Checked, Real> {
 }
 
 #[derive(Debug, Default)]
-struct Abort {
+struct AbortState {
     is_requested: AtomicBool,
     is_finished: AtomicBool,
     /// Wakes the task when it is aborted.
@@ -151,71 +151,71 @@ impl From<JoinError> for io::Error {
     }
 }
 
-/// Spawns a task in a check. `done` gets its result.
+/// Spawns a task in a check. `on_done` gets its result.
 pub(super) fn start<F: Future + Send + 'static>(
     node: &Shared,
-    at: Place,
+    location: SourceLocation,
     future: F,
-    done: impl FnOnce(Result<F::Output, JoinError>) + Send + 'static,
+    on_done: impl FnOnce(Result<F::Output, JoinError>) + Send + 'static,
 ) -> AbortHandle {
-    let abort = Arc::new(Abort::default());
-    let own = abort.clone();
-    let work = async move {
+    let abort = Arc::new(AbortState::default());
+    let task_state = abort.clone();
+    let task = async move {
         let output = {
             let mut future = pin!(future);
             let abortable = poll_fn(|context| {
-                if own.is_requested.load(Relaxed) {
+                if task_state.is_requested.load(Relaxed) {
                     return Poll::Ready(Err(JoinError::CANCELLED));
                 }
-                keep(&mut locked(&own.waker), context.waker());
+                store_waker(&mut locked(&task_state.waker), context.waker());
                 future.as_mut().poll(context).map(Ok)
             });
             abortable.await
         };
-        own.is_finished.store(true, Relaxed);
-        done(output);
+        task_state.is_finished.store(true, Relaxed);
+        on_done(output);
     };
-    node.spawn(Box::pin(work), Origin { at, of: type_name::<F>() });
+    node.spawn(Box::pin(task), Origin { location, type_name: type_name::<F>() });
     AbortHandle(Either::Checked(abort))
 }
 
-/// Spawns a blocking function in a check. `done` gets its result.
+/// Spawns a blocking function in a check. `on_done` gets its result.
 pub(super) fn start_blocking<T: Send + 'static>(
     node: &Shared,
-    at: Place,
+    location: SourceLocation,
     function: impl FnOnce() -> T + Send + 'static,
-    done: impl FnOnce(Result<T, JoinError>) + Send + 'static,
+    on_done: impl FnOnce(Result<T, JoinError>) + Send + 'static,
 ) -> AbortHandle {
-    let abort = Arc::new(Abort::default());
-    let own = abort.clone();
-    let work = async move {
+    let abort = Arc::new(AbortState::default());
+    let task_state = abort.clone();
+    let task = async move {
         let node = current_node().expect("only its node polls a task");
         let delay = node.inner().schedule.delay(2);
         // A slow function counts as started, and its effects come at its end or at its start.
         let output = match delay {
-            0 if own.is_requested.load(Relaxed) => Err(JoinError::CANCELLED),
-            0 => Ok(call(&node, at, function).await),
+            0 if task_state.is_requested.load(Relaxed) => Err(JoinError::CANCELLED),
+            0 => Ok(call(&node, location, function).await),
             1 => {
-                take_time(node.clone(), at).await;
-                Ok(call(&node, at, function).await)
+                blocking_delay(node.clone(), location).await;
+                Ok(call(&node, location, function).await)
             }
             _ => {
-                let output = call(&node, at, function).await;
-                take_time(node, at).await;
+                let output = call(&node, location, function).await;
+                blocking_delay(node, location).await;
                 Ok(output)
             }
         };
-        own.is_finished.store(true, Relaxed);
-        done(output);
+        task_state.is_finished.store(true, Relaxed);
+        on_done(output);
     };
-    node.spawn(Box::pin(work), Origin { at, of: "" });
+    node.spawn(Box::pin(task), Origin { location, type_name: "" });
     AbortHandle(Either::Checked(abort))
 }
 
 /// Calls a blocking function, and lets other tasks run whenever it is parked.
 async fn call<T: Send + 'static>(
     node: &Arc<Shared>,
-    at: Place,
+    location: SourceLocation,
     function: impl FnOnce() -> T + Send + 'static,
 ) -> T {
     let blocking = Blocking::start(node, function);
@@ -223,22 +223,26 @@ async fn call<T: Send + 'static>(
         if let Some(output) = blocking.wait() {
             return output;
         }
-        blocking.woken(at).await;
+        blocking.woken(location).await;
         if node.inner().schedule.delay(1) > 0 {
-            take_time(node.clone(), at).await;
+            blocking_delay(node.clone(), location).await;
         }
         blocking.resume();
     }
 }
 
 /// Waits for as long as a slow blocking function runs.
-fn take_time(node: Arc<Shared>, at: Place) -> Alarm {
-    let most = match node.inner().schedule.sample(16) {
+fn blocking_delay(node: Arc<Shared>, location: SourceLocation) -> Alarm {
+    let max_millis = match node.inner().schedule.sample(16) {
         0..8 => 10,
         8..15 => 100,
         _ => 1_000,
     };
-    Alarm::new(node, Deadline::Work(Duration::from_millis(most)), ("blocking function", at))
+    Alarm::new(
+        node,
+        Deadline::Work(Duration::from_millis(max_millis)),
+        ("blocking function", location),
+    )
 }
 
 /// Spawns a task.
@@ -253,8 +257,8 @@ pub fn spawn<F: Future<Output: Send + 'static> + Send + 'static>(
         let owner = Owner::current();
         return JoinHandle::real(&owner, ::tokio::spawn(owner.scope(future)));
     };
-    let (done, output) = oneshot::channel();
-    let abort = start(&node, Location::caller(), future, |result| drop(done.send(result)));
+    let (on_done, output) = oneshot::channel();
+    let abort = start(&node, Location::caller(), future, |result| drop(on_done.send(result)));
     JoinHandle { output: Either::Checked(output), abort }
 }
 
@@ -275,9 +279,9 @@ pub fn spawn_blocking<T: Send + 'static>(
         let owner = Owner::current();
         return JoinHandle::real(&owner, ::tokio::task::spawn_blocking(owner.sync_scope(function)));
     };
-    let (done, output) = oneshot::channel();
-    let at = Location::caller();
-    let abort = start_blocking(&node, at, function, |result| drop(done.send(result)));
+    let (on_done, output) = oneshot::channel();
+    let location = Location::caller();
+    let abort = start_blocking(&node, location, function, |result| drop(on_done.send(result)));
     JoinHandle { output: Either::Checked(output), abort }
 }
 

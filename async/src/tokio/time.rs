@@ -15,15 +15,15 @@ pub use super::instant::Instant;
 pub use super::interval::{Interval, interval, interval_at};
 use super::task::Either;
 use crate::shared::{Shared, current_node};
-use crate::sleeps::{Deadline, FOREVER, Moment, TICK};
-use crate::tasks::Place;
-use crate::{budget, places};
+use crate::sleeps::{Deadline, FOREVER, StepTime, TICK};
+use crate::tasks::SourceLocation;
+use crate::{budget, locations};
 
 /// What a sleep is for, and where it was created.
-type Purpose = (&'static str, Place);
+type SleepOrigin = (&'static str, SourceLocation);
 
 /// A future that completes at a deadline.
-pub struct Sleep(Either<Timed, Pin<Box<::tokio::time::Sleep>>>);
+pub struct Sleep(Either<SimulatedSleep, Pin<Box<::tokio::time::Sleep>>>);
 
 impl fmt::Debug for Sleep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -35,7 +35,7 @@ impl fmt::Debug for Sleep {
 pub(super) struct Alarm {
     node: Arc<Shared>,
     state: State,
-    of: Purpose,
+    origin: SleepOrigin,
 }
 
 #[derive(Clone, Copy)]
@@ -50,35 +50,36 @@ enum State {
 }
 
 impl Alarm {
-    pub(super) fn new(node: Arc<Shared>, deadline: Deadline, of: Purpose) -> Alarm {
-        let mut alarm = Alarm { node, state: State::Late, of };
+    pub(super) fn new(node: Arc<Shared>, deadline: Deadline, origin: SleepOrigin) -> Alarm {
+        let mut alarm = Alarm { node, state: State::Late, origin };
         alarm.set(Some(deadline));
         alarm
     }
 
     /// Sets the deadline. `None` is one before the node's start.
     fn set(&mut self, deadline: Option<Deadline>) {
-        let place = if let State::Set(place) = self.state { Some(place) } else { None };
+        let slot = if let State::Set(slot) = self.state { Some(slot) } else { None };
         let waker = {
             let inner = &mut *self.node.inner();
             let now = inner.sleeps.now();
             let length = deadline.and_then(|deadline| match deadline {
                 Deadline::After(length) | Deadline::Work(length) => Some(length),
                 // tokio rounds a deadline up to a tick, so one that has just passed may still wait.
-                Deadline::At(ends, _) => {
-                    (now.clock.saturating_sub(ends) < TICK).then(|| ends.saturating_sub(now.clock))
-                }
+                Deadline::At(expires_at, _) => (now.clock.saturating_sub(expires_at) < TICK)
+                    .then(|| expires_at.saturating_sub(now.clock)),
             });
             self.state = match deadline.zip(length) {
                 None => State::Late,
                 Some((_, Duration::ZERO)) => State::Empty(now.step),
                 Some((deadline, _)) => {
-                    let moment = inner.schedule.moment().map(|at| at + inner.schedule.lateness());
-                    self.state = State::Set(inner.sleeps.start(place, deadline, moment, self.of));
+                    let sim_time =
+                        inner.schedule.sim_time().map(|at| at + inner.schedule.lateness());
+                    self.state =
+                        State::Set(inner.sleeps.start(slot, deadline, sim_time, self.origin));
                     return;
                 }
             };
-            place.and_then(|place| inner.sleeps.remove(place))
+            slot.and_then(|slot| inner.sleeps.remove(slot))
         };
         waker.into_iter().for_each(Waker::wake);
     }
@@ -90,15 +91,15 @@ impl Future for Alarm {
         let budget = ready!(budget::proceed(context));
         let inner = &mut *self.node.inner();
         match self.state {
-            State::Set(place) if !inner.sleeps.poll(place, context.waker()) => {
-                places::attribute(self.of.1);
+            State::Set(slot) if !inner.sleeps.poll(slot, context.waker()) => {
+                locations::record_origin(self.origin.1);
                 Poll::Pending
             }
             State::Empty(step)
                 if step == inner.sleeps.now().step && inner.schedule.empty_sleeps_wait() =>
             {
                 inner.next_tick.push(context.waker().clone());
-                places::attribute(self.of.1);
+                locations::record_origin(self.origin.1);
                 Poll::Pending
             }
             State::Set(_) | State::Empty(_) | State::Late => {
@@ -111,32 +112,32 @@ impl Future for Alarm {
 
 impl Drop for Alarm {
     fn drop(&mut self) {
-        if let State::Set(place) = self.state {
-            let waker = self.node.inner().sleeps.remove(place);
+        if let State::Set(slot) = self.state {
+            let waker = self.node.inner().sleeps.remove(slot);
             drop(waker);
         }
     }
 }
 
 /// A sleep in a check.
-struct Timed {
+struct SimulatedSleep {
     alarm: Alarm,
     /// The step that created it, the time of a simulation then, and its length.
-    created: (Moment, Option<Duration>, Duration),
+    created: (StepTime, Option<Duration>, Duration),
     /// Computed on demand for a relative sleep, because a trace records each read of the clock.
     deadline: OnceLock<Instant>,
     /// Whether it has been polled or reset. Until then tokio's timer does not know it.
     is_registered: bool,
 }
 
-impl Timed {
-    fn new(node: Arc<Shared>, span: Duration, of: Purpose) -> Timed {
+impl SimulatedSleep {
+    fn new(node: Arc<Shared>, duration: Duration, origin: SleepOrigin) -> SimulatedSleep {
         let created = {
             let inner = node.inner();
-            (inner.sleeps.now(), inner.schedule.moment(), span.min(FOREVER))
+            (inner.sleeps.now(), inner.schedule.sim_time(), duration.min(FOREVER))
         };
-        let alarm = Alarm::new(node, Deadline::After(span), of);
-        Timed { alarm, created, deadline: OnceLock::new(), is_registered: false }
+        let alarm = Alarm::new(node, Deadline::After(duration), origin);
+        SimulatedSleep { alarm, created, deadline: OnceLock::new(), is_registered: false }
     }
 
     fn reset(&mut self, deadline: Instant) {
@@ -147,20 +148,20 @@ impl Timed {
 
     fn deadline(&self) -> Instant {
         *self.deadline.get_or_init(|| {
-            let (node, (mut from, exact, span)) = (&self.alarm.node, self.created);
+            let (node, (mut from, exact, duration)) = (&self.alarm.node, self.created);
             let now = node.time();
-            let later = node.inner().schedule.time_after(from.clock, exact);
-            from.clock = if from.step == now.step { now.clock } else { from.clock + later };
+            let elapsed = node.inner().schedule.time_after(from.clock, exact);
+            from.clock = if from.step == now.step { now.clock } else { from.clock + elapsed };
             from.clock = from.clock.min(now.clock);
-            Instant::after(from, span)
+            Instant::after(from, duration)
         })
     }
 }
 
-/// Waits until `span` has passed. In a check, a sleep of 30 years or more never ends.
+/// Waits until `duration` has passed. In a check, a sleep of 30 years or more never ends.
 #[track_caller]
-pub fn sleep(span: Duration) -> Sleep {
-    Sleep::after(span, "sleep")
+pub fn sleep(duration: Duration) -> Sleep {
+    Sleep::after(duration, "sleep")
 }
 
 /// Waits until `deadline`.
@@ -171,22 +172,24 @@ pub fn sleep_until(deadline: Instant) -> Sleep {
 
 impl Sleep {
     #[track_caller]
-    fn after(span: Duration, what: &'static str) -> Sleep {
+    fn after(duration: Duration, kind: &'static str) -> Sleep {
         Sleep(match current_node() {
-            Some(node) => Either::Checked(Timed::new(node, span, (what, Location::caller()))),
-            None => Either::Real(Box::pin(::tokio::time::sleep(span))),
+            Some(node) => {
+                Either::Checked(SimulatedSleep::new(node, duration, (kind, Location::caller())))
+            }
+            None => Either::Real(Box::pin(::tokio::time::sleep(duration))),
         })
     }
 
     #[track_caller]
-    pub(super) fn until(deadline: Instant, what: &'static str) -> Sleep {
+    pub(super) fn until(deadline: Instant, kind: &'static str) -> Sleep {
         let Some(node) = current_node() else {
             let real = ::tokio::time::sleep_until(deadline.into_std().into());
             return Sleep(Either::Real(Box::pin(real)));
         };
-        let mut timed = Timed::new(node, Duration::ZERO, (what, Location::caller()));
-        timed.reset(deadline);
-        Sleep(Either::Checked(timed))
+        let mut sleep = SimulatedSleep::new(node, Duration::ZERO, (kind, Location::caller()));
+        sleep.reset(deadline);
+        Sleep(Either::Checked(sleep))
     }
 
     /// Returns the instant at which it completes.
@@ -211,9 +214,9 @@ impl Sleep {
     /// Returns whether it has elapsed. As on tokio, that is `false` until it is polled or reset.
     pub fn is_elapsed(&self) -> bool {
         match &self.0 {
-            Either::Checked(Timed { is_registered: false, .. }) => false,
-            Either::Checked(Timed { alarm, .. }) => match alarm.state {
-                State::Set(place) => alarm.node.inner().sleeps.has_ended(place),
+            Either::Checked(SimulatedSleep { is_registered: false, .. }) => false,
+            Either::Checked(SimulatedSleep { alarm, .. }) => match alarm.state {
+                State::Set(slot) => alarm.node.inner().sleeps.has_ended(slot),
                 State::Empty(_) | State::Late => true,
             },
             Either::Real(sleep) => sleep.is_elapsed(),
@@ -264,10 +267,10 @@ pub struct Timeout<F> {
     sleep: Sleep,
 }
 
-/// Requires `future` to complete within `span`.
+/// Requires `future` to complete within `duration`.
 #[track_caller]
-pub fn timeout<F: IntoFuture>(span: Duration, future: F) -> Timeout<F::IntoFuture> {
-    let sleep = Sleep::after(span, "timeout");
+pub fn timeout<F: IntoFuture>(duration: Duration, future: F) -> Timeout<F::IntoFuture> {
+    let sleep = Sleep::after(duration, "timeout");
     Timeout { future: Box::pin(future.into_future()), sleep }
 }
 

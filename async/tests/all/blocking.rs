@@ -21,7 +21,7 @@ enum Function {
 }
 
 static ENDED: Mutex<Option<Sender<()>>> = Mutex::new(None);
-const PANICS: u32 = line!() + 3;
+const PANIC_LINE: u32 = line!() + 3;
 
 fn fail() {
     panic!("no luck");
@@ -63,7 +63,7 @@ impl Service for Function {
 fn a_panic_in_a_blocking_function_is_reported_with_its_line() {
     let explored = Async::scenario("blocking", Function::Panics, 1).explore();
     let reason = &explored.assert_violates(NO_PANIC).reason;
-    assert!(reason.ends_with(&format!("at blocking.rs:{PANICS}: no luck")), "{reason}");
+    assert!(reason.ends_with(&format!("at blocking.rs:{PANIC_LINE}: no luck")), "{reason}");
 }
 
 #[test]
@@ -91,8 +91,8 @@ fn a_woken_function_does_not_run_in_parallel_with_a_task() {
     let mut scenario = Async::scenario("blocking", Function::IsWoken, 1);
     scenario.protocol.delays = 0;
     let expected: &[bool] = &[false, true];
-    let check = |expected: &mut &[bool], seen: &Observed<'_, Async<Function>>| {
-        if let Observed::Event { event, .. } = seen {
+    let check = |expected: &mut &[bool], observed: &Observed<'_, Async<Function>>| {
+        if let Observed::Event { event, .. } = observed {
             assert_eq!(expected.split_off_first(), Some(&**event));
         }
         Ok(())

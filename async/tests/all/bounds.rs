@@ -4,9 +4,9 @@ use std::future::pending;
 use std::process::Command;
 
 use futures::FutureExt;
-use splitbrain::settings::{Firing, NO_PANIC};
-use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Invariant, NodeId, Nothing, Scenario, Verdict, broken, data};
+use splitbrain::settings::{NO_PANIC, TimerBound};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::{Invariant, NodeId, Nothing, Scenario, Verdict, data, violated};
 use splitbrain_async::tokio::sync::{mpsc, oneshot};
 use splitbrain_async::tokio::task::{spawn, spawn_blocking, yield_now};
 use splitbrain_async::tokio::time::{Duration, sleep, timeout};
@@ -109,7 +109,7 @@ fn scenario(worker: Worker) -> Scenario<Async<Worker>> {
 /// Adds the invariant that the worker has finished when the system is quiescent.
 fn finishes(worker: Worker) -> Scenario<Async<Worker>> {
     scenario(worker).invariant(Invariant::quiescent("finishes", "It has finished.", |_, nodes| {
-        if *nodes[0].state.disk() == 2 { Ok(()) } else { broken("it has not") }
+        if *nodes[0].state.disk() == 2 { Ok(()) } else { violated("it has not") }
     }))
 }
 
@@ -123,8 +123,8 @@ fn a_paused_node_is_not_quiescent() {
 
 #[test]
 fn a_simulation_that_never_checks_a_quiescent_invariant_is_vacuous() {
-    let storm = Storm::default().fault_kinds(FaultKinds::NONE).repeats(false);
-    let verdict = finishes(Worker::AlwaysWorks).storm(storm).simulate(1, 1).verdict.clone();
+    let config = SimulationConfig::default().fault_kinds(FaultKinds::NONE).repeats(false);
+    let verdict = finishes(Worker::AlwaysWorks).simulation(config).simulate(1, 1).verdict.clone();
     assert!(matches!(verdict, Verdict::Vacuous { .. }), "{verdict}");
 }
 
@@ -148,14 +148,17 @@ fn send_timeout_is_reported_because_it_needs_the_real_runtime() {
 fn limits_on_timeouts_do_not_apply_to_pauses() {
     let states = |scenario: Scenario<_>| scenario.explore().covered.states;
     let all = states(scenario(Worker::Pauses));
-    assert_eq!(states(scenario(Worker::Pauses).timer("timeouts", |_| true, Firing::Times(0))), all);
+    assert_eq!(
+        states(scenario(Worker::Pauses).timer("timeouts", |_| true, TimerBound::Times(0))),
+        all
+    );
     assert_eq!(states(scenario(Worker::Pauses).timers_wait_for("it", |_| true, |_, _| true)), all);
 }
 
 #[test]
 fn each_bound_enlarges_the_search_and_is_printed() {
-    let mut fewer = 0;
-    for (delays, preemptions, words) in [
+    let mut previous = 0;
+    for (delays, preemptions, expected) in [
         (0, 0, "no delays at yields"),
         (1, 0, "at most 1 delay per node"),
         (2, 0, "no preemption at an await that is ready"),
@@ -165,9 +168,11 @@ fn each_bound_enlarges_the_search_and_is_printed() {
         (scenario.protocol.delays, scenario.protocol.preemptions) = (delays, preemptions);
         let explored = scenario.explore();
         explored.assert_holds();
-        assert!(std::mem::replace(&mut fewer, explored.covered.states) < explored.covered.states);
+        assert!(
+            std::mem::replace(&mut previous, explored.covered.states) < explored.covered.states
+        );
         let printed = scenario.in_words().join("; ");
-        assert!(printed.contains(words), "{printed}");
+        assert!(printed.contains(expected), "{printed}");
         assert!(printed.contains("assuming that tasks do not run in parallel"), "{printed}");
     }
 }
@@ -200,7 +205,7 @@ fn a_loop_that_a_search_cuts_off_is_not_quiescent() {
 fn code_that_polls_a_channel_once_needs_preemption_at_ready_awaits_turned_off() {
     let mut scenario = finishes(Worker::PollsOnce);
     scenario.protocol.preemptions = 1;
-    let trace = scenario.explore().story().expect("a violation").steps_in_words().concat();
+    let trace = scenario.explore().render().expect("a violation").steps_in_words().concat();
     assert!(trace.contains("(choosing to preempt run at a ready await)"), "{trace}");
 
     scenario.protocol.preempt_ready_awaits = false;
@@ -254,7 +259,7 @@ fn a_blocking_function_that_never_returns_fails_only_its_check() {
 
 #[test]
 fn the_watchdog_names_the_task_although_the_output_is_captured() {
-    for (seconds, words) in [
+    for (seconds, expected) in [
         ("1", "the task spawned at bounds.rs:"),
         ("soon", "SPLITBRAIN_POLL_SECONDS must be a whole number"),
     ] {
@@ -262,6 +267,6 @@ fn the_watchdog_names_the_task_although_the_output_is_captured() {
         test.args(["--ignored", "--exact", "bounds::never_awaits"]);
         let output = test.env("SPLITBRAIN_POLL_SECONDS", seconds).output().unwrap();
         let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(output.status.code() == Some(101) && printed.contains(words), "{printed}");
+        assert!(output.status.code() == Some(101) && printed.contains(expected), "{printed}");
     }
 }

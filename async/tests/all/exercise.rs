@@ -15,9 +15,9 @@ impl Withdraw for ChecksAfterAwait {
     async fn withdraw(account: &Mutex<u8>, watchman: &Watchman, coins: u8) -> bool {
         watchman.agrees().await;
         let mut balance = account.lock().await;
-        let is_covered = *balance >= coins;
-        *balance -= if is_covered { coins } else { 0 };
-        is_covered
+        let has_funds = *balance >= coins;
+        *balance -= if has_funds { coins } else { 0 };
+        has_funds
     }
 }
 
@@ -28,14 +28,14 @@ impl Withdraw for HoldsTheLock {
     async fn withdraw(account: &Mutex<u8>, watchman: &Watchman, coins: u8) -> bool {
         let mut balance = account.lock().await;
         watchman.agrees().await;
-        let is_covered = *balance >= coins;
-        *balance -= if is_covered { coins } else { 0 };
-        is_covered
+        let has_funds = *balance >= coins;
+        *balance -= if has_funds { coins } else { 0 };
+        has_funds
     }
 }
 
 #[test]
-fn the_exercise_can_be_solved_in_two_ways_and_is_not_solved_yet() {
+fn both_solutions_pass_and_the_starting_code_fails() {
     scenario(Yours).explore().assert_violates("has-it");
     scenario(ChecksAfterAwait).explore().assert_holds();
     scenario(HoldsTheLock).explore().assert_holds();

@@ -1,6 +1,6 @@
 //! Merging of histories.
 
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::settings::NO_PANIC;
 use splitbrain::{Invariant, NodeId, Nothing, data};
@@ -10,17 +10,18 @@ use crate::tickets::shop::{self, Tickets};
 
 #[test]
 fn merged_histories_give_the_same_verdict_with_fewer_states() {
-    for (orders, careful, fewer) in [(1, true, 1), (2, true, 5), (1, false, 1)] {
+    for (orders, careful, factor) in [(1, true, 1), (2, true, 5), (1, false, 1)] {
         let scenario = shop::scenario(Tickets { orders, careful });
         let mut merged = scenario.clone();
         merged.protocol.merge();
-        let (apart, merged) = (scenario.explore(), merged.explore());
-        assert!(apart.covered.states > fewer * merged.covered.states, "{:?}", merged.covered);
+        let (unmerged, merged) = (scenario.explore(), merged.explore());
+        assert!(unmerged.covered.states > factor * merged.covered.states, "{:?}", merged.covered);
         match careful {
-            true => drop((apart.assert_holds(), merged.assert_holds())),
+            true => drop((unmerged.assert_holds(), merged.assert_holds())),
             false => {
-                let found = [apart, merged].map(|it| it.assert_violates("sold-once").steps.len());
-                assert_eq!(found, [5, 5]);
+                let lengths =
+                    [unmerged, merged].map(|it| it.assert_violates("sold-once").steps.len());
+                assert_eq!(lengths, [5, 5]);
             }
         }
     }
@@ -30,7 +31,7 @@ fn merged_histories_give_the_same_verdict_with_fewer_states() {
 fn coverage_reports_local_states_that_differ_only_in_history() {
     let limits = Limits { coverage: true, ..Limits::default() };
     let scenario = shop::scenario(Tickets { orders: 2, careful: true });
-    let explored = explore(&scenario, &limits, &mut Undisturbed).expect("a sound scenario");
+    let explored = explore(&scenario, &limits, &mut NoObserver).expect("a sound scenario");
     let shop = &explored.coverage.expect("it was asked for").nodes[1].locals;
     assert!(shop.look_alike(), "{} look like {}", shop.looked_at, shop.different);
 }
@@ -64,16 +65,16 @@ impl Service for Counter {
 
 #[test]
 fn merging_distinguishes_nodes_by_a_hidden_counter() {
-    for (counter, found) in [(Counter::Ends, "running"), (Counter::Panics, NO_PANIC)] {
+    for (counter, invariant) in [(Counter::Ends, "running"), (Counter::Panics, NO_PANIC)] {
         let mut scenario = Async::scenario("counter", counter, 2).invariant(Invariant::node(
             "running",
             "No node ends.",
             |_, _, node| match node.state.has_ended() {
-                true => splitbrain::broken("it has ended".to_string()),
+                true => splitbrain::violated("it has ended".to_string()),
                 false => Ok(()),
             },
         ));
         scenario.protocol.merge();
-        scenario.explore().assert_violates(found);
+        scenario.explore().assert_violates(invariant);
     }
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Invariant, Observed, Scenario, To, Verdict, broken, data};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::{Invariant, Observed, Scenario, To, Verdict, data, violated};
 use splitbrain_async::tokio::{
     self,
     time::{Instant, sleep, timeout_at},
@@ -55,14 +55,14 @@ impl Service for Program {
 }
 
 /// Returns whether a search, and whether a simulation, emits these events in this order.
-fn can(scenario: &Scenario<Async<Program>>, names: &'static [&'static str]) -> [bool; 2] {
-    let order = |left: &mut &[&str], what: &Observed<'_, Async<Program>>| {
-        if let (Observed::Event { event, .. }, [next, rest @ ..]) = (what, *left)
+fn can_emit(scenario: &Scenario<Async<Program>>, names: &'static [&'static str]) -> [bool; 2] {
+    let order = |remaining: &mut &[&str], observed: &Observed<'_, Async<Program>>| {
+        if let (Observed::Event { event, .. }, [next, rest @ ..]) = (observed, *remaining)
             && *event == next
         {
-            *left = rest;
+            *remaining = rest;
         }
-        if left.is_empty() { broken("in this order".to_string()) } else { Ok(()) }
+        if remaining.is_empty() { violated("in this order".to_string()) } else { Ok(()) }
     };
     let scenario = scenario.clone();
     let scenario =
@@ -90,32 +90,35 @@ fn sleeps_end_in_every_order_that_time_allows() {
         (&["long", "later"], true),
     ];
     for (names, possible) in orders {
-        assert_eq!(can(&scenario, names)[0], possible, "{names:?}");
+        assert_eq!(can_emit(&scenario, names)[0], possible, "{names:?}");
     }
 }
 
 #[test]
-fn a_deadline_stays_where_it_is_however_often_it_is_awaited() {
+fn awaiting_a_deadline_again_does_not_move_it() {
     let scenario = Async::scenario("deadline", Program::Deadline, 1).client([(To::Any, 1)]);
-    assert_eq!(can(&scenario, &["short", "end"]), [true, true]);
+    assert_eq!(can_emit(&scenario, &["short", "end"]), [true, true]);
     // After a pause that outlasts both, the two tasks wake together. A search has no such pause.
-    assert_eq!(can(&scenario, &["end", "short"]), [false, true]);
-    let scenario = scenario.storm(Storm::default().fault_kinds(FaultKinds::NONE));
-    assert_eq!(can(&scenario, &["end", "short"]), [false, false]);
+    assert_eq!(can_emit(&scenario, &["end", "short"]), [false, true]);
+    let scenario = scenario.simulation(SimulationConfig::default().fault_kinds(FaultKinds::NONE));
+    assert_eq!(can_emit(&scenario, &["end", "short"]), [false, false]);
 }
 
 #[test]
-fn a_trace_describes_only_the_departures_from_the_default_schedule() {
+fn a_trace_describes_only_the_deviations_from_the_default_schedule() {
     let trace = |first: &'static str| {
-        let check = |first: &mut Option<&str>, seen: &Observed<'_, Async<Program>>| match seen {
-            Observed::Event { event, .. } if first.take() == Some(**event) => broken("it is first"),
-            _ => Ok(()),
-        };
+        let check =
+            |first: &mut Option<&str>, observed: &Observed<'_, Async<Program>>| match observed {
+                Observed::Event { event, .. } if first.take() == Some(**event) => {
+                    violated("it is first")
+                }
+                _ => Ok(()),
+            };
         let mut scenario = Async::scenario("tasks", Program::Tasks, 1)
             .client([(To::Any, 1)])
             .invariant(Invariant::history("first", "Another task is first.", Some(first), check));
         (scenario.protocol.orders, scenario.protocol.delays) = (1, 0);
-        scenario.explore().story().expect("a violation").steps_in_words().concat()
+        scenario.explore().render().expect("a violation").steps_in_words().concat()
     };
     let (default, reordered) = (trace("first"), trace("second"));
     assert!(!default.contains("choosing"), "{default}");
@@ -126,12 +129,12 @@ fn a_trace_describes_only_the_departures_from_the_default_schedule() {
 }
 
 #[test]
-fn a_search_tries_as_many_orders_of_tasks_as_it_is_asked_to() {
+fn orders_bounds_the_task_orders_of_a_search() {
     let mut scenario = Async::scenario("tasks", Program::Tasks, 1).client([(To::Any, 1)]);
     for (orders, once, twice) in [(0, false, false), (1, true, false), (2, true, true)] {
         scenario.protocol.orders = orders;
         // A simulation samples every order.
-        assert_eq!(can(&scenario, &["second", "first", "third"]), [once, true], "{orders}");
-        assert_eq!(can(&scenario, &["third", "second", "first"]), [twice, true], "{orders}");
+        assert_eq!(can_emit(&scenario, &["second", "first", "third"]), [once, true], "{orders}");
+        assert_eq!(can_emit(&scenario, &["third", "second", "first"]), [twice, true], "{orders}");
     }
 }

@@ -16,7 +16,7 @@ use crate::tickets::shop::{Event, Tickets};
 
 #[test]
 fn a_service_that_was_checked_runs_on_sockets_and_disks() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
     runtime.block_on(async {
         let listeners = [0; 3].map(|_| TcpListener::bind("127.0.0.1:0").unwrap());
@@ -25,7 +25,7 @@ fn a_service_that_was_checked_runs_on_sockets_and_disks() {
         let mut serving = (0..).zip(listeners).map(|(me, listener)| {
             let tickets = Tickets { orders: 3, careful: true };
             let driver = Driver::new(Real(tickets), NodeId(me), listener, &nodes).unwrap();
-            let driver = driver.file(folder.path().join(format!("{me}.json"))).unwrap();
+            let driver = driver.file(dir.path().join(format!("{me}.json"))).unwrap();
             let emit = emit.clone();
             serve(driver, move |event| emit.send((me, event)).unwrap()).unwrap()
         });
@@ -44,15 +44,15 @@ fn a_service_that_was_checked_runs_on_sockets_and_disks() {
         bought.sort_unstable();
         assert_eq!(bought, [0, 1, 2]);
     });
-    let kept = std::fs::read_to_string(folder.path().join("1.json")).unwrap();
-    assert!(kept.ends_with("[0,1,2]]"), "the shop's disk: {kept}");
+    let saved = std::fs::read_to_string(dir.path().join("1.json")).unwrap();
+    assert!(saved.ends_with("[0,1,2]]"), "the shop's disk: {saved}");
 }
 
 /// Counts, both on its disk and in memory.
 #[data(Copy, Saved)]
 struct Counts;
 
-static BESIDE: AtomicU64 = AtomicU64::new(0);
+static BACKGROUND_TICKS: AtomicU64 = AtomicU64::new(0);
 
 impl Service for Counts {
     type Message = Nothing;
@@ -63,7 +63,7 @@ impl Service for Counts {
     async fn run(self, net: Net<Counts>, mut count: u64) {
         spawn(async {
             loop {
-                BESIDE.fetch_add(1, Relaxed);
+                BACKGROUND_TICKS.fetch_add(1, Relaxed);
                 sleep(Duration::from_millis(1)).await;
             }
         });
@@ -75,33 +75,33 @@ impl Service for Counts {
     }
 }
 
-fn count(folder: &Path) -> Serving<Counts> {
+fn count(dir: &Path) -> Serving<Counts> {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let nodes = [listener.local_addr().unwrap()];
     let driver = Driver::new(Real(Counts), NodeId(0), listener, &nodes).unwrap();
-    serve(driver.file(folder.join("0.json")).unwrap(), |_| {}).unwrap()
+    serve(driver.file(dir.join("0.json")).unwrap(), |_| {}).unwrap()
 }
 
 #[tokio::test]
 async fn the_tasks_of_a_service_end_with_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let counts = count(folder.path());
-    while BESIDE.load(Relaxed) < 3 {
+    let dir = tempfile::tempdir().unwrap();
+    let counter = count(dir.path());
+    while BACKGROUND_TICKS.load(Relaxed) < 3 {
         sleep(Duration::from_millis(1)).await;
     }
-    drop(counts);
+    drop(counter);
     sleep(Duration::from_millis(50)).await;
-    let before = BESIDE.load(Relaxed);
+    let before = BACKGROUND_TICKS.load(Relaxed);
     sleep(Duration::from_millis(50)).await;
-    assert_eq!(BESIDE.load(Relaxed), before);
+    assert_eq!(BACKGROUND_TICKS.load(Relaxed), before);
 
     // A disk that cannot be written ends it, too.
-    let counts = count(folder.path());
-    let file = folder.path().join("0.json");
+    let counter = count(dir.path());
+    let file = dir.path().join("0.json");
     while std::fs::create_dir(&file).is_err() {
         let _ = std::fs::remove_file(&file);
     }
-    let ended = tokio::time::timeout(Duration::from_secs(30), counts.ended()).await;
+    let ended = tokio::time::timeout(Duration::from_secs(30), counter.ended()).await;
     ended.expect("it ends").unwrap_err();
 }
 
@@ -127,7 +127,7 @@ impl Service for Leases {
     type Memory = ();
 
     async fn run(self, net: Net<Leases>, (): ()) {
-        let _held = [Lease(net.clone()), Lease(net.clone())];
+        let _leases = [Lease(net.clone()), Lease(net.clone())];
         net.emit("held");
         pending().await
     }

@@ -3,7 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use splitbrain::testing::{Recheck, assert_fixed_with};
-use splitbrain::{Invariant, Nothing, Observed, Scenario, To, broken, data};
+use splitbrain::{Invariant, Nothing, Observed, Scenario, To, data, violated};
 use splitbrain_async::tokio::task::{JoinSet, yield_now};
 use splitbrain_async::{Async, Net, Service};
 
@@ -38,8 +38,8 @@ impl Service for Race {
 }
 
 fn scenario(race: Race) -> Scenario<Async<Race>> {
-    let succeeds = |(): &mut (), seen: &Observed<'_, Async<Race>>| match seen {
-        Observed::Event { event: false, .. } => broken("it failed"),
+    let succeeds = |(): &mut (), observed: &Observed<'_, Async<Race>>| match observed {
+        Observed::Event { event: false, .. } => violated("it failed"),
         _ => Ok(()),
     };
     Async::scenario("race", race, 1).client([(To::Any, ())]).invariant(Invariant::history(
@@ -52,9 +52,9 @@ fn scenario(race: Race) -> Scenario<Async<Race>> {
 
 /// Calls `assert_fixed_with` on one file, and returns the message of its panic.
 fn recheck(file: &str, race: Race, effort: Recheck) -> Result<(), String> {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("race.json"), file).unwrap();
-    let assert = || assert_fixed_with(folder.path(), &[scenario(race)], effort);
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("race.json"), file).unwrap();
+    let assert = || assert_fixed_with(dir.path(), &[scenario(race)], effort);
     catch_unwind(AssertUnwindSafe(assert)).map_err(|panic| *panic.downcast().unwrap())
 }
 
@@ -65,8 +65,8 @@ fn a_file_is_rechecked_with_the_bounds_that_found_it() {
     wide.protocol.orders = 1;
     let file = wide.explore().assert_violates("succeeds").to_json();
     for race in [Race::Buggy, Race::Refactored] {
-        let why = recheck(&file, race, Recheck::QUICK).unwrap_err();
-        assert!(why.contains("still") && why.contains("`succeeds`"), "{why}");
+        let error = recheck(&file, race, Recheck::QUICK).unwrap_err();
+        assert!(error.contains("still") && error.contains("`succeeds`"), "{error}");
     }
     assert_eq!(recheck(&file, Race::Fixed, Recheck::QUICK), Ok(()));
 }
@@ -74,8 +74,8 @@ fn a_file_is_rechecked_with_the_bounds_that_found_it() {
 #[test]
 fn no_search_proves_a_bug_fixed_that_only_a_simulation_can_find() {
     let file = scenario(Race::Buggy).simulate(100, 1).assert_violates("succeeds").to_json();
-    let why = recheck(&file, Race::Fixed, Recheck::QUICK).unwrap_err();
-    assert!(why.contains("random choices that no search makes"), "{why}");
+    let error = recheck(&file, Race::Fixed, Recheck::QUICK).unwrap_err();
+    assert!(error.contains("random choices that no search makes"), "{error}");
     assert_eq!(recheck(&file, Race::Fixed, Recheck::QUICK.accept_sample()), Ok(()));
 }
 
@@ -84,7 +84,7 @@ fn a_simulated_trace_keeps_no_samples_that_its_bug_does_not_need() {
     for seed in 1..=8 {
         let simulated = scenario(Race::Broken).simulate(1, seed);
         let file = simulated.assert_violates("succeeds");
-        assert!(file.steps.iter().flat_map(|step| &step.choices).all(|taken| *taken == 0));
+        assert!(file.steps.iter().flat_map(|step| &step.choices).all(|choice| *choice == 0));
         assert_eq!(recheck(&file.to_json(), Race::Fixed, Recheck::QUICK), Ok(()));
     }
 }

@@ -5,15 +5,15 @@ use std::path::PathBuf;
 
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::Replay;
-use splitbrain::simulate::Storm;
+use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::{assert_fixed, assert_reproduces};
-use splitbrain::{Goal, Invariant, Nothing, Observed, Scenario, To, broken, data};
+use splitbrain::{Goal, Invariant, Nothing, Observed, Scenario, To, data, violated};
 use splitbrain_async::tokio::task::{JoinSet, spawn_blocking, yield_now};
 use splitbrain_async::tokio::time::{Duration, Instant, sleep, sleep_until, timeout};
 use splitbrain_async::tokio::{select, sync::Mutex};
 use splitbrain_async::{Async, Net, Service};
 
-use crate::crashes::{self, Says};
+use crate::crashes::{self, AckOrder};
 use crate::tickets::shop::{self, Tickets};
 
 #[data(Copy, Saved)]
@@ -58,7 +58,7 @@ impl Service for Program {
                 }
                 Program::ShortSleep => {
                     let work = async {
-                        let _began = Instant::now();
+                        let _start = Instant::now();
                         sleep(ms(10)).await;
                     };
                     timeout(ms(100), work).await.is_ok()
@@ -74,8 +74,8 @@ impl Service for Program {
 }
 
 fn scenario(program: Program) -> Scenario<Async<Program>> {
-    let succeeds = |(): &mut (), seen: &Observed<'_, Async<Program>>| match seen {
-        Observed::Event { event: false, .. } => broken("it failed"),
+    let succeeds = |(): &mut (), observed: &Observed<'_, Async<Program>>| match observed {
+        Observed::Event { event: false, .. } => violated("it failed"),
         _ => Ok(()),
     };
     let scenario = Async::scenario("program", program, 1)
@@ -83,32 +83,32 @@ fn scenario(program: Program) -> Scenario<Async<Program>> {
         .invariant(Invariant::history("succeeds", "The program succeeds.", (), succeeds));
     let answers = Goal::event("answers", "An input is answered.", |_| true);
     match program {
-        Program::Stalls => scenario.storm(Storm::default().progress(answers)),
+        Program::Stalls => scenario.simulation(SimulationConfig::default().progress(answers)),
         _ => scenario,
     }
 }
 
-fn folder(name: &str) -> PathBuf {
+fn fixture_dir(name: &str) -> PathBuf {
     [env!("CARGO_MANIFEST_DIR"), "tests", "counterexamples", name].iter().collect()
 }
 
 #[test]
 fn old_counterexamples_still_replay() {
     let shop = |careful| shop::scenario(Tickets { orders: 1, careful });
-    assert_reproduces(folder("tickets"), &[shop(false)]);
-    assert_fixed(folder("tickets"), &[shop(true)]);
-    assert_reproduces(folder("crashes"), &[crashes::scenario(Says::Before)]);
-    assert_fixed(folder("crashes"), &[crashes::scenario(Says::After)]);
-    assert_reproduces(folder("programs"), &[scenario(Program::Stalls)]);
+    assert_reproduces(fixture_dir("tickets"), &[shop(false)]);
+    assert_fixed(fixture_dir("tickets"), &[shop(true)]);
+    assert_reproduces(fixture_dir("crashes"), &[crashes::scenario(AckOrder::Before)]);
+    assert_fixed(fixture_dir("crashes"), &[crashes::scenario(AckOrder::After)]);
+    assert_reproduces(fixture_dir("programs"), &[scenario(Program::Stalls)]);
 }
 
 #[test]
 #[should_panic = "`succeeds` with the file's scheduler"]
 fn an_old_counterexample_that_needs_other_orders_is_not_fixed() {
-    let only = tempfile::tempdir().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
     let name = "schedules-explored.json";
-    std::fs::copy(folder("programs").join(name), only.path().join(name)).unwrap();
-    assert_fixed(only.path(), &[scenario(Program::Schedules)]);
+    std::fs::copy(fixture_dir("programs").join(name), temp_dir.path().join(name)).unwrap();
+    assert_fixed(temp_dir.path(), &[scenario(Program::Schedules)]);
 }
 
 #[test]
@@ -117,13 +117,13 @@ fn an_old_counterexample_that_tokio_cannot_produce_says_so() {
         ("short-sleep.json", Program::ShortSleep, "cannot end before the sleep at saved.rs:"),
         ("endless-timeout.json", Program::EndlessTimeout, "never ends"),
     ] {
-        let file = Counterexample::load(&folder("impossible").join(name)).unwrap();
+        let file = Counterexample::load(&fixture_dir("impossible").join(name)).unwrap();
         let replayed = file.replay(&file.restore(scenario(program)));
-        let Replay::WentAnotherWay(detour) = replayed else { panic!("{name}: {replayed:?}") };
-        let why = detour.why;
+        let Replay::WentAnotherWay(divergence) = replayed else { panic!("{name}: {replayed:?}") };
+        let error = divergence.why;
         assert!(
-            why.contains("on tokio, the timeout at saved.rs:") && why.contains(reason),
-            "{why}"
+            error.contains("on tokio, the timeout at saved.rs:") && error.contains(reason),
+            "{error}"
         );
     }
 }
@@ -135,7 +135,7 @@ fn a_new_counterexample_replays_and_an_unknown_scheduler_is_refused() {
     let file = Counterexample::parse(&text, "new").unwrap();
     assert!(matches!(file.replay(&file.restore(schedules)), Replay::Breaks { .. }));
 
-    let later = text.replace("\"v2\"", "\"v3\"");
-    let error = Counterexample::<Async<Program>>::parse(&later, "later").unwrap_err().to_string();
+    let newer = text.replace("\"v2\"", "\"v3\"");
+    let error = Counterexample::<Async<Program>>::parse(&newer, "later").unwrap_err().to_string();
     assert!(error.contains("unknown variant `v3`"), "{error}");
 }

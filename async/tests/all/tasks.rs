@@ -9,7 +9,7 @@ use splitbrain_async::tokio::{self, sync::oneshot, time::timeout};
 use splitbrain_async::{Async, Ends, Net, Service};
 
 #[data(Copy, Saved)]
-enum Does {
+enum Behavior {
     GivesUp,
     NeverTheSame,
     Spawns,
@@ -18,35 +18,35 @@ enum Does {
     Sleeps,
 }
 
-impl Service for Does {
+impl Service for Behavior {
     type Message = Nothing;
     type Input = Nothing;
     /// The line before the one at which it waits.
     type Event = u32;
     type Memory = ();
 
-    async fn run(self, net: Net<Does>, (): ()) {
-        if self == Does::NeverTheSame {
-            static COUNTS: AtomicU32 = AtomicU32::new(0);
-            net.emit(COUNTS.fetch_add(1, Relaxed));
-            let (_sender, answer) = oneshot::channel::<()>();
-            let _ = answer.await;
+    async fn run(self, net: Net<Behavior>, (): ()) {
+        if self == Behavior::NeverTheSame {
+            static COUNTER: AtomicU32 = AtomicU32::new(0);
+            net.emit(COUNTER.fetch_add(1, Relaxed));
+            let (_sender, receiver) = oneshot::channel::<()>();
+            let _ = receiver.await;
         }
-        if self == Does::StaysIdle {
-            let (_sender, answer) = oneshot::channel::<()>();
-            tokio::pin!(answer);
-            let _ = timeout(Duration::from_millis(1), &mut answer).await;
+        if self == Behavior::StaysIdle {
+            let (_sender, receiver) = oneshot::channel::<()>();
+            tokio::pin!(receiver);
+            let _ = timeout(Duration::from_millis(1), &mut receiver).await;
             return pending().await;
         }
-        if self == Does::Panics {
+        if self == Behavior::Panics {
             tokio::spawn(fail());
             return pending().await;
         }
-        if self == Does::Sleeps {
+        if self == Behavior::Sleeps {
             tokio::spawn(tokio::time::sleep(Duration::from_secs(1)));
             tokio::time::sleep(Duration::from_secs(2)).await;
         }
-        if self == Does::Spawns {
+        if self == Behavior::Spawns {
             tokio::spawn(listen(net.clone()));
             tokio::spawn(async move { listen(net).await });
             tokio::spawn(Box::pin(pending_forever()));
@@ -58,7 +58,7 @@ impl Service for Does {
     }
 }
 
-async fn listen(net: Net<Does>) {
+async fn listen(net: Net<Behavior>) {
     net.recv().await;
 }
 
@@ -66,7 +66,7 @@ async fn pending_forever() {
     pending().await
 }
 
-const PANICS: u32 = line!() + 2;
+const PANIC_LINE: u32 = line!() + 2;
 
 async fn fail() {
     panic!("no luck");
@@ -74,7 +74,7 @@ async fn fail() {
 
 #[test]
 fn a_task_is_named_after_its_function() {
-    let node = RawNode::new(Async::new(Does::Spawns), NodeId(0), 1);
+    let node = RawNode::new(Async::new(Behavior::Spawns), NodeId(0), 1);
     let names: Vec<String> = node.state().waits().into_iter().map(|(name, _)| name).collect();
     assert_eq!(names[..2], ["run", "listen task 1"]);
     assert!(names[2].starts_with("task 2 of tasks.rs:"), "{names:?}");
@@ -83,36 +83,36 @@ fn a_task_is_named_after_its_function() {
 
 #[test]
 fn a_sleeping_task_has_a_line() {
-    let node = RawNode::new(Async::new(Does::Sleeps), NodeId(0), 1);
-    let places: Vec<String> = node.state().waits().into_iter().map(|(_, at)| at).collect();
-    let lines = places.iter().map(|at| at.strip_prefix("tasks.rs:")?.parse::<u32>().ok());
-    let lines: Vec<u32> = lines.collect::<Option<_>>().unwrap_or_else(|| panic!("{places:?}"));
+    let node = RawNode::new(Async::new(Behavior::Sleeps), NodeId(0), 1);
+    let locations: Vec<String> = node.state().waits().into_iter().map(|(_, at)| at).collect();
+    let lines = locations.iter().map(|at| at.strip_prefix("tasks.rs:")?.parse::<u32>().ok());
+    let lines: Vec<u32> = lines.collect::<Option<_>>().unwrap_or_else(|| panic!("{locations:?}"));
     assert_eq!(lines, [lines[1] + 1, lines[1]]);
 }
 
 #[test]
-fn a_task_does_not_wait_for_what_it_has_given_up() {
-    let mut node = RawNode::new(Async::new(Does::GivesUp), NodeId(0), 1);
+fn a_dropped_future_is_not_reported_as_awaited() {
+    let mut node = RawNode::new(Async::new(Behavior::GivesUp), NodeId(0), 1);
     let line = node.on_timeout(Ends(0)).events[0] + 1;
     assert_eq!(node.state().waits(), [("run".to_string(), format!("tasks.rs:{line}"))]);
 }
 
 #[test]
 fn a_deadlock_that_does_not_replay_reports_the_nondeterminism() {
-    let checked = Async::scenario("tasks", Does::NeverTheSame, 1).explore();
+    let checked = Async::scenario("tasks", Behavior::NeverTheSame, 1).explore();
     let Verdict::Violated { reason, .. } = &checked.verdict else { panic!("{}", checked.verdict) };
     assert!(reason.contains("it did something else"), "{reason}");
 }
 
 #[test]
-fn a_node_that_has_nothing_left_to_do_is_not_stuck() {
-    Async::scenario("tasks", Does::StaysIdle, 1).explore().assert_holds();
+fn an_idle_node_is_not_stuck() {
+    Async::scenario("tasks", Behavior::StaysIdle, 1).explore().assert_holds();
 }
 
 #[test]
 fn a_panic_names_its_task() {
-    let checked = Async::scenario("tasks", Does::Panics, 1).explore();
+    let checked = Async::scenario("tasks", Behavior::Panics, 1).explore();
     let Verdict::Violated { reason, .. } = &checked.verdict else { panic!("{}", checked.verdict) };
-    let line = PANICS + 1;
+    let line = PANIC_LINE + 1;
     assert_eq!(reason, &format!("n0's handler panicked: fail task 1 at tasks.rs:{line}: no luck"));
 }

@@ -28,9 +28,9 @@ fn the_page_shows_what_a_failing_check_prints() {
     let fails = || scenario(Tickets { orders: 1, careful: false }).explore().assert_holds();
     let panic = catch_unwind(AssertUnwindSafe(fails)).expect_err("a careless shop does not hold");
     let report = *panic.downcast::<String>().expect("a panic with a message");
-    let (shown, _) = report.split_once("\n\nsaved").expect("where it is saved");
-    let shown = format!("```text\n{shown}\n```");
-    assert!(PAGE.contains(&shown), "the page does not show\n{shown}");
+    let (excerpt, _) = report.split_once("\n\nsaved").expect("where it is saved");
+    let excerpt = format!("```text\n{excerpt}\n```");
+    assert!(PAGE.contains(&excerpt), "the page does not show\n{excerpt}");
 }
 
 #[test]
@@ -43,11 +43,11 @@ fn the_code_of_the_page_is_compiled() {
     let code = |line: &'static str| line.trim().trim_start_matches("/// ");
     let blocks = PAGE.split("```rust\n").skip(1).map(|rest| rest.split("```").next().unwrap());
     for block in blocks {
-        let is_of = |source: &'static str| {
+        let is_excerpt_of = |source: &'static str| {
             let mut lines = source.lines().map(code);
-            let mut shown = block.lines().map(code).filter(|line| !["", "// …"].contains(line));
-            shown.all(|shown| lines.any(|line| line == shown))
+            let mut excerpt = block.lines().map(code).filter(|line| !["", "// …"].contains(line));
+            excerpt.all(|excerpt| lines.any(|line| line == excerpt))
         };
-        assert!(sources.into_iter().any(is_of), "it is nowhere compiled:\n{block}");
+        assert!(sources.into_iter().any(is_excerpt_of), "it is nowhere compiled:\n{block}");
     }
 }

@@ -36,7 +36,7 @@ enum Uses {
     StreamTimeout,
 }
 
-static COUNTS: AtomicU64 = AtomicU64::new(0);
+static COUNTER: AtomicU64 = AtomicU64::new(0);
 
 impl Service for Uses {
     type Message = u64;
@@ -46,12 +46,12 @@ impl Service for Uses {
 
     async fn run(self, net: Net<Uses>, (): ()) {
         let other = NodeId(1 - net.me().0);
-        let (changed, seen) = tokio::sync::watch::channel(0);
+        let (changed, receiver) = tokio::sync::watch::channel(0);
         if self == Uses::SeveralWatchers {
             for k in 0..4 {
-                let (mut seen, net) = (seen.clone(), net.clone());
+                let (mut receiver, net) = (receiver.clone(), net.clone());
                 splitbrain_async::tokio::spawn(async move {
-                    while seen.changed().await.is_ok() {
+                    while receiver.changed().await.is_ok() {
                         net.emit(k);
                     }
                 });
@@ -95,13 +95,13 @@ impl Service for Uses {
                     Box::pin(stream).next().await.map_or(0, |_| 1)
                 }
                 Uses::Thread => {
-                    let (done, answer) = tokio::sync::oneshot::channel();
+                    let (done, result_rx) = tokio::sync::oneshot::channel();
                     std::thread::spawn(move || {
                         // The task is waiting by the time that it answers.
                         std::thread::sleep(Duration::from_millis(20));
                         done.send(1)
                     });
-                    answer.await.unwrap()
+                    result_rx.await.unwrap()
                 }
                 Uses::LongerSleep => {
                     // The length of the sleep depends on the real clock.
@@ -111,7 +111,7 @@ impl Service for Uses {
                         .await;
                     0
                 }
-                Uses::Global => COUNTS.fetch_add(1, Relaxed) % 100,
+                Uses::Global => COUNTER.fetch_add(1, Relaxed) % 100,
             };
             net.emit(value);
             if count < 4 {
@@ -124,7 +124,7 @@ impl Service for Uses {
 #[test]
 fn nondeterminism_and_the_real_runtime_are_reported() {
     use Uses::*;
-    for (uses, found) in [
+    for (uses, expected) in [
         (Nothing, None),
         (HashMapLookups, None),
         (SeveralWatchers, None),
@@ -146,11 +146,11 @@ fn nondeterminism_and_the_real_runtime_are_reported() {
         let mut merged = scenario.clone();
         merged.protocol.merge();
         for scenario in [scenario, merged] {
-            let broken = match scenario.explore().verdict {
+            let violated = match scenario.explore().verdict {
                 Verdict::Violated { invariant, .. } => Some(invariant),
                 verdict => verdict.holds().then_some(None).expect("a verdict"),
             };
-            assert_eq!(broken.as_deref(), found, "{uses:?}, {:?}", scenario.protocol);
+            assert_eq!(violated.as_deref(), expected, "{uses:?}, {:?}", scenario.protocol);
         }
     }
 }

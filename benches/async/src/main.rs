@@ -68,34 +68,34 @@ const HEARTBEAT: [(&str, Measured); 2] =
     [("turmoil", on_turmoil::heartbeats), ("splitbrain-process", on_process::heartbeats)];
 
 const FINDS: [(&str, Find); 6] = [
-    ("turmoil", |work, seed| one_fails(on_turmoil::run, work, seed)),
-    ("madsim", |work, seed| one_fails(on_madsim::run, work, seed)),
-    ("splitbrain-process", |work, seed| on_process::runs(work, seed, ENOUGH).sold_twice),
-    ("splitbrain-async", |work, seed| on_splitbrain::runs(work, seed, ENOUGH).sold_twice),
-    ("splitbrain-async, simulate()", |work, seed| on_splitbrain::test(work, seed, ENOUGH)),
-    ("splitbrain-async, explore()", |work, _| on_splitbrain::search(work)),
+    ("turmoil", |config, seed| one_fails(on_turmoil::run, config, seed)),
+    ("madsim", |config, seed| one_fails(on_madsim::run, config, seed)),
+    ("splitbrain-process", |config, seed| on_process::runs(config, seed, ENOUGH).sold_twice),
+    ("splitbrain-async", |config, seed| on_splitbrain::runs(config, seed, ENOUGH).sold_twice),
+    ("splitbrain-async, simulate()", |config, seed| on_splitbrain::test(config, seed, ENOUGH)),
+    ("splitbrain-async, explore()", |config, _| on_splitbrain::search(config)),
 ];
 
 /// Simulates runs with consecutive seeds until one fails.
-fn one_fails(run: Run, work: Work, seed: u64) -> bool {
-    (seed..seed + ENOUGH).any(|seed| run(work, seed).sold_twice)
+fn one_fails(run: Run, config: Work, seed: u64) -> bool {
+    (seed..seed + ENOUGH).any(|seed| run(config, seed).sold_twice)
 }
 
 /// Measures the simulators in turn, so that other load affects them equally. Returns each median.
 fn medians<T: Copy, M: Copy + PartialOrd>(
-    all: &[(&str, T)],
+    simulators: &[(&str, T)],
     rounds: u64,
     measure: impl Fn(T, u64) -> M,
 ) -> Vec<M> {
-    let mut measured = vec![Vec::new(); all.len()];
+    let mut measured = vec![Vec::new(); simulators.len()];
     for round in 0..rounds {
-        for ((_, one), measured) in all.iter().zip(&mut measured) {
+        for ((_, one), measured) in simulators.iter().zip(&mut measured) {
             measured.push(measure(*one, round));
         }
     }
-    let median = |mut of: Vec<M>| {
-        of.sort_by(|one, other| one.partial_cmp(other).expect("no measurement is NaN"));
-        of[of.len() / 2]
+    let median = |mut samples: Vec<M>| {
+        samples.sort_by(|one, other| one.partial_cmp(other).expect("no measurement is NaN"));
+        samples[samples.len() / 2]
     };
     measured.into_iter().map(median).collect()
 }
@@ -111,17 +111,17 @@ fn cpu_seconds() -> f64 {
 }
 
 /// Prints how many messages each simulator delivers in a run, and per CPU second.
-fn print_speeds(title: &str, all: &[(&str, Measured)], expected: RangeInclusive<u64>) {
-    let measured = medians(all, ROUNDS, |run, seed| {
-        let began = cpu_seconds();
+fn print_speeds(title: &str, simulators: &[(&str, Measured)], expected: RangeInclusive<u64>) {
+    let measured = medians(simulators, ROUNDS, |run, seed| {
+        let start = cpu_seconds();
         let Seen { delivered, sold_twice } = run(seed);
-        let seconds = cpu_seconds() - began;
+        let seconds = cpu_seconds() - start;
         assert!(!sold_twice, "the careful shop sells no ticket twice");
         assert!(expected.contains(&delivered), "{delivered} messages are not {expected:?}");
         (delivered as f64 / seconds, delivered)
     });
     println!("{title:32}{:>18}{:>18}", "per CPU second", "messages");
-    for ((name, _), (speed, delivered)) in all.iter().zip(measured) {
+    for ((name, _), (speed, delivered)) in simulators.iter().zip(measured) {
         println!("  {name:30}{speed:>18.0}{delivered:>18}");
     }
 }
@@ -136,14 +136,14 @@ fn main() {
 
     let found = ORDERS.map(|orders| {
         medians(&FINDS, SEEDS, |find, round| {
-            let began = cpu_seconds();
+            let start = cpu_seconds();
             assert!(find(Work { orders, careful: false }, round * ENOUGH), "there is a bug");
-            (cpu_seconds() - began) * 1_000.0
+            (cpu_seconds() - start) * 1_000.0
         })
     });
     println!("{:32}{:>18}{:>18}", "planted bug", "CPU ms to find", "orders per run");
-    for (at, (name, _)) in FINDS.iter().enumerate() {
-        let times = found.iter().map(|found| found[at]).zip(ORDERS);
+    for (index, (name, _)) in FINDS.iter().enumerate() {
+        let times = found.iter().map(|found| found[index]).zip(ORDERS);
         let (time, orders) = times.min_by(|one, other| one.0.total_cmp(&other.0)).expect("some");
         println!("  {name:30}{time:>18.2}{orders:>18}");
     }

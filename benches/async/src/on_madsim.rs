@@ -46,27 +46,29 @@ impl Net {
 }
 
 /// Simulates one run.
-pub fn run(Work { orders, careful }: Work, seed: u64) -> Seen {
+pub fn run(Work { orders, careful: rechecks }: Work, seed: u64) -> Seen {
     let mut config = madsim::Config::default();
     config.net.packet_loss_rate = 0.05;
     config.net.send_latency = Duration::from_millis(1)..Duration::from_millis(100);
     let runtime = Runtime::with_seed_and_config(seed, config);
-    let [customer, shop, backup] = [1, 2, 3].map(|last| Node::from(([10, 0, 0, last], 700)));
-    let begin = |name: &str, at: Node| runtime.create_node().name(name).ip(at.ip()).build();
+    let [customer, shop, backup] = [1, 2, 3].map(|last| Node::parent(([10, 0, 0, last], 700)));
+    let create_node =
+        |name: &str, address: Node| runtime.create_node().name(name).ip(address.ip()).build();
     let watcher = Watcher::default();
-    let seen = watcher.clone();
+    let observer = watcher.clone();
     runtime.block_on(async {
         let net = Net::bind(shop, watcher.clone());
-        begin("shop", shop).spawn(async move { tickets::shop(net.await, backup, careful).await });
+        create_node("shop", shop)
+            .spawn(async move { tickets::shop(net.await, backup, rechecks).await });
         let net = Net::bind(backup, watcher.clone());
-        begin("backup", backup).spawn(async move { tickets::backup(net.await).await });
+        create_node("backup", backup).spawn(async move { tickets::backup(net.await).await });
         let net = Net::bind(customer, watcher.clone());
-        let buys = begin("customer", customer)
+        let customer_task = create_node("customer", customer)
             .spawn(async move { tickets::customer(net.await, shop, orders).await });
         tokio::select! {
-            bought = buys => bought.expect("the customer does not fail"),
+            bought = customer_task => bought.expect("the customer does not fail"),
             () = watcher.alarm() => {}
         }
     });
-    seen.seen()
+    observer.seen()
 }

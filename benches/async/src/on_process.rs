@@ -24,8 +24,8 @@ fn simulate(seed: u64, runs: u64, workload: &[&str]) -> Seen {
 }
 
 /// Simulates the given number of runs of the shop, and stops early if a ticket is sold twice.
-pub fn runs(Work { orders, careful }: Work, seed: u64, runs: u64) -> Seen {
-    simulate(seed, runs, &["shop", &orders.to_string(), &careful.to_string()])
+pub fn runs(Work { orders, careful: rechecks }: Work, seed: u64, runs: u64) -> Seen {
+    simulate(seed, runs, &["shop", &orders.to_string(), &rechecks.to_string()])
 }
 
 pub fn ping_pong(seed: u64) -> Seen {

@@ -5,10 +5,12 @@ mod tickets;
 
 use std::collections::BTreeSet;
 
-use splitbrain::engine::Undisturbed;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{Campaign, FaultKinds, Latency, Plan, Plans, Storm, simulate};
-use splitbrain::{Faults, Invariant, NodeId, Nothing, Observed, Scenario, Units, broken, data};
+use splitbrain::engine::NoObserver;
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{
+    Campaign, FaultKinds, Latency, Plan, Plans, SimulationConfig, simulate,
+};
+use splitbrain::{Faults, Invariant, NodeId, Nothing, Observed, Scenario, Units, data, violated};
 use splitbrain_async::{Async, Service, tokio};
 
 use crate::message::Message;
@@ -60,19 +62,22 @@ impl Net {
     }
 }
 
-fn once(sold: &mut BTreeSet<u16>, seen: &Observed<'_, Async<Tickets>>) -> splitbrain::Held {
-    match seen {
+fn once(
+    sold: &mut BTreeSet<u16>,
+    observed: &Observed<'_, Async<Tickets>>,
+) -> splitbrain::InvariantResult {
+    match observed {
         Observed::Event { event: Sells(ticket), .. } if !sold.insert(*ticket) => {
-            broken(format!("ticket {ticket} is sold again"))
+            violated(format!("ticket {ticket} is sold again"))
         }
         _ => Ok(()),
     }
 }
 
-fn scenario(Work { orders, careful }: Work) -> Scenario<Async<Tickets>> {
-    let loses = FaultKinds { loss: true, ..FaultKinds::NONE };
-    Async::scenario("tickets", Tickets { orders, careful }, 3)
-        .storm(Storm::default().fault_kinds(loses).repeats(false))
+fn scenario(Work { orders, careful: rechecks }: Work) -> Scenario<Async<Tickets>> {
+    let lossy = FaultKinds { loss: true, ..FaultKinds::NONE };
+    Async::scenario("tickets", Tickets { orders, careful: rechecks }, 3)
+        .simulation(SimulationConfig::default().fault_kinds(lossy).repeats(false))
         .invariant(Invariant::history(
             "sold-once",
             "No ticket is sold twice.",
@@ -82,31 +87,32 @@ fn scenario(Work { orders, careful }: Work) -> Scenario<Async<Tickets>> {
 }
 
 /// Simulates one run.
-pub fn run(work: Work, seed: u64) -> Seen {
-    runs(work, seed, 1)
+pub fn run(config: Work, seed: u64) -> Seen {
+    runs(config, seed, 1)
 }
 
 /// Simulates the given number of runs, and stops early if a ticket is sold twice.
-pub fn runs(work: Work, seed: u64, runs: u64) -> Seen {
+pub fn runs(config: Work, seed: u64, runs: u64) -> Seen {
     let network = Plan {
         latency: Latency::Uniform { least: 1.ms(), most: 100.ms() },
         loss: 50_000,
-        ..Plan::calm(1_000_000.s())
+        ..Plan::fault_free(1_000_000.s())
     };
     let campaign = Campaign { plans: Plans::Given(Box::new(network)), ..Campaign::new(runs, seed) };
-    let simulation = simulate(&scenario(work), &campaign, &mut Undisturbed).expect("the plan fits");
+    let simulation =
+        simulate(&scenario(config), &campaign, &mut NoObserver).expect("the plan fits");
     Seen { delivered: simulation.tally.delivered, sold_twice: simulation.failure.is_some() }
 }
 
 /// Simulates as a test does: with random network settings, and shrinking the first failure.
-pub fn test(work: Work, seed: u64, runs: u64) -> bool {
-    scenario(work).simulate(runs, seed).counterexample.is_some()
+pub fn test(config: Work, seed: u64, runs: u64) -> bool {
+    scenario(config).simulate(runs, seed).counterexample.is_some()
 }
 
 /// Searches every schedule with at most two timeouts and one lost message.
-pub fn search(work: Work) -> bool {
-    let scenario = scenario(work)
-        .timer("timeouts", |_| true, Firing::Times(2))
+pub fn search(config: Work) -> bool {
+    let scenario = scenario(config)
+        .timer("timeouts", |_| true, TimerBound::Times(2))
         .faults(Faults { drops: 1, ..Faults::NONE });
     scenario.explore().counterexample.is_some()
 }

@@ -68,19 +68,19 @@ fn simulation(seed: u64, longest: u64, fail_rate: f64) -> Sim<'static> {
 }
 
 /// Simulates one run of the shop.
-pub fn run(Work { orders, careful }: Work, seed: u64) -> Seen {
+pub fn run(Work { orders, careful: rechecks }: Work, seed: u64) -> Seen {
     // A link that fails also loses its messages in flight: at this rate 5 % of the messages.
     let mut sim = simulation(seed, 100, 0.028);
     let watcher = Watcher::default();
-    let seen = watcher.clone();
+    let observer = watcher.clone();
     sim.host("shop", move || {
         let watcher = watcher.clone();
         async move {
-            tickets::shop(Net::bind(watcher).await, node("backup"), careful).await;
+            tickets::shop(Net::bind(watcher).await, node("backup"), rechecks).await;
             Ok(())
         }
     });
-    let watcher = seen.clone();
+    let watcher = observer.clone();
     sim.host("backup", move || {
         let watcher = watcher.clone();
         async move {
@@ -88,13 +88,13 @@ pub fn run(Work { orders, careful }: Work, seed: u64) -> Seen {
             Ok(())
         }
     });
-    let watcher = seen.clone();
+    let watcher = observer.clone();
     sim.client("customer", async move {
         tickets::customer(Net::bind(watcher).await, node("shop"), orders).await;
         Ok(())
     });
-    while !seen.sold_twice() && !sim.step().expect("no host fails") {}
-    seen.seen()
+    while !observer.sold_twice() && !sim.step().expect("no host fails") {}
+    observer.seen()
 }
 
 /// Adds a host that the simulation waits for.

@@ -16,8 +16,8 @@ pub async fn customer(net: Net, shop: Node, orders: u16) {
     for order in 0..orders {
         while !bought.contains(&order) {
             net.send(shop, Message::Buy(order)).await;
-            let answer = timeout(Duration::from_millis(200), net.recv()).await;
-            if let Ok((_, Message::Sold(ticket))) = answer {
+            let response = timeout(Duration::from_millis(200), net.recv()).await;
+            if let Ok((_, Message::Sold(ticket))) = response {
                 bought.insert(ticket);
             }
         }
@@ -36,8 +36,9 @@ struct Shop {
     waiting: Arc<Mutex<BTreeMap<u16, Vec<oneshot::Sender<()>>>>>,
 }
 
-pub async fn shop(net: Net, backup: Node, careful: bool) {
-    let shop = Shop { careful, net, backup, sold: Arc::default(), waiting: Arc::default() };
+pub async fn shop(net: Net, backup: Node, rechecks: bool) {
+    let shop =
+        Shop { careful: rechecks, net, backup, sold: Arc::default(), waiting: Arc::default() };
     loop {
         match shop.net.recv().await {
             (customer, Message::Buy(order)) => {

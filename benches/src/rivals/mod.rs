@@ -39,7 +39,7 @@ pub enum Order {
 }
 
 /// A model that Stateright can search.
-pub trait Searched:
+pub trait Checkable:
     Model<
         State: Clone + Debug + Hash + PartialEq + Send + Sync + 'static,
         Action: Clone + Debug + PartialEq + Send + Sync + 'static,
@@ -49,7 +49,7 @@ pub trait Searched:
 {
 }
 
-impl<M> Searched for M where
+impl<M> Checkable for M where
     M: Model<
             State: Clone + Debug + Hash + PartialEq + Send + Sync + 'static,
             Action: Clone + Debug + PartialEq + Send + Sync + 'static,
@@ -63,7 +63,7 @@ impl<M> Searched for M where
 ///
 /// # Errors
 /// If a property is violated.
-pub fn count<M: Searched>(model: M, order: Order) -> Result<Counts, String> {
+pub fn count<M: Checkable>(model: M, order: Order) -> Result<Counts, String> {
     count_on_threads(model, order, 1)
 }
 
@@ -71,7 +71,7 @@ pub fn count<M: Searched>(model: M, order: Order) -> Result<Counts, String> {
 ///
 /// # Errors
 /// If a property is violated.
-pub fn count_on_threads<M: Searched>(
+pub fn count_on_threads<M: Checkable>(
     model: M,
     order: Order,
     threads: usize,
@@ -79,17 +79,17 @@ pub fn count_on_threads<M: Searched>(
     let builder = model.checker().threads(threads);
     match order {
         // With several threads, the search is only roughly breadth first.
-        Order::BreadthFirst => counted(&builder.spawn_bfs().join(), threads == 1),
-        Order::DepthFirst => counted(&builder.spawn_dfs().join(), false),
+        Order::BreadthFirst => counts(&builder.spawn_bfs().join(), threads == 1),
+        Order::DepthFirst => counts(&builder.spawn_dfs().join(), false),
     }
 }
 
 /// Returns the counts of a finished checker. Stateright counts depth in states, and we count steps.
-fn counted<M: Searched>(checker: &impl Checker<M>, shortest: bool) -> Result<Counts, String> {
-    let broken = checker.model().properties().into_iter().find(|property| {
+fn counts<M: Checkable>(checker: &impl Checker<M>, shortest: bool) -> Result<Counts, String> {
+    let violated = checker.model().properties().into_iter().find(|property| {
         property.expectation == Expectation::Always && checker.discovery(property.name).is_some()
     });
-    if let Some(property) = broken {
+    if let Some(property) = violated {
         return Err(format!("Stateright says that `{}` does not hold", property.name));
     }
     Ok(Counts {
@@ -104,10 +104,13 @@ fn counted<M: Searched>(checker: &impl Checker<M>, shortest: bool) -> Result<Cou
 pub type Tester = LinearizabilityTester<Id, Register<char>>;
 
 /// A model of servers, and of clients that each put one value and then get the current one.
-pub type Served<A> = ActorModel<RegisterActor<A>, (), Tester>;
+pub type RegisterModel<A> = ActorModel<RegisterActor<A>, (), Tester>;
 
-/// Builds a [`Served`] model on an unordered, non-duplicating network.
-pub fn served<A, M>(servers: impl IntoIterator<Item = A>, clients: usize) -> Served<A>
+/// Builds a [`RegisterModel`] model on an unordered, non-duplicating network.
+pub fn register_model<A, M>(
+    servers: impl IntoIterator<Item = A>,
+    clients: usize,
+) -> RegisterModel<A>
 where
     A: Actor<Msg = RegisterMsg<u64, char, M>>,
     A::Timer: Ord,

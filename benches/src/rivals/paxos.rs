@@ -1,7 +1,7 @@
 //! The workload [`work::paxos`](crate::work::paxos), as Stateright 0.31 actors.
 //!
 //! There are two variants with the same states and transitions. [`model`] is optimised for speed.
-//! [`in_its_own_style`] follows Stateright's examples, with hashed collections and a *sometimes*
+//! [`idiomatic_model`] follows Stateright's examples, with hashed collections and a *sometimes*
 //! property.
 
 use std::borrow::Cow;
@@ -15,7 +15,7 @@ use stateright::actor::register::RegisterMsg;
 use stateright::actor::{Actor, Id, Out, majority, model_peers};
 use stateright::util::{HashableHashMap, HashableHashSet};
 
-use super::Served;
+use super::RegisterModel;
 
 /// A ballot: its number and its leader.
 type Ballot = (u32, Id);
@@ -40,36 +40,36 @@ pub enum Message {
 }
 
 /// A leader's record of the responses to its ballot, generic over the collection type.
-pub trait Notes: Clone + Debug + Default + PartialEq + Hash + Send + Sync + 'static {
+pub trait Responses: Clone + Debug + Default + PartialEq + Hash + Send + Sync + 'static {
     /// Records a promise, with the sender's last accepted proposal.
-    fn promised(&mut self, by: Id, last: Option<Accepted>);
+    fn record_promise(&mut self, from: Id, last: Option<Accepted>);
     /// Returns the number of promises.
     fn promises(&self) -> usize;
     /// Returns the reported proposal with the highest ballot.
     fn newest(&self) -> Option<Accepted>;
     /// Records an acceptance.
-    fn accepted(&mut self, by: Id);
+    fn accepted(&mut self, from: Id);
     /// Returns the number of acceptances.
     fn acceptances(&self) -> usize;
 }
 
-/// [`Notes`] in the standard ordered collections, which are fastest for such small states.
+/// [`Responses`] in the standard ordered collections, which are fastest for such small states.
 #[derive(Clone, Debug, Default, PartialEq, Hash)]
 pub struct Ordered {
     prepared: BTreeMap<Id, Option<Accepted>>,
     accepted_by: BTreeSet<Id>,
 }
 
-/// [`Notes`] in Stateright's hashable collections.
+/// [`Responses`] in Stateright's hashable collections.
 #[derive(Clone, Debug, Default, PartialEq, Hash)]
 pub struct Hashed {
     prepared: HashableHashMap<Id, Option<Accepted>>,
     accepted_by: HashableHashSet<Id>,
 }
 
-impl Notes for Ordered {
-    fn promised(&mut self, by: Id, last: Option<Accepted>) {
-        self.prepared.insert(by, last);
+impl Responses for Ordered {
+    fn record_promise(&mut self, from: Id, last: Option<Accepted>) {
+        self.prepared.insert(from, last);
     }
 
     fn promises(&self) -> usize {
@@ -80,8 +80,8 @@ impl Notes for Ordered {
         self.prepared.values().max().copied().flatten()
     }
 
-    fn accepted(&mut self, by: Id) {
-        self.accepted_by.insert(by);
+    fn accepted(&mut self, from: Id) {
+        self.accepted_by.insert(from);
     }
 
     fn acceptances(&self) -> usize {
@@ -89,9 +89,9 @@ impl Notes for Ordered {
     }
 }
 
-impl Notes for Hashed {
-    fn promised(&mut self, by: Id, last: Option<Accepted>) {
-        self.prepared.insert(by, last);
+impl Responses for Hashed {
+    fn record_promise(&mut self, from: Id, last: Option<Accepted>) {
+        self.prepared.insert(from, last);
     }
 
     fn promises(&self) -> usize {
@@ -102,8 +102,8 @@ impl Notes for Hashed {
         self.prepared.values().max().copied().flatten()
     }
 
-    fn accepted(&mut self, by: Id) {
-        self.accepted_by.insert(by);
+    fn accepted(&mut self, from: Id) {
+        self.accepted_by.insert(from);
     }
 
     fn acceptances(&self) -> usize {
@@ -125,10 +125,10 @@ pub struct State<N> {
 #[derive(Clone, Debug)]
 pub struct Server<N> {
     peers: Vec<Id>,
-    notes: PhantomData<N>,
+    responses: PhantomData<N>,
 }
 
-impl<N: Notes> Server<N> {
+impl<N: Responses> Server<N> {
     fn majority(&self) -> usize {
         majority(self.peers.len() + 1)
     }
@@ -163,7 +163,7 @@ impl<N: Notes> Server<N> {
     }
 }
 
-impl<N: Notes> Actor for Server<N> {
+impl<N: Responses> Actor for Server<N> {
     type Msg = RegisterMsg<u64, char, Message>;
     type State = State<N>;
     type Timer = ();
@@ -200,7 +200,7 @@ impl<N: Notes> Actor for Server<N> {
                 state.proposal = Some((request, from, value));
                 state.ballot = (state.ballot.0 + 1, id);
                 state.notes = N::default();
-                state.notes.promised(id, state.accepted);
+                state.notes.record_promise(id, state.accepted);
                 self.broadcast(Message::Prepare(state.ballot), out);
             }
             RegisterMsg::Internal(Message::Prepare(ballot)) if state.ballot < ballot => {
@@ -210,7 +210,7 @@ impl<N: Notes> Actor for Server<N> {
             }
             RegisterMsg::Internal(Message::Prepared(ballot, last)) if state.ballot == ballot => {
                 let state = state.to_mut();
-                state.notes.promised(from, last);
+                state.notes.record_promise(from, last);
                 self.on_promise(id, state, out);
             }
             RegisterMsg::Internal(Message::Accept(ballot, proposal)) if state.ballot <= ballot => {
@@ -241,14 +241,14 @@ impl<N: Notes> Actor for Server<N> {
 }
 
 /// Returns the optimised model, with three servers and `clients` clients.
-pub fn model(clients: u8) -> Served<Server<Ordered>> {
-    served(clients)
+pub fn model(clients: u8) -> RegisterModel<Server<Ordered>> {
+    register_model(clients)
 }
 
 /// Returns the model in the style of Stateright's book and examples: with its hashable collections,
 /// and a *sometimes* property that guards against a vacuous pass.
-pub fn in_its_own_style(clients: u8) -> Served<Server<Hashed>> {
-    served(clients).property(Expectation::Sometimes, "value read", |_, state| {
+pub fn idiomatic_model(clients: u8) -> RegisterModel<Server<Hashed>> {
+    register_model(clients).property(Expectation::Sometimes, "value read", |_, state| {
         let is_value = |message: &RegisterMsg<u64, char, Message>| {
             matches!(message, RegisterMsg::GetOk(_, value) if *value != char::default())
         };
@@ -256,7 +256,8 @@ pub fn in_its_own_style(clients: u8) -> Served<Server<Hashed>> {
     })
 }
 
-fn served<N: Notes>(clients: u8) -> Served<Server<N>> {
-    let servers = (0..3).map(|at| Server { peers: model_peers(at, 3), notes: PhantomData });
-    super::served(servers, usize::from(clients))
+fn register_model<N: Responses>(clients: u8) -> RegisterModel<Server<N>> {
+    let servers =
+        (0..3).map(|index| Server { peers: model_peers(index, 3), responses: PhantomData });
+    super::register_model(servers, usize::from(clients))
 }

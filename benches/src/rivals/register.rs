@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use stateright::actor::register::RegisterMsg;
 use stateright::actor::{Actor, Id, Out, majority, model_peers};
 
-use super::Served;
+use super::RegisterModel;
 
 /// A timestamp that orders writes.
-type Label = (u64, Id);
+type Timestamp = (u64, Id);
 
 /// A message between servers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -17,9 +17,9 @@ pub enum Message {
     /// Requests the receiver's newest value.
     Query(u64),
     /// The response to `Query`.
-    Newest(u64, Label, char),
+    Newest(u64, Timestamp, char),
     /// Asks the receiver to store a value, unless it has a newer one.
-    Record(u64, Label, char),
+    Record(u64, Timestamp, char),
     /// The response to `Record`.
     Recorded(u64),
 }
@@ -27,22 +27,32 @@ pub enum Message {
 /// The progress of the request that a server coordinates.
 #[derive(Clone, Debug, PartialEq, Hash)]
 enum Phase {
-    Queries { request: u64, client: Id, write: Option<char>, newest: BTreeMap<Id, (Label, char)> },
-    Records { request: u64, client: Id, read: Option<char>, recorded: BTreeSet<Id> },
+    Queries {
+        request: u64,
+        client: Id,
+        write: Option<char>,
+        newest: BTreeMap<Id, (Timestamp, char)>,
+    },
+    Records {
+        request: u64,
+        client: Id,
+        read: Option<char>,
+        recorded: BTreeSet<Id>,
+    },
 }
 
 /// The state of a server.
 #[derive(Clone, Debug, PartialEq, Hash)]
 pub struct State {
-    label: Label,
+    label: Timestamp,
     value: char,
     phase: Option<Phase>,
 }
 
 impl State {
-    fn record(&mut self, label: Label, value: char) {
-        if label > self.label {
-            (self.label, self.value) = (label, value);
+    fn record(&mut self, timestamp: Timestamp, value: char) {
+        if timestamp > self.label {
+            (self.label, self.value) = (timestamp, value);
         }
     }
 }
@@ -76,15 +86,15 @@ impl Server {
             return;
         }
         let (request, client) = (*request, *client);
-        let (last, held) = *newest.values().max().expect("a majority is not empty");
-        let (label, value, read) = match write {
+        let (last, stored) = *newest.values().max().expect("a majority is not empty");
+        let (timestamp, value, read) = match write {
             Some(value) => ((last.0 + 1, id), *value, None),
-            None => (last, held, Some(held)),
+            None => (last, stored, Some(stored)),
         };
-        state.record(label, value);
+        state.record(timestamp, value);
         let recorded = BTreeSet::from([id]);
         state.phase = Some(Phase::Records { request, client, read, recorded });
-        let record = Message::Record(request, label, value);
+        let record = Message::Record(request, timestamp, value);
         out.broadcast(&self.peers, &RegisterMsg::Internal(record));
     }
 
@@ -93,11 +103,11 @@ impl Server {
         if recorded.len() != self.majority() {
             return;
         }
-        let answer = match read {
+        let response = match read {
             Some(value) => RegisterMsg::GetOk(*request, *value),
             None => RegisterMsg::PutOk(*request),
         };
-        out.send(*client, answer);
+        out.send(*client, response);
         state.phase = None;
     }
 }
@@ -132,26 +142,26 @@ impl Actor for Server {
                 let newest = Message::Newest(request, state.label, state.value);
                 out.send(from, RegisterMsg::Internal(newest));
             }
-            (RegisterMsg::Internal(Message::Record(request, label, value)), _) => {
-                if label > state.label {
-                    state.to_mut().record(label, value);
+            (RegisterMsg::Internal(Message::Record(request, timestamp, value)), _) => {
+                if timestamp > state.label {
+                    state.to_mut().record(timestamp, value);
                 }
                 out.send(from, RegisterMsg::Internal(Message::Recorded(request)));
             }
             (
-                RegisterMsg::Internal(Message::Newest(about, label, value)),
+                RegisterMsg::Internal(Message::Newest(reply_to, timestamp, value)),
                 Some(Phase::Queries { request, .. }),
-            ) if *request == about => {
+            ) if *request == reply_to => {
                 let state = state.to_mut();
                 if let Some(Phase::Queries { newest, .. }) = &mut state.phase {
-                    newest.insert(from, (label, value));
+                    newest.insert(from, (timestamp, value));
                 }
                 self.try_start_record_phase(id, state, out);
             }
             (
-                RegisterMsg::Internal(Message::Recorded(about)),
+                RegisterMsg::Internal(Message::Recorded(reply_to)),
                 Some(Phase::Records { request, recorded, .. }),
-            ) if *request == about && !recorded.contains(&from) => {
+            ) if *request == reply_to && !recorded.contains(&from) => {
                 let state = state.to_mut();
                 if let Some(Phase::Records { recorded, .. }) = &mut state.phase {
                     recorded.insert(from);
@@ -172,8 +182,8 @@ impl Actor for Server {
 }
 
 /// Returns the model with the given numbers of clients and servers.
-pub fn model(clients: u8, servers: u8) -> Served<Server> {
+pub fn model(clients: u8, servers: u8) -> RegisterModel<Server> {
     let count = usize::from(servers);
-    let servers = (0..count).map(|at| Server { peers: model_peers(at, count) });
-    super::served(servers, usize::from(clients))
+    let servers = (0..count).map(|index| Server { peers: model_peers(index, count) });
+    super::register_model(servers, usize::from(clients))
 }

@@ -6,7 +6,7 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::measure::{Counts, Measured, Meter, Outcome, Whose};
+use crate::measure::{Counts, Measured, Meter, Outcome, Scope};
 
 /// The model, in Promela.
 const MODEL: &str = include_str!("two_phase.pml");
@@ -22,34 +22,34 @@ pub fn search(resources: u8) -> Outcome {
             return Outcome::Unavailable { why };
         }
     }
-    searched(resources).map_or_else(|why| Outcome::Failed { why }, Outcome::Measured)
+    try_search(resources).map_or_else(|why| Outcome::Failed { why }, Outcome::Measured)
 }
 
 fn is_installed(program: &str, version: &str) -> bool {
-    let asked = Command::new(program).arg(version).stdin(Stdio::null()).output();
-    asked.is_ok_and(|answer| answer.status.success())
+    let result = Command::new(program).arg(version).stdin(Stdio::null()).output();
+    result.is_ok_and(|output| output.status.success())
 }
 
-fn searched(resources: u8) -> Result<Measured, String> {
-    let folder = tempfile::tempdir()
+fn try_search(resources: u8) -> Result<Measured, String> {
+    let dir = tempfile::tempdir()
         .map_err(|error| format!("cannot create a directory for Spin: {error}"))?;
-    let model = folder.path().join("two_phase.pml");
+    let model = dir.path().join("two_phase.pml");
     std::fs::write(&model, MODEL)
         .map_err(|error| format!("cannot write the model for Spin: {error}"))?;
-    run(folder.path(), "spin", &[&format!("-DN={resources}"), "-a", "two_phase.pml"])?;
-    whole_numbers(&folder.path().join("pan.c"))?;
+    run(dir.path(), "spin", &[&format!("-DN={resources}"), "-a", "two_phase.pml"])?;
+    patch_count_format(&dir.path().join("pan.c"))?;
     let memory = format!("-DMEMLIM={MEMORY}");
     let flags = ["-O2", "-DSAFETY", "-DNOREDUCE", &memory, "-o", "pan", "pan.c"];
-    run(folder.path(), "cc", &flags)?;
-    let program = folder.path().join("pan");
-    let meter = Meter::start(Whose::Children);
-    let report = run(folder.path(), &program.display().to_string(), &[&slots(resources)])?;
+    run(dir.path(), "cc", &flags)?;
+    let program = dir.path().join("pan");
+    let meter = Meter::start(Scope::Children);
+    let report = run(dir.path(), &program.display().to_string(), &[&hash_size_flag(resources)])?;
     let seconds = meter.seconds();
-    read(&report, seconds)
+    parse_report(&report, seconds)
 }
 
 /// Patches Spin's program to print counts in full. By default it prints only eight digits.
-fn whole_numbers(program: &Path) -> Result<(), String> {
+fn patch_count_format(program: &Path) -> Result<(), String> {
     let describe = |error| format!("cannot patch Spin's program: {error}");
     let text = std::fs::read_to_string(program).map_err(describe)?;
     std::fs::write(program, text.replace("%9.8g", "%9.0f")).map_err(describe)
@@ -57,14 +57,14 @@ fn whole_numbers(program: &Path) -> Result<(), String> {
 
 /// Returns the flag that sizes the hash table to about one slot per state, which wastes neither
 /// time nor memory. Each extra resource manager multiplies the states by about six.
-fn slots(resources: u8) -> String {
+fn hash_size_flag(resources: u8) -> String {
     let states = 8_832.0 * 5.85_f64.powi(i32::from(resources) - 5);
     format!("-w{}", states.log2().ceil().max(10.0))
 }
 
-fn run(folder: &Path, program: &str, arguments: &[&str]) -> Result<String, String> {
-    let ran = Command::new(program).args(arguments).current_dir(folder).output();
-    let output = ran.map_err(|error| format!("cannot run {program}: {error}"))?;
+fn run(dir: &Path, program: &str, arguments: &[&str]) -> Result<String, String> {
+    let result = Command::new(program).args(arguments).current_dir(dir).output();
+    let output = result.map_err(|error| format!("cannot run {program}: {error}"))?;
     let report = String::from_utf8_lossy(&output.stdout).into_owned();
     match output.status.success() {
         true => Ok(report),
@@ -76,14 +76,14 @@ fn run(folder: &Path, program: &str, arguments: &[&str]) -> Result<String, Strin
 }
 
 /// Parses Spin's report.
-fn read(report: &str, (seconds, clock): (f64, f64)) -> Result<Measured, String> {
+fn parse_report(report: &str, (seconds, clock): (f64, f64)) -> Result<Measured, String> {
     let number = |label: &str| {
         let line = report.lines().find(|line| line.contains(label))?;
         line.split_whitespace().next()?.parse::<f64>().ok()
     };
-    let whole = report.contains("errors: 0") && !report.contains("error:");
+    let complete = report.contains("errors: 0") && !report.contains("error:");
     let (true, Some(states), Some(transitions)) =
-        (whole, number("states, stored"), number("transitions (="))
+        (complete, number("states, stored"), number("transitions (="))
     else {
         return Err(format!("Spin did not complete its search: {report}"));
     };
@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn reports_are_parsed_and_errors_are_detected() {
-        let measured = read(REPORT, (1.0, 1.0)).expect("a whole report");
+        let measured = parse_report(REPORT, (1.0, 1.0)).expect("a whole report");
         let counts = Counts { states: 288, transitions: 1_145, depth: None };
         assert_eq!(measured.counts, counts);
         assert_eq!(measured.bytes.map(|bytes| bytes / 1_048_576), Some(32));
@@ -114,7 +114,7 @@ mod tests {
             format!("error: max search depth too small\n{REPORT}"),
             REPORT.replace("states, stored", ""),
         ] {
-            assert!(read(&wrong, (1.0, 1.0)).is_err(), "{wrong}");
+            assert!(parse_report(&wrong, (1.0, 1.0)).is_err(), "{wrong}");
         }
     }
 }

@@ -12,7 +12,7 @@ pub struct TwoPhase {
 
 /// The state of a resource manager.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-enum Stance {
+enum RmState {
     Working,
     Prepared,
     Committed,
@@ -30,7 +30,7 @@ enum Message {
 /// The state of all nodes, and the messages sent so far.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State {
-    resources: Vec<Stance>,
+    resources: Vec<RmState>,
     /// Whether the transaction manager has decided.
     decided: bool,
     /// Which resource managers it knows to be prepared.
@@ -46,11 +46,11 @@ pub enum Action {
     /// A resource manager aborts spontaneously.
     ChooseToAbort(u8),
     /// The transaction manager learns that a resource manager is prepared.
-    HearPrepared(u8),
+    ReceivePrepared(u8),
     /// A resource manager receives the decision to commit.
-    HearCommit(u8),
+    ReceiveCommit(u8),
     /// A resource manager receives the decision to abort.
-    HearAbort(u8),
+    ReceiveAbort(u8),
     /// The transaction manager commits.
     Commit,
     /// The transaction manager aborts.
@@ -64,7 +64,7 @@ impl Model for TwoPhase {
     fn init_states(&self) -> Vec<State> {
         let count = usize::from(self.resources);
         vec![State {
-            resources: vec![Stance::Working; count],
+            resources: vec![RmState::Working; count],
             decided: false,
             prepared: vec![false; count],
             messages: BTreeSet::new(),
@@ -81,34 +81,35 @@ impl Model for TwoPhase {
         let was_sent = |message| state.messages.contains(&message);
         let (commit, abort) = (was_sent(Message::Commit), was_sent(Message::Abort));
         for resource in 0..self.resources {
-            if state.resources[usize::from(resource)] == Stance::Working {
+            if state.resources[usize::from(resource)] == RmState::Working {
                 actions.extend([Action::Prepare(resource), Action::ChooseToAbort(resource)]);
             }
             if !state.decided && was_sent(Message::Prepared(resource)) {
-                actions.push(Action::HearPrepared(resource));
+                actions.push(Action::ReceivePrepared(resource));
             }
             if commit {
-                actions.push(Action::HearCommit(resource));
+                actions.push(Action::ReceiveCommit(resource));
             }
             if abort {
-                actions.push(Action::HearAbort(resource));
+                actions.push(Action::ReceiveAbort(resource));
             }
         }
     }
 
     fn next_state(&self, state: &State, action: Action) -> Option<State> {
         let mut state = state.clone();
-        let mut becomes = |resource: u8, stance| state.resources[usize::from(resource)] = stance;
+        let mut set_state =
+            |resource: u8, rm_state| state.resources[usize::from(resource)] = rm_state;
         match action {
             Action::Prepare(resource) => {
-                becomes(resource, Stance::Prepared);
+                set_state(resource, RmState::Prepared);
                 state.messages.insert(Message::Prepared(resource));
             }
-            Action::ChooseToAbort(resource) | Action::HearAbort(resource) => {
-                becomes(resource, Stance::Aborted);
+            Action::ChooseToAbort(resource) | Action::ReceiveAbort(resource) => {
+                set_state(resource, RmState::Aborted);
             }
-            Action::HearCommit(resource) => becomes(resource, Stance::Committed),
-            Action::HearPrepared(resource) => state.prepared[usize::from(resource)] = true,
+            Action::ReceiveCommit(resource) => set_state(resource, RmState::Committed),
+            Action::ReceivePrepared(resource) => state.prepared[usize::from(resource)] = true,
             Action::Commit => {
                 state.decided = true;
                 state.messages.insert(Message::Commit);
@@ -124,14 +125,14 @@ impl Model for TwoPhase {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::always("consistent", |_, state: &State| {
-                let has = |stance| state.resources.contains(&stance);
-                !(has(Stance::Committed) && has(Stance::Aborted))
+                let has = |rm_state| state.resources.contains(&rm_state);
+                !(has(RmState::Committed) && has(RmState::Aborted))
             }),
             Property::sometimes("committed", |_, state: &State| {
-                state.resources.iter().all(|stance| *stance == Stance::Committed)
+                state.resources.iter().all(|rm_state| *rm_state == RmState::Committed)
             }),
             Property::sometimes("aborted", |_, state: &State| {
-                state.resources.iter().all(|stance| *stance == Stance::Aborted)
+                state.resources.iter().all(|rm_state| *rm_state == RmState::Aborted)
             }),
         ]
     }

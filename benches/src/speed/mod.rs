@@ -1,11 +1,11 @@
 //! Measures the simulator's throughput: messages delivered per CPU second on one core, with all
 //! invariants enabled.
 //!
-//! - `toys` has minimal protocols, `rafts` has clusters of the catalog's Raft, and `gossips` has
+//! - `toys` has minimal protocols, `rafts` has clusters of the catalog's Raft, and `gossip` has
 //!   the counter store and SWIM.
 //! - `rows` lists the workloads, each with the throughput of another simulator.
 
-mod gossips;
+mod gossip;
 mod rafts;
 mod rows;
 mod toys;

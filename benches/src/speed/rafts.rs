@@ -1,6 +1,6 @@
 //! Raft workloads that match those of other simulators, with all invariants of the model enabled.
 
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Invariant, Scenario, Span, To};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{self, Event, Input, Options, Raft, Timing};
@@ -9,8 +9,8 @@ use splitbrain_models::raft::{self, Event, Input, Options, Raft, Timing};
 pub fn cluster(name: &str, nodes: usize, timing: Timing) -> Scenario<Raft<Total>> {
     let options = Options { timing, ..Options::default() };
     let scenario = Scenario::new(name, Raft { options, ..Raft::new(Total(0)) }, nodes);
-    invariants().into_iter().fold(scenario, Scenario::invariant).storm(
-        Storm::default()
+    invariants().into_iter().fold(scenario, Scenario::invariant).simulation(
+        SimulationConfig::default()
             .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
             .clients(16, |_, client, serial| Some((To::Any, add(client, serial))))
             .answered(Event::answers),
@@ -35,6 +35,6 @@ fn invariants() -> Vec<Invariant<Raft<Total>>> {
 }
 
 /// Returns a timing with the given range of election timeouts and heartbeat interval.
-pub fn timing(least: Span, most: Span, heartbeat: Span) -> Timing {
-    Timing { election_least: least, election_most: most, heartbeat }
+pub fn timing(min: Span, max: Span, heartbeat: Span) -> Timing {
+    Timing { election_least: min, election_most: max, heartbeat }
 }

@@ -4,9 +4,9 @@ use std::fmt::Write;
 
 use splitbrain::simulate::{Fault, Latency, Outcome, Plan, TimedFault, Workload, run};
 use splitbrain::{NodeId, Protocol, Scenario, Span};
-use splitbrain_cli::inside::processor;
+use splitbrain_cli::inside::cpu_time;
 
-use super::{gossips, rafts, toys};
+use super::{gossip, rafts, toys};
 
 /// A workload.
 pub struct Row {
@@ -91,7 +91,7 @@ const ROWS: &[Row] = &[
         other: 870.0,
         work: |seed| {
             let plan = commands(Span::seconds(65), 10, Span::millis(100));
-            messages(&gossips::counters(10, 100), &plan, seed)
+            messages(&gossip::counters(10, 100), &plan, seed)
         },
     },
     Row {
@@ -99,7 +99,7 @@ const ROWS: &[Row] = &[
         about: "SWIM, 50 members, probes every 400-500 ms, 300 s",
         unit: "messages",
         other: 9.2e3,
-        work: |seed| messages(&gossips::members(50), &fault_free(Span::seconds(300), LINKS), seed),
+        work: |seed| messages(&gossip::members(50), &fault_free(Span::seconds(300), LINKS), seed),
     },
     Row {
         name: "W2",
@@ -108,7 +108,7 @@ const ROWS: &[Row] = &[
         other: 520e3,
         work: |seed| {
             let latency = Latency::Uniform { least: Span::millis(1), most: Span::millis(5) };
-            messages(&toys::beats(), &fault_free(Span::seconds(300), latency), seed)
+            messages(&toys::heartbeats(), &fault_free(Span::seconds(300), latency), seed)
         },
     },
 ];
@@ -117,9 +117,9 @@ const ROWS: &[Row] = &[
 const LINKS: Latency = Latency::Constant(Span::micros(600));
 
 /// Returns a plan without faults or clients.
-fn fault_free(lasts: Span, latency: Latency) -> Plan {
+fn fault_free(duration: Span, latency: Latency) -> Plan {
     Plan {
-        stormy: lasts,
+        stormy: duration,
         latency,
         network: None,
         loss: 0,
@@ -136,27 +136,27 @@ fn fault_free(lasts: Span, latency: Latency) -> Plan {
 }
 
 /// Returns a plan with `clients` clients, which wait `think` on average between requests.
-fn commands(lasts: Span, clients: u8, think: Span) -> Plan {
+fn commands(duration: Span, clients: u8, think: Span) -> Plan {
     Plan {
         workload: Workload { clients, think, gives_up: 0, ..Workload::default() },
-        ..fault_free(lasts, LINKS)
+        ..fault_free(duration, LINKS)
     }
 }
 
 /// Returns a plan that isolates one of three servers for 2 s, every 1.5 s. `number` picks the
 /// order.
-fn partitions(lasts: Span, number: u64) -> Plan {
-    let (every, cut) = (Span::millis(1_500), Span::seconds(2));
-    let begun = lasts.as_micros() / every.as_micros();
-    let faults = (1..begun).map(|k| TimedFault {
-        at: every * k,
-        lasts: cut,
+fn partitions(duration: Span, number: u64) -> Plan {
+    let (interval, outage) = (Span::millis(1_500), Span::seconds(2));
+    let count = duration.as_micros() / interval.as_micros();
+    let faults = (1..count).map(|k| TimedFault {
+        at: interval * k,
+        lasts: outage,
         fault: Fault::Isolate(NodeId(((number + k * k) % 3) as u8)),
     });
     let workload =
         Workload { clients: 3, think: Span::millis(150), gives_up: 0, ..Workload::default() };
     let latency = Latency::Constant(Span::millis(100));
-    Plan { workload, faults: faults.collect(), ..fault_free(lasts, latency) }
+    Plan { workload, faults: faults.collect(), ..fault_free(duration, latency) }
 }
 
 /// Simulates one run, and returns the number of messages delivered.
@@ -169,26 +169,26 @@ fn messages<P: Protocol>(scenario: &Scenario<P>, plan: &Plan, seed: u64) -> u64 
 /// The minimum CPU seconds per sample. A short workload is repeated until it reaches this.
 const MIN_SAMPLE_SECONDS: f64 = 0.25;
 
-/// Measures the workloads whose names start with one of `named`, or all if it is empty. Each figure
-/// is the median of `times` samples, after one warm-up run.
-pub fn table(named: &[String], times: usize) -> String {
+/// Measures the workloads whose names start with one of `prefixes`, or all if it is empty. Each figure
+/// is the median of `samples` samples, after one warm-up run.
+pub fn table(prefixes: &[String], samples: usize) -> String {
     let mut page = String::from(
         "| workload | description | per second | other simulator | ratio |\n\
          |---|---|---|---|---|\n",
     );
-    for row in chosen(named) {
+    for row in select(prefixes) {
         (row.work)(0);
-        let mut speeds: Vec<f64> = (1..=times)
+        let mut speeds: Vec<f64> = (1..=samples)
             .map(|sample| {
-                let (before, mut done, mut took) = (processor(), 0, 0.0);
-                for seed in (sample as u64..).step_by(times) {
+                let (before, mut done, mut elapsed) = (cpu_time(), 0, 0.0);
+                for seed in (sample as u64..).step_by(samples) {
                     done += (row.work)(seed);
-                    took = processor() - before;
-                    if took >= MIN_SAMPLE_SECONDS {
+                    elapsed = cpu_time() - before;
+                    if elapsed >= MIN_SAMPLE_SECONDS {
                         break;
                     }
                 }
-                done as f64 / took
+                done as f64 / elapsed
             })
             .collect();
         speeds.sort_by(f64::total_cmp);
@@ -202,12 +202,12 @@ pub fn table(named: &[String], times: usize) -> String {
 }
 
 /// Runs each selected workload once, so that every call executes the same instructions.
-pub fn once(named: &[String]) -> String {
-    chosen(named).map(|row| format!("{}: {} {}\n", row.name, (row.work)(0), row.unit)).collect()
+pub fn once(prefixes: &[String]) -> String {
+    select(prefixes).map(|row| format!("{}: {} {}\n", row.name, (row.work)(0), row.unit)).collect()
 }
 
-fn chosen(named: &[String]) -> impl Iterator<Item = &'static Row> {
+fn select(prefixes: &[String]) -> impl Iterator<Item = &'static Row> {
     ROWS.iter().filter(|row| {
-        named.is_empty() || named.iter().any(|beginning| row.name.starts_with(beginning))
+        prefixes.is_empty() || prefixes.iter().any(|prefix| row.name.starts_with(prefix))
     })
 }

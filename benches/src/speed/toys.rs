@@ -1,7 +1,7 @@
 //! Minimal protocols, which measure the overhead of the simulator itself.
 
 use serde::{Deserialize, Serialize};
-use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, broken};
+use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, violated};
 
 /// Two nodes that send one message back and forth, and count its deliveries.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -21,8 +21,8 @@ impl Protocol for PingPong {
         0
     }
 
-    fn on_message(&self, caught: &mut u64, from: NodeId, (): (), out: &mut Outbox<Self>) {
-        *caught += 1;
+    fn on_message(&self, received: &mut u64, from: NodeId, (): (), out: &mut Outbox<Self>) {
+        *received += 1;
         out.send(from, ());
     }
 }
@@ -34,7 +34,7 @@ pub fn ping_pong() -> Scenario<PingPong> {
         "Nobody catches the ball twice in a row.",
         |_, nodes| match (nodes[0].state, nodes[1].state) {
             (a, b) if a <= b && b <= a + 1 => Ok(()),
-            (a, b) => broken(format!("n0 caught it {a} times, n1 {b} times")),
+            (a, b) => violated(format!("n0 caught it {a} times, n1 {b} times")),
         },
     ))
 }
@@ -103,12 +103,12 @@ impl Protocol for Beats {
 }
 
 /// Returns a scenario with four followers, none of which may time out.
-pub fn beats() -> Scenario<Beats> {
+pub fn heartbeats() -> Scenario<Beats> {
     Scenario::new("beats", Beats, 5).invariant(Invariant::nodes(
         "never-missed",
         "No follower misses the leader.",
         |_, nodes| match nodes.iter().position(|node| node.state.1) {
-            Some(node) => broken(format!("n{node} misses the leader")),
+            Some(node) => violated(format!("n{node} misses the leader")),
             None => Ok(()),
         },
     ))

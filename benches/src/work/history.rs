@@ -6,7 +6,7 @@
 //! type exists so that both checkers can be measured on the same state space.
 
 use splitbrain::invariants::{Register, RegisterOperation, RegisterOutput, Specification};
-use splitbrain::{Held, NodeId, broken};
+use splitbrain::{InvariantResult, NodeId, violated};
 
 use super::served::Value;
 
@@ -51,13 +51,14 @@ impl WholeHistory {
         let after = others
             .filter_map(|other| Some((other.client, other.finished.len().checked_sub(1)? as u8)))
             .collect();
-        let at = self.clients.partition_point(|other| other.client < client);
-        if self.clients.get(at).is_none_or(|found| found.client != client) {
-            self.clients.insert(at, ClientHistory { client, finished: Vec::new(), waiting: None });
+        let index = self.clients.partition_point(|other| other.client < client);
+        if self.clients.get(index).is_none_or(|found| found.client != client) {
+            self.clients
+                .insert(index, ClientHistory { client, finished: Vec::new(), waiting: None });
         }
-        let waiting = &mut self.clients[at].waiting;
-        assert!(waiting.is_none(), "{client} already has a pending operation");
-        *waiting = Some(Invoked { after, operation });
+        let pending = &mut self.clients[index].waiting;
+        assert!(pending.is_none(), "{client} already has a pending operation");
+        *pending = Some(Invoked { after, operation });
     }
 
     /// Records the response to a client's pending operation.
@@ -67,22 +68,22 @@ impl WholeHistory {
     ///
     /// # Panics
     /// If the client has no pending operation.
-    pub fn respond(&mut self, client: NodeId, output: RegisterOutput<Value>) -> Held {
-        let at = self.clients.iter().position(|history| history.client == client);
-        let history = &mut self.clients[at.expect("a known client")];
+    pub fn respond(&mut self, client: NodeId, output: RegisterOutput<Value>) -> InvariantResult {
+        let index = self.clients.iter().position(|history| history.client == client);
+        let history = &mut self.clients[index.expect("a known client")];
         let invoked = history.waiting.take().expect("a pending operation");
         history.finished.push(Finished { invoked, output });
         let mut placed = vec![0; self.clients.len()];
-        match self.explained(&Register::new(Value::NOTHING), &mut placed) {
+        match self.can_linearize(&Register::new(Value::NOTHING), &mut placed) {
             true => Ok(()),
-            false => broken(format!("{client}: no order of the operations explains {output:?}")),
+            false => violated(format!("{client}: no order of the operations explains {output:?}")),
         }
     }
 
     /// Returns whether a partial linearization can be completed. Completed operations must produce
     /// their outputs, and pending ones are optional. `placed` counts each client's placed
     /// operations.
-    fn explained(&self, register: &Register<Value>, placed: &mut Vec<usize>) -> bool {
+    fn can_linearize(&self, register: &Register<Value>, placed: &mut Vec<usize>) -> bool {
         let unfinished =
             |(history, placed): (&ClientHistory, &usize)| history.finished.len() > *placed;
         if !self.clients.iter().zip(&*placed).any(unfinished) {
@@ -106,17 +107,17 @@ impl WholeHistory {
                 return false;
             }
             placed[client] += 1;
-            let explained = self.explained(&register, placed);
+            let can_linearize = self.can_linearize(&register, placed);
             placed[client] -= 1;
-            explained
+            can_linearize
         })
     }
 
     /// Returns whether all operations that completed before this invocation are placed.
     fn may_come_next(&self, invoked: &Invoked, placed: &[usize]) -> bool {
         invoked.after.iter().all(|(client, last)| {
-            let at = self.clients.iter().position(|history| history.client == *client);
-            placed[at.expect("a known client")] > usize::from(*last)
+            let index = self.clients.iter().position(|history| history.client == *client);
+            placed[index.expect("a known client")] > usize::from(*last)
         })
     }
 }

@@ -14,7 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::{NodeId, Scenario};
 
-use super::served::{self, Answer, Heed, History, Post, RequestId, Served, Server, Value};
+use super::served::{
+    self, Answer, Handling, History, RequestId, Served, Server, ServerOutbox, Value,
+};
 
 /// The servers of single-decree Paxos.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -88,23 +90,23 @@ impl Server for Paxos {
         state: &mut State,
         client: NodeId,
         request: served::Request,
-        post: &mut Post<'_, Self>,
-    ) -> Heed {
+        out: &mut ServerOutbox<'_, Self>,
+    ) -> Handling {
         match request {
             served::Request::Get(id) if state.decided => {
                 let (_, proposal) = state.accepted.expect("what is decided was accepted");
-                post.answer(client, Answer::GetOk(id, proposal.value));
+                out.respond(client, Answer::GetOk(id, proposal.value));
             }
             served::Request::Put(request, value) if !state.decided && state.proposal.is_none() => {
                 state.proposal = Some(Proposal { request, client, value });
-                state.ballot = Ballot(state.ballot.0 + 1, post.me());
-                state.prepared = BTreeMap::from([(post.me(), state.accepted)]);
+                state.ballot = Ballot(state.ballot.0 + 1, out.me());
+                state.prepared = BTreeMap::from([(out.me(), state.accepted)]);
                 state.accepted_by.clear();
-                post.broadcast(Message::Prepare(state.ballot));
+                out.broadcast(Message::Prepare(state.ballot));
             }
-            served::Request::Get(_) | served::Request::Put(..) => return Heed::Ignored,
+            served::Request::Get(_) | served::Request::Put(..) => return Handling::Ignored,
         }
-        Heed::Acted
+        Handling::Acted
     }
 
     fn on_message(
@@ -112,26 +114,26 @@ impl Server for Paxos {
         state: &mut State,
         from: NodeId,
         message: Message,
-        post: &mut Post<'_, Self>,
-    ) -> Heed {
+        out: &mut ServerOutbox<'_, Self>,
+    ) -> Handling {
         if state.decided {
-            return Heed::Ignored;
+            return Handling::Ignored;
         }
         match message {
             Message::Prepare(ballot) if state.ballot < ballot => {
                 state.ballot = ballot;
-                post.send(from, Message::Prepared(ballot, state.accepted));
+                out.send(from, Message::Prepared(ballot, state.accepted));
             }
             Message::Prepared(ballot, accepted) if ballot == state.ballot => {
-                state.on_promise(from, accepted, post);
+                state.on_promise(from, accepted, out);
             }
             Message::Accept(ballot, proposal) if state.ballot <= ballot => {
                 state.ballot = ballot;
                 state.accepted = Some((ballot, proposal));
-                post.send(from, Message::Accepted(ballot));
+                out.send(from, Message::Accepted(ballot));
             }
             Message::Accepted(ballot) if ballot == state.ballot => {
-                state.on_acceptance(from, post);
+                state.on_acceptance(from, out);
             }
             Message::Decided(ballot, proposal) => {
                 state.ballot = ballot;
@@ -142,18 +144,23 @@ impl Server for Paxos {
             Message::Prepare(_)
             | Message::Prepared(..)
             | Message::Accept(..)
-            | Message::Accepted(_) => return Heed::Ignored,
+            | Message::Accepted(_) => return Handling::Ignored,
         }
-        Heed::Acted
+        Handling::Acted
     }
 }
 
 impl State {
     /// Handles a promise. With a majority, proposes the value accepted in the highest ballot, which
     /// may already be decided, or else the client's value.
-    fn on_promise(&mut self, by: NodeId, accepted: Option<Accepted>, post: &mut Post<'_, Paxos>) {
-        self.prepared.insert(by, accepted);
-        if self.prepared.len() != post.majority() {
+    fn on_promise(
+        &mut self,
+        from: NodeId,
+        accepted: Option<Accepted>,
+        out: &mut ServerOutbox<'_, Paxos>,
+    ) {
+        self.prepared.insert(from, accepted);
+        if self.prepared.len() != out.majority() {
             return;
         }
         let newest = self.prepared.values().max().copied().flatten();
@@ -161,20 +168,20 @@ impl State {
         let proposal = newest.map_or(own, |(_, proposal)| proposal);
         self.proposal = Some(proposal);
         self.accepted = Some((self.ballot, proposal));
-        self.accepted_by.insert(post.me());
-        post.broadcast(Message::Accept(self.ballot, proposal));
+        self.accepted_by.insert(out.me());
+        out.broadcast(Message::Accept(self.ballot, proposal));
     }
 
     /// Handles an acceptance. With a majority, the proposal is decided.
-    fn on_acceptance(&mut self, by: NodeId, post: &mut Post<'_, Paxos>) {
-        self.accepted_by.insert(by);
-        if self.accepted_by.len() != post.majority() {
+    fn on_acceptance(&mut self, from: NodeId, out: &mut ServerOutbox<'_, Paxos>) {
+        self.accepted_by.insert(from);
+        if self.accepted_by.len() != out.majority() {
             return;
         }
         self.decided = true;
         let proposal = self.proposal.expect("a leader has a proposal");
-        post.broadcast(Message::Decided(self.ballot, proposal));
-        post.answer(proposal.client, Answer::PutOk(proposal.request));
+        out.broadcast(Message::Decided(self.ballot, proposal));
+        out.respond(proposal.client, Answer::PutOk(proposal.request));
     }
 }
 

@@ -15,7 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::{NodeId, Scenario};
 
-use super::served::{self, Answer, Heed, History, Post, RequestId, Served, Server, Value};
+use super::served::{
+    self, Answer, Handling, History, RequestId, Served, Server, ServerOutbox, Value,
+};
 
 /// The servers of the register.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -81,19 +83,19 @@ impl Server for SharedMemory {
         state: &mut State,
         client: NodeId,
         request: served::Request,
-        post: &mut Post<'_, Self>,
-    ) -> Heed {
+        out: &mut ServerOutbox<'_, Self>,
+    ) -> Handling {
         if state.phase.is_some() {
-            return Heed::Ignored;
+            return Handling::Ignored;
         }
         let (request, write) = match request {
             served::Request::Put(request, value) => (request, Some(value)),
             served::Request::Get(request) => (request, None),
         };
-        let newest = BTreeMap::from([(post.me(), (state.label, state.value))]);
+        let newest = BTreeMap::from([(out.me(), (state.label, state.value))]);
         state.phase = Some(Phase::Queries { request, client, write, newest });
-        post.broadcast(Message::Query(request));
-        Heed::Acted
+        out.broadcast(Message::Query(request));
+        Handling::Acted
     }
 
     fn on_message(
@@ -101,37 +103,37 @@ impl Server for SharedMemory {
         state: &mut State,
         from: NodeId,
         message: Message,
-        post: &mut Post<'_, Self>,
-    ) -> Heed {
+        out: &mut ServerOutbox<'_, Self>,
+    ) -> Handling {
         match message {
             Message::Query(request) => {
-                post.send(from, Message::Newest(request, state.label, state.value));
-                Heed::Acted
+                out.send(from, Message::Newest(request, state.label, state.value));
+                Handling::Acted
             }
             Message::Record(request, label, value) => {
                 state.record(label, value);
-                post.send(from, Message::Recorded(request));
-                Heed::Acted
+                out.send(from, Message::Recorded(request));
+                Handling::Acted
             }
             Message::Newest(id, label, value) => match &mut state.phase {
                 Some(Phase::Queries { request, newest, .. }) if *request == id => {
                     newest.insert(from, (label, value));
-                    state.try_start_record_phase(post);
-                    Heed::Acted
+                    state.try_start_record_phase(out);
+                    Handling::Acted
                 }
                 // The query phase of that request has ended.
-                Some(Phase::Queries { .. } | Phase::Records { .. }) | None => Heed::Ignored,
+                Some(Phase::Queries { .. } | Phase::Records { .. }) | None => Handling::Ignored,
             },
             Message::Recorded(id) => match &mut state.phase {
                 Some(Phase::Records { request, recorded, .. })
                     if *request == id && !recorded.contains(&from) =>
                 {
                     recorded.insert(from);
-                    state.try_respond(post);
-                    Heed::Acted
+                    state.try_respond(out);
+                    Handling::Acted
                 }
                 // That request has completed, or this is a duplicate.
-                Some(Phase::Queries { .. } | Phase::Records { .. }) | None => Heed::Ignored,
+                Some(Phase::Queries { .. } | Phase::Records { .. }) | None => Handling::Ignored,
             },
         }
     }
@@ -146,35 +148,35 @@ impl State {
 
     /// Once a majority has responded, stores the newest value, or the written one with a higher
     /// label.
-    fn try_start_record_phase(&mut self, post: &mut Post<'_, SharedMemory>) {
+    fn try_start_record_phase(&mut self, out: &mut ServerOutbox<'_, SharedMemory>) {
         let Some(Phase::Queries { request, client, write, newest }) = &self.phase else { return };
-        if newest.len() != post.majority() {
+        if newest.len() != out.majority() {
             return;
         }
         let (request, client) = (*request, *client);
-        let (last, held) = *newest.values().max().expect("a majority is not empty");
+        let (last, stored) = *newest.values().max().expect("a majority is not empty");
         let (label, value) = match write {
-            Some(value) => (Label(last.0 + 1, post.me()), *value),
-            None => (last, held),
+            Some(value) => (Label(last.0 + 1, out.me()), *value),
+            None => (last, stored),
         };
-        let read = write.is_none().then_some(held);
+        let read = write.is_none().then_some(stored);
         self.record(label, value);
-        let recorded = BTreeSet::from([post.me()]);
+        let recorded = BTreeSet::from([out.me()]);
         self.phase = Some(Phase::Records { request, client, read, recorded });
-        post.broadcast(Message::Record(request, label, value));
+        out.broadcast(Message::Record(request, label, value));
     }
 
     /// Responds to the client once a majority has stored the value.
-    fn try_respond(&mut self, post: &mut Post<'_, SharedMemory>) {
+    fn try_respond(&mut self, out: &mut ServerOutbox<'_, SharedMemory>) {
         let Some(Phase::Records { request, client, read, recorded }) = &self.phase else { return };
-        if recorded.len() != post.majority() {
+        if recorded.len() != out.majority() {
             return;
         }
-        let answer = match read {
+        let response = match read {
             Some(value) => Answer::GetOk(*request, *value),
             None => Answer::PutOk(*request),
         };
-        post.answer(*client, answer);
+        out.respond(*client, response);
         self.phase = None;
     }
 }

@@ -5,14 +5,16 @@
 //! response, and then gets the value from the next server.
 //!
 //! Stateright does not deliver a message that its receiver would ignore, and leaves it in flight.
-//! Here the handler returns [`Heed::Ignored`], the node becomes [`State::Unheeded`], and a state
+//! Here the handler returns [`Handling::Ignored`], the node becomes [`State::Unheeded`], and a state
 //! constraint excludes the resulting state from the search and its counts.
 //!
 //! Not modelled: clients that give up. Loss is covered by messages that are never delivered.
 
 use splitbrain::engine::Data;
 use splitbrain::invariants::{Linearizable, Register, RegisterOperation, RegisterOutput};
-use splitbrain::{Goal, Held, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario};
+use splitbrain::{
+    Goal, Invariant, InvariantResult, NodeId, Nothing, Observed, Outbox, Protocol, Scenario,
+};
 
 use super::history::WholeHistory;
 
@@ -69,7 +71,7 @@ pub enum Event {
 
 /// Whether a node handled a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Heed {
+pub enum Handling {
     /// The node handled it, even if its state did not change.
     Acted,
     /// The node ignores it in its current state.
@@ -94,8 +96,8 @@ pub trait Server: Data {
         state: &mut Self::State,
         client: NodeId,
         request: Request,
-        post: &mut Post<'_, Self>,
-    ) -> Heed;
+        out: &mut ServerOutbox<'_, Self>,
+    ) -> Handling;
 
     /// Handles a message from another server.
     fn on_message(
@@ -103,17 +105,17 @@ pub trait Server: Data {
         state: &mut Self::State,
         from: NodeId,
         message: Self::Message,
-        post: &mut Post<'_, Self>,
-    ) -> Heed;
+        out: &mut ServerOutbox<'_, Self>,
+    ) -> Handling;
 }
 
 /// A server's outbox.
-pub struct Post<'a, S: Server> {
+pub struct ServerOutbox<'a, S: Server> {
     servers: u8,
     out: &'a mut Outbox<Served<S>>,
 }
 
-impl<S: Server> Post<'_, S> {
+impl<S: Server> ServerOutbox<'_, S> {
     /// Returns the ID of this server.
     pub fn me(&self) -> NodeId {
         self.out.me()
@@ -138,12 +140,12 @@ impl<S: Server> Post<'_, S> {
     }
 
     /// Responds to a client.
-    pub fn answer(&mut self, client: NodeId, answer: Answer) {
-        self.out.send(client, Message::Answers(answer));
+    pub fn respond(&mut self, client: NodeId, response: Answer) {
+        self.out.send(client, Message::Answers(response));
     }
 }
 
-/// The whole system. The servers have the lowest node IDs, and the clients record_canonical.
+/// The whole system. The servers have the lowest node IDs, and the clients follow.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Served<S> {
     server: S,
@@ -196,20 +198,20 @@ impl<S: Server> Protocol for Served<S> {
         message: Self::Message,
         out: &mut Outbox<Self>,
     ) {
-        let mut post = Post { servers: self.servers, out: &mut *out };
-        let heed = match (&mut *state, message) {
+        let mut server_out = ServerOutbox { servers: self.servers, out: &mut *out };
+        let handling = match (&mut *state, message) {
             (State::Server(server), Message::Asks(request)) => {
-                self.server.on_request(server, from, request, &mut post)
+                self.server.on_request(server, from, request, &mut server_out)
             }
             (State::Server(server), Message::Between(message)) => {
-                self.server.on_message(server, from, message, &mut post)
+                self.server.on_message(server, from, message, &mut server_out)
             }
-            (State::Client(client), Message::Answers(answer)) => {
-                client.on_answer(self.servers, answer, out)
+            (State::Client(client), Message::Answers(response)) => {
+                client.on_response(self.servers, response, out)
             }
             (state, message) => unreachable!("nobody sends {message:?} to {state:?}"),
         };
-        if heed == Heed::Ignored {
+        if handling == Handling::Ignored {
             *state = State::Unheeded;
         }
     }
@@ -217,13 +219,13 @@ impl<S: Server> Protocol for Served<S> {
 
 impl Client {
     /// Handles the response to the pending request. After the put, sends the get.
-    fn on_answer<S: Server>(
+    fn on_response<S: Server>(
         &mut self,
         servers: u8,
-        answer: Answer,
+        response: Answer,
         out: &mut Outbox<Served<S>>,
-    ) -> Heed {
-        match answer {
+    ) -> Handling {
+        match response {
             Answer::PutOk(id) if self.awaits == Some(id) => {
                 let me = out.me().0;
                 let next = RequestId(u16::from(self.requests + 1) * u16::from(me));
@@ -237,10 +239,10 @@ impl Client {
                 out.emit(Event::Responds(RegisterOutput::Holds(value)));
                 self.awaits = None;
             }
-            Answer::PutOk(_) | Answer::GetOk(..) => return Heed::Ignored,
+            Answer::PutOk(_) | Answer::GetOk(..) => return Handling::Ignored,
         }
         self.requests += 1;
-        Heed::Acted
+        Handling::Acted
     }
 }
 
@@ -280,18 +282,21 @@ fn value_is_read<S: Server>(_: &Served<S>, observed: &Observed<'_, Served<S>>) -
 
 fn linearizable<S: Server>(history: History) -> Invariant<Served<S>> {
     const NAME: &str = "linearizable";
-    const SENTENCE: &str =
+    const DESCRIPTION: &str =
         "Every operation takes effect at one instant between its request and response.";
     match history {
-        History::Whole => Invariant::history(NAME, SENTENCE, WholeHistory::default(), record),
+        History::Whole => Invariant::history(NAME, DESCRIPTION, WholeHistory::default(), record),
         History::Canonical => {
             let register = Register::new(Value::NOTHING);
-            Invariant::history(NAME, SENTENCE, Linearizable::new(register), record_canonical)
+            Invariant::history(NAME, DESCRIPTION, Linearizable::new(register), record_canonical)
         }
     }
 }
 
-fn record<S: Server>(history: &mut WholeHistory, observed: &Observed<'_, Served<S>>) -> Held {
+fn record<S: Server>(
+    history: &mut WholeHistory,
+    observed: &Observed<'_, Served<S>>,
+) -> InvariantResult {
     match client_event(observed) {
         Some((client, Event::Invokes(operation))) => {
             history.invoke(client, operation);
@@ -305,7 +310,7 @@ fn record<S: Server>(history: &mut WholeHistory, observed: &Observed<'_, Served<
 fn record_canonical<S: Server>(
     register: &mut Linearizable<Register<Value>, NodeId>,
     observed: &Observed<'_, Served<S>>,
-) -> Held {
+) -> InvariantResult {
     match client_event(observed) {
         Some((client, Event::Invokes(operation))) => {
             register.invoke(client, operation);

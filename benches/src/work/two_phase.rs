@@ -134,21 +134,21 @@ impl Protocol for TwoPhase {
         let State::Resource(resource) = state else {
             unreachable!("nobody sends {decision:?} to the manager")
         };
-        let stance = match decision {
+        let phase = match decision {
             Decision::Commit => Stance::Committed,
             Decision::Abort => Stance::Aborted,
         };
-        resource.becomes(stance, out);
+        resource.enter(phase, out);
     }
 
     fn on_timeout(&self, state: &mut State, timer: Timer, out: &mut Outbox<Self>) {
         match (&mut *state, timer) {
             (State::Resource(resource), Timer::Prepare) => {
-                resource.becomes(Stance::Prepared, out);
+                resource.enter(Stance::Prepared, out);
                 resource.said = true;
             }
             (State::Resource(resource), Timer::ChooseToAbort) => {
-                resource.becomes(Stance::Aborted, out);
+                resource.enter(Stance::Aborted, out);
             }
             (State::Manager(manager), Timer::Decide(decision)) => manager.decide(decision, out),
             (State::Manager(_), Timer::HearAgain(_)) => out.set_timer(timer, SOME_TIME),
@@ -156,12 +156,12 @@ impl Protocol for TwoPhase {
         }
     }
 
-    fn on_input(&self, state: &mut State, Prepared(by): Prepared, out: &mut Outbox<Self>) {
+    fn on_input(&self, state: &mut State, Prepared(from): Prepared, out: &mut Outbox<Self>) {
         let State::Manager(manager) = state else {
             unreachable!("only the manager receives inputs")
         };
-        manager.prepared.insert(by);
-        out.set_timer(Timer::HearAgain(by), SOME_TIME);
+        manager.prepared.insert(from);
+        out.set_timer(Timer::HearAgain(from), SOME_TIME);
         if manager.prepared.len() == out.cluster() - 1 {
             out.set_timer(Timer::Decide(Decision::Commit), SOME_TIME);
         }
@@ -174,14 +174,14 @@ impl Protocol for TwoPhase {
 
 impl Resource {
     /// Enters a phase and cancels the timers, since only a working resource manager acts alone.
-    fn becomes(&mut self, stance: Stance, out: &mut Outbox<TwoPhase>) {
-        match stance {
-            _ if self.stance == stance => {}
+    fn enter(&mut self, phase: Stance, out: &mut Outbox<TwoPhase>) {
+        match phase {
+            _ if self.stance == phase => {}
             Stance::Working | Stance::Prepared => {}
             Stance::Committed => out.emit(Decision::Commit),
             Stance::Aborted => out.emit(Decision::Abort),
         }
-        self.stance = stance;
+        self.stance = phase;
         out.cancel_timer(Timer::Prepare);
         out.cancel_timer(Timer::ChooseToAbort);
     }
@@ -203,7 +203,7 @@ impl Manager {
 pub fn scenario(resources: u8) -> Scenario<TwoPhase> {
     let mut scenario = Scenario::new("two-phase", TwoPhase, usize::from(resources) + 1)
         .links(Links::Set)
-        .input_guard_about(|Prepared(by)| *by, has_announced)
+        .input_guard_about(|Prepared(from)| *from, has_announced)
         .invariant(Invariant::history(
             "consistent",
             "No resource manager aborts while another commits.",

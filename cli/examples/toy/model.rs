@@ -5,12 +5,12 @@
 //!
 //! Not modelled: a client that never leaves, and duplicated messages.
 
-use splitbrain::catalog::{Ask, BugInfo, Engine, Model, Parameter, ScenarioInfo};
+use splitbrain::catalog::{BugInfo, Engine, Model, Parameter, ScenarioInfo, ScenarioRequest};
 use splitbrain::invariants::MutualExclusion;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{
-    ClientId, Faults, Goal, Held, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario,
-    To, Units, data,
+    ClientId, Faults, Goal, Invariant, InvariantResult, NodeId, Nothing, Observed, Outbox,
+    Protocol, Scenario, To, Units, data,
 };
 
 /// A deliberate bug.
@@ -159,11 +159,11 @@ impl Protocol for Lock {
     }
 
     fn accepts(&self, _: NodeId, state: &State, input: &Input) -> bool {
-        let wanted = match input {
+        let expected = match input {
             Input::Enter => Place::Outside,
             Input::Leave => Place::Inside,
         };
-        *state == State::Client(wanted)
+        *state == State::Client(expected)
     }
 
     fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
@@ -177,7 +177,10 @@ impl Protocol for Lock {
     }
 }
 
-fn one_inside(room: &mut MutualExclusion<(), NodeId>, observed: &Observed<'_, Lock>) -> Held {
+fn one_inside(
+    room: &mut MutualExclusion<(), NodeId>,
+    observed: &Observed<'_, Lock>,
+) -> InvariantResult {
     match observed {
         Observed::Event { node, event: Event::Entered, .. } => room.enter((), *node),
         Observed::Event { node, event: Event::Left, .. } => room.leave((), *node),
@@ -275,14 +278,15 @@ impl Model for LockModel {
         ]
     }
 
-    fn build(&self, ask: &Ask<'_>) -> Result<Scenario<Lock>, String> {
-        let (clients, crashes) = (ask.count("clients"), ask.count("crashes"));
+    fn build(&self, scenario_request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
+        let (clients, crashes) =
+            (scenario_request.count("clients"), scenario_request.count("crashes"));
         if clients == 3 && crashes == 2 {
             return Err("3 clients and 2 crashes are more than a toy explores: take fewer of \
                         either"
                 .to_string());
         }
-        let bug = ask.bug.map(|name| match name {
+        let bug = scenario_request.bug.map(|name| match name {
             "always-grants" => Bug::AlwaysGrants,
             _ => Bug::ForgetsHolder,
         });
@@ -305,8 +309,13 @@ impl Model for LockModel {
             ))
             .goal(entered("entered"))
             .goal(Goal::event("left", "A client leaves.", |event| matches!(event, Event::Left)))
-            .storm(Storm::default().lasts(10.s(), 1.s()).fault_kinds(kinds).clients(3, request));
-        if ask.get("progress") == 1 {
+            .simulation(
+                SimulationConfig::default()
+                    .lasts(10.s(), 1.s())
+                    .fault_kinds(kinds)
+                    .clients(3, request),
+            );
+        if scenario_request.get("progress") == 1 {
             scenario.storm = scenario.storm.progress(entered("enters-again"));
         }
         for client in 1..=clients as u8 {

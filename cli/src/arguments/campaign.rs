@@ -21,7 +21,7 @@ pub(crate) struct CampaignFlags {
     #[arg(
         long = "for",
         value_name = "TIME",
-        value_parser = values::long_span,
+        value_parser = values::long_duration,
         conflicts_with_all = ["runs", "virtual_time", "time"]
     )]
     pub(crate) for_time: Option<Duration>,
@@ -30,7 +30,7 @@ pub(crate) struct CampaignFlags {
         long,
         alias = "virtual",
         value_name = "TIME",
-        value_parser = values::long_span,
+        value_parser = values::long_duration,
         conflicts_with = "runs"
     )]
     pub(crate) virtual_time: Option<Duration>,
@@ -59,7 +59,7 @@ impl CampaignFlags {
     }
 
     /// Applies these flags to `campaign`.
-    pub(crate) fn of(&self, campaign: Campaign) -> Campaign {
+    pub(crate) fn apply_to(&self, campaign: Campaign) -> Campaign {
         let until = match (self.for_time, self.virtual_time) {
             (Some(_), _) => Until::Enough,
             (None, Some(time)) => {

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use splitbrain::conformance::Covering;
+use splitbrain::conformance::GeneratedTests;
 
-use super::{ResourceLimits, Saving};
+use super::{ResourceLimits, SaveFlags};
 
 #[derive(Args, Debug)]
 pub(crate) struct CheckLog {
@@ -47,7 +47,7 @@ pub(crate) struct CheckLog {
     #[command(flatten)]
     pub(crate) resources: ResourceLimits,
     #[command(flatten)]
-    pub(crate) saving: Saving,
+    pub(crate) saving: SaveFlags,
 }
 
 #[derive(Args, Debug)]
@@ -63,7 +63,7 @@ pub(crate) struct GenTests {
     pub(crate) scenario: Vec<String>,
     /// Explore at most N states of each scenario. A random search of at most N steps then adds
     /// tests with long-delayed messages
-    #[arg(long, value_name = "N", default_value_t = Covering::STATES as u64)]
+    #[arg(long, value_name = "N", default_value_t = GeneratedTests::STATES as u64)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
     pub(crate) states: u64,
     #[command(flatten)]

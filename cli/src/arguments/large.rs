@@ -21,7 +21,7 @@ pub(crate) struct LargeSearchFlags {
     #[arg(long, value_name = "DIR")]
     pub(crate) resume: Option<PathBuf>,
     /// Write a checkpoint at least this often
-    #[arg(long, value_name = "SPAN", default_value = "5m", value_parser = values::span, requires = "kept")]
+    #[arg(long, value_name = "SPAN", default_value = "5m", value_parser = values::duration, requires = "kept")]
     pub(crate) checkpoint_every: Duration,
     /// Move states to DIR when --memory is reached [default: $TMPDIR, or /var/tmp]
     #[arg(long, value_name = "DIR", conflicts_with = "kept", conflicts_with_all = WITHOUT_KEYS)]
@@ -39,23 +39,24 @@ pub(crate) struct LargeSearchFlags {
 
 impl LargeSearchFlags {
     /// Returns whether this is the only process, or process 0.
-    pub(crate) fn leads(&self) -> bool {
+    pub(crate) fn is_leader(&self) -> bool {
         self.process.is_none_or(|process| process == 0)
     }
 
     /// Returns the directory in which this process writes checkpoints.
-    pub(crate) fn checkpoints(&self) -> Option<PathBuf> {
-        self.checkpoint.clone().or_else(|| self.resume.clone()).filter(|_| self.leads())
+    pub(crate) fn checkpoint_dir(&self) -> Option<PathBuf> {
+        self.checkpoint.clone().or_else(|| self.resume.clone()).filter(|_| self.is_leader())
     }
 
     /// Returns the directory for states that do not fit in memory.
-    pub(crate) fn spills_to(&self) -> Option<PathBuf> {
+    pub(crate) fn spill_dir(&self) -> Option<PathBuf> {
         // `/tmp` is often backed by memory.
-        let usual = || match Path::new("/var/tmp") {
+        let default_dir = || match Path::new("/var/tmp") {
             disk if std::env::var_os("TMPDIR").is_none() && disk.is_dir() => disk.to_path_buf(),
             _ => std::env::temp_dir(),
         };
-        (!self.no_spill)
-            .then(|| self.spill.clone().or_else(|| self.checkpoints()).unwrap_or_else(usual))
+        (!self.no_spill).then(|| {
+            self.spill.clone().or_else(|| self.checkpoint_dir()).unwrap_or_else(default_dir)
+        })
     }
 }

@@ -160,7 +160,7 @@ pub(crate) struct Show {
 
 /// The flags for saving counterexamples.
 #[derive(Args, Clone, Debug)]
-pub(crate) struct Saving {
+pub(crate) struct SaveFlags {
     /// Save counterexamples in DIR
     #[arg(long, value_name = "DIR", default_value = "found")]
     pub(crate) save: String,
@@ -173,7 +173,7 @@ pub(crate) struct Saving {
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct ResourceLimits {
     /// The time limit for each check, such as 500ms, 60s, 5m or 2h
-    #[arg(long, value_parser = values::span)]
+    #[arg(long, value_parser = values::duration)]
     pub(crate) time: Option<Duration>,
     /// The memory limit, such as 512M or 8G [default: three quarters of the available memory]
     #[arg(long, value_name = "SIZE", value_parser = values::bytes)]
@@ -209,7 +209,7 @@ pub(crate) struct Check {
     #[command(flatten)]
     pub(crate) resources: ResourceLimits,
     #[command(flatten)]
-    pub(crate) saving: Saving,
+    pub(crate) saving: SaveFlags,
 }
 
 #[derive(Args, Debug)]
@@ -280,7 +280,7 @@ pub(crate) struct Explore {
     #[arg(long, value_name = "ADDR", conflicts_with = "json")]
     pub(crate) web: Option<SocketAddr>,
     #[command(flatten)]
-    pub(crate) saving: Saving,
+    pub(crate) saving: SaveFlags,
     #[command(flatten)]
     pub(crate) large: LargeSearchFlags,
 }
@@ -346,7 +346,7 @@ pub(crate) struct Simulate {
     #[arg(long, value_name = "INVARIANT")]
     pub(crate) only: Option<String>,
     #[command(flatten)]
-    pub(crate) saving: Saving,
+    pub(crate) saving: SaveFlags,
 }
 
 #[derive(Args, Debug)]
@@ -486,7 +486,7 @@ pub(crate) struct Invocation {
     pub(crate) command: Command,
     /// The original arguments, without the program's name.
     #[cfg_attr(not(feature = "dev-tools"), expect(dead_code, reason = "only `bench` reads it"))]
-    pub(crate) typed: Vec<OsString>,
+    pub(crate) raw_args: Vec<OsString>,
     /// The model parameters that were given.
     pub(crate) parameters: BTreeMap<String, u64>,
 }

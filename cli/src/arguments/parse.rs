@@ -14,7 +14,7 @@ use crate::print::command::Command;
 use crate::session::exit;
 
 /// The commands that build scenarios, and therefore take a model's parameters.
-const BUILDERS: [&str; 7] =
+const SCENARIO_COMMANDS: [&str; 7] =
     ["check", "explore", "simulate", "reach", "play", "check-log", "gen-tests"];
 
 /// Flags that are newer than some models' parameters of the same name. For such a model, the flag
@@ -59,50 +59,55 @@ pub(crate) fn command(
 ) -> clap::Command {
     let command = CommandLine::command().name(name).bin_name(name).version(version);
     let mut command = with_help(command, catalog);
-    for builder in BUILDERS {
-        command = command.mut_subcommand(builder, |sub| with_parameters(sub, builder, catalog));
+    for subcommand in SCENARIO_COMMANDS {
+        command =
+            command.mut_subcommand(subcommand, |sub| with_parameters(sub, subcommand, catalog));
     }
     command
 }
 
 /// Describes a parameter and its range.
-fn in_words(one: &Parameter) -> String {
-    let (least, most) = (one.range.start(), one.range.end());
-    format!("{} [range: {least} to {most}, default: {}]", one.about, one.default)
+fn parameter_help(parameter: &Parameter) -> String {
+    let (min, max) = (parameter.range.start(), parameter.range.end());
+    format!("{} [range: {min} to {max}, default: {}]", parameter.about, parameter.default)
 }
 
 /// Adds the parameters of all models as flags. The catalog later rejects those of other models.
-fn with_parameters(mut command: clap::Command, builder: &str, catalog: &Catalog) -> clap::Command {
+fn with_parameters(
+    mut command: clap::Command,
+    subcommand: &str,
+    catalog: &Catalog,
+) -> clap::Command {
     let mut about: BTreeMap<&'static str, Vec<String>> = BTreeMap::new();
     for model in catalog.models() {
-        for one in model.parameters() {
-            let about = about.entry(one.name).or_default();
-            about.push(format!("{}: {}", model.name(), in_words(one)));
+        for parameter in model.parameters() {
+            let about = about.entry(parameter.name).or_default();
+            about.push(format!("{}: {}", model.name(), parameter_help(parameter)));
         }
     }
     for (name, lines) in about {
         let reserved = ["help", "version", "json", "verbose", "no-progress"];
-        let taken = flag_called(&command, name).is_some() || reserved.contains(&name);
+        let taken = find_flag(&command, name).is_some() || reserved.contains(&name);
         if taken && PREFIXABLE.contains(&name) {
             continue;
         }
         assert!(
             !taken,
-            "a model has a parameter `{name}`, which is a flag of `{builder}`: rename the parameter"
+            "a model has a parameter `{name}`, which is a flag of `{subcommand}`: rename the parameter"
         );
-        command = command.arg(flag_of(name, lines.join("\n")));
+        command = command.arg(parameter_flag(name, lines.join("\n")));
     }
     command
 }
 
 /// Returns the flag whose current or former name is `name`.
-fn flag_called<'a>(command: &'a clap::Command, name: &str) -> Option<&'a clap::Arg> {
+fn find_flag<'a>(command: &'a clap::Command, name: &str) -> Option<&'a clap::Arg> {
     command.get_arguments().find(|arg| {
         arg.get_long() == Some(name) || arg.get_all_aliases().is_some_and(|all| all.contains(&name))
     })
 }
 
-fn flag_of(parameter: &'static str, help: String) -> clap::Arg {
+fn parameter_flag(parameter: &'static str, help: String) -> clap::Arg {
     clap::Arg::new(format!("parameter {parameter}"))
         .long(parameter)
         .value_name("N")
@@ -118,21 +123,24 @@ fn with_prefixed_flags(
     catalog: &Catalog,
 ) -> clap::Command {
     let model = arguments.iter().skip(1).find_map(|word| catalog.model(word.to_str()?).ok());
-    let own = model.map_or(&[][..], |model| model.parameters());
-    for one in own.iter().filter(|one| PREFIXABLE.contains(&one.name)) {
-        for builder in BUILDERS {
-            command = command.mut_subcommand(builder, |sub| {
+    let parameters = model.map_or(&[][..], |model| model.parameters());
+    for parameter in parameters.iter().filter(|parameter| PREFIXABLE.contains(&parameter.name)) {
+        for subcommand in SCENARIO_COMMANDS {
+            command = command.mut_subcommand(subcommand, |sub| {
                 let is_flag = |arg: &&clap::Arg| !arg.get_id().as_str().starts_with("parameter ");
-                let Some(flag) = flag_called(&sub, one.name).filter(is_flag) else { return sub };
+                let Some(flag) = find_flag(&sub, parameter.name).filter(is_flag) else {
+                    return sub;
+                };
                 let id = flag.get_id().clone();
                 // The prefix may also be the command's former name.
-                let prefixes = [builder].into_iter().chain(sub.get_all_aliases());
-                let names: Vec<String> = prefixes.map(|it| format!("{it}-{}", one.name)).collect();
-                let sub = sub.mut_arg(id, |arg| match arg.get_long() == Some(one.name) {
+                let prefixes = [subcommand].into_iter().chain(sub.get_all_aliases());
+                let names: Vec<String> =
+                    prefixes.map(|it| format!("{it}-{}", parameter.name)).collect();
+                let sub = sub.mut_arg(id, |arg| match arg.get_long() == Some(parameter.name) {
                     true => arg.long(&names[0]).aliases(&names[1..]),
                     false => arg.alias(None).aliases(&names),
                 });
-                sub.arg(flag_of(one.name, in_words(one)))
+                sub.arg(parameter_flag(parameter.name, parameter_help(parameter)))
             });
         }
     }
@@ -146,28 +154,28 @@ fn with_parameters_of_named_model(
     arguments: &[OsString],
     catalog: &Catalog,
 ) -> clap::Command {
-    let mut words = arguments.iter().skip(1).filter_map(|word| word.to_str());
-    let model = words.find_map(|word| catalog.model(word).ok());
-    let own = model.map_or(&[][..], |model| model.parameters());
+    let mut args = arguments.iter().skip(1).filter_map(|word| word.to_str());
+    let model = args.find_map(|word| catalog.model(word).ok());
+    let parameters = model.map_or(&[][..], |model| model.parameters());
     let program = command.get_name().to_string();
     let example = catalog.models().next().filter(|_| model.is_none());
-    for builder in BUILDERS {
-        command = command.mut_subcommand(builder, |sub| {
+    for subcommand in SCENARIO_COMMANDS {
+        command = command.mut_subcommand(subcommand, |sub| {
             let examples = sub.get_after_help().map(ToString::to_string).unwrap_or_default();
-            let sub = match example.map(|model| Command::new(&program, builder).name(model.name()))
-            {
-                None => sub,
-                Some(named) => sub.after_help(format!(
-                    "A model's parameters are flags too. To list them, name the model: {named} \
+            let sub =
+                match example.map(|model| Command::new(&program, subcommand).name(model.name())) {
+                    None => sub,
+                    Some(named) => sub.after_help(format!(
+                        "A model's parameters are flags too. To list them, name the model: {named} \
                      --help\n\n{examples}"
-                )),
-            };
+                    )),
+                };
             sub.mut_args(|arg| {
                 let Some(name) = arg.get_id().as_str().strip_prefix("parameter ") else {
                     return arg;
                 };
-                match own.iter().find(|one| one.name == name) {
-                    Some(one) => arg.help(in_words(one)).help_heading(
+                match parameters.iter().find(|parameter| parameter.name == name) {
+                    Some(parameter) => arg.help(parameter_help(parameter)).help_heading(
                         "Parameters of the model (a scenario may set other defaults)",
                     ),
                     None => arg.hide(true),
@@ -193,15 +201,15 @@ impl ParseError {
         match self {
             ParseError::Clap(error) if error.use_stderr() => {
                 let _ = write!(err, "{}", error.render());
-                exit::MISTAKEN
+                exit::ERROR
             }
             ParseError::Clap(error) => {
                 let _ = write!(out, "{}", error.render());
                 exit::HOLDS
             }
-            ParseError::Message(sentence) => {
-                let _ = writeln!(err, "error: {sentence}");
-                exit::MISTAKEN
+            ParseError::Message(message) => {
+                let _ = writeln!(err, "error: {message}");
+                exit::ERROR
             }
         }
     }
@@ -222,18 +230,21 @@ pub(crate) fn parse(
         .map_err(|error| explain_error(error, &command, arguments, catalog))?;
     let line = CommandLine::from_arg_matches(&matches).map_err(ParseError::Clap)?;
     let parameters = match matches.subcommand() {
-        Some((builder, given)) if BUILDERS.contains(&builder) => parameters(given, catalog),
+        Some((subcommand, sub_matches)) if SCENARIO_COMMANDS.contains(&subcommand) => {
+            parameters(sub_matches, catalog)
+        }
         Some(_) | None => BTreeMap::new(),
     };
-    let typed = arguments.iter().skip(1).cloned().collect();
-    Ok(Invocation { common: line.common, command: line.command, typed, parameters })
+    let raw_args = arguments.iter().skip(1).cloned().collect();
+    Ok(Invocation { common: line.common, command: line.command, raw_args, parameters })
 }
 
-fn parameters(given: &ArgMatches, catalog: &Catalog) -> BTreeMap<String, u64> {
-    let names = catalog.models().flat_map(|model| model.parameters()).map(|one| one.name);
+fn parameters(sub_matches: &ArgMatches, catalog: &Catalog) -> BTreeMap<String, u64> {
+    let names =
+        catalog.models().flat_map(|model| model.parameters()).map(|parameter| parameter.name);
     names
         .filter_map(|name| {
-            let value = given.try_get_one::<u64>(&format!("parameter {name}")).ok()??;
+            let value = sub_matches.try_get_one::<u64>(&format!("parameter {name}")).ok()??;
             Some((name.to_string(), *value))
         })
         .collect()
@@ -246,18 +257,20 @@ fn explain_error(
     arguments: &[OsString],
     catalog: &Catalog,
 ) -> ParseError {
-    let words: Vec<&str> = arguments.iter().filter_map(|word| word.to_str()).collect();
+    let args: Vec<&str> = arguments.iter().filter_map(|word| word.to_str()).collect();
     let program = command.get_name();
-    let commands = words.iter().filter_map(|word| command.find_subcommand(word));
-    let builder = commands.map(clap::Command::get_name).find(|name| BUILDERS.contains(name));
-    let model = words.iter().find_map(|word| catalog.model(word).ok());
+    let commands = args.iter().filter_map(|word| command.find_subcommand(word));
+    let subcommand =
+        commands.map(clap::Command::get_name).find(|name| SCENARIO_COMMANDS.contains(name));
+    let model = args.iter().find_map(|word| catalog.model(word).ok());
     // The parameters of a model that this build omits are unknown too.
-    if let (Some(_), None, ErrorKind::UnknownArgument) = (builder, model, error.kind())
-        && let Some(how) = words.iter().find_map(|word| catalog.left_out(word))
+    if let (Some(_), None, ErrorKind::UnknownArgument) = (subcommand, model, error.kind())
+        && let Some(message) = args.iter().find_map(|word| catalog.left_out(word))
     {
-        return ParseError::Message(how);
+        return ParseError::Message(message);
     }
-    let (Some(builder), Some(model), ErrorKind::UnknownArgument) = (builder, model, error.kind())
+    let (Some(subcommand), Some(model), ErrorKind::UnknownArgument) =
+        (subcommand, model, error.kind())
     else {
         return ParseError::Clap(error);
     };
@@ -265,25 +278,27 @@ fn explain_error(
         return ParseError::Clap(error);
     };
     // clap may suggest a parameter of another model.
-    let has = |model: &dyn AnyModel, flag: &str| {
-        model.parameters().iter().any(|one| flag.strip_prefix("--") == Some(one.name))
+    let has_parameter = |model: &dyn AnyModel, flag: &str| {
+        model.parameters().iter().any(|parameter| flag.strip_prefix("--") == Some(parameter.name))
     };
-    let is_parameter = |flag: &str| catalog.models().any(|model| has(model, flag));
-    let near = match error.get(ContextKind::SuggestedArg) {
-        Some(ContextValue::String(near)) if has(model, near) || !is_parameter(near) => {
-            format!("perhaps you mean `{near}`; ")
+    let is_parameter = |flag: &str| catalog.models().any(|model| has_parameter(model, flag));
+    let suggestion = match error.get(ContextKind::SuggestedArg) {
+        Some(ContextValue::String(suggestion))
+            if has_parameter(model, suggestion) || !is_parameter(suggestion) =>
+        {
+            format!("perhaps you mean `{suggestion}`; ")
         }
         Some(_) | None => String::new(),
     };
-    let names: Vec<&str> = model.parameters().iter().map(|one| one.name).collect();
-    let there = match names.is_empty() {
+    let names: Vec<&str> = model.parameters().iter().map(|parameter| parameter.name).collect();
+    let available = match names.is_empty() {
         true => "it has none".to_string(),
         false => format!("it has: {}", names.join(", ")),
     };
     let name = model.name();
     ParseError::Message(format!(
-        "`{unknown}` is neither a flag of `{builder}` nor a parameter of `{name}` ({there}); \
-         {near}`{program} {builder} --help` lists the flags, `{}` the parameters",
+        "`{unknown}` is neither a flag of `{subcommand}` nor a parameter of `{name}` ({available}); \
+         {suggestion}`{program} {subcommand} --help` lists the flags, `{}` the parameters",
         Command::new(program, "show").name(name)
     ))
 }

@@ -8,14 +8,14 @@ const GROWTH: &str = "; what varies most";
 
 /// Rewrites the reason of an inconclusive verdict with [`for_command_line`].
 pub(super) fn adapt(verdict: &mut Verdict) {
-    if let Verdict::Inconclusive { why, .. } = verdict {
-        *why = for_command_line(why);
+    if let Verdict::Inconclusive { why: reason, .. } = verdict {
+        *reason = for_command_line(reason);
     }
 }
 
 /// Names the remedy for a lack of memory, and removes the names of Rust functions from the advice.
-pub(super) fn for_command_line(why: &str) -> String {
-    let (cause, growth) = why.split_at(why.find(GROWTH).unwrap_or(why.len()));
+pub(super) fn for_command_line(reason: &str) -> String {
+    let (cause, growth) = reason.split_at(reason.find(GROWTH).unwrap_or(reason.len()));
     let needs_remedy = cause.contains("out of memory") && !cause.contains("more memory");
     let remedy = if needs_remedy { "; give it more memory (--memory)" } else { "" };
     let mut parts = growth.split(" (");
@@ -39,7 +39,7 @@ mod tests {
 
     #[test]
     fn advice_names_flags_instead_of_functions() {
-        for (why, expected) in [
+        for (reason, expected) in [
             ("out of time (--time 1s)", "out of time (--time 1s)"),
             ("out of memory", "out of memory; give it more memory (--memory)"),
             ("out of memory; give it more memory", "out of memory; give it more memory"),
@@ -48,7 +48,7 @@ mod tests {
                 "interrupted; what varies most is `term` (0 to 9): bound it, or x",
             ),
         ] {
-            assert_eq!(for_command_line(why), expected);
+            assert_eq!(for_command_line(reason), expected);
         }
     }
 }

@@ -15,15 +15,15 @@ use super::hits;
 use crate::arguments::{Bugs, ResourceLimits};
 use crate::print;
 use crate::print::bugs::{Explored, Row, Simulated};
-use crate::progress::{Stopwatch, Watch, interrupted};
-use crate::session::{Problem, Session, file_of};
+use crate::progress::{Stopwatch, Watcher, interrupted};
+use crate::session::{CliError, Session, file_text};
 
 /// Finds every bug with both engines.
-pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, Problem> {
+pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, CliError> {
     #[cfg(not(feature = "dev-tools"))]
     if bugs.hits.is_some() || bugs.guidance.is_some() {
         let flag = if bugs.hits.is_some() { "--hits" } else { "--guidance" };
-        return Err(Problem::needs_feature(flag, "dev-tools"));
+        return Err(CliError::needs_feature(flag, "dev-tools"));
     }
     #[cfg(feature = "dev-tools")]
     if let Some(path) = &bugs.hits {
@@ -44,7 +44,7 @@ pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, Problem
         for bug in model.bugs() {
             rows.push(find(session, model, bug, bugs)?);
             if interrupted() {
-                return Err(Problem(
+                return Err(CliError(
                     "interrupted before every bug was tried; there is no report".into(),
                 ));
             }
@@ -65,13 +65,13 @@ pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, Problem
         evidence.omitted.push(Omission::Unchecked("a known bug was not found".to_string()));
     }
     if rows.is_empty() {
-        session.remark("there are no known bugs to look for");
+        session.eprintln("there are no known bugs to look for");
         evidence.unreached.push("a known bug".to_string());
     }
     let code = evidence.verdict().exit_code();
     match session.json {
-        true => session.say_json(&json!({ "bugs": rows, "exit_code": code }))?,
-        false => session.say(&print::bugs::table(&rows))?,
+        true => session.print_json(&json!({ "bugs": rows, "exit_code": code }))?,
+        false => session.print(&print::bugs::table(&rows))?,
     }
     Ok(code)
 }
@@ -81,7 +81,7 @@ fn find(
     model: &dyn AnyModel,
     bug: &'static BugInfo,
     bugs: &Bugs,
-) -> Result<Row, Problem> {
+) -> Result<Row, CliError> {
     let request = |scenario: &str| Request {
         scenario: scenario.to_string(),
         bug: Some(bug.name.to_string()),
@@ -91,32 +91,32 @@ fn find(
     let title = format!("{} {}", model.name(), bug.name);
     let resources = ResourceLimits::default();
 
-    let mut watch = Watch::new(&title, &resources, session.progress)?;
+    let mut watcher = Watcher::new(&title, &resources, session.progress)?;
     let threads = cores();
     let limits = Limits { only: only.clone(), threads, ..Limits::default() };
-    let explored = model.explore(&request(bug.explored.0), &limits, &mut watch)?;
-    if let Some(why) = model.why_only_explored(bug.name) {
-        return only_explored(model, bug, bugs, &explored, why);
+    let explored = model.explore(&request(bug.explored.0), &limits, &mut watcher)?;
+    if let Some(reason) = model.why_only_explored(bug.name) {
+        return only_explored(model, bug, bugs, &explored, reason);
     }
     let clock = Stopwatch::start();
     let campaign = Campaign { threads, only, ..Campaign::new(bugs.runs, bugs.seed) };
     let (simulation, effort) = (request(bug.simulated.0), Some(Effort::default()));
     // Shrink afterwards, so that the time covers only finding the bug.
-    let found = model.simulate(&simulation, &campaign, None, &mut watch)?;
+    let found = model.simulate(&simulation, &campaign, None, &mut watcher)?;
     let seconds = clock.seconds();
     let shrunk = match &found.failure {
         Some(failure) => {
-            let once = Campaign { first: failure.run, runs: 1, ..campaign.clone() };
-            Some(model.simulate(&simulation, &once, effort, &mut watch)?)
+            let single_run = Campaign { first: failure.run, runs: 1, ..campaign.clone() };
+            Some(model.simulate(&simulation, &single_run, effort, &mut watcher)?)
         }
         None => None,
     };
-    drop(watch);
+    drop(watcher);
     let by_exploration = shortest(&explored, bug);
-    let by_simulation = shrunk.as_ref().and_then(|report| shrunk_to(report, bug));
+    let by_simulation = shrunk.as_ref().and_then(|report| shrunk_counterexample(report, bug));
     save(bugs, model, bug, by_exploration.or(by_simulation))?;
     Ok(Row {
-        simulated_in: with_settings(bug.simulated),
+        simulated_in: format_scenario(bug.simulated),
         simulated: simulated(&found, shrunk.as_ref(), bug, seconds),
         line_ran_in: found.marks.get(bug.name).map_or(0, |(runs, _)| *runs),
         ..row(model, bug, &explored)
@@ -129,9 +129,12 @@ fn save(
     model: &dyn AnyModel,
     bug: &BugInfo,
     found: Option<&CounterexampleReport>,
-) -> Result<(), Problem> {
-    if let (Some(folder), Some(one)) = (&bugs.save, found) {
-        write_whole(&folder.join(format!("{}-{}.json", model.name(), bug.name)), file_of(one)?)?;
+) -> Result<(), CliError> {
+    if let (Some(dir), Some(counterexample)) = (&bugs.save, found) {
+        write_whole(
+            &dir.join(format!("{}-{}.json", model.name(), bug.name)),
+            file_text(counterexample)?,
+        )?;
     }
     Ok(())
 }
@@ -142,10 +145,10 @@ fn only_explored(
     bug: &'static BugInfo,
     bugs: &Bugs,
     explored: &ExploreReport,
-    why: &'static str,
-) -> Result<Row, Problem> {
+    reason: &'static str,
+) -> Result<Row, CliError> {
     save(bugs, model, bug, shortest(explored, bug))?;
-    Ok(Row { only_explored: Some(why), ..row(model, bug, explored) })
+    Ok(Row { only_explored: Some(reason), ..row(model, bug, explored) })
 }
 
 /// Returns a row with only the exploration columns filled in.
@@ -156,10 +159,10 @@ fn row(model: &dyn AnyModel, bug: &'static BugInfo, explored: &ExploreReport) ->
         about: bug.about,
         source: bug.source,
         invariant: bug.invariant,
-        explored_in: with_settings(bug.explored),
-        explored: shortest(explored, bug).map(|one| Explored {
-            steps: one.steps,
-            minimality: one.minimality.in_words().to_string(),
+        explored_in: format_scenario(bug.explored),
+        explored: shortest(explored, bug).map(|counterexample| Explored {
+            steps: counterexample.steps,
+            minimality: counterexample.minimality.in_words().to_string(),
             states: explored.states,
         }),
         simulated_in: String::new(),
@@ -170,12 +173,15 @@ fn row(model: &dyn AnyModel, bug: &'static BugInfo, explored: &ExploreReport) ->
 }
 
 fn shortest<'a>(report: &'a ExploreReport, bug: &BugInfo) -> Option<&'a CounterexampleReport> {
-    report.counterexamples.iter().find(|one| one.invariant == bug.invariant)
+    report.counterexamples.iter().find(|counterexample| counterexample.invariant == bug.invariant)
 }
 
 /// Returns the shrunk counterexample if it violates the bug's invariant. A run may also fail by a
 /// panic.
-fn shrunk_to<'a>(report: &'a SimulateReport, bug: &BugInfo) -> Option<&'a CounterexampleReport> {
+fn shrunk_counterexample<'a>(
+    report: &'a SimulateReport,
+    bug: &BugInfo,
+) -> Option<&'a CounterexampleReport> {
     let found = report.failure.as_ref()?.counterexample.as_ref()?;
     (found.invariant == bug.invariant).then_some(found)
 }
@@ -186,18 +192,18 @@ fn simulated(
     bug: &BugInfo,
     seconds: f64,
 ) -> Option<Simulated> {
-    let one = shrunk_to(shrunk?, bug)?;
+    let counterexample = shrunk_counterexample(shrunk?, bug)?;
     Some(Simulated {
         runs: found.runs,
         seconds,
         found_steps: found.failure.as_ref()?.steps,
-        shrunk_steps: one.steps,
-        minimality: one.minimality.in_words().to_string(),
+        shrunk_steps: counterexample.steps,
+        minimality: counterexample.minimality.in_words().to_string(),
     })
 }
 
 /// Formats a scenario: `rivals`, or `storm with lease 3, skew 1`.
-fn with_settings((scenario, settings): (&str, &[(&str, u64)])) -> String {
+fn format_scenario((scenario, settings): (&str, &[(&str, u64)])) -> String {
     let settings: Vec<String> =
         settings.iter().map(|(name, value)| format!("{name} {value}")).collect();
     match settings.is_empty() {

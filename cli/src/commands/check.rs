@@ -8,12 +8,12 @@ use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 use splitbrain::testing::memory::cores;
 
-use super::{Answer, explore, simulate};
+use super::{CheckOutput, explore, simulate};
 use crate::arguments::{CampaignFlags, Check, Invocation};
 use crate::print::check::{Overview, Summary};
-use crate::print::{Mood, Page, of};
+use crate::print::{Page, Tone, quantity};
 use crate::progress::{Stopwatch, interrupted};
-use crate::session::{Problem, Session, exit};
+use crate::session::{CliError, Session, exit};
 
 /// One scenario and the engine that checks it.
 struct Task<'a> {
@@ -26,9 +26,9 @@ struct Task<'a> {
 /// Checks a model, a bug or everything.
 pub(super) fn check(
     session: &mut Session<'_>,
-    asked: &Invocation,
+    invocation: &Invocation,
     check: &Check,
-) -> Result<u8, Problem> {
+) -> Result<u8, CliError> {
     let catalog = session.catalog;
     let models: Vec<&dyn AnyModel> = match &check.model {
         Some(name) => vec![catalog.model(name)?],
@@ -38,52 +38,52 @@ pub(super) fn check(
     let mut skipped_deep = 0;
     for model in models {
         match &check.bug {
-            Some(bug) => tasks.extend(tasks_of_bug(model, model.bug(bug)?)),
-            None => skipped_deep += tasks_of_model(model, check.deep, &mut tasks),
+            Some(bug) => tasks.extend(bug_tasks(model, model.bug(bug)?)),
+            None => skipped_deep += add_model_tasks(model, check.deep, &mut tasks),
         }
     }
     // Reject an invalid request before any check takes time.
     let mut systems = Vec::new();
     for task in &tasks {
-        let request = asked.request(task.scenario, task.bug.map(|bug| bug.name));
+        let request = invocation.request(task.scenario, task.bug.map(|bug| bug.name));
         systems.push((task.model.describe(&request)?, task.engine));
     }
-    let mut tally = Tally::default();
+    let mut totals = Totals::default();
     if let (Some(bug), Some(name)) = (&check.bug, &check.model)
-        && let Some(why) = catalog.model(name)?.why_only_explored(bug)
+        && let Some(reason) = catalog.model(name)?.why_only_explored(bug)
     {
-        session.remark(&format!("`{bug}` is not simulated: {why}"));
+        session.eprintln(&format!("`{bug}` is not simulated: {reason}"));
     }
-    for systems in systems.chunk_by(|one, next| one.0.model == next.0.model) {
+    for systems in systems.chunk_by(|first, next| first.0.model == next.0.model) {
         let mut overview = Overview::new(systems);
         for task in tasks.drain(..systems.len()) {
             if interrupted() || session.closed {
-                tally.not_started += 1;
+                totals.not_started += 1;
                 continue;
             }
             let stopwatch = Stopwatch::start();
-            let (answer, summary) = answer(session, asked, check, &task)?;
+            let (result, summary) = run_task(session, invocation, check, &task)?;
             let mut page = Page::new(session.colour);
-            if answer.code == exit::HOLDS && !session.details {
+            if result.code == exit::HOLDS && !session.details {
                 overview.add(&mut page, summary, session.terminal.then(|| stopwatch.seconds()));
-                tally.summarized = true;
+                totals.summarized = true;
             } else {
-                overview.add_report(&mut page, answer.page.text());
+                overview.add_report(&mut page, result.page.text());
             }
             if !session.json {
-                session.say(page.text())?;
+                session.print(page.text())?;
             }
-            tally.add(answer);
+            totals.add(result);
         }
         if !session.json {
-            session.say(&overview.finish())?;
+            session.print(&overview.finish())?;
         }
     }
-    tally.report(session, skipped_deep)
+    totals.report(session, skipped_deep)
 }
 
 /// Returns a task for each engine that finds the bug in reasonable time.
-fn tasks_of_bug<'a>(model: &'a dyn AnyModel, bug: &'static BugInfo) -> Vec<Task<'a>> {
+fn bug_tasks<'a>(model: &'a dyn AnyModel, bug: &'static BugInfo) -> Vec<Task<'a>> {
     let task = |scenario, engine| Task { model, scenario, engine, bug: Some(bug) };
     let explored = task(bug.explored.0, Engine::Explore);
     match model.why_only_explored(bug.name) {
@@ -93,51 +93,53 @@ fn tasks_of_bug<'a>(model: &'a dyn AnyModel, bug: &'static BugInfo) -> Vec<Task<
 }
 
 /// Adds the scenarios of a model, explored ones first, and returns how many need `--deep`.
-fn tasks_of_model<'a>(model: &'a dyn AnyModel, deep: bool, tasks: &mut Vec<Task<'a>>) -> u64 {
-    let mut left = 0;
+fn add_model_tasks<'a>(model: &'a dyn AnyModel, deep: bool, tasks: &mut Vec<Task<'a>>) -> u64 {
+    let mut skipped = 0;
     for engine in [Engine::Explore, Engine::ExploreDeep, Engine::Simulate] {
         for info in model.scenarios().iter().filter(|info| info.engine == engine) {
             if engine == Engine::ExploreDeep && !deep {
-                left += 1;
+                skipped += 1;
             } else {
                 tasks.push(Task { model, scenario: info.name, engine, bug: None });
             }
         }
     }
-    left
+    skipped
 }
 
-fn answer(
+fn run_task(
     session: &mut Session<'_>,
-    asked: &Invocation,
+    invocation: &Invocation,
     check: &Check,
     task: &Task<'_>,
-) -> Result<(Answer, Summary), Problem> {
-    let request = asked.request(task.scenario, task.bug.map(|bug| bug.name));
+) -> Result<(CheckOutput, Summary), CliError> {
+    let request = invocation.request(task.scenario, task.bug.map(|bug| bug.name));
     let only = task.bug.map(|bug| bug.invariant.to_string());
-    let (resources, saving) = (&check.resources, &check.saving);
+    let (resources, save_flags) = (&check.resources, &check.saving);
     // Checks run one after the other, so each may use all threads.
     let threads = check.threads.map_or_else(cores, usize::from);
     match task.engine {
         Engine::Explore | Engine::ExploreDeep => {
             let limits = Limits { only, threads, ..Limits::default() };
-            explore::answer(session, task.model, &request, &limits, resources, saving, None)
+            explore::run(session, task.model, &request, &limits, resources, save_flags, None)
         }
         Engine::Simulate => {
-            let usual = if task.bug.is_some() { 10_000 } else { 1_000 };
-            let runs = check.runs.unwrap_or(usual);
+            let default_runs = if task.bug.is_some() { 10_000 } else { 1_000 };
+            let runs = check.runs.unwrap_or(default_runs);
             let campaign = Campaign { threads, only, ..Campaign::new(runs, check.seed) };
             let effort = Some(Effort::default());
-            let what = (&campaign, None, None);
-            let long = CampaignFlags::default();
-            simulate::answer(session, task.model, &request, what, effort, &long, resources, saving)
+            let inputs = (&campaign, None, None);
+            let flags = CampaignFlags::default();
+            simulate::run_and_report(
+                session, task.model, &request, inputs, effort, &flags, resources, save_flags,
+            )
         }
     }
 }
 
 /// The results of all checks.
 #[derive(Default)]
-struct Tally {
+struct Totals {
     code: u8,
     values: Vec<Value>,
     /// The number of checks with each exit code.
@@ -145,52 +147,52 @@ struct Tally {
     not_started: u64,
     /// Whether a report was replaced by its summary.
     summarized: bool,
-    unsaved: Option<Problem>,
+    save_error: Option<CliError>,
 }
 
-impl Tally {
-    fn add(&mut self, answer: Answer) {
-        self.code = exit::graver(self.code, answer.code);
-        self.by_code[usize::from(answer.code)] += 1;
-        self.values.push(answer.value);
-        self.unsaved = self.unsaved.take().or(answer.unsaved);
+impl Totals {
+    fn add(&mut self, result: CheckOutput) {
+        self.code = exit::most_severe(self.code, result.code);
+        self.by_code[usize::from(result.code)] += 1;
+        self.values.push(result.value);
+        self.save_error = self.save_error.take().or(result.save_error);
     }
 
-    fn report(mut self, session: &mut Session<'_>, skipped_deep: u64) -> Result<u8, Problem> {
+    fn report(mut self, session: &mut Session<'_>, skipped_deep: u64) -> Result<u8, CliError> {
         if self.not_started > 0 {
-            self.code = exit::graver(self.code, exit::INCONCLUSIVE);
+            self.code = exit::most_severe(self.code, exit::INCONCLUSIVE);
         }
         if self.values.is_empty() && self.not_started == 0 {
             let unreached = vec!["anything to check".to_string()];
             self.code = Evidence { unreached, ..Evidence::default() }.verdict().exit_code();
         }
         if session.json {
-            session.say_json(&json!({
+            session.print_json(&json!({
                 "checks": self.values, "unbegun": self.not_started, "left_to_deep": skipped_deep,
                 "exit_code": self.code,
             }))?;
         } else {
             let mut page = Page::new(session.colour);
             self.summary(&mut page, skipped_deep);
-            session.say(&page.done())?;
+            session.print(&page.finish())?;
         }
-        if let Some(problem) = self.unsaved {
-            session.remark(&format!("warning: {}", problem.0));
+        if let Some(error) = self.save_error {
+            session.eprintln(&format!("warning: {}", error.0));
         }
         Ok(self.code)
     }
 
     fn summary(&self, page: &mut Page, skipped_deep: u64) {
-        let words = [
+        let labels = [
             (exit::VIOLATED, "violated"),
             (exit::INCONCLUSIVE, "inconclusive"),
             (exit::VACUOUS, "vacuous"),
             (exit::HOLDS, "passed"),
         ];
-        let counted = words.iter().map(|(code, word)| (self.by_code[usize::from(*code)], word));
-        let mut parts: Vec<String> = counted
-            .filter(|(times, _)| *times > 0)
-            .map(|(times, word)| format!("{times} {word}"))
+        let counts = labels.iter().map(|(code, word)| (self.by_code[usize::from(*code)], word));
+        let mut parts: Vec<String> = counts
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, word)| format!("{count} {word}"))
             .collect();
         if self.not_started > 0 {
             parts.push(format!("{} not started", self.not_started));
@@ -198,16 +200,16 @@ impl Tally {
         if parts.is_empty() {
             parts.push("nothing to check".to_string());
         }
-        let mood = match self.code {
-            exit::HOLDS => Mood::Good,
-            exit::VIOLATED => Mood::Bad,
-            _ => Mood::Unsure,
+        let tone = match self.code {
+            exit::HOLDS => Tone::Good,
+            exit::VIOLATED => Tone::Bad,
+            _ => Tone::Unsure,
         };
         let checks: u64 = self.by_code.iter().sum::<u64>() + self.not_started;
-        page.headline(mood, &format!("{}: {}", of(checks, "check"), parts.join(", ")));
+        page.headline(tone, &format!("{}: {}", quantity(checks, "check"), parts.join(", ")));
         let mut hints = Vec::new();
         if skipped_deep > 0 {
-            let skipped = of(skipped_deep, "large scenario");
+            let skipped = quantity(skipped_deep, "large scenario");
             hints.push(format!("Not checked without --deep: {skipped}."));
         }
         if self.summarized {

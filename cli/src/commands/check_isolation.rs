@@ -1,54 +1,56 @@
 //! `check-isolation`: checks recorded transactions against an isolation level.
 
 use splitbrain::invariants::Isolation;
-use splitbrain_histories::Misread;
+use splitbrain_histories::ParseError;
 use splitbrain_histories::record::Records;
 use splitbrain_histories::transactions::{Finding, Transactions};
 
-use super::Answer;
-use super::linearize::{Limits, initial, stopped_reading, text_of};
+use super::CheckOutput;
+use super::linearize::{Limits, initial, read_history, report_incomplete_read};
 use crate::arguments::CheckIsolation;
 use crate::print::isolation::IsolationReport;
 use crate::print::{Page, count};
-use crate::progress::Watch;
-use crate::session::{Problem, Session};
+use crate::progress::Watcher;
+use crate::session::{CliError, Session};
 
 /// Checks a history at the requested level, finds the strongest levels that hold, and prints both.
 pub(super) fn check_isolation(
     session: &mut Session<'_>,
-    asked: &CheckIsolation,
-) -> Result<u8, Problem> {
-    let (name, text) = text_of(&asked.history)?;
-    let problem = |misread: Misread| Problem(format!("{name}: {misread}"));
-    let (level, initial) = (Isolation::from(asked.level), initial(asked.initial.as_deref())?);
+    flags: &CheckIsolation,
+) -> Result<u8, CliError> {
+    let (name, text) = read_history(&flags.history)?;
+    let to_error = |error: ParseError| CliError(format!("{name}: {error}"));
+    let (level, initial) = (Isolation::from(flags.level), initial(flags.initial.as_deref())?);
     let mut limits =
-        Limits::new(Watch::new("check-isolation", &asked.resources, session.progress)?, "step");
+        Limits::new(Watcher::new("check-isolation", &flags.resources, session.progress)?, "step");
     let records = Records::read_transactions_while(&text, &mut || limits.allow(None));
     drop(text);
     let (mut notes, mut unanswered, mut errors, mut history) = (Vec::new(), None, None, None);
-    if let Some(records) = records.map_err(problem)? {
+    if let Some(records) = records.map_err(to_error)? {
         (notes, unanswered, errors) = (records.notes(), records.unanswered(), records.errors());
         history = Transactions::of_while(records, initial.as_ref(), &mut || limits.allow(None))
-            .map_err(problem)?;
+            .map_err(to_error)?;
     }
     let Some(history) = history else {
-        return stopped_reading(
+        return report_incomplete_read(
             session,
             &name,
             level.words(),
             &limits.finish().unwrap_or_default(),
         );
     };
-    let most = asked.steps.unwrap_or(10_000_000 + 1_000 * history.listings().len() as u64);
-    let findings = history.check(level, &mut |steps| limits.allow(steps) && steps < Some(most));
-    let findings = findings.map_err(problem)?;
-    let steps = || format!("reached the step limit (--steps {})", count(most));
-    let why = limits.finish().unwrap_or_else(steps);
+    let max_steps = flags.steps.unwrap_or(10_000_000 + 1_000 * history.listings().len() as u64);
+    let findings =
+        history.check(level, &mut |steps| limits.allow(steps) && steps < Some(max_steps));
+    let findings = findings.map_err(to_error)?;
+    let steps = || format!("reached the step limit (--steps {})", count(max_steps));
+    let reason = limits.finish().unwrap_or_else(steps);
     notes.extend(history.notes(level));
     notes.extend(errors.filter(|_| history.reads() == 0));
     notes.extend(unanswered.filter(|_| *findings.at(level) == Finding::Holds));
     let mut page = Page::new(session.colour);
     let (value, code) =
-        IsolationReport { name, history, findings, why, note: notes.join("; ") }.report(&mut page);
-    Answer { page, value, code, unsaved: None }.print(session)
+        IsolationReport { name, history, findings, stop_reason: reason, note: notes.join("; ") }
+            .report(&mut page);
+    CheckOutput { page, value, code, save_error: None }.print(session)
 }

@@ -3,26 +3,26 @@
 use serde_json::json;
 use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine};
-use splitbrain::conformance::{Followed, Log};
+use splitbrain::conformance::{Log, LogReport};
 
-use super::Answer;
+use super::CheckOutput;
 use crate::arguments::{CheckLog, Invocation};
-use crate::files::{is_standard, name_of, unreadable_input};
+use crate::files::{input_name, is_stdio, stdin_error};
 use crate::print::command::Command;
-use crate::print::{Mood, Page};
-use crate::progress::Watch;
-use crate::session::{Problem, Session};
+use crate::print::{Page, Tone};
+use crate::progress::Watcher;
+use crate::session::{CliError, Session};
 
 /// The longest conforming run that is drawn as a diagram. For other runs, the last steps are
 /// listed.
-const DRAWN: usize = 30;
+const MAX_DIAGRAM_STEPS: usize = 30;
 
 /// Searches for a run of the model that produces the log, and prints it.
 pub(super) fn check_log(
     session: &mut Session<'_>,
-    asked: &Invocation,
+    invocation: &Invocation,
     flags: &CheckLog,
-) -> Result<u8, Problem> {
+) -> Result<u8, CliError> {
     let model = session.catalog.model(&flags.model)?;
     let scenario = match &flags.scenario {
         Some(scenario) => scenario,
@@ -30,80 +30,80 @@ pub(super) fn check_log(
             model.first_for(Engine::Simulate).or_else(|_| model.first_for(Engine::Explore))?.name
         }
     };
-    let request = asked.request(scenario, flags.bug.as_deref());
+    let request = invocation.request(scenario, flags.bug.as_deref());
     let bug = flags.bug.as_ref().map(|bug| format!(" with bug {bug}")).unwrap_or_default();
     let title = format!("{} {scenario}{bug}", model.name());
-    let log = log_of(flags)?;
-    let mut watch = Watch::new(&title, &flags.resources, session.progress)?;
-    let followed =
-        model.follow(&request, &log, &mut |done, all| watch.counts(done, all, "line"))?;
-    drop(watch);
+    let log = read_log(flags)?;
+    let mut watcher = Watcher::new(&title, &flags.resources, session.progress)?;
+    let report = model
+        .follow(&request, &log, &mut |done, total| watcher.report_progress(done, total, "line"))?;
+    drop(watcher);
 
-    let fits = followed.explained == followed.lines;
-    let saved =
-        (!flags.saving.no_save && followed.steps > 0 && !followed.run.is_empty()).then(|| {
-            let name =
-                super::file_name(model.name(), scenario, if fits { "followed" } else { "stopped" });
-            session.save_beside(&flags.saving.save, &name, "json", &followed.run)
-        });
-    let (saved, unsaved) = saved.transpose().map_or_else(|why| (None, Some(why)), |it| (it, None));
+    let conforms = report.explained == report.lines;
+    let saved = (!flags.saving.no_save && report.steps > 0 && !report.run.is_empty()).then(|| {
+        let name =
+            super::file_name(model.name(), scenario, if conforms { "followed" } else { "stopped" });
+        session.save_unique(&flags.saving.save, &name, "json", &report.run)
+    });
+    let (saved, save_error) =
+        saved.transpose().map_or_else(|reason| (None, Some(reason)), |it| (it, None));
     let mut page = Page::new(session.colour);
-    let (mood, sign) = match followed.verdict {
-        Verdict::Holds { .. } => (Mood::Good, "✓"),
-        Verdict::Violated { .. } => (Mood::Bad, "✗"),
-        Verdict::Inconclusive { .. } => (Mood::Unsure, "?"),
-        Verdict::Vacuous { .. } => (Mood::Unsure, "∅"),
+    let (tone, sign) = match report.verdict {
+        Verdict::Holds { .. } => (Tone::Good, "✓"),
+        Verdict::Violated { .. } => (Tone::Bad, "✗"),
+        Verdict::Inconclusive { .. } => (Tone::Unsure, "?"),
+        Verdict::Vacuous { .. } => (Tone::Unsure, "∅"),
     };
-    page.headline(mood, &format!("{sign} {title}, log checked: {}", followed.headline()));
-    for (label, text) in followed.rows() {
+    page.headline(tone, &format!("{sign} {title}, log checked: {}", report.headline()));
+    for (label, text) in report.rows() {
         match label {
-            "the log" => page.whole_row(label, &text),
+            "the log" => page.unwrapped_row(label, &text),
             _ => page.row(label, &text),
         }
     }
-    print_run(&mut page, model, &followed)?;
+    print_run(&mut page, model, &report)?;
     if let Some(path) = &saved {
         page.gap();
-        page.whole_row("saved", path);
-        page.whole_row("play", &Command::new(session.program, "play").file(path).to_string());
+        page.unwrapped_row("saved", path);
+        page.unwrapped_row("play", &Command::new(session.program, "play").file(path).to_string());
     }
-    let mut value = json!(followed);
+    let mut value = json!(report);
     for (field, content) in
         [("model", json!(model.name())), ("scenario", json!(scenario)), ("saved", json!(saved))]
     {
         value[field] = content;
     }
-    Answer { page, value, code: followed.verdict.exit_code(), unsaved }.print(session)
+    CheckOutput { page, value, code: report.verdict.exit_code(), save_error }.print(session)
 }
 
-fn log_of(flags: &CheckLog) -> Result<Log, Problem> {
+fn read_log(flags: &CheckLog) -> Result<Log, CliError> {
     let mut log = Log::default().names(&flags.names);
     for path in &flags.logs {
-        log = match is_standard(path) {
+        log = match is_stdio(path) {
             true => log
-                .and_reader(&name_of(path), std::io::stdin())
-                .map_err(|error| unreadable_input(&error, "a file"))?,
+                .and_reader(&input_name(path), std::io::stdin())
+                .map_err(|error| stdin_error(&error, "a file"))?,
             false => log.and_file(path)?,
         };
     }
-    log = flags.always_logged.iter().fold(log, |log, what| log.always(what));
-    log = flags.sometimes_logged.iter().fold(log, |log, what| log.sometimes(what));
+    log = flags.always_logged.iter().fold(log, |log, kind| log.always(kind));
+    log = flags.sometimes_logged.iter().fold(log, |log, kind| log.sometimes(kind));
     log = flags.ignore.iter().fold(log, |log, field| log.ignore(field));
     log = flags.unlogged.into_iter().fold(log, Log::unlogged);
     Ok(flags.effort.into_iter().fold(log, Log::effort))
 }
 
-fn print_run(page: &mut Page, model: &dyn AnyModel, followed: &Followed) -> Result<(), Problem> {
-    if followed.steps > DRAWN || followed.steps > 0 && followed.explained < followed.lines {
-        if !followed.last_steps.is_empty() {
-            let whose = if followed.mismatch.is_some() { "That node's" } else { "The run's" };
+fn print_run(page: &mut Page, model: &dyn AnyModel, report: &LogReport) -> Result<(), CliError> {
+    if report.steps > MAX_DIAGRAM_STEPS || report.steps > 0 && report.explained < report.lines {
+        if !report.last_steps.is_empty() {
+            let owner = if report.mismatch.is_some() { "That node's" } else { "The run's" };
             page.gap();
-            page.headline(Mood::Plain, &format!("{whose} last steps"));
+            page.headline(Tone::Plain, &format!("{owner} last steps"));
         }
-        followed.last_steps.iter().for_each(|step| page.row_of(0, "", step));
-    } else if followed.steps > 0 && !followed.run.is_empty() {
+        report.last_steps.iter().for_each(|step| page.row_with_width(0, "", step));
+    } else if report.steps > 0 && !report.run.is_empty() {
         page.gap();
-        page.block(&model.story(&followed.run, "the run")?.to_text());
+        page.block(&model.story(&report.run, "the run")?.to_text());
     }
     Ok(())
 }

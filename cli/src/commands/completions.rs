@@ -10,30 +10,31 @@ use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::settings::{DETERMINISTIC, NO_PANIC};
 use splitbrain::simulate::Preset;
 
-use crate::session::{Problem, Session, exit};
+use crate::session::{CliError, Session, exit};
 
 /// The commands that take a model.
-const OF_MODELS: [&str; 7] = ["show", "check", "bugs", "explore", "simulate", "reach", "play"];
+const MODEL_COMMANDS: [&str; 7] = ["show", "check", "bugs", "explore", "simulate", "reach", "play"];
 
 /// Prints the script.
-pub(super) fn completions(session: &mut Session<'_>, shell: Shell) -> Result<u8, Problem> {
+pub(super) fn completions(session: &mut Session<'_>, shell: Shell) -> Result<u8, CliError> {
     let program = session.program;
     let mut command = crate::arguments::command(program, session.version, session.catalog);
-    let models: Vec<Known> = session.catalog.models().map(Known::of).collect::<Result<_, _>>()?;
-    for name in OF_MODELS {
-        command = command.mut_subcommand(name, |whole| {
-            let flags: Vec<&Arg> = whole
+    let models: Vec<ModelCompletions> =
+        session.catalog.models().map(ModelCompletions::new).collect::<Result<_, _>>()?;
+    for name in MODEL_COMMANDS {
+        command = command.mut_subcommand(name, |parent| {
+            let flags: Vec<&Arg> = parent
                 .get_arguments()
                 .filter(|it| !it.is_positional() && !it.is_hide_set())
                 .collect();
             // Offer model-specific flags only after the model's name, because zsh uses the first
             // match.
-            let of_all = flags.iter().filter(|flag| {
+            let common = flags.iter().filter(|flag| {
                 let id = flag.get_id().as_str();
                 parameter(flag).is_none() && !["bug", "scenario", "only"].contains(&id)
             });
-            let itself = plain(&whole, name).args(of_all.map(|flag| free(flag)));
-            itself.subcommands(models.iter().map(|known| known.below(&whole, &flags, shell)))
+            let base = empty_command(&parent, name).args(common.map(|flag| unconstrained(flag)));
+            base.subcommands(models.iter().map(|model| model.subcommand(&parent, &flags, shell)))
         });
     }
     // The `help` subcommand of clap would repeat the whole tree.
@@ -47,19 +48,19 @@ pub(super) fn completions(session: &mut Session<'_>, shell: Shell) -> Result<u8,
     command = command.disable_help_subcommand(true).subcommand(help);
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut command, program, &mut script);
-    session.say(&String::from_utf8_lossy(&script))?;
+    session.print(&String::from_utf8_lossy(&script))?;
     Ok(exit::HOLDS)
 }
 
 /// The completions of one model.
-struct Known<'a> {
+struct ModelCompletions<'a> {
     model: &'a dyn AnyModel,
     invariants: Vec<String>,
     goals: Vec<String>,
 }
 
-impl Known<'_> {
-    fn of(model: &dyn AnyModel) -> Result<Known<'_>, Problem> {
+impl ModelCompletions<'_> {
+    fn new(model: &dyn AnyModel) -> Result<ModelCompletions<'_>, CliError> {
         let mut invariants = vec![NO_PANIC.to_string(), DETERMINISTIC.to_string()];
         let mut goals = Vec::new();
         for info in model.scenarios() {
@@ -75,14 +76,14 @@ impl Known<'_> {
             names.sort();
             names.dedup();
         }
-        Ok(Known { model, invariants, goals })
+        Ok(ModelCompletions { model, invariants, goals })
     }
 
-    /// Returns the model as a subcommand of `whole`.
-    fn below(&self, whole: &Command, flags: &[&Arg], shell: Shell) -> Command {
-        let flags = flags.iter().filter_map(|flag| self.filled(flag, whole.get_name()));
-        let model = plain(whole, self.model.name()).about(self.model.about()).args(flags);
-        match (whole.get_name(), shell) {
+    /// Returns the model as a subcommand of `parent`.
+    fn subcommand(&self, parent: &Command, flags: &[&Arg], shell: Shell) -> Command {
+        let flags = flags.iter().filter_map(|flag| self.with_values(flag, parent.get_name()));
+        let model = empty_command(parent, self.model.name()).about(self.model.about()).args(flags);
+        match (parent.get_name(), shell) {
             // The fish generator completes only commands and flags, not positional arguments.
             ("reach", Shell::Fish) => model.subcommands(self.goals.iter().map(Command::new)),
             ("reach", _) => model.arg(Arg::new("goal").value_parser(values(&self.goals))),
@@ -92,10 +93,10 @@ impl Known<'_> {
 
     /// Returns `flag` with this model's possible values, or `None` if it is another model's
     /// parameter.
-    fn filled(&self, flag: &Arg, command: &str) -> Option<Arg> {
-        let free = free(flag);
+    fn with_values(&self, flag: &Arg, command: &str) -> Option<Arg> {
+        let free = unconstrained(flag);
         if let Some(name) = parameter(flag) {
-            let own = self.model.parameters().iter().find(|one| one.name == name)?;
+            let own = self.model.parameters().iter().find(|param| param.name == name)?;
             return Some(free.help(own.about));
         }
         let bugs = self.model.bugs().iter().map(|bug| bug.name);
@@ -122,21 +123,21 @@ fn values(names: impl IntoIterator<Item = impl ToString>) -> PossibleValuesParse
     PossibleValuesParser::new(names.into_iter().map(|name| name.to_string()))
 }
 
-/// Returns an empty command with the description of `whole`.
-fn plain(whole: &Command, name: &'static str) -> Command {
+/// Returns an empty command with the description of `parent`.
+fn empty_command(parent: &Command, name: &'static str) -> Command {
     Command::new(name)
-        .about(Resettable::from(whole.get_about().cloned()))
+        .about(Resettable::from(parent.get_about().cloned()))
         .disable_help_subcommand(true)
 }
 
 /// Copies a flag without its constraints on other arguments, which may be absent.
-fn free(flag: &Arg) -> Arg {
+fn unconstrained(flag: &Arg) -> Arg {
     let value = match flag.get_id().as_str() {
         "preset" => values(Preset::ALL.map(Preset::name)).into(),
         _ => flag.get_value_parser().clone(),
     };
     Arg::new(flag.get_id().clone())
-        .long(Resettable::from(flag.get_long().map(|long| Str::from(long.to_string()))))
+        .long(Resettable::from(flag.get_long().map(|flags| Str::from(flags.to_string()))))
         .short(flag.get_short())
         .help(Resettable::from(flag.get_help().cloned()))
         .action(flag.get_action().clone())

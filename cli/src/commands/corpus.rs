@@ -8,22 +8,22 @@ use splitbrain::counterexample::{read, write_to_first_free};
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Campaign, Entry, Guidance};
 
-use crate::arguments::{Saving, Simulate};
-use crate::session::{Problem, Session};
+use crate::arguments::{SaveFlags, Simulate};
+use crate::session::{CliError, Session};
 
 /// Returns the guidance settings with the corpus from `--corpus`, or `None` without `--guided`.
 pub(super) fn guidance(
     model: &dyn AnyModel,
     request: &Request,
     simulate: &Simulate,
-) -> Result<Option<Guidance>, Problem> {
+) -> Result<Option<Guidance>, CliError> {
     if !simulate.guided {
         return Ok(None);
     }
     let mut corpus = Vec::new();
     for path in simulate.corpus.as_deref().map_or(Ok(Vec::new()), files)? {
         let entry = model.read_entry(request, &read(&path)?).map_err(|error| match error {
-            Error::Entry(error) => Problem(format!("{}: {error}", path.display())),
+            Error::Entry(error) => CliError(format!("{}: {error}", path.display())),
             other => other.into(),
         })?;
         corpus.push(entry);
@@ -32,14 +32,13 @@ pub(super) fn guidance(
 }
 
 /// Returns the files of a corpus in order, or none if the directory does not exist yet.
-fn files(folder: &Path) -> Result<Vec<PathBuf>, Problem> {
-    if !folder.exists() {
+fn files(dir: &Path) -> Result<Vec<PathBuf>, CliError> {
+    if !dir.exists() {
         return Ok(Vec::new());
     }
-    let unreadable =
-        |error| Problem(format!("cannot read the corpus {}: {error}", folder.display()));
+    let unreadable = |error| CliError(format!("cannot read the corpus {}: {error}", dir.display()));
     let mut files = Vec::new();
-    for file in fs::read_dir(folder).map_err(unreadable)? {
+    for file in fs::read_dir(dir).map_err(unreadable)? {
         let path = file.map_err(unreadable)?.path();
         if path.extension().is_some_and(|extension| extension == "toml") {
             files.push(path);
@@ -50,21 +49,19 @@ fn files(folder: &Path) -> Result<Vec<PathBuf>, Problem> {
 }
 
 /// Appends the campaign's new corpus entries to the directory.
-pub(super) fn keep(
+pub(super) fn append(
     report: &SimulateReport,
     campaign: &Campaign,
-    folder: Option<&Path>,
-) -> Result<(), Problem> {
-    let (Some(folder), Some(guided), Some(guidance)) = (folder, &report.guided, &campaign.guided)
-    else {
+    dir: Option<&Path>,
+) -> Result<(), CliError> {
+    let (Some(dir), Some(guided), Some(guidance)) = (dir, &report.guided, &campaign.guided) else {
         return Ok(());
     };
     let number = |path: &PathBuf| path.file_stem()?.to_str()?.parse::<u64>().ok();
-    let last = files(folder)?.iter().filter_map(number).max().unwrap_or(0);
+    let last = files(dir)?.iter().filter_map(number).max().unwrap_or(0);
     let new = guided.corpus.iter().filter(|entry| !guidance.corpus.contains(entry));
     // Another campaign may be adding to the same corpus.
-    let mut paths =
-        (last.saturating_add(1)..).map(|number| folder.join(format!("{number:05}.toml")));
+    let mut paths = (last.saturating_add(1)..).map(|number| dir.join(format!("{number:05}.toml")));
     for entry in new {
         write_to_first_free(&mut paths, &Entry::to_toml(entry))?;
     }
@@ -72,21 +69,21 @@ pub(super) fn keep(
 }
 
 /// Saves the plans of failed runs, which may come from the corpus, and returns their paths.
-pub(super) fn failing_plans(
+pub(super) fn save_failing_plans(
     session: &mut Session<'_>,
     report: &SimulateReport,
-    saving: &Saving,
+    save_flags: &SaveFlags,
     name: &str,
-) -> Result<Vec<Option<String>>, Problem> {
+) -> Result<Vec<Option<String>>, CliError> {
     let failures = report.failure.iter().chain(&report.other_failures);
-    let saved = failures.enumerate().map(|(place, failure)| {
-        let toml = failure.toml.as_ref().filter(|_| !saving.no_save);
+    let saved = failures.enumerate().map(|(index, failure)| {
+        let toml = failure.toml.as_ref().filter(|_| !save_flags.no_save);
         let Some(toml) = toml else { return Ok(None) };
-        let printed: String = failure.plan.lines().map(|line| format!("# {line}\n")).collect();
+        let comment: String = failure.plan.lines().map(|line| format!("# {line}\n")).collect();
         let (run, seed) = (failure.run, failure.seed);
-        let toml = format!("# run {run} of seed {seed}\n{printed}\n{toml}");
-        let name = if place == 0 { name.to_string() } else { format!("{name}-{}", place + 1) };
-        session.save_beside(&saving.save, &name, "plan.toml", &toml).map(Some)
+        let toml = format!("# run {run} of seed {seed}\n{comment}\n{toml}");
+        let name = if index == 0 { name.to_string() } else { format!("{name}-{}", index + 1) };
+        session.save_unique(&save_flags.save, &name, "plan.toml", &toml).map(Some)
     });
     saved.collect()
 }

@@ -11,19 +11,19 @@ use splitbrain::report::ExploreReport;
 use splitbrain::testing::memory::cores;
 use splitbrain::testing::memory::resident;
 
-use super::{Answer, advice, file_name};
-use crate::arguments::{Explore, Invocation, LargeSearchFlags, ResourceLimits, Saving};
+use super::{CheckOutput, advice, file_name};
+use crate::arguments::{Explore, Invocation, LargeSearchFlags, ResourceLimits, SaveFlags};
 use crate::print::check::Summary;
 use crate::print::{self, Page};
-use crate::progress::{Watch, memory_limit};
-use crate::session::{Problem, Session, code_of, exit};
+use crate::progress::{Watcher, memory_limit};
+use crate::session::{CliError, Session, exit, verdict_code};
 
 /// Explores a scenario, or opens it in Stateright's Explorer.
 pub(super) fn explore(
     session: &mut Session<'_>,
-    asked: &Invocation,
+    invocation: &Invocation,
     explore: &Explore,
-) -> Result<u8, Problem> {
+) -> Result<u8, CliError> {
     let model = session.catalog.model(&explore.model)?;
     let bug = explore.bug.as_deref().map(|bug| model.bug(bug)).transpose()?;
     let scenario = match (&explore.scenario, bug) {
@@ -31,23 +31,23 @@ pub(super) fn explore(
         (None, Some(bug)) => bug.explored.0,
         (None, None) => model.first_for(Engine::Explore)?.name,
     };
-    let request = asked.request(scenario, explore.bug.as_deref());
+    let request = invocation.request(scenario, explore.bug.as_deref());
     let request = Request { depth: explore.depth, ..request };
-    known_invariant(model, &request, explore.only.as_deref(), Engine::Explore)?;
+    validate_invariant(model, &request, explore.only.as_deref(), Engine::Explore)?;
     if let Some(address) = explore.web {
         return serve(session, model, &request, address);
     }
     let large = &explore.large;
-    if let Some(folder) = large.resume.as_ref().filter(|it| large.leads() && !has_checkpoint(it)) {
-        let folder = folder.display();
-        return Err(Problem(format!(
-            "the folder `{folder}` has no checkpoint; to start a search, use --checkpoint {folder}"
+    if let Some(dir) = large.resume.as_ref().filter(|it| large.is_leader() && !has_checkpoint(it)) {
+        let dir = dir.display();
+        return Err(CliError(format!(
+            "the folder `{dir}` has no checkpoint; to start a search, use --checkpoint {dir}"
         )));
     }
     let hosts = large.hosts.as_deref().zip(large.process);
     let peers = hosts.map(|(file, process)| join(session, file, process)).transpose()?;
     // States must move to disk before the whole process reaches its limit.
-    let taken = resident().filter(|_| !large.no_spill).unwrap_or(0);
+    let used = resident().filter(|_| !large.no_spill).unwrap_or(0);
     let limits = Limits {
         states: explore.states,
         all_invariants: explore.all_invariants,
@@ -56,9 +56,9 @@ pub(super) fn explore(
         full: explore.keep_obsolete,
         plain: explore.reference,
         threads: explore.threads.map_or_else(cores, usize::from),
-        bytes: memory_limit(&explore.resources).map(|bytes| bytes.saturating_sub(taken) as usize),
-        spill: large.spills_to(),
-        checkpoint: large.checkpoints(),
+        bytes: memory_limit(&explore.resources).map(|bytes| bytes.saturating_sub(used) as usize),
+        spill: large.spill_dir(),
+        checkpoint: large.checkpoint_dir(),
         peers,
         coverage: explore.coverage,
         fingerprint: explore.fingerprint,
@@ -66,55 +66,55 @@ pub(super) fn explore(
         alike: explore.symmetric.clone(),
         ..Limits::default()
     };
-    answer(session, model, &request, &limits, &explore.resources, &explore.saving, Some(large))?
+    run(session, model, &request, &limits, &explore.resources, &explore.saving, Some(large))?
         .0
         .print(session)
 }
 
 /// Joins the processes that a file lists.
 #[cfg(feature = "hosts")]
-fn join(session: &mut Session<'_>, file: &Path, me: usize) -> Result<Arc<dyn Peers>, Problem> {
-    let (name, text) = crate::files::text_of(file)?;
+fn join(session: &mut Session<'_>, file: &Path, me: usize) -> Result<Arc<dyn Peers>, CliError> {
+    let (name, text) = crate::files::read_input(file)?;
     let hosts: splitbrain_hosts::Hosts =
-        text.parse().map_err(|why| Problem(format!("{name}: {why}")))?;
+        text.parse().map_err(|reason| CliError(format!("{name}: {reason}")))?;
     if session.progress && me < hosts.processes() {
-        session.remark(&format!("process {me} waits up to two minutes for the others of {name}"));
+        session.eprintln(&format!("process {me} waits up to two minutes for the others of {name}"));
     }
-    splitbrain_hosts::connect(&hosts, me).map_err(Problem)
+    splitbrain_hosts::connect(&hosts, me).map_err(CliError)
 }
 
 #[cfg(not(feature = "hosts"))]
-fn join(_: &mut Session<'_>, _: &Path, _: usize) -> Result<Arc<dyn Peers>, Problem> {
-    Err(Problem::needs_feature("--hosts", "hosts"))
+fn join(_: &mut Session<'_>, _: &Path, _: usize) -> Result<Arc<dyn Peers>, CliError> {
+    Err(CliError::needs_feature("--hosts", "hosts"))
 }
 
 /// Explores a scenario and saves what it finds.
-pub(super) fn answer(
+pub(super) fn run(
     session: &mut Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
     limits: &Limits,
     resources: &ResourceLimits,
-    saving: &Saving,
+    save_flags: &SaveFlags,
     large: Option<&LargeSearchFlags>,
-) -> Result<(Answer, Summary), Problem> {
+) -> Result<(CheckOutput, Summary), CliError> {
     let title = format!("{} {}", model.name(), request.scenario);
-    let mut watch = Watch::new(&title, resources, session.progress)?;
+    let mut watcher = Watcher::new(&title, resources, session.progress)?;
     if let Some(large) = large {
-        watch.wants_checkpoints_every(large.checkpoint_every);
+        watcher.set_checkpoint_interval(large.checkpoint_every);
     }
-    let mut report = model.explore(request, limits, &mut watch).map_err(|error| match error {
+    let mut report = model.explore(request, limits, &mut watcher).map_err(|error| match error {
         // The cause may be the checkpoint or another process, rather than the scenario.
-        Error::Scenario(why) if limits.checkpoint.is_some() || limits.peers.is_some() => {
-            Problem(why)
+        Error::Scenario(reason) if limits.checkpoint.is_some() || limits.peers.is_some() => {
+            CliError(reason)
         }
-        error => Problem::from(error),
+        error => CliError::from(error),
     })?;
     advice::adapt(&mut report.verdict);
-    let has_resumed = watch.has_resumed();
-    drop(watch);
+    let has_resumed = watcher.has_resumed();
+    drop(watcher);
     if has_resumed && report.verdict.holds() {
-        session.remark(
+        session.eprintln(
             "note: the checkpoint's states are not checked again; start over if a predicate reads \
              a global or a file that has changed",
         );
@@ -123,11 +123,11 @@ pub(super) fn answer(
     let has_searched = report.transitions > 0;
     if !has_resumed
         && has_searched
-        && large.is_some_and(|large| large.resume.is_some() && large.leads())
+        && large.is_some_and(|large| large.resume.is_some() && large.is_leader())
     {
-        session.remark("warning: no checkpoint was complete, so the search started over");
+        session.eprintln("warning: no checkpoint was complete, so the search started over");
     }
-    let code = code_of(&report.verdict, request.bug.as_deref());
+    let code = verdict_code(&report.verdict, request.bug.as_deref());
     let mut page = Page::new(session.colour);
     if let Some(process) = large.and_then(|large| large.process).filter(|process| *process > 0) {
         print::headline(&mut page, "explored", &report.system, &report.verdict);
@@ -135,60 +135,65 @@ pub(super) fn answer(
         page.row("report", "process 0 prints it");
         let mut value = serde_json::to_value(&report.verdict)?;
         (value["process"], value["exit_code"]) = (json!(process), json!(code));
-        return Ok((Answer { page, value, code, unsaved: None }, Summary::of_exploration(&report)));
+        return Ok((
+            CheckOutput { page, value, code, save_error: None },
+            Summary::from_exploration(&report),
+        ));
     }
-    let what = request.bug.as_deref().unwrap_or(&request.scenario);
-    let (mut saved, mut unsaved) = (Vec::new(), None);
-    for one in &report.counterexamples {
-        let name = file_name(model.name(), what, &one.invariant);
-        let path = session.save(saving, &name, one);
-        saved.push(path.unwrap_or_else(|problem| {
-            unsaved = Some(problem);
+    let label = request.bug.as_deref().unwrap_or(&request.scenario);
+    let (mut saved, mut save_error) = (Vec::new(), None);
+    for counterexample in &report.counterexamples {
+        let name = file_name(model.name(), label, &counterexample.invariant);
+        let path = session.save(save_flags, &name, counterexample);
+        saved.push(path.unwrap_or_else(|cause| {
+            save_error = Some(cause);
             None
         }));
     }
-    print::explore::explored(&mut page, &report, &saved, &session.style(model));
-    if let (Some(folder), exit::INCONCLUSIVE, false) = (&limits.checkpoint, code, report.exhausted)
-    {
+    print::explore::print(&mut page, &report, &saved, &session.style(model));
+    if let (Some(dir), exit::INCONCLUSIVE, false) = (&limits.checkpoint, code, report.exhausted) {
         page.row(
             "checkpoint",
             &format!(
                 "in {}; --resume continues from the last one, also with higher limits",
-                folder.display()
+                dir.display()
             ),
         );
     }
-    if let (Some(print), None) = (limits.fingerprint, report.searched.fingerprint) {
-        page.row("fingerprint", &print::explore::not_needed(print, &report.searched));
+    if let (Some(fingerprint), None) = (limits.fingerprint, report.searched.fingerprint) {
+        page.row(
+            "fingerprint",
+            &print::explore::unused_fingerprint_note(fingerprint, &report.searched),
+        );
     }
     if limits.coverage {
-        print::coverage::covered(&mut page, &report);
+        print::coverage::print(&mut page, &report);
     }
-    let value = in_json(&report, &saved, code)?;
-    Ok((Answer { page, value, code, unsaved }, Summary::of_exploration(&report)))
+    let value = to_json(&report, &saved, code)?;
+    Ok((CheckOutput { page, value, code, save_error }, Summary::from_exploration(&report)))
 }
 
-fn in_json(
+fn to_json(
     report: &ExploreReport,
     saved: &[Option<String>],
     code: u8,
-) -> Result<serde_json::Value, Problem> {
+) -> Result<serde_json::Value, CliError> {
     let mut value = serde_json::to_value(report)?;
     value["engine"] = json!("explore");
     value["exit_code"] = json!(code);
-    for (one, path) in saved.iter().enumerate() {
-        value["counterexamples"][one]["saved"] = json!(path);
+    for (index, path) in saved.iter().enumerate() {
+        value["counterexamples"][index]["saved"] = json!(path);
     }
     Ok(value)
 }
 
 /// Rejects an unknown invariant in `--only`, which would otherwise check nothing.
-pub(super) fn known_invariant(
+pub(super) fn validate_invariant(
     model: &dyn AnyModel,
     request: &Request,
     only: Option<&str>,
     engine: Engine,
-) -> Result<(), Problem> {
+) -> Result<(), CliError> {
     let system = model.describe(request)?;
     let built_in = [splitbrain::settings::NO_PANIC, splitbrain::settings::DETERMINISTIC];
     let own = system.invariants.iter().map(|(name, ..)| name.as_str());
@@ -196,7 +201,7 @@ pub(super) fn known_invariant(
     let progress = progress.filter(|_| engine == Engine::Simulate);
     let names: Vec<&str> = own.chain(progress).chain(built_in).collect();
     match only {
-        Some(only) if !names.contains(&only) => Err(Problem(format!(
+        Some(only) if !names.contains(&only) => Err(CliError(format!(
             "`{} {}` has no invariant `{only}`; {}",
             model.name(),
             request.scenario,
@@ -207,8 +212,13 @@ pub(super) fn known_invariant(
 }
 
 #[cfg(not(feature = "stateright"))]
-fn serve(_: &mut Session<'_>, _: &dyn AnyModel, _: &Request, _: SocketAddr) -> Result<u8, Problem> {
-    Err(Problem::needs_feature("--web", "stateright"))
+fn serve(
+    _: &mut Session<'_>,
+    _: &dyn AnyModel,
+    _: &Request,
+    _: SocketAddr,
+) -> Result<u8, CliError> {
+    Err(CliError::needs_feature("--web", "stateright"))
 }
 
 #[cfg(feature = "stateright")]
@@ -217,13 +227,13 @@ fn serve(
     model: &dyn AnyModel,
     request: &Request,
     address: SocketAddr,
-) -> Result<u8, Problem> {
+) -> Result<u8, CliError> {
     // The server would panic on an address that is in use. This also resolves port 0.
     let bound = std::net::TcpListener::bind(address).and_then(|listener| listener.local_addr());
     let address = bound.map_err(|error| {
-        Problem(format!("cannot listen on {address}: {error}; use a free address on this host"))
+        CliError(format!("cannot listen on {address}: {error}; use a free address on this host"))
     })?;
-    session.remark(&format!("the Explorer is at http://{address}; press Ctrl-C to stop"));
+    session.eprintln(&format!("the Explorer is at http://{address}; press Ctrl-C to stop"));
     model.serve(request, address)?;
     Ok(exit::HOLDS)
 }

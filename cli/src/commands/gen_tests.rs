@@ -4,25 +4,25 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 use splitbrain::catalog::{Engine, Request};
-use splitbrain::conformance::{Covering, ScenarioCover};
+use splitbrain::conformance::{GeneratedTests, ScenarioCoverage};
 
-use super::Answer;
+use super::CheckOutput;
 use crate::arguments::{GenTests, Invocation};
 use crate::print::command::Command;
-use crate::print::{Mood, Page, count, of};
-use crate::progress::Watch;
-use crate::session::{Problem, Session, exit};
+use crate::print::{Page, Tone, count, quantity};
+use crate::progress::Watcher;
+use crate::session::{CliError, Session, exit};
 
-/// Generates and writes the tests, and prints what they flags.
+/// Generates and writes the tests, and prints what they cover.
 pub(super) fn gen_tests(
     session: &mut Session<'_>,
-    asked: &Invocation,
+    invocation: &Invocation,
     flags: &GenTests,
-) -> Result<u8, Problem> {
+) -> Result<u8, CliError> {
     let model = session.catalog.model(&flags.model)?;
     let mut names: Vec<&str> = flags.scenario.iter().map(String::as_str).collect();
     for name in &names {
-        model.describe(&asked.request(name, None))?;
+        model.describe(&invocation.request(name, None))?;
     }
     if names.is_empty() {
         model.first_for(Engine::Explore)?;
@@ -33,144 +33,157 @@ pub(super) fn gen_tests(
         }
     }
     // With these parameters, some of the default scenarios may not exist.
-    let describe = |name: &str| model.describe(&asked.request(name, None));
-    let unbuilt =
+    let describe = |name: &str| model.describe(&invocation.request(name, None));
+    let invalid =
         names.iter().filter_map(|name| Some((name.to_string(), describe(name).err()?.to_string())));
-    let mut skipped: Vec<(String, String)> = unbuilt.collect();
+    let mut skipped: Vec<(String, String)> = invalid.collect();
     if skipped.len() < names.len() {
         names.retain(|name| skipped.iter().all(|(other, _)| other != name));
     }
-    let requests: Vec<Request> = names.iter().map(|name| asked.request(name, None)).collect();
-    let mut watch = Watch::new(model.name(), &flags.resources, session.progress)?;
+    let requests: Vec<Request> = names.iter().map(|name| invocation.request(name, None)).collect();
+    let mut watcher = Watcher::new(model.name(), &flags.resources, session.progress)?;
     let states = flags.states as usize;
-    let mut covering =
-        model.cover(&requests, states, &mut |done, all| watch.counts(done, all, "state"))?;
-    drop(watch);
-    if let Some((name, why)) = covering.skipped.first().filter(|_| !flags.scenario.is_empty()) {
-        return Err(Problem(format!(
-            "the scenario `{name}` cannot run with these parameters: {why}"
+    let mut generated = model.cover(&requests, states, &mut |done, total| {
+        watcher.report_progress(done, total, "state")
+    })?;
+    drop(watcher);
+    if let Some((name, reason)) = generated.skipped.first().filter(|_| !flags.scenario.is_empty()) {
+        return Err(CliError(format!(
+            "the scenario `{name}` cannot run with these parameters: {reason}"
         )));
     }
-    names.retain(|name| covering.skipped.iter().all(|(other, _)| other != name));
-    skipped.append(&mut covering.skipped);
-    covering.skipped = skipped;
-    if let Some(why) = &covering.stopped {
+    names.retain(|name| generated.skipped.iter().all(|(other, _)| other != name));
+    skipped.append(&mut generated.skipped);
+    generated.skipped = skipped;
+    if let Some(reason) = &generated.stopped {
         let mut page = Page::new(session.colour);
-        page.headline(Mood::Unsure, &format!("? {}: no tests were written", model.name()));
-        page.row("why", why);
-        let value = json!({ "stopped": why, "tests": 0 });
-        return Answer { page, value, code: exit::INCONCLUSIVE, unsaved: None }.print(session);
+        page.headline(Tone::Unsure, &format!("? {}: no tests were written", model.name()));
+        page.row("why", reason);
+        let value = json!({ "stopped": reason, "tests": 0 });
+        return CheckOutput { page, value, code: exit::INCONCLUSIVE, save_error: None }
+            .print(session);
     }
-    covering.suite.save(&flags.out)?;
-    names.retain(|name| covering.scenarios.iter().all(|searched| searched.name != *name));
+    generated.suite.save(&flags.out)?;
+    names.retain(|name| generated.scenarios.iter().all(|rows| rows.name != *name));
 
-    let (tests, steps) = (covering.suite.tests.len() as u64, covering.suite.steps() as u64);
-    let (mood, sign, code) = match tests {
-        0 => (Mood::Unsure, "∅", exit::VACUOUS),
-        _ => (Mood::Good, "✓", exit::HOLDS),
+    let (tests, steps) = (generated.suite.tests.len() as u64, generated.suite.steps() as u64);
+    let (tone, sign, code) = match tests {
+        0 => (Tone::Unsure, "∅", exit::VACUOUS),
+        _ => (Tone::Good, "✓", exit::HOLDS),
     };
     let mut page = Page::new(session.colour);
     page.headline(
-        mood,
-        &format!("{sign} {}: {} with {}", model.name(), of(tests, "test"), of(steps, "step")),
+        tone,
+        &format!(
+            "{sign} {}: {} with {}",
+            model.name(),
+            quantity(tests, "test"),
+            quantity(steps, "step")
+        ),
     );
-    numbers(&mut page, &covering, &names);
-    arms(&mut page, &covering);
-    late(&mut page, &covering);
-    let searched: Vec<_> =
-        covering.scenarios.iter().map(|it| (it.name.clone(), searched(it))).collect();
-    page.table("scenarios searched", &searched);
-    if let Some(test) = covering.suite.tests.first() {
+    print_counts(&mut page, &generated, &names);
+    print_arms(&mut page, &generated);
+    print_late_messages(&mut page, &generated);
+    let rows: Vec<_> =
+        generated.scenarios.iter().map(|it| (it.name.clone(), describe_search(it))).collect();
+    page.table("scenarios searched", &rows);
+    if let Some(test) = generated.suite.tests.first() {
         let run = flags.out.join("runs").join(format!("{}.json", test.name));
         page.gap();
-        page.whole_row("written", &flags.out.join("tests").display().to_string());
-        page.whole_row(
+        page.unwrapped_row("written", &flags.out.join("tests").display().to_string());
+        page.unwrapped_row(
             "play",
             &Command::new(session.program, "play").file(run.display()).to_string(),
         );
     }
-    let mut value = json!(covering);
-    names.extend(covering.skipped.iter().map(|(name, _)| name.as_str()));
+    let mut value = json!(generated);
+    names.extend(generated.skipped.iter().map(|(name, _)| name.as_str()));
     for (field, content) in
         [("tests", json!(tests)), ("steps", json!(steps)), ("left_out", json!(names))]
     {
         value[field] = content;
     }
-    Answer { page, value, code, unsaved: None }.print(session)
+    CheckOutput { page, value, code, save_error: None }.print(session)
 }
 
-fn numbers(page: &mut Page, covering: &Covering, left_out: &[&str]) {
-    let (arms, cases) = (of(covering.arms.len() as u64, "arm"), of(covering.cases as u64, "case"));
+fn print_counts(page: &mut Page, generated: &GeneratedTests, omitted: &[&str]) {
+    let (arms, cases) =
+        (quantity(generated.arms.len() as u64, "arm"), quantity(generated.cases as u64, "case"));
     let missed: Vec<&str> =
-        covering.goals.iter().filter(|(_, reached)| !reached).map(|(it, _)| it.as_str()).collect();
-    let (all, reached) = (covering.goals.len(), covering.goals.len() - missed.len());
+        generated.goals.iter().filter(|(_, reached)| !reached).map(|(it, _)| it.as_str()).collect();
+    let (total, reached) = (generated.goals.len(), generated.goals.len() - missed.len());
     page.row(
         "covered",
-        &format!("all {arms} and {cases} that were found; {reached} of {}", of(all as u64, "goal")),
+        &format!(
+            "all {arms} and {cases} that were found; {reached} of {}",
+            quantity(total as u64, "goal")
+        ),
     );
     page.row("not reached", &missed.join(", "));
-    if covering.scenarios.iter().any(|it| !it.complete) {
+    if generated.scenarios.iter().any(|it| !it.complete) {
         page.row(
             "note",
             "not every scenario was searched exhaustively, so there may be more cases (--states)",
         );
     }
-    for ScenarioCover { name, panics, .. } in covering.scenarios.iter().filter(|it| it.panics > 0) {
-        let steps = of(*panics as u64, "step");
+    for ScenarioCoverage { name, panics, .. } in
+        generated.scenarios.iter().filter(|it| it.panics > 0)
+    {
+        let steps = quantity(*panics as u64, "step");
         page.row(
             "note",
             &format!("the model panics in {steps} of `{name}`; no test includes those"),
         );
     }
-    if !left_out.is_empty() {
-        let why = "other nodes or another protocol than the first scenario (--scenario)";
-        page.row("left out", &format!("{}: {why}", left_out.join(", ")));
+    if !omitted.is_empty() {
+        let reason = "other nodes or another protocol than the first scenario (--scenario)";
+        page.row("left out", &format!("{}: {reason}", omitted.join(", ")));
     }
-    for (name, why) in &covering.skipped {
-        page.row("left out", &format!("{name}: it cannot run with these parameters: {why}"));
+    for (name, reason) in &generated.skipped {
+        page.row("left out", &format!("{name}: it cannot run with these parameters: {reason}"));
     }
 }
 
 /// Prints the number of cases in which each kind of message arrives late or again.
-fn late(page: &mut Page, covering: &Covering) {
-    let Some(widest) = covering.late.iter().map(|it| it.what.chars().count()).max() else { return };
-    let row = |what: &str, [stale, duplicated, restarted]: [String; 3]| {
-        format!("  {what:widest$}  {stale:>5}  {duplicated:>10}  {restarted:>15}")
+fn print_late_messages(page: &mut Page, generated: &GeneratedTests) {
+    let Some(width) = generated.late.iter().map(|it| it.what.chars().count()).max() else { return };
+    let row = |kind: &str, [stale, duplicated, restarted]: [String; 3]| {
+        format!("  {kind:width$}  {stale:>5}  {duplicated:>10}  {restarted:>15}")
     };
     page.gap();
-    page.headline(Mood::Plain, "cases in which a message arrives late or again");
+    page.headline(Tone::Plain, "cases in which a message arrives late or again");
     page.line(&row("", ["stale", "duplicated", "after a restart"].map(str::to_string)));
-    for it in &covering.late {
+    for it in &generated.late {
         let cell = |cases: usize| if cases == 0 { "·".to_string() } else { count(cases as u64) };
         page.line(&row(&it.what, [it.stale, it.duplicated, it.after_restart].map(cell)));
     }
 }
 
 /// Prints the number of cases for each kind of input and role.
-fn arms(page: &mut Page, covering: &Covering) {
-    let roles: BTreeSet<&str> = covering.arms.iter().map(|arm| arm.role.as_str()).collect();
-    let kinds: BTreeSet<&str> = covering.arms.iter().map(|arm| arm.what.as_str()).collect();
-    let Some(widest) = kinds.iter().map(|kind| kind.chars().count()).max() else { return };
+fn print_arms(page: &mut Page, generated: &GeneratedTests) {
+    let roles: BTreeSet<&str> = generated.arms.iter().map(|arm| arm.role.as_str()).collect();
+    let kinds: BTreeSet<&str> = generated.arms.iter().map(|arm| arm.what.as_str()).collect();
+    let Some(width) = kinds.iter().map(|kind| kind.chars().count()).max() else { return };
     let row = |first: &str, cell: &dyn Fn(&str) -> String| {
         let cells =
             roles.iter().map(|role| format!("  {:>1$}", cell(role), role.chars().count().max(4)));
-        format!("  {first:widest$}{}", cells.collect::<String>()).trim_end().to_string()
+        format!("  {first:width$}{}", cells.collect::<String>()).trim_end().to_string()
     };
     page.gap();
-    page.headline(Mood::Plain, "cases, by input and node role");
+    page.headline(Tone::Plain, "cases, by input and node role");
     if roles.len() > 1 {
         page.line(&row("", &str::to_string));
     }
     for kind in &kinds {
         page.line(&row(kind, &|role| {
-            let arm = covering.arms.iter().find(|arm| arm.what == *kind && arm.role == role);
+            let arm = generated.arms.iter().find(|arm| arm.what == *kind && arm.role == role);
             arm.map_or("·".to_string(), |arm| count(arm.cases as u64))
         }));
     }
 }
 
-fn searched(scenario: &ScenarioCover) -> String {
-    let states = of(scenario.states as u64, "state");
+fn describe_search(scenario: &ScenarioCoverage) -> String {
+    let states = quantity(scenario.states as u64, "state");
     let states = format!("{} {states}", if scenario.complete { "all" } else { "the first" });
     match (scenario.new_cases as u64, count(scenario.last_new_at as u64)) {
         (0, _) => format!("{states}: nothing new"),

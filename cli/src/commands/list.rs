@@ -5,45 +5,45 @@ use splitbrain::catalog::{AnyModel, Engine};
 
 use crate::arguments::List;
 use crate::print::{Page, catalog};
-use crate::session::{Problem, Session, exit};
+use crate::session::{CliError, Session, exit};
 
 /// Lists the catalog.
-pub(super) fn list(session: &mut Session<'_>, list: &List) -> Result<u8, Problem> {
+pub(super) fn list(session: &mut Session<'_>, list: &List) -> Result<u8, CliError> {
     #[cfg(not(feature = "dev-tools"))]
     if list.markdown.is_some() {
-        return Err(Problem::needs_feature("--markdown", "dev-tools"));
+        return Err(CliError::needs_feature("--markdown", "dev-tools"));
     }
     #[cfg(feature = "dev-tools")]
     if let Some(path) = &list.markdown {
         return super::pages::write(session, path, list.deep);
     }
     if session.json {
-        let models: Vec<Value> = session.catalog.models().map(in_json).collect();
-        session.say_json(&json!({ "models": models }))?;
+        let models: Vec<Value> = session.catalog.models().map(to_json).collect();
+        session.print_json(&json!({ "models": models }))?;
     } else {
         let mut page = Page::new(session.colour);
         catalog::list(&mut page, session.catalog, session.program);
-        session.say(&page.done())?;
+        session.print(&page.finish())?;
     }
     Ok(exit::HOLDS)
 }
 
 /// Describes a model as JSON.
-pub(super) fn in_json(model: &dyn AnyModel) -> Value {
+pub(super) fn to_json(model: &dyn AnyModel) -> Value {
     let settings = |settings: &[(&'static str, u64)]| -> Value {
         settings.iter().map(|(name, value)| ((*name).to_string(), json!(value))).collect()
     };
-    let parameters = model.parameters().iter().map(|one| {
-        let (least, most) = (one.range.start(), one.range.end());
+    let parameters = model.parameters().iter().map(|info| {
+        let (min, max) = (info.range.start(), info.range.end());
         json!({
-            "name": one.name, "about": one.about, "default": one.default,
-            "least": least, "most": most,
+            "name": info.name, "about": info.about, "default": info.default,
+            "least": min, "most": max,
         })
     });
-    let scenarios = model.scenarios().iter().map(|one| {
+    let scenarios = model.scenarios().iter().map(|info| {
         json!({
-            "name": one.name, "about": one.about, "engine": engine(one.engine),
-            "settings": settings(one.settings),
+            "name": info.name, "about": info.about, "engine": engine(info.engine),
+            "settings": settings(info.settings),
         })
     });
     let exposed = |exposed: (&str, &[(&'static str, u64)])| {
@@ -51,15 +51,15 @@ pub(super) fn in_json(model: &dyn AnyModel) -> Value {
         json!({ "scenario": scenario, "settings": settings(values) })
     };
     let bugs = model.bugs().iter().map(|bug| {
-        let mut printed = json!({
+        let mut entry = json!({
             "name": bug.name, "about": bug.about, "source": bug.source,
             "invariant": bug.invariant, "explored": exposed(bug.explored),
         });
         match model.why_only_explored(bug.name) {
-            Some(why) => printed["only_explored"] = json!(why),
-            None => printed["simulated"] = exposed(bug.simulated),
+            Some(reason) => entry["only_explored"] = json!(reason),
+            None => entry["simulated"] = exposed(bug.simulated),
         }
-        printed
+        entry
     });
     json!({
         "name": model.name(), "about": model.about(), "source": model.source(),

@@ -7,35 +7,35 @@ use serde_json::json;
 use splitbrain::catalog::Engine;
 
 use crate::arguments::{Invocation, Play};
-use crate::files::{is_standard, text_of};
+use crate::files::{is_stdio, read_input};
 use crate::play::Server;
-use crate::session::{Problem, Session, exit};
+use crate::session::{CliError, Session, exit};
 
 /// Serves the page until the process ends.
 pub(super) fn play(
     session: &mut Session<'_>,
-    asked: &Invocation,
+    invocation: &Invocation,
     play: &Play,
-) -> Result<u8, Problem> {
-    let table = Server::open(session.catalog, subject(session, asked, play)?, play.port)?;
-    let address = table.address();
+) -> Result<u8, CliError> {
+    let server = Server::bind(session.catalog, subject(session, invocation, play)?, play.port)?;
+    let address = server.address();
     match session.json {
-        true => session.say_json(&json!({ "address": address }))?,
-        false => session.say(&format!("{address}  (press Ctrl-C to stop)\n"))?,
+        true => session.print_json(&json!({ "address": address }))?,
+        false => session.print(&format!("{address}  (press Ctrl-C to stop)\n"))?,
     }
     if !play.no_open && !session.json {
-        open(address);
+        open_browser(address);
     }
-    table.serve();
+    server.serve();
     Ok(exit::HOLDS)
 }
 
 /// Resolves the argument as a model's name, or else as a file.
 fn subject(
     session: &Session<'_>,
-    asked: &Invocation,
+    invocation: &Invocation,
     play: &Play,
-) -> Result<splitbrain::play::Play, Problem> {
+) -> Result<splitbrain::play::Play, CliError> {
     let unknown = match session.catalog.model(&play.subject) {
         Ok(model) => {
             let bug = play.bug.as_deref().map(|bug| model.bug(bug)).transpose()?;
@@ -44,26 +44,26 @@ fn subject(
                 (None, Some(bug)) => bug.explored.0,
                 (None, None) => model.first_for(Engine::Explore)?.name,
             };
-            return Ok(model.play(&asked.request(scenario, play.bug.as_deref()))?);
+            return Ok(model.play(&invocation.request(scenario, play.bug.as_deref()))?);
         }
         Err(unknown) => unknown,
     };
     let path = Path::new(&play.subject);
-    if !is_standard(path) && !path.exists() && path.extension().is_none() {
-        return Err(Problem(format!("{unknown}; nor is there a file of that name")));
+    if !is_stdio(path) && !path.exists() && path.extension().is_none() {
+        return Err(CliError(format!("{unknown}; nor is there a file of that name")));
     }
-    if play.scenario.is_some() || play.bug.is_some() || !asked.parameters.is_empty() {
-        return Err(Problem(format!(
+    if play.scenario.is_some() || play.bug.is_some() || !invocation.parameters.is_empty() {
+        return Err(CliError(format!(
             "{} is a file, which names its own scenario: omit the other flags",
             play.subject
         )));
     }
-    let (place, text) = text_of(path)?;
-    Ok(crate::files::model_of(session.catalog, &text, &place)?.play_file(&text, &place)?)
+    let (source, text) = read_input(path)?;
+    Ok(crate::files::find_model(session.catalog, &text, &source)?.play_file(&text, &source)?)
 }
 
 /// Opens the user's browser. Failure is ignored, because the address has been printed.
-fn open(address: String) {
+fn open_browser(address: String) {
     let opener = match std::env::consts::OS {
         "macos" => "open",
         "windows" => "explorer",

@@ -8,63 +8,64 @@ use splitbrain::testing::memory::cores;
 
 use crate::arguments::{Format, Invocation, Reach};
 use crate::commands::explain::render;
-use crate::files::is_standard;
-use crate::print::{Mood, Page, length};
-use crate::progress::{Watch, memory_limit};
-use crate::session::{Problem, Session, exit};
+use crate::files::is_stdio;
+use crate::print::{Page, Tone, length};
+use crate::progress::{Watcher, memory_limit};
+use crate::session::{CliError, Session, exit};
 
 /// Searches for the trace and prints it.
 pub(super) fn reach(
     session: &mut Session<'_>,
-    asked: &Invocation,
+    invocation: &Invocation,
     reach: &Reach,
-) -> Result<u8, Problem> {
+) -> Result<u8, CliError> {
     let model = session.catalog.model(&reach.model)?;
     let scenario = match &reach.scenario {
         Some(scenario) => scenario.clone(),
-        None => scenario_with(model, &reach.goal)?,
+        None => scenario_with_goal(model, &reach.goal)?,
     };
-    let request = asked.request(&scenario, None);
+    let request = invocation.request(&scenario, None);
     let title = format!("{} {scenario}", model.name());
-    let mut watch = Watch::new(&title, &reach.resources, session.progress)?;
+    let mut watcher = Watcher::new(&title, &reach.resources, session.progress)?;
     let bytes = memory_limit(&reach.resources).map(|bytes| bytes as usize);
     let limits = Limits { bytes, threads: cores(), ..Limits::default() };
-    let file = model.run_to(&request, &reach.goal, &limits, &mut watch);
+    let file = model.run_to(&request, &reach.goal, &limits, &mut watcher);
     let file =
-        file.map_err(|error| Problem(super::advice::for_command_line(&error.to_string())))?;
-    drop(watch);
-    let story = model.story(&file, &title)?;
-    let printed = render(model, reach.format, (&file, &title))?;
-    let out = reach.out.as_deref().filter(|path| !is_standard(path));
+        file.map_err(|error| CliError(super::advice::for_command_line(&error.to_string())))?;
+    drop(watcher);
+    let trace = model.story(&file, &title)?;
+    let output = render(model, reach.format, (&file, &title))?;
+    let out = reach.out.as_deref().filter(|path| !is_stdio(path));
     if let Some(path) = out {
-        write_whole(path, &printed)?;
+        write_whole(path, &output)?;
     }
-    let sentence = sentence_of(model, &request, &reach.goal)?;
+    let description = goal_description(model, &request, &reach.goal)?;
     if session.json {
         let written = out.map(|path| path.display().to_string());
-        session.say_json(&json!({
-            "goal": reach.goal, "sentence": sentence, "scenario": scenario,
-            "steps": story.steps.len(), "story": story, "format": reach.format.name(), "told": printed,
-            "written": written, "steps_in_words": story.steps_in_words(),
+        session.print_json(&json!({
+            "goal": reach.goal, "sentence": description, "scenario": scenario,
+            "steps": trace.steps.len(), "story": trace, "format": reach.format.name(), "told": output,
+            "written": written, "steps_in_words": trace.steps_in_words(),
         }))?;
     } else if let Some(path) = out {
-        session.say(&format!("wrote {}\n", path.display()))?;
+        session.print(&format!("wrote {}\n", path.display()))?;
     } else if reach.format != Format::Text {
-        session.say(&printed)?;
+        session.print(&output)?;
     } else {
         let mut page = Page::new(session.colour);
-        let length = length(&story);
-        let headline = format!("{}: {sentence} ({length}, the fewest in {scenario})", reach.goal);
-        page.headline(Mood::Good, &headline);
+        let length = length(&trace);
+        let headline =
+            format!("{}: {description} ({length}, the fewest in {scenario})", reach.goal);
+        page.headline(Tone::Good, &headline);
         page.gap();
-        page.block(&printed);
-        session.say(&page.done())?;
+        page.block(&output);
+        session.print(&page.finish())?;
     }
     Ok(exit::HOLDS)
 }
 
 /// Returns the first explored scenario that has `goal`.
-fn scenario_with(model: &dyn AnyModel, goal: &str) -> Result<String, Problem> {
+fn scenario_with_goal(model: &dyn AnyModel, goal: &str) -> Result<String, CliError> {
     let mut goals: Vec<String> = Vec::new();
     for engine in [Engine::Explore, Engine::ExploreDeep] {
         for info in model.scenarios().iter().filter(|info| info.engine == engine) {
@@ -80,7 +81,7 @@ fn scenario_with(model: &dyn AnyModel, goal: &str) -> Result<String, Problem> {
             }
         }
     }
-    Err(Problem(format!(
+    Err(CliError(format!(
         "no explored scenario of `{}` has the goal `{goal}`; {}",
         model.name(),
         choose_among(&goals.iter().map(String::as_str).collect::<Vec<_>>(), goal)
@@ -88,8 +89,12 @@ fn scenario_with(model: &dyn AnyModel, goal: &str) -> Result<String, Problem> {
 }
 
 /// Returns the description of a goal.
-fn sentence_of(model: &dyn AnyModel, request: &Request, goal: &str) -> Result<String, Problem> {
+fn goal_description(
+    model: &dyn AnyModel,
+    request: &Request,
+    goal: &str,
+) -> Result<String, CliError> {
     let system = model.describe(request)?;
     let found = system.goals.into_iter().find(|(name, _)| name == goal);
-    Ok(found.map(|(_, sentence)| sentence).unwrap_or_default())
+    Ok(found.map(|(_, description)| description).unwrap_or_default())
 }

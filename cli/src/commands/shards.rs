@@ -9,27 +9,27 @@ use serde_json::json;
 use splitbrain::catalog::{AnyModel, Error, Request};
 use splitbrain::counterexample::read;
 use splitbrain::engine::{Observer, Progress};
-use splitbrain::simulate::{Books, Campaign, RunId, Sampler};
+use splitbrain::simulate::{Campaign, CampaignState, RunId, Sampler};
 use splitbrain::{Evidence, Omission, Violation};
 
-use super::Answer;
+use super::CheckOutput;
 use crate::arguments::{CampaignFlags, ResourceLimits, Simulate};
 use crate::campaign_file::{CampaignFile, ShardResults};
-use crate::files::text_of;
-use crate::print::{Page, count, of};
-use crate::progress::{Stopwatch, Watch};
-use crate::session::{Problem, Session, exit};
+use crate::files::read_input;
+use crate::print::{Page, count, quantity};
+use crate::progress::{Stopwatch, Watcher};
+use crate::session::{CliError, Session, exit};
 use crate::shard::Shard;
 
 /// Refuses flags that cannot work with shards.
-pub(super) fn check_flags(simulate: &Simulate) -> Result<(), Problem> {
-    let long = &simulate.long;
-    let (shard, merge) = (long.shard.is_some(), !long.merge.is_empty());
-    let too_many = long.shard.is_some_and(|shard| u64::from(shard.of) > simulate.runs);
-    let refusals = [
+pub(super) fn check_flags(simulate: &Simulate) -> Result<(), CliError> {
+    let flags = &simulate.long;
+    let (shard, merge) = (flags.shard.is_some(), !flags.merge.is_empty());
+    let too_many = flags.shard.is_some_and(|shard| u64::from(shard.of) > simulate.runs);
+    let conflicts = [
         (shard && merge, "--shard runs one shard and --merge reads all shards; give one of them"),
         (
-            long.for_time.is_some() || long.virtual_time.is_some(),
+            flags.for_time.is_some() || flags.virtual_time.is_some(),
             "shards divide a number of runs, which --for and --virtual-time leave open; give --runs",
         ),
         (simulate.guided, "--guided numbers its runs after a corpus, so shards cannot divide them"),
@@ -39,17 +39,17 @@ pub(super) fn check_flags(simulate: &Simulate) -> Result<(), Problem> {
         ),
         (too_many, "there are more shards than runs; give fewer shards or more --runs"),
         (
-            shard && long.campaign.is_none(),
+            shard && flags.campaign.is_none(),
             "a shard needs a file for its results; give --campaign FILE",
         ),
         (
-            shard && long.report.is_some(),
+            shard && flags.report.is_some(),
             "a shard has only part of the results; give --report to --merge",
         ),
-        (merge && long.campaign.is_some(), "--merge writes no campaign file; omit --campaign"),
+        (merge && flags.campaign.is_some(), "--merge writes no campaign file; omit --campaign"),
     ];
-    match refusals.into_iter().find(|(applies, _)| *applies && (shard || merge)) {
-        Some((_, why)) => Err(Problem(why.to_string())),
+    match conflicts.into_iter().find(|(applies, _)| *applies && (shard || merge)) {
+        Some((_, reason)) => Err(CliError(reason.to_string())),
         None => Ok(()),
     }
 }
@@ -58,50 +58,52 @@ pub(super) fn check_flags(simulate: &Simulate) -> Result<(), Problem> {
 pub(super) fn run(
     session: &mut Session<'_>,
     (model, request): (&dyn AnyModel, &Request),
-    (whole, sampler): (&Campaign, Sampler),
+    (campaign, sampler): (&Campaign, Sampler),
     (shard, path): (Shard, &Path),
     resources: &ResourceLimits,
-) -> Result<u8, Problem> {
-    let (campaign_file, place) =
-        (CampaignFile::new(path, (model, request), (whole, sampler), None)?, path.display());
-    let (mut part, mut digests, mut before) = (shard.part_of(whole), Vec::new(), Duration::ZERO);
+) -> Result<u8, CliError> {
+    let (campaign_file, file_name) =
+        (CampaignFile::new(path, (model, request), (campaign, sampler), None)?, path.display());
+    let (mut part, mut digests, mut prior_elapsed) =
+        (shard.part_of(campaign), Vec::new(), Duration::ZERO);
     if path.exists() {
-        let there = campaign_file.read_shard(&read(path)?, model.name())?;
-        if there.shard != shard {
-            let why = format!("{place} is shard {}, not {shard}", there.shard);
-            return Err(Problem(format!("{why}; give each shard a file of its own")));
+        let saved = campaign_file.read_shard(&read(path)?, model.name())?;
+        if saved.shard != shard {
+            let reason = format!("{file_name} is shard {}, not {shard}", saved.shard);
+            return Err(CliError(format!("{reason}; give each shard a file of its own")));
         }
-        (part.from, digests, before) =
-            (Some(Box::new(there.results)), there.digests, there.elapsed);
+        (part.from, digests, prior_elapsed) =
+            (Some(Box::new(saved.results)), saved.digests, saved.elapsed);
     }
     let title = format!("{} {}, shard {shard}", model.name(), request.scenario);
-    let mut watch = Watch::new(&title, resources, session.progress)?;
-    watch.threads = whole.threads;
-    watch.run_for(None, before);
+    let mut watcher = Watcher::new(&title, resources, session.progress)?;
+    watcher.threads = campaign.threads;
+    watcher.run_for(None, prior_elapsed);
     let (digests, clock) = (RefCell::new(digests), Stopwatch::start());
     let write = |results| {
-        let elapsed = before + Duration::from_secs_f64(clock.seconds());
+        let elapsed = prior_elapsed + Duration::from_secs_f64(clock.seconds());
         campaign_file.write_shard(shard, results, &digests.borrow(), elapsed)
     };
-    let mut writer = Writer { watch, write: &write, clock: &clock, due: 0.0, written: Ok(()) };
-    let ran = model.run_shard_with(
+    let mut writer =
+        Writer { watcher, write: &write, clock: &clock, due: 0.0, write_result: Ok(()) };
+    let result = model.run_shard_with(
         request,
         &part,
         sampler,
-        &mut |one| digests.borrow_mut().push(one),
+        &mut |digest| digests.borrow_mut().push(digest),
         &mut writer,
     );
-    drop(writer.watch);
-    writer.written?;
-    let (results, stopped) = ran.map_err(|error| match part.from {
-        Some(_) => in_file(&place.to_string(), error),
+    drop(writer.watcher);
+    writer.write_result?;
+    let (results, stopped) = result.map_err(|error| match part.from {
+        Some(_) => with_file_name(&file_name.to_string(), error),
         None => error.into(),
     })?;
 
     // Goals are left to the merge: another shard may reach the one that this one missed.
     let progress = model.describe(request)?.progress;
     let checks_progress =
-        progress.is_some_and(|(goal, ..)| whole.only.as_ref().is_none_or(|only| *only == goal));
+        progress.is_some_and(|(goal, ..)| campaign.only.as_ref().is_none_or(|only| *only == goal));
     let unchecked = unchecked_runs(&results, checks_progress);
     let omitted = stopped.iter().cloned().map(Omission::Stopped);
     let omitted = omitted.chain(unchecked.iter().cloned().map(Omission::Unchecked)).collect();
@@ -118,14 +120,21 @@ pub(super) fn run(
     };
     let mut page = Page::new(session.colour);
     page.line(&format!("{title}: {state}"));
-    let (made, asked) = (count(results.runs), of(part.runs, "run"));
+    let (completed, requested) = (count(results.runs), quantity(part.runs, "run"));
     page.row(
         "covered",
-        &format!("{made} of {asked} (seed {}), from {} on", part.seed, RunId::of(part.first)),
+        &format!(
+            "{completed} of {requested} (seed {}), from {} on",
+            part.seed,
+            RunId::of(part.first)
+        ),
     );
     let paced = results.paced().unwrap_or_default();
     if paced.runs > 0 {
-        page.row("paced", &format!("{}, {}", of(paced.runs, "run"), of(paced.steps, "step")));
+        page.row(
+            "paced",
+            &format!("{}, {}", quantity(paced.runs, "run"), quantity(paced.steps, "step")),
+        );
     }
     if let Some(first) = results.kept.first() {
         page.row(
@@ -133,21 +142,21 @@ pub(super) fn run(
             &format!("{} in {}: {}", first.invariant, RunId::of(first.run), first.reason),
         );
     }
-    if let Some(why) = &stopped {
-        page.row("stopped", &format!("{why}; run the same command to resume"));
+    if let Some(reason) = &stopped {
+        page.row("stopped", &format!("{reason}; run the same command to resume"));
     }
     page.row("why", &unchecked.join("; "));
-    page.whole_row("saved", &format!("{place}, for --merge"));
+    page.unwrapped_row("saved", &format!("{file_name}, for --merge"));
     let value = json!({
         "shard": shard, "first_run": part.first, "asked": part.runs, "runs": results.runs,
         "failures": results.failures, "failure": results.kept.first(), "stopped": stopped,
-        "unchecked": unchecked, "saved": place.to_string(), "exit_code": code, "paced": paced,
+        "unchecked": unchecked, "saved": file_name.to_string(), "exit_code": code, "paced": paced,
     });
-    Answer { page, value, code, unsaved: None }.print(session)
+    CheckOutput { page, value, code, save_error: None }.print(session)
 }
 
 /// Describes the runs of a shard that were not checked to their end.
-fn unchecked_runs(results: &Books, checks_progress: bool) -> Vec<String> {
+fn unchecked_runs(results: &CampaignState, checks_progress: bool) -> Vec<String> {
     let constrained = if checks_progress { results.at_boundary } else { 0 };
     let kinds = [
         (constrained, "ended at the state constraint before the progress goal"),
@@ -155,79 +164,83 @@ fn unchecked_runs(results: &Books, checks_progress: bool) -> Vec<String> {
         (results.recovery_undecided, "left recovery undecided"),
     ];
     let occurred = kinds.into_iter().filter(|(runs, _)| *runs > 0);
-    occurred.map(|(runs, what)| format!("{} {what}", of(runs, "run"))).collect()
+    occurred.map(|(runs, description)| format!("{} {description}", quantity(runs, "run"))).collect()
 }
 
 /// Watches a shard and writes its file.
 struct Writer<'a> {
-    watch: Watch,
-    write: &'a dyn Fn(Books) -> Result<(), Problem>,
+    watcher: Watcher,
+    write: &'a dyn Fn(CampaignState) -> Result<(), CliError>,
     clock: &'a Stopwatch,
     /// The time of the next write, in seconds on `clock`.
     due: f64,
-    written: Result<(), Problem>,
+    write_result: Result<(), CliError>,
 }
 
 impl Observer for Writer<'_> {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        match &self.written {
-            Ok(()) => self.watch.look(progress),
-            Err(Problem(why)) => Some(why.clone()),
+        match &self.write_result {
+            Ok(()) => self.watcher.look(progress),
+            Err(CliError(reason)) => Some(reason.clone()),
         }
     }
 
     fn interrupt(&self, grace: std::time::Duration) -> splitbrain::engine::Interrupt {
-        self.watch.interrupt(grace)
+        self.watcher.interrupt(grace)
     }
 
     fn threads(&self) -> usize {
-        self.watch.threads()
+        self.watcher.threads()
     }
 
-    fn keep(&mut self, results: &dyn Fn() -> Books, last: bool) {
-        let began = self.clock.seconds();
-        if last || began >= self.due {
-            self.written = (self.write)(results());
+    fn keep(&mut self, results: &dyn Fn() -> CampaignState, last: bool) {
+        let start = self.clock.seconds();
+        if last || start >= self.due {
+            self.write_result = (self.write)(results());
             // The file grows with each run. Spend at most 2 % of the time writing it.
-            self.due = began + ((self.clock.seconds() - began) * 50.0).max(2.0);
+            self.due = start + ((self.clock.seconds() - start) * 50.0).max(2.0);
         }
     }
 }
 
-/// Merges the shards of `--merge`, if any, into the state that `whole` resumes from.
+/// Merges the shards of `--merge`, if any, into the state that `campaign` resumes from.
 pub(super) fn merge(
     session: &mut Session<'_>,
     (model, request): (&dyn AnyModel, &Request),
-    whole: &mut Campaign,
+    campaign: &mut Campaign,
     flags: &CampaignFlags,
-) -> Result<(), Problem> {
-    let parts = read_all((model, request), (whole, flags.sampler()), &flags.merge)?;
+) -> Result<(), CliError> {
+    let parts = read_all((model, request), (campaign, flags.sampler()), &flags.merge)?;
     if parts.values().any(|(_, part)| part.results.paced().is_some()) {
-        for (place, _) in parts.values().filter(|(_, part)| part.results.paced().is_none()) {
-            session
-                .remark(&format!("{place} was begun by an earlier release, and has no paced runs"));
+        for (file_name, _) in parts.values().filter(|(_, part)| part.results.paced().is_none()) {
+            session.eprintln(&format!(
+                "{file_name} was begun by an earlier release, and has no paced runs"
+            ));
         }
     }
     let shards = parts.values().next().map_or(0, |(_, part)| part.shard.of);
     let mut gaps = Vec::new();
     for number in 1..=shards {
         let shard = Shard { number, of: shards };
-        let Some((place, ShardResults { results, digests, .. })) = parts.get(&number) else {
+        let Some((file_name, ShardResults { results, digests, .. })) = parts.get(&number) else {
             gaps.push(format!("shard {shard} is missing"));
             continue;
         };
-        let (asked, is_last) =
-            (shard.part_of(whole).runs, results.failures > 0 && !whole.keep_going);
-        if results.runs != asked && !is_last {
-            let (made, asked) = (count(results.runs), of(asked, "run"));
-            gaps.push(format!("shard {shard} ({place}) has finished {made} of {asked}"));
+        let (requested, is_last) =
+            (shard.part_of(campaign).runs, results.failures > 0 && !campaign.keep_going);
+        if results.runs != requested && !is_last {
+            let (completed, requested) = (count(results.runs), quantity(requested, "run"));
+            gaps.push(format!(
+                "shard {shard} ({file_name}) has finished {completed} of {requested}"
+            ));
         }
         if gaps.is_empty() {
-            let sum = model.append_shard(request, whole, results, digests);
-            whole.from = Some(Box::new(sum.map_err(|error| in_file(place, error))?));
+            let merged = model.append_shard(request, campaign, results, digests);
+            campaign.from =
+                Some(Box::new(merged.map_err(|error| with_file_name(file_name, error))?));
         }
         if is_last && number < shards {
-            session.remark(&format!(
+            session.eprintln(&format!(
                 "a run of shard {shard} fails and ends the campaign, so later shards do not count"
             ));
             break;
@@ -236,38 +249,38 @@ pub(super) fn merge(
     if gaps.is_empty() {
         return Ok(());
     }
-    if gaps.len() > MOST_GAPS {
-        let more = gaps.split_off(MOST_GAPS).len();
+    if gaps.len() > MAX_GAPS {
+        let more = gaps.split_off(MAX_GAPS).len();
         gaps.push(format!("and {more} more"));
     }
-    Err(Problem(format!("{}; finish every shard, and name all files", gaps.join(", "))))
+    Err(CliError(format!("{}; finish every shard, and name all files", gaps.join(", "))))
 }
 
 /// The maximum number of missing or unfinished shards that an error lists.
-const MOST_GAPS: usize = 10;
+const MAX_GAPS: usize = 10;
 
 /// Reads the shards, and returns them by number with the names of their files.
 fn read_all(
     (model, request): (&dyn AnyModel, &Request),
-    (whole, sampler): (&Campaign, Sampler),
+    (campaign, sampler): (&Campaign, Sampler),
     paths: &[PathBuf],
-) -> Result<BTreeMap<u16, (String, ShardResults)>, Problem> {
+) -> Result<BTreeMap<u16, (String, ShardResults)>, CliError> {
     let mut parts: BTreeMap<u16, (String, ShardResults)> = BTreeMap::new();
     for path in paths {
-        let (place, text) = text_of(path)?;
+        let (file_name, text) = read_input(path)?;
         let campaign_file =
-            CampaignFile::new(Path::new(&place), (model, request), (whole, sampler), None)?;
+            CampaignFile::new(Path::new(&file_name), (model, request), (campaign, sampler), None)?;
         let part = campaign_file.read_shard(&text, model.name())?;
         let shard = part.shard;
         if let Some((other, first)) = parts.values().next().filter(|it| it.1.shard.of != shard.of) {
-            return Err(Problem(format!(
-                "{other} is shard {}, and {place} is shard {shard}; all files must have the same number of shards",
+            return Err(CliError(format!(
+                "{other} is shard {}, and {file_name} is shard {shard}; all files must have the same number of shards",
                 first.shard
             )));
         }
-        if let Some((other, _)) = parts.insert(shard.number, (place.clone(), part)) {
-            return Err(Problem(format!(
-                "{other} and {place} are both shard {shard}; name it once"
+        if let Some((other, _)) = parts.insert(shard.number, (file_name.clone(), part)) {
+            return Err(CliError(format!(
+                "{other} and {file_name} are both shard {shard}; name it once"
             )));
         }
     }
@@ -275,9 +288,9 @@ fn read_all(
 }
 
 /// Adds the file's name to an error from the engine.
-fn in_file(place: &str, error: Error) -> Problem {
+fn with_file_name(file_name: &str, error: Error) -> CliError {
     match error {
-        Error::Scenario(why) => Problem(format!("{place}: {why}")),
+        Error::Scenario(reason) => CliError(format!("{file_name}: {reason}")),
         other => other.into(),
     }
 }

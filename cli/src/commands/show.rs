@@ -5,17 +5,17 @@ use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::report::SystemReport;
 
 use crate::arguments::Show;
-use crate::print::{Mood, Page, catalog, progress_in_words};
-use crate::session::{Problem, Session, exit};
+use crate::print::{Page, Tone, catalog, describe_progress};
+use crate::session::{CliError, Session, exit};
 
 /// Describes a model, or one of its scenarios or bugs.
-pub(super) fn show(session: &mut Session<'_>, show: &Show) -> Result<u8, Problem> {
+pub(super) fn show(session: &mut Session<'_>, show: &Show) -> Result<u8, CliError> {
     let model = session.catalog.model(&show.model)?;
     let systems = systems(model, show)?;
     if session.json {
-        let mut value = super::list::in_json(model);
+        let mut value = super::list::to_json(model);
         value["systems"] = json!(systems);
-        session.say_json(&value)?;
+        session.print_json(&value)?;
         return Ok(exit::HOLDS);
     }
     let mut page = Page::new(session.colour);
@@ -31,18 +31,18 @@ pub(super) fn show(session: &mut Session<'_>, show: &Show) -> Result<u8, Problem
         }
         (Some(name), None) => {
             let scenario = model.scenario(name)?;
-            page.headline(Mood::Plain, &format!("{} {}", model.name(), scenario.name));
-            page.row_of(0, "", scenario.about);
+            page.headline(Tone::Plain, &format!("{} {}", model.name(), scenario.name));
+            page.row_with_width(0, "", scenario.about);
             systems.iter().for_each(|system| bounds(&mut page, system));
             properties(&mut page, model, &systems);
         }
     }
-    session.say(&page.done())?;
+    session.print(&page.finish())?;
     Ok(exit::HOLDS)
 }
 
 /// Describes the named scenario, or those that expose the named bug, or else all.
-fn systems(model: &dyn AnyModel, show: &Show) -> Result<Vec<SystemReport>, Problem> {
+fn systems(model: &dyn AnyModel, show: &Show) -> Result<Vec<SystemReport>, CliError> {
     let bug = show.bug.as_deref().map(|bug| model.bug(bug)).transpose()?;
     let mut scenarios: Vec<&str> = match (&show.scenario, bug) {
         (Some(scenario), _) => vec![scenario],
@@ -50,7 +50,7 @@ fn systems(model: &dyn AnyModel, show: &Show) -> Result<Vec<SystemReport>, Probl
             Some(_) => vec![bug.explored.0],
             None => vec![bug.explored.0, bug.simulated.0],
         },
-        (None, None) => model.scenarios().iter().map(|one| one.name).collect(),
+        (None, None) => model.scenarios().iter().map(|info| info.name).collect(),
     };
     scenarios.dedup();
     let described = scenarios.iter().map(|scenario| {
@@ -80,15 +80,15 @@ fn properties(page: &mut Page, model: &dyn AnyModel, systems: &[SystemReport]) {
     let mut goals: Vec<(String, String)> = Vec::new();
     let mut progress: Vec<(String, String)> = Vec::new();
     for system in systems {
-        for (name, sentence, _) in &system.invariants {
-            let row = (name.clone(), sentence.clone());
+        for (name, description, _) in &system.invariants {
+            let row = (name.clone(), description.clone());
             if !invariants.contains(&row) {
                 invariants.push(row);
             }
         }
         let simulated = super::simulate::is_simulated(model, &system.scenario);
         if let Some(row) =
-            progress_in_words(system).filter(|row| simulated && !progress.contains(row))
+            describe_progress(system).filter(|row| simulated && !progress.contains(row))
         {
             progress.push(row);
         }
@@ -103,15 +103,15 @@ fn properties(page: &mut Page, model: &dyn AnyModel, systems: &[SystemReport]) {
     page.table("progress", &progress);
 }
 
-fn describe_bug(page: &mut Page, model: &dyn AnyModel, bug: &str) -> Result<(), Problem> {
+fn describe_bug(page: &mut Page, model: &dyn AnyModel, bug: &str) -> Result<(), CliError> {
     let bug = model.bug(bug)?;
-    page.headline(Mood::Plain, &format!("{} {}", model.name(), bug.name));
-    page.row_of(0, "", bug.about);
+    page.headline(Tone::Plain, &format!("{} {}", model.name(), bug.name));
+    page.row_with_width(0, "", bug.about);
     page.gap();
     page.row("source", bug.source);
     page.row("violates", bug.invariant);
-    if let Some(why) = model.why_only_explored(bug.name) {
-        page.row("not simulated", why);
+    if let Some(reason) = model.why_only_explored(bug.name) {
+        page.row("not simulated", reason);
     }
     Ok(())
 }

@@ -12,24 +12,24 @@ use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, PacedRuns, Plans, RunId, Sampler, Until};
 use splitbrain::testing::memory::cores;
 
-use super::{Answer, advice, corpus, file_name, shards};
-use crate::arguments::{CampaignFlags, Invocation, ResourceLimits, Saving, Simulate};
-use crate::campaign_file::{CampaignFile, Found};
-use crate::files::text_of;
+use super::{CheckOutput, advice, corpus, file_name, shards};
+use crate::arguments::{CampaignFlags, Invocation, ResourceLimits, SaveFlags, Simulate};
+use crate::campaign_file::{CampaignFile, SavedCampaign};
+use crate::files::read_input;
 use crate::print::check::Summary;
 use crate::print::command::Command;
 use crate::print::simulate::{Context, RunCounts};
-use crate::print::{self, Page, measures, report, wording};
-use crate::progress::Watch;
-use crate::session::{Problem, Session, code_of, exit};
+use crate::print::{self, Page, metrics, report, wording};
+use crate::progress::Watcher;
+use crate::session::{CliError, Session, exit, verdict_code};
 use crate::values::run_argument;
 
 /// Simulates a scenario.
 pub(super) fn simulate(
     session: &mut Session<'_>,
-    asked: &Invocation,
+    invocation: &Invocation,
     simulate: &Simulate,
-) -> Result<u8, Problem> {
+) -> Result<u8, CliError> {
     let model = session.catalog.model(&simulate.model)?;
     let bug = simulate.bug.as_deref().map(|bug| model.bug(bug)).transpose()?;
     let scenario = match (&simulate.scenario, bug) {
@@ -40,11 +40,11 @@ pub(super) fn simulate(
             model.first_for(Engine::Simulate).or_else(or_explored)?.name
         }
     };
-    let request = asked.request(scenario, simulate.bug.as_deref());
+    let request = invocation.request(scenario, simulate.bug.as_deref());
     let only = simulate.only.as_deref();
-    super::explore::known_invariant(model, &request, only, Engine::Simulate)?;
+    super::explore::validate_invariant(model, &request, only, Engine::Simulate)?;
     if simulate.first_run.checked_add(simulate.runs).is_none() {
-        return Err(Problem(format!(
+        return Err(CliError(format!(
             "{} runs from run {} on are too many: run numbers end at {}",
             simulate.runs,
             simulate.first_run,
@@ -57,7 +57,7 @@ pub(super) fn simulate(
     if simulate.print_plan {
         return print_plan(session, model, &request, &plans, simulate);
     }
-    let mut campaign = simulate.long.of(Campaign {
+    let mut campaign = simulate.long.apply_to(Campaign {
         plans,
         first: simulate.long.sampler().run_number(simulate.first_run),
         threads: simulate.threads.map_or_else(cores, usize::from),
@@ -78,16 +78,16 @@ pub(super) fn simulate(
     }
     shards::merge(session, (model, &request), &mut campaign, &simulate.long)?;
     let effort = (!simulate.no_shrink).then(Effort::default);
-    let (resources, saving) = (&simulate.resources, &simulate.saving);
-    let what = (&campaign, simulate.plan.as_deref(), simulate.corpus.as_deref());
-    answer(session, model, &request, what, effort, &simulate.long, resources, saving)?
+    let (resources, save_flags) = (&simulate.resources, &simulate.saving);
+    let inputs = (&campaign, simulate.plan.as_deref(), simulate.corpus.as_deref());
+    run_and_report(session, model, &request, inputs, effort, &simulate.long, resources, save_flags)?
         .0
         .print(session)
 }
 
 /// Refuses flags that contradict `--sampler`.
-fn check_sampler(simulate: &Simulate, plans: &Plans) -> Result<(), Problem> {
-    let why = match simulate.long.sampler() {
+fn check_sampler(simulate: &Simulate, plans: &Plans) -> Result<(), CliError> {
+    let reason = match simulate.long.sampler() {
         Sampler::Timed if RunId::of(simulate.first_run).is_paced() => {
             "--first-run names a paced run"
         }
@@ -96,18 +96,18 @@ fn check_sampler(simulate: &Simulate, plans: &Plans) -> Result<(), Problem> {
         }
         _ => return Ok(()),
     };
-    Err(Problem(format!("{why}; omit --sampler")))
+    Err(CliError(format!("{reason}; omit --sampler")))
 }
 
 /// Returns the source of the fault plans.
-fn plans(model: &dyn AnyModel, request: &Request, simulate: &Simulate) -> Result<Plans, Problem> {
+fn plans(model: &dyn AnyModel, request: &Request, simulate: &Simulate) -> Result<Plans, CliError> {
     let Some(path) = &simulate.plan else {
         return Ok(simulate.preset.map_or(Plans::Drawn, Plans::Preset));
     };
-    let (place, text) = text_of(Path::new(path))?;
+    let (source, text) = read_input(Path::new(path))?;
     let plan = model.read_plan(request, &text);
     plan.map(|plan| Plans::Given(Box::new(plan))).map_err(|error| match error {
-        Error::Plan(error) => Problem(format!("{place}: {error}")),
+        Error::Plan(error) => CliError(format!("{source}: {error}")),
         other => other.into(),
     })
 }
@@ -119,13 +119,13 @@ fn print_plan(
     request: &Request,
     plans: &Plans,
     simulate: &Simulate,
-) -> Result<u8, Problem> {
+) -> Result<u8, CliError> {
     let (seed, run) = (simulate.seed, simulate.long.sampler().run_number(simulate.first_run));
     let plan = model.plan(request, plans, seed, run)?;
     let (timeline, toml) = (plan.to_string(), plan.to_toml());
     if session.json {
         session
-            .say_json(&json!({ "seed": seed, "run": run, "timeline": timeline, "toml": toml }))?;
+            .print_json(&json!({ "seed": seed, "run": run, "timeline": timeline, "toml": toml }))?;
         return Ok(exit::HOLDS);
     }
     let mut title =
@@ -135,61 +135,61 @@ fn print_plan(
         let run = run_argument(run);
         title += &format!("; repeat it with --plan FILE --seed {seed} --first-run {run} --runs 1");
     }
-    let printed: String = timeline.lines().map(|line| format!("# {line}\n")).collect();
-    session.say(&format!("# {title}\n{printed}\n{toml}"))?;
+    let comment: String = timeline.lines().map(|line| format!("# {line}\n")).collect();
+    session.print(&format!("# {title}\n{comment}\n{toml}"))?;
     Ok(exit::HOLDS)
 }
 
 /// Runs a campaign. With `--campaign`, it resumes from that file and saves its progress there.
-fn made(
+fn run_campaign(
     session: &Session<'_>,
     (model, request): (&dyn AnyModel, &Request),
     campaign: &Campaign,
     effort: Option<Effort>,
-    long: &CampaignFlags,
+    flags: &CampaignFlags,
     resources: &ResourceLimits,
-) -> Result<((SimulateReport, PacedRuns), Option<Problem>), Problem> {
-    let sampler = long.sampler();
+) -> Result<((SimulateReport, PacedRuns), Option<CliError>), CliError> {
+    let sampler = flags.sampler();
     let title = format!("{} {}", model.name(), request.scenario);
-    let mut watch = Watch::new(&title, resources, session.progress)?;
-    watch.threads = campaign.threads;
-    let Some(path) = &long.campaign else {
-        watch.run_for(long.for_time, Duration::ZERO);
-        let report = match model.simulate_with(request, campaign, sampler, effort, &mut watch) {
+    let mut watcher = Watcher::new(&title, resources, session.progress)?;
+    watcher.threads = campaign.threads;
+    let Some(path) = &flags.campaign else {
+        watcher.run_for(flags.for_time, Duration::ZERO);
+        let report = match model.simulate_with(request, campaign, sampler, effort, &mut watcher) {
             // Merged shards whose runs cannot be repeated can still be reported.
-            Err(Error::Scenario(why)) if campaign.from.is_some() => model
-                .as_it_stood(request, campaign, &why, &mut watch)
+            Err(Error::Scenario(reason)) if campaign.from.is_some() => model
+                .as_it_stood(request, campaign, &reason, &mut watcher)
                 .map(|report| (report, saved_paced(campaign))),
             report => report,
         };
         return Ok((report?, None));
     };
-    let (campaign_file, there) =
-        CampaignFile::open(path, (model, request), (campaign, sampler), long.for_time)?;
-    let Some(Found { results, elapsed, system, since }) = there else {
-        watch.save_to(campaign_file);
-        watch.run_for(long.for_time, Duration::ZERO);
-        let report = model.simulate_with(request, campaign, sampler, effort, &mut watch)?;
-        return Ok((report, watch.take_campaign_file().and_then(|(_, problem)| problem)));
+    let (campaign_file, saved) =
+        CampaignFile::open(path, (model, request), (campaign, sampler), flags.for_time)?;
+    let Some(SavedCampaign { results, elapsed, system, changes }) = saved else {
+        watcher.save_to(campaign_file);
+        watcher.run_for(flags.for_time, Duration::ZERO);
+        let report = model.simulate_with(request, campaign, sampler, effort, &mut watcher)?;
+        return Ok((report, watcher.take_campaign_file().and_then(|(_, error)| error)));
     };
     let campaign = Campaign { from: Some(Box::new(results)), ..campaign.clone() };
-    watch.run_for(long.for_time, elapsed);
-    let (campaign_file, why) = match since {
-        Some(since) => (campaign_file, format!("{since}; name another file to start over")),
+    watcher.run_for(flags.for_time, elapsed);
+    let (campaign_file, reason) = match changes {
+        Some(changes) => (campaign_file, format!("{changes}; name another file to start over")),
         None => {
-            watch.save_to(campaign_file);
-            let report = model.simulate_with(request, &campaign, sampler, effort, &mut watch);
-            let (campaign_file, problem) = watch.take_campaign_file().expect("it keeps them");
+            watcher.save_to(campaign_file);
+            let report = model.simulate_with(request, &campaign, sampler, effort, &mut watcher);
+            let (campaign_file, error) = watcher.take_campaign_file().expect("it keeps them");
             match report {
-                Err(Error::Scenario(why)) => (campaign_file, why),
-                report => return Ok((report?, problem)),
+                Err(Error::Scenario(reason)) => (campaign_file, reason),
+                report => return Ok((report?, error)),
             }
         }
     };
     // The campaign cannot resume, but its results so far can still be reported.
-    match model.as_it_stood(request, &campaign, &why, &mut watch) {
-        Err(Error::Scenario(why)) => Err(campaign_file.invalid(&why)),
-        report => Ok(((system.of(report?), saved_paced(&campaign)), None)),
+    match model.as_it_stood(request, &campaign, &reason, &mut watcher) {
+        Err(Error::Scenario(reason)) => Err(campaign_file.invalid(&reason)),
+        report => Ok(((system.apply_to(report?), saved_paced(&campaign)), None)),
     }
 }
 
@@ -198,101 +198,101 @@ fn saved_paced(campaign: &Campaign) -> PacedRuns {
     campaign.from.as_ref().and_then(|saved| saved.paced()).unwrap_or_default()
 }
 
-/// Simulates a scenario and saves its counterexamples. `script` is the value of `--plan`, and
+/// Simulates a scenario and saves its counterexamples. `plan_file` is the value of `--plan`, and
 /// `corpus` that of `--corpus`.
 #[expect(clippy::too_many_arguments, reason = "each is one part of what was asked")]
-pub(super) fn answer(
+pub(super) fn run_and_report(
     session: &mut Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
-    (campaign, script, corpus): (&Campaign, Option<&str>, Option<&Path>),
+    (campaign, plan_file, corpus): (&Campaign, Option<&str>, Option<&Path>),
     effort: Option<Effort>,
-    long: &CampaignFlags,
+    flags: &CampaignFlags,
     resources: &ResourceLimits,
-    saving: &Saving,
-) -> Result<(Answer, Summary), Problem> {
+    save_flags: &SaveFlags,
+) -> Result<(CheckOutput, Summary), CliError> {
     let has_saved_runs =
-        campaign.from.is_some() || long.campaign.as_ref().is_some_and(|it| it.exists());
-    let ((mut report, paced), mut unsaved) =
-        made(session, (model, request), campaign, effort, long, resources)?;
+        campaign.from.is_some() || flags.campaign.as_ref().is_some_and(|it| it.exists());
+    let ((mut report, paced), mut save_error) =
+        run_campaign(session, (model, request), campaign, effort, flags, resources)?;
     if has_saved_runs && report.verdict.holds() {
-        session.remark("note: the saved runs are assumed to be of the same code");
+        session.eprintln("note: the saved runs are assumed to be of the same code");
     }
     advice::adapt(&mut report.verdict);
-    let what = request.bug.as_deref().unwrap_or(&request.scenario);
+    let label = request.bug.as_deref().unwrap_or(&request.scenario);
     let mut saved: Vec<Option<String>> = Vec::new();
-    for (place, failure) in failures(&report).enumerate() {
-        let Some(one) = &failure.counterexample else {
+    for (index, failure) in failures(&report).enumerate() {
+        let Some(found) = &failure.counterexample else {
             saved.push(None);
             continue;
         };
         // Use a name that differs from exploration's, whose counterexample is often shorter.
-        let how = if campaign.guided.is_some() { "guided" } else { "simulated" };
-        let name = format!("{}-{how}", file_name(model.name(), what, &one.invariant));
-        let name = if place == 0 { name } else { format!("{name}-{}", place + 1) };
-        let path = session.save(saving, &name, one).unwrap_or_else(|problem| {
-            unsaved.get_or_insert(problem);
+        let mode = if campaign.guided.is_some() { "guided" } else { "simulated" };
+        let name = format!("{}-{mode}", file_name(model.name(), label, &found.invariant));
+        let name = if index == 0 { name } else { format!("{name}-{}", index + 1) };
+        let path = session.save(save_flags, &name, found).unwrap_or_else(|cause| {
+            save_error.get_or_insert(cause);
             None
         });
         saved.push(path);
     }
-    let code = code_of(&report.verdict, request.bug.as_deref());
+    let code = verdict_code(&report.verdict, request.bug.as_deref());
     let mut page = Page::new(session.colour);
-    if let Err(problem) = corpus::keep(&report, campaign, corpus) {
-        unsaved.get_or_insert(problem);
+    if let Err(cause) = corpus::append(&report, campaign, corpus) {
+        save_error.get_or_insert(cause);
     }
-    let name = file_name(model.name(), what, "simulated");
-    let plans = corpus::failing_plans(session, &report, saving, &name);
-    let plans = plans.unwrap_or_else(|problem| {
-        unsaved.get_or_insert(problem);
+    let name = file_name(model.name(), label, "simulated");
+    let plans = corpus::save_failing_plans(session, &report, save_flags, &name);
+    let plans = plans.unwrap_or_else(|cause| {
+        save_error.get_or_insert(cause);
         vec![None; failures(&report).count()]
     });
     let program = session.program;
     let rerun = |run: (u64, u64), plan: Option<&str>| {
-        again((program, model, request), (campaign, script), (run, plan))
+        rerun_command((program, model, request), (campaign, plan_file), (run, plan))
     };
     let commands = failures(&report).zip(&plans);
-    let commands = commands.map(|(one, plan)| rerun((one.seed, one.run), plan.as_deref()));
+    let commands = commands.map(|(found, plan)| rerun((found.seed, found.run), plan.as_deref()));
     let commands: Vec<String> = commands.collect();
     let first = saved.first().and_then(Option::as_deref);
-    let asked = (campaign.until == Until::Runs).then_some(campaign.runs);
+    let requested = (campaign.until == Until::Runs).then_some(campaign.runs);
     let is_paced_only = paced.runs > 0 && RunId::of(campaign.first).is_paced();
     let timed = if is_paced_only { 0 } else { report.runs };
-    let runs = RunCounts { asked, timed, paced: paced.runs };
-    let of_first = commands.first().cloned().unwrap_or_default();
-    let instead = instead(program, model, request, &report.verdict);
+    let runs = RunCounts { requested, timed, paced: paced.runs };
+    let first_command = commands.first().cloned().unwrap_or_default();
+    let instead = suggestions(program, model, request, &report.verdict);
     let unserved = report.unserved.map_or(String::new(), |run| rerun((report.seed, run), None));
     let ignored = ignored_bounds(model, request);
-    let beside = Context {
+    let context = Context {
         runs,
-        again: of_first,
+        rerun: first_command,
         saved: first,
         unserved: &unserved,
-        instead: &instead,
+        suggestions: &instead,
         ignored: &ignored,
     };
-    print::simulate::simulated(&mut page, &report, &beside, &session.style(model));
+    print::simulate::print(&mut page, &report, &context, &session.style(model));
     let others = saved.get(1..).unwrap_or_default();
     let other_commands = commands.get(1..).unwrap_or_default();
-    measures::others(&mut page, program, &report, (others, other_commands));
-    if let Some(path) = &long.report {
-        let (saved, again, instead) = (&saved[..], &commands[..], &instead[..]);
-        let printed = report::Contents {
+    metrics::other_failures(&mut page, program, &report, (others, other_commands));
+    if let Some(path) = &flags.report {
+        let (saved, reruns, instead) = (&saved[..], &commands[..], &instead[..]);
+        let contents = report::Contents {
             report: &report,
             runs,
             parameters: model.parameters(),
             program,
             saved,
-            again,
-            instead,
+            reruns,
+            suggestions: instead,
         };
-        match write_whole(path, &report::page(&printed)) {
+        match write_whole(path, &report::page(&contents)) {
             Ok(()) => {
                 page.gap();
-                page.whole_row("report", &path.display().to_string());
+                page.unwrapped_row("report", &path.display().to_string());
             }
             Err(error) => {
-                unsaved.get_or_insert(error.into());
+                save_error.get_or_insert(error.into());
             }
         }
     }
@@ -304,24 +304,24 @@ pub(super) fn answer(
     if !instead.is_empty() {
         value["instead"] = json!(instead);
     }
-    for (place, path) in others.iter().enumerate() {
-        value["other_failures"][place]["saved"] = json!(path);
+    for (index, path) in others.iter().enumerate() {
+        value["other_failures"][index]["saved"] = json!(path);
     }
-    Ok((Answer { page, value, code, unsaved }, Summary::of_simulation(&report, runs)))
+    Ok((CheckOutput { page, value, code, save_error }, Summary::from_simulation(&report, runs)))
 }
 
 /// Warns of each given parameter that changes a budget which limits only an exploration.
 fn ignored_bounds(model: &dyn AnyModel, request: &Request) -> Vec<String> {
     // In other scenarios, the simulation's settings may be derived from the budgets.
-    let given = model.describe(request).ok().filter(|_| is_simulated(model, &request.scenario));
-    let Some(given) = given else { return Vec::new() };
+    let system = model.describe(request).ok().filter(|_| is_simulated(model, &request.scenario));
+    let Some(system) = system else { return Vec::new() };
     let warning = |(name, value): (&String, &u64)| {
         let mut without = request.clone();
         without.parameters.remove(name);
         let without = model.describe(&without).ok()?;
-        let mut changed = given.bounds.iter().filter(|bound| !without.bounds.contains(bound));
-        let is_ignored = given.assumptions == without.assumptions
-            && changed.any(|bound| wording::is_exploration_budget(bound, &given.assumptions));
+        let mut changed = system.bounds.iter().filter(|bound| !without.bounds.contains(bound));
+        let is_ignored = system.assumptions == without.assumptions
+            && changed.any(|bound| wording::is_exploration_budget(bound, &system.assumptions));
         is_ignored.then(|| {
             format!("--{name} {value} is a bound for exploration; it does not limit simulated runs")
         })
@@ -330,7 +330,7 @@ fn ignored_bounds(model: &dyn AnyModel, request: &Request) -> Vec<String> {
 }
 
 /// Returns the commands to suggest if a scenario that is meant for exploration does not hold.
-fn instead(
+fn suggestions(
     program: &str,
     model: &dyn AnyModel,
     request: &Request,
@@ -341,11 +341,11 @@ fn instead(
     }
     let command = |name| Command::new(program, name).name(model.name());
     let [explore, simulate] = ["explore", "simulate"].map(command);
-    let instead = match &request.bug {
-        Some(bug) => [explore.with("bug", bug), simulate.with("bug", bug)],
-        None => [explore.with("scenario", &request.scenario), simulate],
+    let suggestions = match &request.bug {
+        Some(bug) => [explore.option("bug", bug), simulate.option("bug", bug)],
+        None => [explore.option("scenario", &request.scenario), simulate],
     };
-    instead.map(|command| command.to_string()).to_vec()
+    suggestions.map(|command| command.to_string()).to_vec()
 }
 
 /// Returns whether a scenario is meant for simulation. It may be meant for exploration too.
@@ -359,29 +359,33 @@ fn failures(report: &SimulateReport) -> impl Iterator<Item = &FailureReport> {
 }
 
 /// Returns the command that repeats one run, given its seed and number.
-fn again(
+fn rerun_command(
     (program, model, request): (&str, &dyn AnyModel, &Request),
-    (campaign, script): (&Campaign, Option<&str>),
-    ((seed, run), made): ((u64, u64), Option<&str>),
+    (campaign, plan_file): (&Campaign, Option<&str>),
+    ((seed, run), saved_plan): ((u64, u64), Option<&str>),
 ) -> String {
     let command = Command::new(program, "simulate").name(model.name());
-    let mut command = command.with("scenario", &request.scenario);
+    let mut command = command.option("scenario", &request.scenario);
     if let Some(bug) = &request.bug {
-        command = command.with("bug", bug);
+        command = command.option("bug", bug);
     }
     for (name, value) in &request.parameters {
-        command = command.with(name, value);
+        command = command.option(name, value);
     }
-    command = match (&campaign.plans, made, script) {
-        (_, Some(path), _) | (Plans::Given(_), None, Some(path)) => command.with("plan", path),
-        (Plans::Preset(preset), None, _) => command.with("preset", preset),
+    command = match (&campaign.plans, saved_plan, plan_file) {
+        (_, Some(path), _) | (Plans::Given(_), None, Some(path)) => command.option("plan", path),
+        (Plans::Preset(preset), None, _) => command.option("preset", preset),
         (Plans::Given(_), None, None) | (Plans::Drawn, None, _) => command,
     };
     if let Some(only) = &campaign.only {
-        command = command.with("only", only);
+        command = command.option("only", only);
     }
     if campaign.twice {
         command = command.flag("check-determinism");
     }
-    command.with("seed", seed).with("first-run", run_argument(run)).with("runs", 1).to_string()
+    command
+        .option("seed", seed)
+        .option("first-run", run_argument(run))
+        .option("runs", 1)
+        .to_string()
 }

@@ -5,14 +5,14 @@ use std::net::{Shutdown, TcpStream};
 use std::time::Duration;
 
 /// The most bytes of a request line with its headers. Browsers send the cookies of all local ports.
-const LONGEST_HEAD: u64 = 1 << 18;
+const MAX_HEAD_BYTES: u64 = 1 << 18;
 /// The most bytes of a body: a file of many thousand steps.
-const LONGEST_BODY: u64 = 1 << 24;
+const MAX_BODY_BYTES: u64 = 1 << 24;
 /// How long a client may stay silent, or refuse to read.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A response: its status, its media type and its body.
-pub(super) type Answer = (u16, &'static str, String);
+pub(super) type Response = (u16, &'static str, String);
 
 /// A request without its body.
 pub(super) struct Head {
@@ -32,8 +32,8 @@ impl Head {
 /// A connection from a client.
 pub(super) struct Connection<'a>(BufReader<&'a TcpStream>);
 
-fn refusal(status: u16, why: impl ToString) -> Answer {
-    (status, "text/plain", why.to_string())
+fn error_response(status: u16, message: impl ToString) -> Response {
+    (status, "text/plain", message.to_string())
 }
 
 impl Connection<'_> {
@@ -50,16 +50,18 @@ impl Connection<'_> {
     }
 
     /// Reads the request line and the headers.
-    pub(super) fn head(&mut self) -> Result<Head, Answer> {
-        let (mut bytes, mut limited) = (Vec::new(), self.0.by_ref().take(LONGEST_HEAD));
+    pub(super) fn head(&mut self) -> Result<Head, Response> {
+        let (mut bytes, mut limited) = (Vec::new(), self.0.by_ref().take(MAX_HEAD_BYTES));
         while !bytes.ends_with(b"\n\r\n") && !bytes.ends_with(b"\n\n") {
-            if limited.read_until(b'\n', &mut bytes).map_err(|error| refusal(400, error))? == 0 {
-                return Err(refusal(400, "the headers are incomplete or too long"));
+            if limited.read_until(b'\n', &mut bytes).map_err(|error| error_response(400, error))?
+                == 0
+            {
+                return Err(error_response(400, "the headers are incomplete or too long"));
             }
         }
         let mut headers = [httparse::EMPTY_HEADER; 128];
         let mut request = httparse::Request::new(&mut headers);
-        request.parse(&bytes).map_err(|error| refusal(400, error))?;
+        request.parse(&bytes).map_err(|error| error_response(400, error))?;
         let owned = |it: &httparse::Header<'_>| {
             (it.name.to_string(), String::from_utf8_lossy(it.value).into_owned())
         };
@@ -71,30 +73,34 @@ impl Connection<'_> {
     }
 
     /// Reads the body that `head` announces.
-    pub(super) fn body(&mut self, head: &Head) -> Result<Vec<u8>, Answer> {
+    pub(super) fn body(&mut self, head: &Head) -> Result<Vec<u8>, Response> {
         let length = head.header("Content-Length").and_then(|it| it.parse::<u64>().ok());
-        let length = length.ok_or_else(|| refusal(411, "the request needs a Content-Length"))?;
-        if length > LONGEST_BODY {
-            return Err(refusal(413, format!("a request may have {} MiB", LONGEST_BODY >> 20)));
+        let length =
+            length.ok_or_else(|| error_response(411, "the request needs a Content-Length"))?;
+        if length > MAX_BODY_BYTES {
+            return Err(error_response(
+                413,
+                format!("a request may have {} MiB", MAX_BODY_BYTES >> 20),
+            ));
         }
         let mut body = Vec::new();
         let read = self.0.by_ref().take(length).read_to_end(&mut body);
-        read.map(|_| body).map_err(|error| refusal(400, error))
+        read.map(|_| body).map_err(|error| error_response(400, error))
     }
 
     /// Sends the response, and closes the connection.
-    pub(super) fn respond(self, (status, kind, body): Answer) -> io::Result<()> {
+    pub(super) fn respond(self, (status, content_type, body): Response) -> io::Result<()> {
         let mut socket = *self.0.get_ref();
-        let head = response_head(status, kind, &format!("Content-Length: {}", body.len()));
+        let head = response_head(status, content_type, &format!("Content-Length: {}", body.len()));
         socket.write_all((head + &body).as_bytes())?;
         socket.shutdown(Shutdown::Write)?;
         // Closing with unread data would reset the connection, and the client could miss the response.
-        io::copy(&mut self.0.take(4 * LONGEST_BODY), &mut io::sink()).map(drop)
+        io::copy(&mut self.0.take(4 * MAX_BODY_BYTES), &mut io::sink()).map(drop)
     }
 }
 
 /// Returns the status line and the headers of a response. `framing` is the header that delimits its body.
-pub(super) fn response_head(status: u16, kind: &str, framing: &str) -> String {
+pub(super) fn response_head(status: u16, content_type: &str, framing: &str) -> String {
     let reason = match status {
         200 => "OK",
         403 => "Forbidden",
@@ -104,7 +110,7 @@ pub(super) fn response_head(status: u16, kind: &str, framing: &str) -> String {
         _ => "Bad Request",
     };
     format!(
-        "HTTP/1.1 {status} {reason}\r\nContent-Type: {kind}; charset=utf-8\r\n{framing}\r\n\
+        "HTTP/1.1 {status} {reason}\r\nContent-Type: {content_type}; charset=utf-8\r\n{framing}\r\n\
          Connection: close\r\n\r\n"
     )
 }

@@ -20,17 +20,17 @@ use splitbrain::play::{PAGE, Play};
 use splitbrain::testing::memory::cores;
 
 use crate::progress::Stopwatch;
-use crate::session::Problem;
-use http::{Answer, Connection, response_head};
+use crate::session::CliError;
+use http::{Connection, Response, response_head};
 
 /// The number of connections that are served at once. A browser opens up to six.
 const THREADS: usize = 8;
 /// The time limit of a search, in seconds.
 const SEARCH_SECONDS: f64 = 20.0;
 /// The interval between progress reports, in seconds.
-const PAUSE: f64 = 0.25;
+const REPORT_INTERVAL: f64 = 0.25;
 /// The maximum number of states in a search.
-const STATES: usize = 5_000_000;
+const MAX_STATES: usize = 5_000_000;
 
 /// The server.
 pub(crate) struct Server<'a> {
@@ -44,7 +44,7 @@ pub(crate) struct Server<'a> {
 
 /// The body of a request from the page.
 #[derive(Deserialize)]
-struct Question {
+struct Query {
     /// The codes of the steps so far.
     way: String,
     /// The text of the file that was opened on the page, if one was.
@@ -56,13 +56,13 @@ struct Question {
 
 impl<'a> Server<'a> {
     /// Listens on the loopback interface. Port 0 picks a free port.
-    pub(crate) fn open(catalog: &'a Catalog, play: Play, port: u16) -> Result<Self, Problem> {
-        let refused = |error: &dyn std::fmt::Display| {
-            Problem(format!("cannot listen on port {port}: {error}; `--port 0` picks a free one"))
+    pub(crate) fn bind(catalog: &'a Catalog, play: Play, port: u16) -> Result<Self, CliError> {
+        let to_error = |error: &dyn std::fmt::Display| {
+            CliError(format!("cannot listen on port {port}: {error}; `--port 0` picks a free one"))
         };
         let listener = TcpListener::bind(SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
-        let listener = listener.map_err(|error| refused(&error))?;
-        let port = listener.local_addr().map_err(|error| refused(&error))?.port();
+        let listener = listener.map_err(|error| to_error(&error))?;
+        let port = listener.local_addr().map_err(|error| to_error(&error))?.port();
         Ok(Server { listener, catalog, play: Arc::new(play), opened: Mutex::default(), port })
     }
 
@@ -78,7 +78,7 @@ impl<'a> Server<'a> {
                 scope.spawn(|| {
                     for socket in self.listener.incoming() {
                         // A client that has gone away needs no answer.
-                        let _ = socket.and_then(|socket| self.answer(socket));
+                        let _ = socket.and_then(|socket| self.handle(socket));
                     }
                 });
             }
@@ -86,26 +86,26 @@ impl<'a> Server<'a> {
     }
 
     /// Answers the request on one connection.
-    fn answer(&self, socket: TcpStream) -> io::Result<()> {
+    fn handle(&self, socket: TcpStream) -> io::Result<()> {
         let mut connection = Connection::new(&socket)?;
         if !connection.has_request() {
             return Ok(());
         }
-        let answer = match self.asked(&mut connection) {
-            Ok((path, asked)) => match self.subject(&asked) {
-                Ok(play) if path == "/find" => return find(&play, &asked, socket.try_clone()?),
-                Ok(play) => respond_to(&play, &asked, &path),
-                Err(refused) => refused,
+        let response = match self.read_request(&mut connection) {
+            Ok((path, query)) => match self.subject(&query) {
+                Ok(play) if path == "/find" => return find(&play, &query, socket.try_clone()?),
+                Ok(play) => respond_to(&play, &query, &path),
+                Err(error) => error,
             },
             Err(other) => other,
         };
-        connection.respond(answer)
+        connection.respond(response)
     }
 
     /// Returns the path and body of a request from the page, or the response to any other request.
-    fn asked(&self, connection: &mut Connection<'_>) -> Result<(String, Question), Answer> {
+    fn read_request(&self, connection: &mut Connection<'_>) -> Result<(String, Query), Response> {
         let head = connection.head()?;
-        if !is_ours(self.port, head.header("Host"), head.header("Origin")) {
+        if !is_same_origin(self.port, head.header("Host"), head.header("Origin")) {
             let text = format!("this server answers only requests for {}", self.address());
             return Err((403, "text/plain", text));
         }
@@ -115,22 +115,22 @@ impl<'a> Server<'a> {
             _ => return Err((404, "text/plain", "there is no such page".to_string())),
         }
         match serde_json::from_slice(&connection.body(&head)?) {
-            Ok(asked) => Ok((head.path, asked)),
+            Ok(query) => Ok((head.path, query)),
             Err(error) => Err((400, "text/plain", format!("invalid request: {error}"))),
         }
     }
 
     /// Returns what to play: the file that was opened on the page, or else the command's argument.
-    fn subject(&self, asked: &Question) -> Result<Arc<Play>, Answer> {
-        let Some(text) = &asked.file else { return Ok(Arc::clone(&self.play)) };
+    fn subject(&self, query: &Query) -> Result<Arc<Play>, Response> {
+        let Some(text) = &query.file else { return Ok(Arc::clone(&self.play)) };
         let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, play)) = opened.as_ref().filter(|(last, _)| last == text) {
             return Ok(Arc::clone(play));
         }
-        let place = "this file";
-        let model = crate::files::model_of(self.catalog, text, place)
+        let source = "this file";
+        let model = crate::files::find_model(self.catalog, text, source)
             .map_err(splitbrain::catalog::Error::from);
-        let play = model.and_then(|model| model.play_file(text, place));
+        let play = model.and_then(|model| model.play_file(text, source));
         let play = Arc::new(play.map_err(|error| (400, "text/plain", error.to_string()))?);
         *opened = Some((text.clone(), Arc::clone(&play)));
         Ok(play)
@@ -138,7 +138,7 @@ impl<'a> Server<'a> {
 }
 
 /// Returns whether a request is addressed to this server and does not come from another site.
-fn is_ours(port: u16, host: Option<&str>, origin: Option<&str>) -> bool {
+fn is_same_origin(port: u16, host: Option<&str>, origin: Option<&str>) -> bool {
     // Clients leave out the default port (RFC 9110, section 4.2.3).
     let with_port = |it: &str| if it.contains(':') { it.to_string() } else { format!("{it}:80") };
     let Some(host) = host.map(with_port) else { return false };
@@ -149,43 +149,43 @@ fn is_ours(port: u16, host: Option<&str>, origin: Option<&str>) -> bool {
 }
 
 /// Responds with the current view, or with the trace as a file or a standalone page.
-fn respond_to(play: &Play, asked: &Question, url: &str) -> Answer {
+fn respond_to(play: &Play, query: &Query, url: &str) -> Response {
     match url {
-        "/save" => (200, "application/json", play.save(&asked.way).unwrap_or_default()),
-        "/page" => (200, "text/html", play.page(&asked.way)),
+        "/save" => (200, "application/json", play.save(&query.way).unwrap_or_default()),
+        "/page" => (200, "text/html", play.page(&query.way)),
         "/window" => {
-            let window = serde_json::to_string(&play.window(&asked.way));
+            let window = serde_json::to_string(&play.window(&query.way));
             (200, "application/json", window.expect("it is text and numbers"))
         }
-        _ => (200, "application/json", json!(play.look(&asked.way)).to_string()),
+        _ => (200, "application/json", json!(play.look(&query.way)).to_string()),
     }
 }
 
 /// Runs a search, streaming one line per progress report and then the result. The client cancels
 /// the search by disconnecting.
-fn find(play: &Play, asked: &Question, socket: TcpStream) -> io::Result<()> {
-    let mut lines = Lines(Box::new(io::BufWriter::new(socket)));
+fn find(play: &Play, query: &Query, socket: TcpStream) -> io::Result<()> {
+    let mut lines = ChunkedWriter(Box::new(io::BufWriter::new(socket)));
     lines.begin()?;
-    let limits = Limits { states: Some(STATES), threads: cores(), ..Limits::default() };
-    let mut search = Search { lines, watch: Stopwatch::start(), reported_at: 0.0 };
-    let answer = match play.find(&asked.way, &asked.sought, &limits, &mut search) {
+    let limits = Limits { states: Some(MAX_STATES), threads: cores(), ..Limits::default() };
+    let mut search = Search { lines, stopwatch: Stopwatch::start(), reported_at: 0.0 };
+    let response = match play.find(&query.way, &query.sought, &limits, &mut search) {
         Ok(found) => json!(found),
-        Err(why) => json!({ "none": why }),
+        Err(message) => json!({ "none": message }),
     };
-    search.lines.say(&answer)?;
+    search.lines.send(&response)?;
     search.lines.end()
 }
 
 /// A response that is streamed line by line, with chunked encoding (RFC 9112, section 7.1).
-struct Lines(Box<dyn Write + Send>);
+struct ChunkedWriter(Box<dyn Write + Send>);
 
-impl Lines {
+impl ChunkedWriter {
     fn begin(&mut self) -> io::Result<()> {
         let head = response_head(200, "application/x-ndjson", "Transfer-Encoding: chunked");
         self.0.write_all(head.as_bytes())
     }
 
-    fn say(&mut self, value: &Value) -> io::Result<()> {
+    fn send(&mut self, value: &Value) -> io::Result<()> {
         let line = format!("{value}\n");
         write!(self.0, "{:x}\r\n{line}\r\n", line.len())?;
         self.0.flush()
@@ -199,27 +199,27 @@ impl Lines {
 
 /// The observer of a search that a client is waiting for.
 struct Search {
-    lines: Lines,
-    watch: Stopwatch,
+    lines: ChunkedWriter,
+    stopwatch: Stopwatch,
     /// The time of the last progress report.
     reported_at: f64,
 }
 
 impl Observer for Search {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        let seconds = self.watch.seconds();
+        let seconds = self.stopwatch.seconds();
         if seconds > SEARCH_SECONDS {
             return Some(format!("out of time ({SEARCH_SECONDS} s)"));
         }
         let Progress::Exploring { states, depth, .. } = progress else { return None };
-        if seconds < self.reported_at + PAUSE {
+        if seconds < self.reported_at + REPORT_INTERVAL {
             return None;
         }
         self.reported_at = seconds;
-        let far = json!({
+        let update = json!({
             "states": states, "depth": depth, "seconds": seconds as u64, "of": SEARCH_SECONDS as u64,
         });
-        self.lines.say(&far).is_err().then(|| "cancelled".to_string())
+        self.lines.send(&update).is_err().then(|| "cancelled".to_string())
     }
 }
 
@@ -235,18 +235,18 @@ mod tests {
 
     /// Sends `lines` to this test's server, and returns the whole response.
     #[cfg(feature = "models")]
-    fn ask(port: u16, lines: &str) -> String {
+    fn send_request(port: u16, lines: &str) -> String {
         let mut socket = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).expect("it listens");
         let lines = lines.replace("PORT", &port.to_string()).replace('\n', "\r\n");
         socket.write_all(lines.as_bytes()).expect("sent");
-        let mut answer = String::new();
-        socket.read_to_string(&mut answer).expect("an answer");
-        answer
+        let mut response = String::new();
+        socket.read_to_string(&mut response).expect("an answer");
+        response
     }
 
     /// Returns a file of a scenario other than the one that is served.
     #[cfg(feature = "models")]
-    fn play_a_file(catalog: &Catalog) -> String {
+    fn sample_file(catalog: &Catalog) -> String {
         let model = catalog.model("raft").expect("a model of the catalog");
         let (scenario, bug) = ("election".to_string(), Some("forgot-vote".to_string()));
         let request = catalog::Request { scenario, bug, ..catalog::Request::default() };
@@ -254,9 +254,9 @@ mod tests {
     }
 
     #[test]
-    fn a_search_ends_when_nobody_listens_any_more() {
-        struct Gone;
-        impl Write for Gone {
+    fn search_is_cancelled_when_the_client_disconnects() {
+        struct BrokenPipe;
+        impl Write for BrokenPipe {
             fn write(&mut self, _: &[u8]) -> io::Result<usize> {
                 Err(io::ErrorKind::BrokenPipe.into())
             }
@@ -264,13 +264,13 @@ mod tests {
                 Ok(())
             }
         }
-        let (lines, watch) = (Lines(Box::new(Gone)), Stopwatch::start());
-        let mut search = Search { lines, watch, reported_at: -1.0 };
+        let (lines, stopwatch) = (ChunkedWriter(Box::new(BrokenPipe)), Stopwatch::start());
+        let mut search = Search { lines, stopwatch, reported_at: -1.0 };
         let (states, transitions, depth, frontier) = (1, 0, 0, 1);
         let levels = &[0];
-        let far =
+        let update =
             Progress::Exploring { states, transitions, depth, frontier, levels, deepest: None };
-        assert_eq!(search.look(&far).as_deref(), Some("cancelled"));
+        assert_eq!(search.look(&update).as_deref(), Some("cancelled"));
     }
 
     #[test]
@@ -285,7 +285,11 @@ mod tests {
             (81, "localhost", None, false),
             (81, "localhost:81", Some("http://localhost"), false),
         ] {
-            assert_eq!(is_ours(port, Some(host), origin), expected, "{port} {host} {origin:?}");
+            assert_eq!(
+                is_same_origin(port, Some(host), origin),
+                expected,
+                "{port} {host} {origin:?}"
+            );
         }
     }
 
@@ -297,15 +301,15 @@ mod tests {
         let request =
             catalog::Request { scenario: "election".to_string(), ..catalog::Request::default() };
         let play = model.play(&request).expect("a scenario");
-        let table = Server::open(&catalog, play, 0).expect("a free port");
+        let server = Server::bind(&catalog, play, 0).expect("a free port");
         let host = "Host: 127.0.0.1:PORT\nConnection: close\n";
         let post = |verb: &str, body: &str| {
             format!("POST /{verb} HTTP/1.1\n{host}Content-Length: {}\n\n{body}", body.len())
         };
-        let file = play_a_file(&catalog);
+        let file = sample_file(&catalog);
         let opened = json!({ "way": "", "file": file }).to_string();
         let huge = "Content-Length: 99999999999999\n\nx";
-        let asked = [
+        let cases = [
             (format!("POST /look HTTP/1.1\n{host}{huge}"), "413", "16 MiB"),
             (format!("POST /look HTTP/1.1\nHost: example.org\n{huge}"), "403", "only requests for"),
             (format!("POST /look HTTP/2.0\n{host}{huge}"), "400", "version"),
@@ -336,16 +340,17 @@ mod tests {
                 "only requests for",
             ),
         ];
-        let answers: Vec<String> = thread::scope(|scope| {
+        let responses: Vec<String> = thread::scope(|scope| {
             scope.spawn(|| {
-                let sockets = table.listener.incoming().take(asked.len()).flatten();
-                sockets.for_each(|socket| drop(table.answer(socket)));
+                let sockets = server.listener.incoming().take(cases.len()).flatten();
+                sockets.for_each(|socket| drop(server.handle(socket)));
             });
-            asked.iter().map(|(lines, ..)| ask(table.port, lines)).collect()
+            cases.iter().map(|(lines, ..)| send_request(server.port, lines)).collect()
         });
-        for ((lines, code, part), answer) in asked.iter().zip(answers) {
-            let matches = answer.starts_with(&format!("HTTP/1.1 {code} ")) && answer.contains(part);
-            assert!(matches, "{lines}\n{answer}");
+        for ((lines, code, part), response) in cases.iter().zip(responses) {
+            let matches =
+                response.starts_with(&format!("HTTP/1.1 {code} ")) && response.contains(part);
+            assert!(matches, "{lines}\n{response}");
         }
     }
 }

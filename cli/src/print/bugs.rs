@@ -54,21 +54,21 @@ const NOT_FOUND: &str = "not reached";
 const NOT_SIMULATED: &str = "–";
 
 /// Returns the measured columns of a row.
-fn figures(row: &Row) -> [String; 6] {
+fn measured_cells(row: &Row) -> [String; 6] {
     let explored = row.explored.as_ref();
     let simulated = row.simulated.as_ref();
     let absent = if row.only_explored.is_some() { NOT_SIMULATED } else { NOT_FOUND };
-    let or_not = |figure: Option<String>| figure.unwrap_or_else(|| absent.to_string());
+    let or_absent = |figure: Option<String>| figure.unwrap_or_else(|| absent.to_string());
     [
-        or_not(explored.map(|found| format!("{} ({})", found.steps, found.minimality))),
-        or_not(explored.map(|found| count(found.states as u64))),
-        or_not(simulated.map(|found| count(found.runs))),
+        or_absent(explored.map(|found| format!("{} ({})", found.steps, found.minimality))),
+        or_absent(explored.map(|found| count(found.states as u64))),
+        or_absent(simulated.map(|found| count(found.runs))),
         match row.only_explored {
             Some(_) => NOT_SIMULATED.to_string(),
             None => count(row.line_ran_in),
         },
-        or_not(simulated.map(|found| format!("{:.1}", found.seconds))),
-        or_not(simulated.map(|found| {
+        or_absent(simulated.map(|found| format!("{:.1}", found.seconds))),
+        or_absent(simulated.map(|found| {
             format!(
                 "{} → {} ({})",
                 count(found.found_steps as u64),
@@ -86,7 +86,7 @@ pub(crate) fn table(rows: &[Row]) -> String {
             .map(String::from),
     ];
     lines.extend(rows.iter().map(|row| {
-        let [shortest, states, runs, line, _, shrunk] = figures(row);
+        let [shortest, states, runs, line, _, shrunk] = measured_cells(row);
         let bug = format!("{} {}", row.model, row.bug);
         [bug, row.invariant.to_string(), shortest, states, runs, line, shrunk]
     }));
@@ -129,21 +129,21 @@ pub(crate) fn markdown(
          rule that it breaks; `owner/name#7` is issue or pull request 7 of a GitHub project.\n",
         count(runs)
     );
-    for of_model in rows.chunk_by(|one, next| one.model == next.model) {
-        table_of(&mut text, of_model);
-        let here = equivalents.iter().filter(|(model, _)| *model == of_model[0].model);
-        for (_, it) in here {
-            let with: Vec<String> =
-                it.settings.iter().map(|(name, value)| format!("{name} {value}")).collect();
+    for model_rows in rows.chunk_by(|first, next| first.model == next.model) {
+        append_table(&mut text, model_rows);
+        let matching = equivalents.iter().filter(|(model, _)| *model == model_rows[0].model);
+        for (_, equivalent) in matching {
+            let settings: Vec<String> =
+                equivalent.settings.iter().map(|(name, value)| format!("{name} {value}")).collect();
             let _ = write!(
                 text,
                 "\n**{}** is not a bug, so no check finds it: {} {} `{}` with {} holds, with the same number of states. *{}*\n",
-                it.name,
-                it.about,
-                it.why,
-                it.scenario,
-                with.join(", "),
-                it.source
+                equivalent.name,
+                equivalent.about,
+                equivalent.why,
+                equivalent.scenario,
+                settings.join(", "),
+                equivalent.source
             );
         }
     }
@@ -159,7 +159,7 @@ pub(crate) fn markdown(
 }
 
 /// Appends the table of one model and the notes on its rows.
-fn table_of(text: &mut String, rows: &[Row]) {
+fn append_table(text: &mut String, rows: &[Row]) {
     let model = rows[0].model;
     let _ = write!(
         text,
@@ -169,7 +169,7 @@ fn table_of(text: &mut String, rows: &[Row]) {
          |---|---|---|---|---|---|---|---|---|---|\n"
     );
     for row in rows {
-        let [shortest, states, runs, line, seconds, shrunk] = figures(row);
+        let [shortest, states, runs, line, seconds, shrunk] = measured_cells(row);
         let simulated = if row.only_explored.is_some() { "no" } else { row.simulated_in.as_str() };
         let _ = writeln!(
             text,
@@ -181,8 +181,8 @@ fn table_of(text: &mut String, rows: &[Row]) {
         );
     }
     for row in rows {
-        if let Some(why) = row.only_explored {
-            let _ = write!(text, "\n{} is not simulated: {why}\n", row.bug);
+        if let Some(reason) = row.only_explored {
+            let _ = write!(text, "\n{} is not simulated: {reason}\n", row.bug);
         }
     }
 }

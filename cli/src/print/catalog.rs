@@ -3,10 +3,10 @@
 use splitbrain::catalog::{AnyModel, Catalog, Engine};
 
 use super::command::Command;
-use super::{Mood, Page};
+use super::{Page, Tone};
 
 /// Describes how a scenario is checked.
-pub(crate) fn engine_in_words(engine: Engine) -> &'static str {
+pub(crate) fn engine_label(engine: Engine) -> &'static str {
     match engine {
         Engine::Explore => "explored",
         Engine::ExploreDeep => "explored with --deep",
@@ -18,23 +18,23 @@ pub(crate) fn engine_in_words(engine: Engine) -> &'static str {
 pub(crate) fn list(page: &mut Page, catalog: &Catalog, program: &str) {
     for model in catalog.models() {
         page.gap();
-        page.headline(Mood::Plain, model.name());
-        page.row_of(0, "", model.about());
-        let scenarios = model.scenarios().iter().map(|one| {
-            let how = engine_in_words(one.engine);
-            (one.name, format!("{} ({how})", one.about).trim_start().to_string())
+        page.headline(Tone::Plain, model.name());
+        page.row_with_width(0, "", model.about());
+        let scenarios = model.scenarios().iter().map(|info| {
+            let mode = engine_label(info.engine);
+            (info.name, format!("{} ({mode})", info.about).trim_start().to_string())
         });
         let bugs = model.bugs().iter().map(|bug| (bug.name, bug.about.to_string()));
         let (scenarios, bugs): (Vec<_>, Vec<_>) = (scenarios.collect(), bugs.collect());
         let names = scenarios.iter().chain(&bugs).map(|(name, _)| name.len());
-        let widest = names.max().unwrap_or_default();
+        let max_width = names.max().unwrap_or_default();
         for (title, rows) in [("scenarios", scenarios), ("bugs", bugs)] {
             if !rows.is_empty() {
                 page.gap();
-                page.row_of(0, "", title);
+                page.row_with_width(0, "", title);
             }
             for (name, text) in rows {
-                page.row_of(widest + 4, &format!("  {name}"), &text);
+                page.row_with_width(max_width + 4, &format!("  {name}"), &text);
             }
         }
     }
@@ -51,28 +51,28 @@ pub(crate) fn list(page: &mut Page, catalog: &Catalog, program: &str) {
 
 /// Prints one model, except for its invariants and goals, which belong to its scenarios.
 pub(crate) fn model(page: &mut Page, model: &dyn AnyModel) {
-    page.headline(Mood::Plain, model.name());
-    page.row_of(0, "", model.about());
+    page.headline(Tone::Plain, model.name());
+    page.row_with_width(0, "", model.about());
     page.gap();
     page.row("source", model.source());
     page.row("not modelled", model.not_modelled().first().copied().unwrap_or_default());
-    for left_out in model.not_modelled().iter().skip(1) {
-        page.row("", left_out);
+    for omitted in model.not_modelled().iter().skip(1) {
+        page.row("", omitted);
     }
-    let parameters = model.parameters().iter().map(|one| {
-        let (least, most, default) = (one.range.start(), one.range.end(), one.default);
-        (format!("--{}", one.name), format!("{} ({least} to {most}, default {default})", one.about))
+    let parameters = model.parameters().iter().map(|info| {
+        let (min, max, default) = (info.range.start(), info.range.end(), info.default);
+        (format!("--{}", info.name), format!("{} ({min} to {max}, default {default})", info.about))
     });
     page.table("parameters", &parameters.collect::<Vec<_>>());
-    let scenarios = model.scenarios().iter().map(|one| {
+    let scenarios = model.scenarios().iter().map(|info| {
         let settings: Vec<String> =
-            one.settings.iter().map(|(name, value)| format!("{name} {value}")).collect();
-        let how = engine_in_words(one.engine);
-        let with = match settings.is_empty() {
+            info.settings.iter().map(|(name, value)| format!("{name} {value}")).collect();
+        let mode = engine_label(info.engine);
+        let suffix = match settings.is_empty() {
             true => String::new(),
             false => format!(": {}", settings.join(", ")),
         };
-        (one.name.to_string(), format!("{} ({how}{with})", one.about).trim_start().to_string())
+        (info.name.to_string(), format!("{} ({mode}{suffix})", info.about).trim_start().to_string())
     });
     page.table("scenarios", &scenarios.collect::<Vec<_>>());
 }

@@ -5,7 +5,7 @@ use splitbrain::catalog::Engine;
 use splitbrain::report::{ExploreReport, SimulateReport, SystemReport};
 
 use super::simulate::RunCounts;
-use super::{Mood, Page, explore, of, simulate, wording};
+use super::{Page, Tone, explore, quantity, simulate, wording};
 
 /// A labelled piece of a report.
 type Fact = (&'static str, String);
@@ -21,14 +21,14 @@ pub(crate) struct Summary {
 }
 
 impl Summary {
-    pub(crate) fn of_exploration(report: &ExploreReport) -> Summary {
+    pub(crate) fn from_exploration(report: &ExploreReport) -> Summary {
         let mut notes = labelled("after faults", &wording::recovery(&report.recovery));
         notes.extend(labelled("note", &wording::notes(&explore::notes(report))));
-        let size = format!("{}, depth {}", of(report.states as u64, "state"), report.depth);
+        let size = format!("{}, depth {}", quantity(report.states as u64, "state"), report.depth);
         Summary { system: report.system.clone(), simulated: false, size, notes }
     }
 
-    pub(crate) fn of_simulation(report: &SimulateReport, runs: RunCounts) -> Summary {
+    pub(crate) fn from_simulation(report: &SimulateReport, runs: RunCounts) -> Summary {
         let kinds = simulate::fault_kinds(&report.tally).into_iter();
         let kinds: Vec<&str> = kinds.filter(|kind| kind.0 > 0).map(|kind| kind.2).collect();
         let kinds = if kinds.is_empty() { "none".to_string() } else { kinds.join(", ") };
@@ -37,8 +37,10 @@ impl Summary {
             ("after faults", format!("`{name}` becomes true within {within}"))
         }));
         notes.extend(labelled("note", &wording::notes(&simulate::notes(report))));
-        let (runs, steps) =
-            (RunCounts { asked: None, ..runs }.describe(), of(report.tally.steps, "step"));
+        let (runs, steps) = (
+            RunCounts { requested: None, ..runs }.describe(),
+            quantity(report.tally.steps, "step"),
+        );
         let size = format!("{runs} (seed {}), {steps}", report.seed);
         Summary { system: report.system.clone(), simulated: true, size, notes }
     }
@@ -63,8 +65,8 @@ fn bounds(system: &SystemReport, simulated: bool) -> (String, Vec<String>) {
 
 /// Returns the headline of a check that holds, in the form that full reports use.
 fn title(system: &SystemReport, simulated: bool) -> String {
-    let how = if simulated { "simulated" } else { "explored" };
-    format!("✓ {} {}, {how}: holds", system.model, system.scenario)
+    let mode = if simulated { "simulated" } else { "explored" };
+    format!("✓ {} {}, {mode}: holds", system.model, system.scenario)
 }
 
 /// Prints the checks of one model as they finish.
@@ -85,15 +87,20 @@ impl Overview {
     /// Prepares for these checks.
     pub(crate) fn new(checks: &[(SystemReport, Engine)]) -> Overview {
         let checks = checks.iter().map(|(system, engine)| (system, *engine == Engine::Simulate));
-        let widths = checks.clone().map(|(system, how)| title(system, how).chars().count());
-        let all: Vec<_> = checks.map(|(system, how)| (how, bounds(system, how).1)).collect();
+        let widths = checks
+            .clone()
+            .map(|(system, is_simulated)| title(system, is_simulated).chars().count());
+        let all: Vec<_> = checks
+            .map(|(system, is_simulated)| (is_simulated, bounds(system, is_simulated).1))
+            .collect();
         let mut shared = Vec::new();
         for (simulated, own) in &all {
             for bound in own {
                 let users = all.iter().filter(|(_, others)| others.contains(bound)).count();
-                let mut of_engine = all.iter().filter(|(how, _)| how == simulated);
+                let mut same_engine =
+                    all.iter().filter(|(is_simulated, _)| is_simulated == simulated);
                 let is_common =
-                    2 * users > all.len() || of_engine.all(|(_, others)| others.contains(bound));
+                    2 * users > all.len() || same_engine.all(|(_, others)| others.contains(bound));
                 if users > 1 && is_common && !shared.contains(bound) {
                     shared.push(bound.clone());
                 }
@@ -114,8 +121,8 @@ impl Overview {
         own.retain(|bound| !self.shared.contains(bound));
         let title = format!("{:1$}", title(&check.system, check.simulated), self.width);
         let time = seconds.map_or(String::new(), |seconds| format!(", {seconds:.1} s"));
-        page.line(&format!("{}  {nodes}{}{time}", page.paint(Mood::Good, &title), check.size));
-        page.list_of(2, "", &own, " · ");
+        page.line(&format!("{}  {nodes}{}{time}", page.paint(Tone::Good, &title), check.size));
+        page.list_with_width(2, "", &own, " · ");
         self.passed.push(check);
         self.needs_gap = true;
     }
@@ -149,7 +156,9 @@ impl Overview {
         }
         for label in ["bounds", "faults", "after faults", "note"] {
             let mut rows: Vec<(&[usize], Vec<String>)> = Vec::new();
-            for ((_, text), checks) in facts.iter().filter(|((of, _), _)| *of == label) {
+            for ((_, text), checks) in
+                facts.iter().filter(|((fact_label, _), _)| *fact_label == label)
+            {
                 match rows.iter_mut().find(|(known, _)| known == checks) {
                     Some((_, texts)) => texts.push(text.clone()),
                     None => rows.push((checks, vec![format!("in {}: {text}", self.scope(checks))])),
@@ -162,7 +171,7 @@ impl Overview {
         if self.needs_gap || !facts.is_empty() {
             page.line("");
         }
-        page.done()
+        page.finish()
     }
 
     /// Names the checks with these indices, which are in ascending order.
@@ -170,8 +179,9 @@ impl Overview {
         let all = 0..self.passed.len();
         let others: Vec<usize> = all.clone().filter(|index| !checks.contains(index)).collect();
         let by_engine = |simulated: bool| {
-            let of_engine = all.clone().filter(|&index| self.passed[index].simulated == simulated);
-            checks.len() > 1 && of_engine.eq(checks.iter().copied())
+            let same_engine =
+                all.clone().filter(|&index| self.passed[index].simulated == simulated);
+            checks.len() > 1 && same_engine.eq(checks.iter().copied())
         };
         let names = |checks: &[usize]| {
             checks.iter().map(|&index| self.name(index)).collect::<Vec<_>>().join(", ")

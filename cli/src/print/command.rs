@@ -29,11 +29,11 @@ impl Command {
     }
 
     /// Appends a flag and its value.
-    pub(crate) fn with(self, flag: &str, value: impl Display) -> Command {
+    pub(crate) fn option(self, flag: &str, value: impl Display) -> Command {
         let value = value.to_string();
         // As a separate word, the value would be parsed as a flag.
-        let between = if value.starts_with('-') { '=' } else { ' ' };
-        Command(format!("{self} --{flag}{between}{}", shell::word(&value)))
+        let separator = if value.starts_with('-') { '=' } else { ' ' };
+        Command(format!("{self} --{flag}{separator}{}", shell::word(&value)))
     }
 }
 

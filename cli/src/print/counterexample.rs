@@ -1,12 +1,12 @@
 //! Prints a counterexample: its length, its diagram, its file and the command that replays it.
 
 use splitbrain::counterexample::FoundBy;
-use splitbrain::explain::{Ending, StepKind, Story};
+use splitbrain::explain::{Ending, RenderedTrace, StepKind};
 use splitbrain::report::CounterexampleReport;
 use splitbrain::shrink::Minimality;
 
 use super::command::Command;
-use super::{Page, of, wording};
+use super::{Page, quantity, wording};
 
 /// Describes how short a counterexample is known to be.
 fn minimality(counterexample: &CounterexampleReport) -> String {
@@ -26,32 +26,33 @@ fn minimality(counterexample: &CounterexampleReport) -> String {
 
 /// Prints the size of a counterexample, and how short it is known to be.
 pub(crate) fn size(page: &mut Page, counterexample: &CounterexampleReport) {
-    let (steps, nodes) = (of(counterexample.steps as u64, "step"), counterexample.nodes as u64);
-    let nodes = of(nodes, "node");
+    let (steps, nodes) =
+        (quantity(counterexample.steps as u64, "step"), counterexample.nodes as u64);
+    let nodes = quantity(nodes, "node");
     // The report of an exploration prints the bounds anyway.
-    let short = match (&counterexample.minimality, &counterexample.found_by) {
+    let note = match (&counterexample.minimality, &counterexample.found_by) {
         (Minimality::Shortest { .. }, FoundBy::Explore) => {
             "the shortest within the scenario's bounds".to_string()
         }
         _ => minimality(counterexample),
     };
     match &counterexample.later {
-        None => page.row("trace", &format!("{steps}, {nodes}; {short}")),
-        Some(later) => {
-            page.row("run", &format!("{steps}, {nodes}; {short}"));
-            page.row("outlook", later.in_words());
+        None => page.row("trace", &format!("{steps}, {nodes}; {note}")),
+        Some(outlook) => {
+            page.row("run", &format!("{steps}, {nodes}; {note}"));
+            page.row("outlook", outlook.in_words());
         }
     }
-    if let Minimality::Shortest { within } = &counterexample.minimality
+    if let Minimality::Shortest { within: bounds } = &counterexample.minimality
         && !matches!(counterexample.found_by, FoundBy::Explore)
     {
-        page.list("", &wording::bounds(within), " · ");
+        page.list("", &wording::bounds(bounds), " · ");
     }
     page.row("hint", counterexample.hint.as_deref().unwrap_or_default());
 }
 
 /// Prints the diagram.
-pub(crate) fn story(page: &mut Page, counterexample: &CounterexampleReport) {
+pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport) {
     // Rendering was interrupted, and the hint says so.
     if counterexample.story.steps.is_empty() && counterexample.story.left_out > 0 {
         return;
@@ -67,16 +68,16 @@ pub(crate) fn story(page: &mut Page, counterexample: &CounterexampleReport) {
 }
 
 /// Explains the symbols that a diagram uses without a label.
-fn legend(story: &Story) -> Vec<String> {
-    let has = |kind| story.steps.iter().any(|step| step.kind == kind);
-    let changes = || story.steps.iter().flat_map(|step| &step.changes);
+fn legend(trace: &RenderedTrace) -> Vec<String> {
+    let has = |kind| trace.steps.iter().any(|step| step.kind == kind);
+    let changes = || trace.steps.iter().flat_map(|step| &step.changes);
     let entries = [
         (has(StepKind::Deliver), "an arrow is drawn when its message arrives, not when it is sent"),
         (has(StepKind::Input), "▼ a client's request arrives (c0 is the first client)"),
         (has(StepKind::Timeout), "⏱ a timer fires"),
         (changes().any(|it| it.starts_with("timers: ")), "timers: + set, − cancelled"),
         (
-            matches!(story.ending, Ending::Breaks { .. }),
+            matches!(trace.ending, Ending::Breaks { .. }),
             "✗ after a step's number marks the violation",
         ),
     ];
@@ -87,30 +88,30 @@ fn legend(story: &Story) -> Vec<String> {
 pub(crate) fn saved(page: &mut Page, program: &str, path: Option<&str>) {
     if let Some(path) = path {
         page.gap();
-        page.whole_row("saved", path);
-        page.whole_row("replay", &Command::new(program, "replay").file(path).to_string());
+        page.unwrapped_row("saved", path);
+        page.unwrapped_row("replay", &Command::new(program, "replay").file(path).to_string());
     }
 }
 
 /// Describes a counterexample in one line.
-pub(crate) fn in_a_line(counterexample: &CounterexampleReport) -> String {
-    let steps = of(counterexample.steps as u64, "step");
+pub(crate) fn one_line(counterexample: &CounterexampleReport) -> String {
+    let steps = quantity(counterexample.steps as u64, "step");
     format!("{} ({steps}): {}", counterexample.invariant, counterexample.reason)
 }
 
 /// Describes the size after each stage of shrinking that changed it.
 pub(crate) fn stages(stages: &[(&'static str, usize, usize)]) -> String {
     let mut parts: Vec<String> = Vec::new();
-    let mut before = None;
+    let mut previous = None;
     for (stage, nodes, steps) in stages {
-        if before != Some((nodes, steps)) {
+        if previous != Some((nodes, steps)) {
             parts.push(format!(
                 "{stage} {}, {}",
-                of(*steps as u64, "step"),
-                of(*nodes as u64, "node")
+                quantity(*steps as u64, "step"),
+                quantity(*nodes as u64, "node")
             ));
         }
-        before = Some((nodes, steps));
+        previous = Some((nodes, steps));
     }
     parts.join(" → ")
 }

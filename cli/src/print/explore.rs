@@ -1,13 +1,13 @@
 //! The report of `explore`.
 
 use splitbrain::Verdict;
-use splitbrain::explore::{DeadMail, Fingerprint, Searched, Symmetry};
+use splitbrain::explore::{Fingerprint, ObsoleteMessages, SearchStats, Symmetry};
 use splitbrain::report::ExploreReport;
 
-use super::{Page, Style, count, counterexample, headline, of, reasons, system, wording};
+use super::{Page, Style, count, counterexample, headline, quantity, reasons, system, wording};
 
 /// Prints an exploration, with any counterexample first. `saved` has the path of each one.
-pub(crate) fn explored(
+pub(crate) fn print(
     page: &mut Page,
     report: &ExploreReport,
     saved: &[Option<String>],
@@ -16,7 +16,7 @@ pub(crate) fn explored(
     headline(page, "explored", &report.system, &report.verdict);
     reasons(page, &report.verdict);
     counterexamples(page, report, saved, style.program);
-    page.row("covered", &covered(report));
+    page.row("covered", &describe_extent(report));
     if style.details {
         page.row("searched", &searched(&report.searched));
     }
@@ -34,8 +34,8 @@ pub(crate) fn explored(
     page.row("planted bug", &marks(report));
     page.list("note", &wording::notes(&notes(report)), " · ");
     let waypoints = report.waypoints.iter();
-    let waypoints =
-        waypoints.map(|(name, steps)| format!("{name} (after {})", of(*steps as u64, "step")));
+    let waypoints = waypoints
+        .map(|(name, steps)| format!("{name} (after {})", quantity(*steps as u64, "step")));
     page.list("waypoints", &waypoints.collect::<Vec<_>>(), " · ");
 }
 
@@ -43,16 +43,19 @@ pub(crate) fn explored(
 /// from an exact one with all reductions.
 pub(super) fn notes(report: &ExploreReport) -> Vec<String> {
     let mut notes = report.untested.clone();
-    if let Verdict::Holds { covered } | Verdict::Inconclusive { covered, .. } = &report.verdict {
+    if let Verdict::Holds { covered: describe_extent }
+    | Verdict::Inconclusive { covered: describe_extent, .. } = &report.verdict
+    {
         // The odds of a missed state, and what was assumed or left out for a named property.
         // Recovery has a row of its own.
-        let parts = covered.split("; ").take_while(|part| !part.starts_with("after faults stop"));
+        let parts =
+            describe_extent.split("; ").take_while(|part| !part.starts_with("after faults stop"));
         let parts =
             parts.filter(|part| part.starts_with('`') || part.starts_with("states compared"));
         notes.extend(parts.map(str::to_string));
     }
-    if let DeadMail::Refuted { why } = &report.searched.dead_mail {
-        notes.push(format!("obsolete messages were kept, as Protocol::ignores is wrong: {why}"));
+    if let ObsoleteMessages::Refuted { why: reason } = &report.searched.dead_mail {
+        notes.push(format!("obsolete messages were kept, as Protocol::ignores is wrong: {reason}"));
     }
     notes
 }
@@ -68,14 +71,15 @@ fn counterexamples(
         return;
     };
     let all = report.counterexamples.iter().zip(saved);
-    let (same, others): (Vec<_>, Vec<_>) = all.partition(|(one, _)| one.invariant == *invariant);
+    let (same, others): (Vec<_>, Vec<_>) =
+        all.partition(|(found, _)| found.invariant == *invariant);
     let Some(((first, path), same)) = same.split_first() else { return };
     counterexample::size(page, first);
-    counterexample::story(page, first);
+    counterexample::diagram(page, first);
     counterexample::saved(page, program, path.as_deref());
     for (mut label, others) in [("also violated", &others[..]), ("other traces", same)] {
         for (other, path) in others {
-            page.row(label, &counterexample::in_a_line(other));
+            page.row(label, &counterexample::one_line(other));
             page.row("", path.as_deref().unwrap_or_default());
             label = "";
         }
@@ -83,15 +87,15 @@ fn counterexamples(
     page.gap();
 }
 
-fn covered(report: &ExploreReport) -> String {
+fn describe_extent(report: &ExploreReport) -> String {
     let sizes = format!(
         "{}, {}, depth {}",
-        of(report.states as u64, "state"),
-        of(report.transitions, "transition"),
+        quantity(report.states as u64, "state"),
+        quantity(report.transitions, "transition"),
         report.depth
     );
-    let quiet = report.system.invariants.iter().any(|(_, _, kind)| kind == "quiet");
-    let quiet = match quiet {
+    let quiescent = report.system.invariants.iter().any(|(_, _, kind)| kind == "quiet");
+    let quiescent = match quiescent {
         true => format!(", {} quiescent", count(report.quiet)),
         false => String::new(),
     };
@@ -101,18 +105,18 @@ fn covered(report: &ExploreReport) -> String {
         (false, _) => match report.completed {
             Some(depth) => format!(
                 "incomplete, but includes every schedule of up to {}",
-                of(u64::from(depth), "step")
+                quantity(u64::from(depth), "step")
             ),
             None => "incomplete".to_string(),
         },
     };
-    format!("{sizes}{quiet}: {end}")
+    format!("{sizes}{quiescent}: {end}")
 }
 
 /// Describes the search: its engine, statistics and reductions.
-fn searched(searched: &Searched) -> String {
-    let how = match (&searched.fallback, searched.packed) {
-        (Some(why), _) => format!("with the reference search, because {why}"),
+fn searched(searched: &SearchStats) -> String {
+    let text = match (&searched.fallback, searched.packed) {
+        (Some(reason), _) => format!("with the reference search, because {reason}"),
         (None, false) => "state by state, without packing".to_string(),
         (None, true) => {
             let compared = match searched.fingerprint {
@@ -121,36 +125,38 @@ fn searched(searched: &Searched) -> String {
             };
             format!(
                 "{} with pending messages, {}, states of {}{compared}",
-                of(searched.slots as u64, "local state"),
-                of(searched.handler_calls, "handler call"),
-                of(u64::from(searched.key_bits), "bit")
+                quantity(searched.slots as u64, "local state"),
+                quantity(searched.handler_calls, "handler call"),
+                quantity(u64::from(searched.key_bits), "bit")
             )
         }
     };
-    let how = match &searched.symmetry {
-        Symmetry::Unsought => how,
-        Symmetry::None { why } => format!("{how}; no symmetry reduction: {why}"),
-        Symmetry::Found { interchangeable, states } => {
-            let names: Vec<String> = interchangeable.iter().map(|these| these.join(", ")).collect();
-            let stored = of(*states as u64, "state");
-            format!("{how}; {stored} stored after symmetry reduction of {}", names.join("; "))
+    let text = match &searched.symmetry {
+        Symmetry::Unsought => text,
+        Symmetry::None { why: reason } => format!("{text}; no symmetry reduction: {reason}"),
+        Symmetry::Found { interchangeable: groups, states } => {
+            let names: Vec<String> = groups.iter().map(|group| group.join(", ")).collect();
+            let stored = quantity(*states as u64, "state");
+            format!("{text}; {stored} stored after symmetry reduction of {}", names.join("; "))
         }
     };
-    let how = if searched.on_disk { format!("{how}; spilled to disk") } else { how };
+    let text = if searched.on_disk { format!("{text}; spilled to disk") } else { text };
     match &searched.dead_mail {
-        DeadMail::None | DeadMail::Kept { .. } | DeadMail::Refuted { .. } => how,
-        DeadMail::Forgotten { letters, checks } => format!(
-            "{how}; {} discarded, verified by {}",
-            of(*letters as u64, "obsolete message"),
-            of(*checks, "check")
+        ObsoleteMessages::None
+        | ObsoleteMessages::Kept { .. }
+        | ObsoleteMessages::Refuted { .. } => text,
+        ObsoleteMessages::Forgotten { letters: messages, checks } => format!(
+            "{text}; {} discarded, verified by {}",
+            quantity(*messages as u64, "obsolete message"),
+            quantity(*checks, "check")
         ),
     }
 }
 
 /// Explains why states were compared exactly although fingerprints were allowed.
-pub(crate) fn not_needed(print: Fingerprint, searched: &Searched) -> String {
+pub(crate) fn unused_fingerprint_note(fingerprint: Fingerprint, searched: &SearchStats) -> String {
     match searched.packed && searched.fallback.is_none() {
-        true => format!("not needed: exact states take no more than {} bits", print.bits()),
+        true => format!("not needed: exact states take no more than {} bits", fingerprint.bits()),
         false => "not used: the reference search compares whole states".to_string(),
     }
 }
@@ -168,7 +174,7 @@ fn marks(report: &ExploreReport) -> String {
     let parts = report
         .marks
         .iter()
-        .map(|(mark, times)| format!("the faulty code of {mark} ran {}", of(*times, "time")));
+        .map(|(mark, times)| format!("the faulty code of {mark} ran {}", quantity(*times, "time")));
     let parts: Vec<String> = parts.collect();
     match (parts.is_empty(), &report.system.bug) {
         (true, Some(_)) => "never reached".to_string(),

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
-use splitbrain::invariants::{Anomaly, Fate, Isolation, Phenomenon};
+use splitbrain::invariants::{Anomaly, Isolation, Phenomenon, TransactionOutcome};
 use splitbrain::{Evidence, Omission, Verdict, Violation};
 use splitbrain_histories::record::Process;
 use splitbrain_histories::transactions::{Finding, Findings, Listing, Transactions};
 
-use super::linearize::{heading, many};
-use super::{Page, count, of};
+use super::linearize::{heading, pluralize};
+use super::{Page, count, quantity};
 
 /// A history and the results of checking it.
 pub(crate) struct IsolationReport {
@@ -17,12 +17,12 @@ pub(crate) struct IsolationReport {
     pub(crate) history: Transactions,
     pub(crate) findings: Findings,
     /// The limit that ended a check early, if any did.
-    pub(crate) why: String,
+    pub(crate) stop_reason: String,
     pub(crate) note: String,
 }
 
 /// The text report shows at most this many transactions of a cycle, and operations of a transaction.
-const MOST: usize = 12;
+const MAX_SHOWN: usize = 12;
 
 const VACUOUS: &str = "no transaction that committed has read anything, so nothing can be wrong";
 const SHOWN: &str =
@@ -38,8 +38,10 @@ impl IsolationReport {
                 let (invariant, reason) = (flag(level), self.summary(anomaly));
                 evidence.violation = Some(Violation { invariant, reason });
             }
-            Finding::Unchecked(why) => evidence.omitted.push(Omission::Unchecked(why.clone())),
-            _ => evidence.omitted.push(Omission::Stopped(self.why.clone())),
+            Finding::Unchecked(message) => {
+                evidence.omitted.push(Omission::Unchecked(message.clone()))
+            }
+            _ => evidence.omitted.push(Omission::Stopped(self.stop_reason.clone())),
         }
         evidence.unreached.extend((self.history.reads() == 0).then(|| VACUOUS.to_string()));
         evidence
@@ -59,7 +61,7 @@ impl IsolationReport {
         match &verdict {
             Verdict::Holds { .. } => {}
             Verdict::Violated { reason, .. } => page.row("violated", reason),
-            Verdict::Inconclusive { why, .. } => row(page, "why", why),
+            Verdict::Inconclusive { why: message, .. } => row(page, "why", message),
             Verdict::Vacuous { missing } => row(page, "why", &missing.join("; ")),
         }
         if let Finding::Open(keys) = finding {
@@ -86,7 +88,7 @@ impl IsolationReport {
     }
 
     /// Returns the verdict at a level as a word.
-    fn word(&self, level: Isolation) -> &'static str {
+    fn verdict_label(&self, level: Isolation) -> &'static str {
         match self.findings.at(level) {
             Finding::Holds if self.history.reads() == 0 => "vacuous",
             Finding::Holds => "holds",
@@ -96,7 +98,8 @@ impl IsolationReport {
     }
 
     fn print_levels(&self, page: &mut Page) {
-        let weaker = self.findings.weaker().map(|it| format!("{}: {}", it.words(), self.word(it)));
+        let weaker =
+            self.findings.weaker().map(|it| format!("{}: {}", it.words(), self.verdict_label(it)));
         page.list("weaker", &weaker.collect::<Vec<_>>(), " · ");
         for (label, levels) in
             [("strongest", self.findings.strongest()), ("undecided", self.findings.undecided())]
@@ -108,13 +111,13 @@ impl IsolationReport {
 
     /// Describes an anomaly in one sentence.
     fn summary(&self, anomaly: &Anomaly) -> String {
-        let (words, cycle) = (anomaly.phenomenon.words(), &anomaly.cycle);
-        if cycle.len() <= MOST {
-            return format!("{words}: {}", anomaly.reason);
+        let (label, cycle) = (anomaly.phenomenon.words(), &anomaly.cycle);
+        if cycle.len() <= MAX_SHOWN {
+            return format!("{label}: {}", anomaly.reason);
         }
         let names = cycle.iter().map(|it| self.history.listings()[it.from].name.clone());
-        let names = shortened(names.collect(), "transaction");
-        format!("{words}: {} → {}", names.join(" → "), names[0])
+        let names = truncate(names.collect(), "transaction");
+        format!("{label}: {} → {}", names.join(" → "), names[0])
     }
 
     /// Prints the transactions and the dependencies of an anomaly.
@@ -122,20 +125,30 @@ impl IsolationReport {
         let listings = self.history.listings();
         let (columns, width) = (self.share_lines(), format!("T{}", listings.len()).len());
         page.gap();
-        for &at in anomaly.transactions.iter().take(MOST) {
-            let (one, did) = (&listings[at], shortened(self.history.operations(at), "operation"));
-            let (fate, place) = (fate(one.fate), place(one, columns));
-            let printed = format!("process {}, {fate} ({place}): {}", one.process, did.join(", "));
-            page.row_of(width + 2, &one.name, &printed);
+        for &index in anomaly.transactions.iter().take(MAX_SHOWN) {
+            let (listing, operations) =
+                (&listings[index], truncate(self.history.operations(index), "operation"));
+            let (fate, position) = (outcome(listing.fate), location(listing, columns));
+            let text = format!(
+                "process {}, {fate} ({position}): {}",
+                listing.process,
+                operations.join(", ")
+            );
+            page.row_with_width(width + 2, &listing.name, &text);
         }
         let Some(kind) = anomaly.cycle.iter().map(|it| it.kind.len()).max() else { return };
         page.gap();
-        for it in anomaly.cycle.iter().take(MOST) {
+        for it in anomaly.cycle.iter().take(MAX_SHOWN) {
             let (from, to) = (&listings[it.from].name, &listings[it.to].name);
-            page.row_of(2 * width + kind + 7, &format!("{from} ─{}→ {to}", it.kind), &it.reason);
+            page.row_with_width(
+                2 * width + kind + 7,
+                &format!("{from} ─{}→ {to}", it.kind),
+                &it.reason,
+            );
         }
-        if anomaly.transactions.len() > MOST {
-            let more = of((anomaly.transactions.len() - MOST) as u64, "more transaction");
+        if anomaly.transactions.len() > MAX_SHOWN {
+            let more =
+                quantity((anomaly.transactions.len() - MAX_SHOWN) as u64, "more transaction");
             page.line(&format!("  … {more}; --json has the whole cycle"));
         }
     }
@@ -143,36 +156,37 @@ impl IsolationReport {
     /// Returns whether transactions share a line, so that positions need columns.
     fn share_lines(&self) -> bool {
         let mut lines = BTreeSet::new();
-        !self.history.listings().iter().all(|one| lines.insert(one.begun.line))
+        !self.history.listings().iter().all(|listing| lines.insert(listing.begun.line))
     }
 
-    fn with(&self, fate: Fate) -> usize {
-        self.history.listings().iter().filter(|one| one.fate == fate).count()
+    fn count_with(&self, outcome: TransactionOutcome) -> usize {
+        self.history.listings().iter().filter(|listing| listing.fate == outcome).count()
     }
 
     fn processes(&self) -> usize {
         let mut processes = BTreeSet::new();
-        self.history.listings().iter().filter(|one| processes.insert(&one.process)).count()
+        self.history.listings().iter().filter(|listing| processes.insert(&listing.process)).count()
     }
 
     fn covered(&self) -> String {
         let mut parts = format!(
             "{} of {} on {}",
-            of(self.history.listings().len() as u64, "transaction"),
-            many(self.processes() as u64, "process", "processes"),
-            of(self.history.keys() as u64, "key")
+            quantity(self.history.listings().len() as u64, "transaction"),
+            pluralize(self.processes() as u64, "process", "processes"),
+            quantity(self.history.keys() as u64, "key")
         );
-        for (fate, words) in
-            [(Fate::Aborted, "that aborted"), (Fate::Unknown, "of unknown outcome")]
-        {
-            if self.with(fate) > 0 {
-                parts += &format!(", {} {words}", count(self.with(fate) as u64));
+        for (outcome, label) in [
+            (TransactionOutcome::Aborted, "that aborted"),
+            (TransactionOutcome::Unknown, "of unknown outcome"),
+        ] {
+            if self.count_with(outcome) > 0 {
+                parts += &format!(", {} {label}", count(self.count_with(outcome) as u64));
             }
         }
         if self.history.skipped > 0 {
-            parts += &format!("; {} skipped", of(self.history.skipped as u64, "other event"));
+            parts += &format!("; {} skipped", quantity(self.history.skipped as u64, "other event"));
         }
-        format!("{parts}; {}", of(self.history.reads() as u64, "read"))
+        format!("{parts}; {}", quantity(self.history.reads() as u64, "read"))
     }
 
     /// Adds the counts and the other levels to the JSON report.
@@ -185,13 +199,13 @@ impl IsolationReport {
             ("processes", self.processes()),
             ("keys", self.history.keys()),
             ("reads", reads),
-            ("failed", self.with(Fate::Aborted)),
-            ("unknown", self.with(Fate::Unknown)),
+            ("failed", self.count_with(TransactionOutcome::Aborted)),
+            ("unknown", self.count_with(TransactionOutcome::Unknown)),
             ("skipped", self.history.skipped),
         ] {
             value[key] = json!(number);
         }
-        let entry = |level: Isolation| (flag(level), json!(self.word(level)));
+        let entry = |level: Isolation| (flag(level), json!(self.verdict_label(level)));
         value["weaker"] = Value::Object(self.findings.weaker().map(entry).collect());
         value["levels"] = Value::Object(Isolation::ALL.iter().copied().map(entry).collect());
         value["strongest"] =
@@ -209,20 +223,21 @@ impl IsolationReport {
         value["anomaly"] = json!(anomaly.phenomenon.name());
         value["reason"] = json!(anomaly.reason);
         value["cycle"] = cycle.collect();
-        value["among"] = anomaly.transactions.iter().map(|at| self.one(*at)).collect();
+        value["among"] =
+            anomaly.transactions.iter().map(|index| self.transaction_json(*index)).collect();
     }
 
-    fn one(&self, at: usize) -> Value {
-        let one = &self.history.listings()[at];
-        let process = match &one.process {
+    fn transaction_json(&self, index: usize) -> Value {
+        let listing = &self.history.listings()[index];
+        let process = match &listing.process {
             Process::Number(number) => json!(number),
             Process::Name(name) => json!(name),
         };
         json!({
-            "name": one.name, "process": process, "outcome": fate(one.fate),
-            "operations": self.history.operations(at),
-            "line": one.begun.line, "column": one.begun.column,
-            "ended_line": one.ended.map(|place| place.line),
+            "name": listing.name, "process": process, "outcome": outcome(listing.fate),
+            "operations": self.history.operations(index),
+            "line": listing.begun.line, "column": listing.begun.column,
+            "ended_line": listing.ended.map(|location| location.line),
         })
     }
 }
@@ -241,20 +256,20 @@ fn scope(level: Isolation) -> &'static str {
     }
 }
 
-/// Replaces all but the first few of `things` with their number.
-fn shortened(mut things: Vec<String>, thing: &str) -> Vec<String> {
-    if things.len() > MOST {
-        let more = of((things.len() - MOST) as u64, &format!("more {thing}"));
-        things.truncate(MOST);
-        things.push(format!("… {more}"));
+/// Replaces all but the first few of `items` with their number.
+fn truncate(mut items: Vec<String>, noun: &str) -> Vec<String> {
+    if items.len() > MAX_SHOWN {
+        let more = quantity((items.len() - MAX_SHOWN) as u64, &format!("more {noun}"));
+        items.truncate(MAX_SHOWN);
+        items.push(format!("… {more}"));
     }
-    things
+    items
 }
 
 fn not_shown(keys: usize) -> String {
     format!(
         "whether the other writes can be ordered without one: the reads leave their order open on {}",
-        of(keys as u64, "key")
+        quantity(keys as u64, "key")
     )
 }
 
@@ -266,21 +281,21 @@ fn hint(anomaly: &Anomaly) -> Option<&'static str> {
     )
 }
 
-fn fate(fate: Fate) -> &'static str {
-    match fate {
-        Fate::Committed => "ok",
-        Fate::Aborted => "fail",
-        Fate::Unknown => "info",
+fn outcome(outcome: TransactionOutcome) -> &'static str {
+    match outcome {
+        TransactionOutcome::Committed => "ok",
+        TransactionOutcome::Aborted => "fail",
+        TransactionOutcome::Unknown => "info",
     }
 }
 
-fn place(one: &Listing, columns: bool) -> String {
-    let place = |place: splitbrain_histories::Place| match columns {
-        true => format!("{}:{}", place.line, place.column),
-        false => place.line.to_string(),
+fn location(listing: &Listing, columns: bool) -> String {
+    let location = |location: splitbrain_histories::Position| match columns {
+        true => format!("{}:{}", location.line, location.column),
+        false => location.line.to_string(),
     };
-    match one.ended {
-        Some(ended) => format!("lines {} and {}", place(one.begun), place(ended)),
-        None => format!("line {}", place(one.begun)),
+    match listing.ended {
+        Some(ended) => format!("lines {} and {}", location(listing.begun), location(ended)),
+        None => format!("line {}", location(listing.begun)),
     }
 }

@@ -2,63 +2,68 @@
 
 use serde_json::{Value, json};
 use splitbrain::{Evidence, Omission, Verdict, Violation};
-use splitbrain_histories::objects::{Checked, Looked, Object, Operation, Situation, Told};
+use splitbrain_histories::objects::{
+    Checked, HistoryReport, HistoryVerdict, Object, Operation, PossibleState,
+};
 use splitbrain_histories::record::Process;
 
-use super::timeline::{Bar, picture};
-use super::{Mood, Page, count, of};
+use super::timeline::{Bar, render};
+use super::{Page, Tone, count, quantity};
 
 /// The maximum width of the picture.
-const WIDEST: usize = 96;
+const MAX_WIDTH: usize = 96;
 /// The maximum number of operations in the picture.
-const MOST: usize = 10;
+const MAX_OPERATIONS: usize = 10;
 
 /// Prints the headline of a verdict, and returns the verdict and its exit code as JSON.
 pub(crate) fn heading(page: &mut Page, subject: &str, verdict: &Verdict) -> Value {
-    let (mood, sign, word) = match verdict {
-        Verdict::Holds { .. } => (Mood::Good, "✓", "holds"),
-        Verdict::Violated { .. } => (Mood::Bad, "✗", "violated"),
-        Verdict::Inconclusive { .. } => (Mood::Unsure, "?", "inconclusive"),
-        Verdict::Vacuous { .. } => (Mood::Unsure, "∅", "vacuous"),
+    let (tone, sign, word) = match verdict {
+        Verdict::Holds { .. } => (Tone::Good, "✓", "holds"),
+        Verdict::Violated { .. } => (Tone::Bad, "✗", "violated"),
+        Verdict::Inconclusive { .. } => (Tone::Unsure, "?", "inconclusive"),
+        Verdict::Vacuous { .. } => (Tone::Unsure, "∅", "vacuous"),
     };
-    page.headline(mood, &format!("{sign} {subject}: {word}"));
+    page.headline(tone, &format!("{sign} {subject}: {word}"));
     json!({ "verdict": word, "exit_code": verdict.exit_code() })
 }
 
 /// Collects what a check found and left out. `limit` is what ended the search early.
-fn evidence(checked: &Checked, limit: &str) -> Evidence {
-    let looked = &checked.looked;
-    let places = Places::of(looked);
-    let mut evidence = Evidence { covered: covered(checked), ..Evidence::default() };
-    match &looked.told {
-        Told::Holds => {}
-        Told::Violated { operation, key, situations, .. } => {
-            let reason = broken(looked, &places, *operation, key.as_deref(), situations);
+fn evidence(result: &Checked, limit: &str) -> Evidence {
+    let analysis = &result.looked;
+    let locations = LocationFormatter::new(analysis);
+    let mut evidence = Evidence { covered: describe_extent(result), ..Evidence::default() };
+    match &analysis.told {
+        HistoryVerdict::Holds => {}
+        HistoryVerdict::Violated { operation, key, situations: candidates, .. } => {
+            let reason =
+                describe_violation(analysis, &locations, *operation, key.as_deref(), candidates);
             evidence.violation = Some(Violation { invariant: "linearizable".to_string(), reason });
         }
-        Told::Inconclusive { reached, key } => {
-            let (key, one) = (of_key(key.as_deref()), &looked.operations[*reached]);
+        HistoryVerdict::Inconclusive { reached, key } => {
+            let (key, op) = (key_suffix(key.as_deref()), &analysis.operations[*reached]);
             evidence.omitted.push(Omission::Stopped(format!(
                 "{limit}, while linearizing {} by process {}{key} ({})",
-                describe(one),
-                one.process,
-                places.of_operation(one)
+                describe(op),
+                op.process,
+                locations.format(op)
             )));
         }
-        Told::Vacuous { ended } => evidence.unreached.push(vacuous(checked, *ended).to_string()),
+        HistoryVerdict::Vacuous { ended: completed } => {
+            evidence.unreached.push(vacuous_reason(result, *completed).to_string())
+        }
     }
-    evidence.omitted.extend(checked.ambiguity.clone().map(Omission::Unchecked));
+    evidence.omitted.extend(result.ambiguity.clone().map(Omission::Unchecked));
     evidence
 }
 
 /// Prints the result of a check, and returns it as JSON with its exit code. `limit` is what ended the
 /// search early.
-pub(crate) fn report(page: &mut Page, name: &str, checked: &Checked, limit: &str) -> (Value, u8) {
-    let (looked, evidence) = (&checked.looked, evidence(checked, limit));
+pub(crate) fn report(page: &mut Page, name: &str, result: &Checked, limit: &str) -> (Value, u8) {
+    let (analysis, evidence) = (&result.looked, evidence(result, limit));
     let verdict = evidence.verdict();
-    let subject = format!("{name}, as a {}, linearizable", looked.object.words());
+    let subject = format!("{name}, as a {}, linearizable", analysis.object.words());
     let mut value = heading(page, &subject, &verdict);
-    let (why, end) = match &verdict {
+    let (message, end) = match &verdict {
         Verdict::Holds { .. } => {
             (String::new(), ": every completed operation has a linearization point")
         }
@@ -66,100 +71,112 @@ pub(crate) fn report(page: &mut Page, name: &str, checked: &Checked, limit: &str
             page.row("violated", reason);
             (String::new(), "")
         }
-        Verdict::Inconclusive { why, .. } => (why.clone(), ""),
+        Verdict::Inconclusive { why: message, .. } => (message.clone(), ""),
         Verdict::Vacuous { missing } => (missing.join("; "), ""),
     };
-    let (note, cause) = (checked.notes.join("; "), checked.cause.as_deref().unwrap_or_default());
+    let (note, cause) = (result.notes.join("; "), result.cause.as_deref().unwrap_or_default());
     page.row("cause", cause);
-    page.row("why", &why);
+    page.row("why", &message);
     page.row("covered", &format!("{}{end}", evidence.covered));
-    page.row("answers", &answers(checked));
+    page.row("answers", &answers(result));
     page.row("note", &note);
-    explain(page, looked);
-    let why = if matches!(looked.told, Told::Inconclusive { .. }) { limit } else { &why };
-    for (key, text) in [("history", name), ("why", why), ("note", &note), ("cause", cause)] {
+    explain(page, analysis);
+    let message =
+        if matches!(analysis.told, HistoryVerdict::Inconclusive { .. }) { limit } else { &message };
+    for (key, text) in [("history", name), ("why", message), ("note", &note), ("cause", cause)] {
         if !text.is_empty() {
             value[key] = json!(text);
         }
     }
-    add_details(&mut value, checked);
+    add_details(&mut value, result);
     (value, verdict.exit_code())
 }
 
 /// Describes how many answers were checked and ignored.
-fn answers(checked: &Checked) -> String {
-    let is_stopped = matches!(checked.looked.told, Told::Inconclusive { .. });
+fn answers(result: &Checked) -> String {
+    let is_stopped = matches!(result.looked.told, HistoryVerdict::Inconclusive { .. });
     let verb = if is_stopped { "to check" } else { "checked" };
-    let mut parts = format!("{} {verb}", count(checked.answers.checked as u64));
-    for (reason, number) in &checked.answers.unchecked {
-        parts += &format!("; {} ignored: {reason}", of(*number as u64, "answer"));
+    let mut parts = format!("{} {verb}", count(result.answers.checked as u64));
+    for (reason, number) in &result.answers.unchecked {
+        parts += &format!("; {} ignored: {reason}", quantity(*number as u64, "answer"));
     }
-    if checked.answers.unchecked.is_empty() { parts + ", none ignored" } else { parts }
+    if result.answers.unchecked.is_empty() { parts + ", none ignored" } else { parts }
 }
 
 /// Prints the context of a violation.
-fn explain(page: &mut Page, looked: &Looked) {
-    let Told::Violated { operation, own, placed, situations, others, undecided, key } =
-        &looked.told
+fn explain(page: &mut Page, analysis: &HistoryReport) {
+    let HistoryVerdict::Violated {
+        operation,
+        own: key_ops,
+        placed: linearized,
+        situations: candidates,
+        others,
+        undecided,
+        key,
+    } = &analysis.told
     else {
         return;
     };
-    let places = Places::of(looked);
-    page.list("could be", &states(situations), " · ");
-    if let Some(hint) = hint(looked.object, &looked.operations[*operation], situations) {
+    let locations = LocationFormatter::new(analysis);
+    page.list("could be", &states(candidates), " · ");
+    if let Some(hint) = hint(analysis.object, &analysis.operations[*operation], candidates) {
         page.row("perhaps", &hint);
     }
-    page.list("besides", &besides(*others, *undecided), "; ");
-    let window = Window::around(looked, *operation, own, placed);
+    page.list("besides", &other_keys(*others, *undecided), "; ");
+    let window = Window::around(analysis, *operation, key_ops, linearized);
     page.gap();
-    page.block(&window.drawn);
+    page.block(&window.diagram);
     page.gap();
-    let of_key = of_key(key.as_deref());
-    if window.placed.is_empty() {
+    let of_key = key_suffix(key.as_deref());
+    if window.linearized.is_empty() {
         page.line(&format!("Nothing{of_key} must be linearized before it."));
     } else {
-        let all = match window.placed.len() == placed.len() {
+        let all = match window.linearized.len() == linearized.len() {
             true => format!("The longest linearization before it{of_key}:"),
             false => format!(
                 "{} can be linearized before it{of_key}. The last of them, in this order:",
-                count(placed.len() as u64)
+                count(linearized.len() as u64)
             ),
         };
         page.line(&all);
-        for (at, number) in window.placed.iter().enumerate() {
-            let one = &looked.operations[*number];
-            let (operation, place) = (describe(one), places.of_operation(one));
-            page.line(&format!("  [{}] process {}: {operation} ({place})", at + 1, one.process));
+        for (index, number) in window.linearized.iter().enumerate() {
+            let op = &analysis.operations[*number];
+            let (operation, position) = (describe(op), locations.format(op));
+            page.line(&format!(
+                "  [{}] process {}: {operation} ({position})",
+                index + 1,
+                op.process
+            ));
         }
     }
-    if window.left_out > 0 {
-        let left = of(window.left_out as u64, "other operation");
-        page.line(&format!("Not drawn: {left} open at that time."));
+    if window.omitted > 0 {
+        let omitted = quantity(window.omitted as u64, "other operation");
+        page.line(&format!("Not drawn: {omitted} open at that time."));
     }
 }
 
 /// Counts the other keys that are violated or undecided.
-fn besides(violated: usize, undecided: usize) -> Vec<String> {
-    let are = |number, one, more| if number == 1 { one } else { more };
+fn other_keys(violated: usize, undecided: usize) -> Vec<String> {
+    let verb = |number, singular, plural| if number == 1 { singular } else { plural };
     let violated = (violated > 0).then(|| {
-        let keys = of(violated as u64, "other key");
-        format!("{keys} {} violated, too", are(violated, "is", "are"))
+        let keys = quantity(violated as u64, "other key");
+        format!("{keys} {} violated, too", verb(violated, "is", "are"))
     });
     let undecided = (undecided > 0).then(|| {
-        let keys = of(undecided as u64, "key");
-        format!("{keys} {} not decided", are(undecided, "was", "were"))
+        let keys = quantity(undecided as u64, "key");
+        format!("{keys} {} not decided", verb(undecided, "was", "were"))
     });
     violated.into_iter().chain(undecided).collect()
 }
 
 /// Explains a vacuous verdict, given the number of completed operations.
-fn vacuous(checked: &Checked, ended: usize) -> &'static str {
-    match ended {
-        _ if !checked.answers.unchecked.is_empty() => {
+fn vacuous_reason(result: &Checked, completed: usize) -> &'static str {
+    match completed {
+        _ if !result.answers.unchecked.is_empty() => {
             "every answer was ignored, so none can be wrong"
         }
-        0 if checked.looked.failed > 0
-            || checked.looked.operations.iter().any(|it| it.ended.is_some()) =>
+        0 if result.looked.failed > 0
+            || result.looked.operations.iter().any(|it| it.ended.is_some()) =>
         {
             "every operation failed or has an unknown outcome, so none can be wrong"
         }
@@ -168,272 +185,293 @@ fn vacuous(checked: &Checked, ended: usize) -> &'static str {
     }
 }
 
-fn of_key(key: Option<&str>) -> String {
+fn key_suffix(key: Option<&str>) -> String {
     key.map(|key| format!(" of key {key}")).unwrap_or_default()
 }
 
-fn describe(one: &Operation) -> String {
-    match &one.answered {
-        Some(answer) if is_informative(answer) => format!("{} → {answer}", one.asked),
-        Some(_) | None => one.asked.clone(),
+fn describe(op: &Operation) -> String {
+    match &op.answered {
+        Some(response) if is_informative(response) => format!("{} → {response}", op.asked),
+        Some(_) | None => op.asked.clone(),
     }
 }
 
 /// Returns whether a response is more than an acknowledgement.
-fn is_informative(answer: &str) -> bool {
-    !["written", "swapped", "granted", "released", "enqueued", "done"].contains(&answer)
+fn is_informative(response: &str) -> bool {
+    !["written", "swapped", "granted", "released", "enqueued", "done"].contains(&response)
 }
 
-fn broken(
-    looked: &Looked,
-    places: &Places,
+fn describe_violation(
+    analysis: &HistoryReport,
+    locations: &LocationFormatter,
     operation: usize,
     key: Option<&str>,
-    situations: &[Situation],
+    candidates: &[PossibleState],
 ) -> String {
-    const SHOWN: usize = 6;
-    let one = &looked.operations[operation];
-    let mut answers: Vec<&str> = situations.iter().map(|one| one.answer.as_str()).collect();
+    const MAX_SHOWN: usize = 6;
+    let op = &analysis.operations[operation];
+    let mut answers: Vec<&str> = candidates.iter().map(|op| op.answer.as_str()).collect();
     answers.sort_unstable();
     answers.dedup();
-    let more = answers.len().saturating_sub(SHOWN);
-    answers.truncate(SHOWN);
+    let more = answers.len().saturating_sub(MAX_SHOWN);
+    answers.truncate(MAX_SHOWN);
     let possible = match answers.as_slice() {
         // Other responses may be valid too: the search does not always list every state.
-        [one] => format!("{one} would be valid"),
+        [op] => format!("{op} would be valid"),
         answers if more > 0 => {
             format!("{} or {} more would be valid", answers.join(", "), count(more as u64))
         }
         [first @ .., last] => format!("{} or {last} would be valid", first.join(", ")),
         [] => "no answer would be valid".to_string(),
     };
-    let asked = &one.asked;
-    let answer = one.answered.as_deref().unwrap_or_default();
-    let (process, key, place) = (&one.process, of_key(key), places.of_operation(one));
-    format!("process {process}: {asked}{key} → {answer} ({place}) cannot be linearized: {possible}")
+    let invocation = &op.asked;
+    let response = op.answered.as_deref().unwrap_or_default();
+    let (process, key, position) = (&op.process, key_suffix(key), locations.format(op));
+    format!(
+        "process {process}: {invocation}{key} → {response} ({position}) cannot be linearized: {possible}"
+    )
 }
 
 /// Suggests a recording convention that could explain an invalid response.
-fn hint(object: Object, one: &Operation, situations: &[Situation]) -> Option<String> {
-    let answer = one.answered.as_deref()?;
-    if answer == "nil" && one.asked == "read" {
-        let how = "if your clients write nil for a read with an unknown result: --nil-is-unknown";
-        return Some(how.to_string());
+fn hint(object: Object, op: &Operation, candidates: &[PossibleState]) -> Option<String> {
+    let response = op.answered.as_deref()?;
+    if response == "nil" && op.asked == "read" {
+        let advice =
+            "if your clients write nil for a read with an unknown result: --nil-is-unknown";
+        return Some(advice.to_string());
     }
-    if ["0", "\"\""].contains(&answer) && situations.iter().any(|other| other.answer == "nil") {
+    if ["0", "\"\""].contains(&response) && candidates.iter().any(|other| other.answer == "nil") {
         return match object {
             Object::Register | Object::KeyValue | Object::VersionedRegister => Some(format!(
-                "if your clients read {answer} where nothing was written: --initial '{answer}'"
+                "if your clients read {response} where nothing was written: --initial '{response}'"
             )),
             Object::Queue | Object::UnorderedQueue => Some(format!(
-                "if {answer} means that the queue was empty: record that dequeue as null or with \
+                "if {response} means that the queue was empty: record that dequeue as null or with \
                  \"found\": false"
             )),
             Object::Lock | Object::Mutex | Object::Counter | Object::Set | Object::Bank => None,
         };
     }
-    let bare = |text: &str| {
+    let normalize = |text: &str| {
         let text = text.trim_matches('"');
         text.strip_suffix(".0").unwrap_or(text).to_string()
     };
     // Different sets may be abbreviated to the same text.
-    let alike =
-        situations.iter().find(|it| it.answer != answer && bare(&it.answer) == bare(answer))?;
-    let other = &alike.answer;
-    Some(format!("{other} and {answer} are one value to your clients: write both the same way"))
+    let similar = candidates
+        .iter()
+        .find(|it| it.answer != response && normalize(&it.answer) == normalize(response))?;
+    let other = &similar.answer;
+    Some(format!("{other} and {response} are one value to your clients: write both the same way"))
 }
 
 /// Lists the first few states that the object could be in.
-fn states(situations: &[Situation]) -> Vec<String> {
-    const SHOWN: usize = 8;
-    let mut states: Vec<String> = situations.iter().map(|one| one.state.clone()).collect();
+fn states(candidates: &[PossibleState]) -> Vec<String> {
+    const MAX_SHOWN: usize = 8;
+    let mut states: Vec<String> = candidates.iter().map(|op| op.state.clone()).collect();
     states.dedup();
-    let more = states.len().saturating_sub(SHOWN);
-    states.truncate(SHOWN);
+    let more = states.len().saturating_sub(MAX_SHOWN);
+    states.truncate(MAX_SHOWN);
     if more > 0 {
         states.push(format!("{} more", count(more as u64)));
     }
     states
 }
 
-fn covered(checked: &Checked) -> String {
-    let looked = &checked.looked;
-    let mut parts = of(checked.operations as u64, "operation");
-    parts.push_str(&format!(" of {}", many(looked.processes as u64, "process", "processes")));
-    if let Some(keys) = looked.keys {
-        parts.push_str(&format!(" on {}", of(keys as u64, "key")));
+fn describe_extent(result: &Checked) -> String {
+    let analysis = &result.looked;
+    let mut parts = quantity(result.operations as u64, "operation");
+    parts
+        .push_str(&format!(" of {}", pluralize(analysis.processes as u64, "process", "processes")));
+    if let Some(keys) = analysis.keys {
+        parts.push_str(&format!(" on {}", quantity(keys as u64, "key")));
     }
-    if looked.unknown > 0 {
-        parts.push_str(&format!(", {} of unknown outcome", count(looked.unknown as u64)));
+    if analysis.unknown > 0 {
+        parts.push_str(&format!(", {} of unknown outcome", count(analysis.unknown as u64)));
     }
-    if looked.failed > 0 {
-        parts.push_str(&format!(", {} failed without effect", count(looked.failed as u64)));
+    if analysis.failed > 0 {
+        parts.push_str(&format!(", {} failed without effect", count(analysis.failed as u64)));
     }
-    if looked.skipped > 0 {
-        parts.push_str(&format!("; {} skipped", of(looked.skipped as u64, "other event")));
+    if analysis.skipped > 0 {
+        parts.push_str(&format!("; {} skipped", quantity(analysis.skipped as u64, "other event")));
     }
-    format!("{parts}; {} visited", of(looked.states, "state"))
+    format!("{parts}; {} visited", quantity(analysis.states, "state"))
 }
 
-pub(super) fn many(number: u64, one: &str, more: &str) -> String {
+pub(super) fn pluralize(number: u64, singular: &str, plural: &str) -> String {
     match number {
-        1 => format!("1 {one}"),
-        _ => format!("{} {more}", count(number)),
+        1 => format!("1 {singular}"),
+        _ => format!("{} {plural}", count(number)),
     }
 }
 
 /// Formats positions in the input: by line, with columns if operations share a line.
-struct Places {
+struct LocationFormatter {
     columns: bool,
 }
 
-impl Places {
-    fn of(looked: &Looked) -> Places {
+impl LocationFormatter {
+    fn new(analysis: &HistoryReport) -> LocationFormatter {
         // The dequeues of a drain share one position.
-        let share_line = |two: &[Operation]| {
-            two[0].begun.line == two[1].begun.line && two[0].begun != two[1].begun
+        let share_line = |pair: &[Operation]| {
+            pair[0].begun.line == pair[1].begun.line && pair[0].begun != pair[1].begun
         };
-        Places { columns: looked.operations.windows(2).any(share_line) }
+        LocationFormatter { columns: analysis.operations.windows(2).any(share_line) }
     }
 
-    fn of_operation(&self, one: &Operation) -> String {
-        let place = |place: splitbrain_histories::Place| match self.columns {
-            true => format!("{}:{}", place.line, place.column),
-            false => place.line.to_string(),
+    fn format(&self, op: &Operation) -> String {
+        let position = |position: splitbrain_histories::Position| match self.columns {
+            true => format!("{}:{}", position.line, position.column),
+            false => position.line.to_string(),
         };
-        match one.ended {
+        match op.ended {
             // The invocation and the response are one record.
-            Some(ended) if ended == one.begun => format!("line {}", place(ended)),
-            Some(ended) => format!("lines {} and {}", place(one.begun), place(ended)),
-            None => format!("line {}, never completed", place(one.begun)),
+            Some(completed) if completed == op.begun => format!("line {}", position(completed)),
+            Some(completed) => format!("lines {} and {}", position(op.begun), position(completed)),
+            None => format!("line {}, never completed", position(op.begun)),
         }
     }
 }
 
 /// A picture of the operations around one that cannot be linearized.
 struct Window {
-    drawn: String,
+    diagram: String,
     /// The drawn operations that were linearized, in linearization order.
-    placed: Vec<usize>,
+    linearized: Vec<usize>,
     /// The number of concurrent operations that are not drawn.
-    left_out: usize,
+    omitted: usize,
 }
 
 impl Window {
-    fn around(looked: &Looked, operation: usize, own: &[usize], placed: &[usize]) -> Window {
-        let end = looked.operations[operation].to.unwrap_or(usize::MAX);
-        let all = &looked.operations;
-        let open: Vec<usize> = own
+    fn around(
+        analysis: &HistoryReport,
+        operation: usize,
+        key_ops: &[usize],
+        linearized: &[usize],
+    ) -> Window {
+        let end = analysis.operations[operation].to.unwrap_or(usize::MAX);
+        let all = &analysis.operations;
+        let open: Vec<usize> = key_ops
             .iter()
             .copied()
-            .filter(|&at| at != operation && !all[at].failed && all[at].from < end)
-            .filter(|&at| all[at].to.is_none_or(|to| to > end))
+            .filter(|&index| index != operation && !all[index].failed && all[index].from < end)
+            .filter(|&index| all[index].to.is_none_or(|to| to > end))
             .collect();
-        let (ends, never): (Vec<usize>, Vec<usize>) =
-            open.iter().partition(|&&at| all[at].to.is_some());
-        let last: Vec<usize> = placed.iter().rev().copied().collect();
+        let (completing, unfinished): (Vec<usize>, Vec<usize>) =
+            open.iter().partition(|&&index| all[index].to.is_some());
+        let last: Vec<usize> = linearized.iter().rev().copied().collect();
         // By priority: concurrent operations, the last ones linearized, and then the rest.
-        let (few, rest) = ends.split_at(ends.len().min(3));
-        let wishes = few.iter().chain(last.iter().take(6)).chain(rest).chain(never.iter().rev());
+        let (few, rest) = completing.split_at(completing.len().min(3));
+        let candidates =
+            few.iter().chain(last.iter().take(6)).chain(rest).chain(unfinished.iter().rev());
         let mut chosen = vec![operation];
-        let mut drawn = draw(looked, operation, &chosen, placed, end);
-        for &wish in wishes {
-            if chosen.contains(&wish) || chosen.len() == MOST {
+        let mut diagram = draw(analysis, operation, &chosen, linearized, end);
+        for &candidate in candidates {
+            if chosen.contains(&candidate) || chosen.len() == MAX_OPERATIONS {
                 continue;
             }
-            chosen.push(wish);
-            let wider = draw(looked, operation, &chosen, placed, end);
-            if wider.lines().any(|line| line.chars().count() > WIDEST) {
+            chosen.push(candidate);
+            let wider = draw(analysis, operation, &chosen, linearized, end);
+            if wider.lines().any(|line| line.chars().count() > MAX_WIDTH) {
                 chosen.pop();
                 break;
             }
-            drawn = wider;
+            diagram = wider;
         }
-        let of_window = placed.iter().copied().filter(|at| chosen.contains(at)).collect();
-        let left_out = open.iter().filter(|at| !chosen.contains(at)).count();
-        Window { drawn, placed: of_window, left_out }
+        let visible = linearized.iter().copied().filter(|index| chosen.contains(index)).collect();
+        let omitted = open.iter().filter(|index| !chosen.contains(index)).count();
+        Window { diagram, linearized: visible, omitted }
     }
 }
 
 fn draw(
-    looked: &Looked,
+    analysis: &HistoryReport,
     operation: usize,
     chosen: &[usize],
-    placed: &[usize],
+    linearized: &[usize],
     end: usize,
 ) -> String {
-    const LONGEST: usize = 28;
-    let order: Vec<usize> = placed.iter().copied().filter(|at| chosen.contains(at)).collect();
-    let bars = chosen.iter().map(|&at| {
-        let one = &looked.operations[at];
-        let mark = match order.iter().position(|other| *other == at) {
-            Some(place) => format!("[{}] ", place + 1),
-            None if at == operation => "✗ ".to_string(),
+    const MAX_TEXT_LEN: usize = 28;
+    let order: Vec<usize> =
+        linearized.iter().copied().filter(|index| chosen.contains(index)).collect();
+    let bars = chosen.iter().map(|&index| {
+        let op = &analysis.operations[index];
+        let mark = match order.iter().position(|other| *other == index) {
+            Some(position) => format!("[{}] ", position + 1),
+            None if index == operation => "✗ ".to_string(),
             None => String::new(),
         };
-        let mut text = format!("{mark}{}", describe(one));
-        if text.chars().count() > LONGEST {
-            text = text.chars().take(LONGEST - 1).chain(['…']).collect();
+        let mut text = format!("{mark}{}", describe(op));
+        if text.chars().count() > MAX_TEXT_LEN {
+            text = text.chars().take(MAX_TEXT_LEN - 1).chain(['…']).collect();
         }
-        let to = one.to.filter(|to| *to <= end);
-        Bar { lane: one.process.clone(), from: one.from, to, unknown: one.to.is_none(), text }
+        let to = op.to.filter(|to| *to <= end);
+        Bar { process: op.process.clone(), from: op.from, to, unknown: op.to.is_none(), text }
     });
-    picture(&bars.collect::<Vec<_>>())
+    render(&bars.collect::<Vec<_>>())
 }
 
 /// Adds the counts and the witness to the JSON report.
-fn add_details(value: &mut Value, checked: &Checked) {
-    let looked = &checked.looked;
-    let one = |number: usize| {
-        let one = &looked.operations[number];
-        let process = match &one.process {
+fn add_details(value: &mut Value, result: &Checked) {
+    let analysis = &result.looked;
+    let op = |number: usize| {
+        let op = &analysis.operations[number];
+        let process = match &op.process {
             Process::Number(number) => json!(number),
             Process::Name(name) => json!(name),
         };
         json!({
-            "process": process, "asked": one.asked, "answered": one.answered,
-            "line": one.begun.line, "column": one.begun.column,
-            "ended_line": one.ended.map(|place| place.line),
+            "process": process, "asked": op.asked, "answered": op.answered,
+            "line": op.begun.line, "column": op.begun.column,
+            "ended_line": op.ended.map(|position| position.line),
         })
     };
-    let unchecked = &checked.answers.unchecked;
-    value["object"] = json!(looked.object.name());
-    value["keys"] = json!(looked.keys);
-    value["states"] = json!(looked.states);
+    let unchecked = &result.answers.unchecked;
+    value["object"] = json!(analysis.object.name());
+    value["keys"] = json!(analysis.keys);
+    value["states"] = json!(analysis.states);
     for (key, number) in [
-        ("operations", checked.operations),
-        ("processes", looked.processes),
-        ("unknown", looked.unknown),
-        ("failed", looked.failed),
-        ("skipped", looked.skipped),
-        ("answers_checked", checked.answers.checked),
+        ("operations", result.operations),
+        ("processes", analysis.processes),
+        ("unknown", analysis.unknown),
+        ("failed", analysis.failed),
+        ("skipped", analysis.skipped),
+        ("answers_checked", result.answers.checked),
         ("answers_ignored", unchecked.values().sum()),
     ] {
         value[key] = json!(number);
     }
     let reasons = unchecked
         .iter()
-        .map(|(why, answers)| json!({ "reason": why.to_string(), "answers": answers }));
+        .map(|(reason, answers)| json!({ "reason": reason.to_string(), "answers": answers }));
     value["ignored"] = reasons.collect();
-    match &looked.told {
-        Told::Holds | Told::Vacuous { .. } => {}
-        Told::Inconclusive { reached, key } => {
+    match &analysis.told {
+        HistoryVerdict::Holds | HistoryVerdict::Vacuous { .. } => {}
+        HistoryVerdict::Inconclusive { reached, key } => {
             value["key"] = json!(key);
-            value["reached"] = one(*reached);
+            value["reached"] = op(*reached);
         }
-        Told::Violated { operation, key, own, placed, situations, others, undecided } => {
-            let window = Window::around(looked, *operation, own, placed);
+        HistoryVerdict::Violated {
+            operation,
+            key,
+            own: key_ops,
+            placed: linearized,
+            situations: candidates,
+            others,
+            undecided,
+        } => {
+            let window = Window::around(analysis, *operation, key_ops, linearized);
             value["key"] = json!(key);
-            value["unplaceable"] = one(*operation);
-            value["placed"] = placed.iter().map(|&number| one(number)).collect();
-            value["could_be"] = situations
+            value["unplaceable"] = op(*operation);
+            value["placed"] = linearized.iter().map(|&number| op(number)).collect();
+            value["could_be"] = candidates
                 .iter()
-                .map(|one| json!({ "state": one.state, "answer": one.answer }))
+                .map(|op| json!({ "state": op.state, "answer": op.answer }))
                 .collect();
             value["other_keys_violated"] = json!(others);
             value["keys_not_decided"] = json!(undecided);
-            value["picture"] = json!(window.drawn);
-            if let Some(hint) = hint(looked.object, &looked.operations[*operation], situations) {
+            value["picture"] = json!(window.diagram);
+            if let Some(hint) = hint(analysis.object, &analysis.operations[*operation], candidates)
+            {
                 value["perhaps"] = json!(hint);
             }
         }

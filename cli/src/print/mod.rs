@@ -13,7 +13,7 @@ pub(crate) mod hits;
 pub(crate) mod isolation;
 #[cfg(feature = "histories")]
 pub(crate) mod linearize;
-pub(crate) mod measures;
+pub(crate) mod metrics;
 pub(crate) mod numbers;
 #[cfg(feature = "dev-tools")]
 pub(crate) mod pages;
@@ -26,14 +26,14 @@ mod timeline;
 
 use splitbrain::Verdict;
 use splitbrain::catalog::Parameter;
-use splitbrain::explain::Story;
+use splitbrain::explain::RenderedTrace;
 use splitbrain::report::SystemReport;
 pub(crate) use splitbrain::report::wording;
 
 /// The width of a page.
 const WIDTH: usize = 100;
 /// The width of a label, including the gap after it.
-const LABEL: usize = 14;
+const LABEL_WIDTH: usize = 14;
 /// The indentation of a label.
 const INDENT: usize = 2;
 
@@ -55,7 +55,7 @@ pub struct Page {
 
 /// The colour of a headline.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Mood {
+pub enum Tone {
     /// A check holds.
     Good,
     /// A check is violated.
@@ -73,7 +73,7 @@ impl Page {
     }
 
     /// Returns the text.
-    pub fn done(self) -> String {
+    pub fn finish(self) -> String {
         self.text
     }
 
@@ -83,17 +83,17 @@ impl Page {
     }
 
     /// Appends a highlighted line.
-    pub fn headline(&mut self, mood: Mood, text: &str) {
-        self.line(&self.paint(mood, text));
+    pub fn headline(&mut self, tone: Tone, text: &str) {
+        self.line(&self.paint(tone, text));
     }
 
     /// Returns `text` highlighted, if the page has colours.
-    fn paint(&self, mood: Mood, text: &str) -> String {
-        let code = match mood {
-            Mood::Good => "1;32",
-            Mood::Bad => "1;31",
-            Mood::Unsure => "1;33",
-            Mood::Plain => "1",
+    fn paint(&self, tone: Tone, text: &str) -> String {
+        let code = match tone {
+            Tone::Good => "1;32",
+            Tone::Bad => "1;31",
+            Tone::Unsure => "1;33",
+            Tone::Plain => "1",
         };
         if self.colour { format!("\u{1b}[{code}m{text}\u{1b}[0m") } else { text.to_string() }
     }
@@ -121,20 +121,20 @@ impl Page {
 
     /// Appends a label and its wrapped text, unless the text is empty.
     pub fn row(&mut self, label: &str, text: &str) {
-        self.row_of(LABEL, label, text);
+        self.row_with_width(LABEL_WIDTH, label, text);
     }
 
     /// Appends a label and a list. Lines break between items where possible.
     pub fn list(&mut self, label: &str, items: &[String], separator: &str) {
-        self.list_of(LABEL, label, items, separator);
+        self.list_with_width(LABEL_WIDTH, label, items, separator);
     }
 
     /// Like [`list`](Page::list), with a label that is `columns` wide.
-    fn list_of(&mut self, columns: usize, label: &str, items: &[String], separator: &str) {
+    fn list_with_width(&mut self, columns: usize, label: &str, items: &[String], separator: &str) {
         let margin = INDENT + columns;
         let mut lines: Vec<String> = Vec::new();
-        for (place, item) in items.iter().enumerate() {
-            let last = place + 1 == items.len();
+        for (index, item) in items.iter().enumerate() {
+            let last = index + 1 == items.len();
             let item = format!("{item}{}", if last { "" } else { separator });
             let needed = item.trim_end().chars().count();
             match lines.last_mut() {
@@ -146,24 +146,24 @@ impl Page {
         }
         let mut label = label;
         for line in lines {
-            self.row_of(columns, label, line.trim_end());
+            self.row_with_width(columns, label, line.trim_end());
             label = "";
         }
     }
 
     /// Appends a label and a text that is never wrapped, so that it can be pasted.
-    pub fn whole_row(&mut self, label: &str, text: &str) {
-        self.line(&format!("{:INDENT$}{label:<LABEL$}{text}", ""));
+    pub fn unwrapped_row(&mut self, label: &str, text: &str) {
+        self.line(&format!("{:INDENT$}{label:<LABEL_WIDTH$}{text}", ""));
     }
 
     /// Like [`row`](Page::row), with a label that is `columns` wide.
-    pub fn row_of(&mut self, columns: usize, label: &str, text: &str) {
+    pub fn row_with_width(&mut self, columns: usize, label: &str, text: &str) {
         if text.is_empty() {
             return;
         }
         let margin = INDENT + columns;
         let mut first = format!("{:INDENT$}{label:<columns$}", "");
-        for line in wrapped(text, WIDTH.saturating_sub(margin)) {
+        for line in wrap(text, WIDTH.saturating_sub(margin)) {
             self.line(&format!("{first}{line}"));
             first = " ".repeat(margin);
         }
@@ -174,22 +174,22 @@ impl Page {
         if rows.is_empty() {
             return;
         }
-        let widest = rows.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
+        let max_width = rows.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
         self.gap();
-        self.headline(Mood::Plain, title);
+        self.headline(Tone::Plain, title);
         for (name, text) in rows {
-            self.row_of(widest + 2, name, text);
+            self.row_with_width(max_width + 2, name, text);
         }
     }
 }
 
 /// Wraps `text` at spaces into lines of at most `width` columns.
-fn wrapped(text: &str, width: usize) -> Vec<String> {
+fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
         let line = lines.last_mut().expect("at least one line");
-        let room = line.is_empty() || line.chars().count() + 1 + word.chars().count() <= width;
-        match (room, line.is_empty()) {
+        let fits = line.is_empty() || line.chars().count() + 1 + word.chars().count() <= width;
+        match (fits, line.is_empty()) {
             (true, true) => line.push_str(word),
             (true, false) => {
                 line.push(' ');
@@ -202,23 +202,23 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
 }
 
 /// Prints the headline of a verdict.
-pub(crate) fn headline(page: &mut Page, how: &str, system: &SystemReport, verdict: &Verdict) {
+pub(crate) fn headline(page: &mut Page, mode: &str, system: &SystemReport, verdict: &Verdict) {
     let bug = system.bug.as_ref().map(|bug| format!(" with bug {bug}")).unwrap_or_default();
-    let (mood, sign, word) = match (verdict, &system.bug) {
-        (Verdict::Holds { .. }, None) => (Mood::Good, "✓", "holds"),
+    let (tone, sign, word) = match (verdict, &system.bug) {
+        (Verdict::Holds { .. }, None) => (Tone::Good, "✓", "holds"),
         // Simulation cannot prove that the bug is unreachable.
-        (Verdict::Holds { .. }, Some(_)) if how == "simulated" => {
-            (Mood::Unsure, "?", "not found in these runs")
+        (Verdict::Holds { .. }, Some(_)) if mode == "simulated" => {
+            (Tone::Unsure, "?", "not found in these runs")
         }
         (Verdict::Holds { .. }, Some(_)) => {
-            (Mood::Unsure, "?", "not reachable within these bounds")
+            (Tone::Unsure, "?", "not reachable within these bounds")
         }
-        (Verdict::Violated { .. }, _) => (Mood::Bad, "✗", "violated"),
-        (Verdict::Inconclusive { .. }, _) => (Mood::Unsure, "?", "inconclusive"),
-        (Verdict::Vacuous { .. }, _) => (Mood::Unsure, "∅", "vacuous"),
+        (Verdict::Violated { .. }, _) => (Tone::Bad, "✗", "violated"),
+        (Verdict::Inconclusive { .. }, _) => (Tone::Unsure, "?", "inconclusive"),
+        (Verdict::Vacuous { .. }, _) => (Tone::Unsure, "∅", "vacuous"),
     };
     let (model, scenario) = (&system.model, &system.scenario);
-    page.headline(mood, &format!("{sign} {model} {scenario}{bug}, {how}: {word}"));
+    page.headline(tone, &format!("{sign} {model} {scenario}{bug}, {mode}: {word}"));
 }
 
 /// Prints the reason for a verdict.
@@ -228,7 +228,7 @@ pub(crate) fn reasons(page: &mut Page, verdict: &Verdict) {
         Verdict::Violated { invariant, reason } => {
             page.row("violated", &format!("{invariant}: {reason}"));
         }
-        Verdict::Inconclusive { why, .. } => page.row("why", &wording::why(why)),
+        Verdict::Inconclusive { why: message, .. } => page.row("why", &wording::why(message)),
         Verdict::Vacuous { missing } => {
             page.row("why", &format!("never reached: {}", missing.join(", ")));
         }
@@ -255,9 +255,9 @@ pub(crate) fn progress_goal(system: &SystemReport) -> Option<String> {
 }
 
 /// Returns the name and the full description of the progress goal.
-pub(crate) fn progress_in_words(system: &SystemReport) -> Option<(String, String)> {
-    let (name, sentence, within) = system.progress.as_ref()?;
-    Some((name.clone(), format!("{sentence} In each run, within {within} after faults stop.")))
+pub(crate) fn describe_progress(system: &SystemReport) -> Option<(String, String)> {
+    let (name, description, within) = system.progress.as_ref()?;
+    Some((name.clone(), format!("{description} In each run, within {within} after faults stop.")))
 }
 
 /// Prints the parameters, except for those that have their default in `defaults`.
@@ -273,14 +273,14 @@ fn changed_parameters(system: &SystemReport, defaults: &[Parameter]) -> Vec<Stri
     shown.map(|(name, value)| format!("{name} {value}")).collect()
 }
 
-/// Formats the length of a trace: `6 steps`, or `11 steps after a prefix of 14`.
-pub(crate) fn length(story: &Story) -> String {
-    let steps = story.steps.len();
-    match &story.prefix {
-        None => of(steps as u64, "step"),
-        Some((given, _)) => {
-            let own = of((steps - (*given).min(steps)) as u64, "step");
-            format!("{own} after a prefix of {given}")
+/// Formats the length of a trace: `6 steps`, or `11 steps after a prefix quantity 14`.
+pub(crate) fn length(trace: &RenderedTrace) -> String {
+    let steps = trace.steps.len();
+    match &trace.prefix {
+        None => quantity(steps as u64, "step"),
+        Some((prefix_len, _)) => {
+            let own = quantity((steps - (*prefix_len).min(steps)) as u64, "step");
+            format!("{own} after a prefix of {prefix_len}")
         }
     }
 }
@@ -289,8 +289,8 @@ pub(crate) fn length(story: &Story) -> String {
 pub fn count(number: u64) -> String {
     let digits = number.to_string();
     let mut grouped = String::new();
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
             grouped.push(',');
         }
         grouped.push(digit);
@@ -299,39 +299,39 @@ pub fn count(number: u64) -> String {
 }
 
 /// Formats an estimate with two digits: `350 k`, `12 M`, `1.2 G`.
-pub(crate) fn roughly(number: u64) -> String {
+pub(crate) fn format_estimate(number: u64) -> String {
     let digits = number.max(1).ilog10();
     let unit = 10_u64.pow(digits.saturating_sub(1));
     let number = number.saturating_add(unit / 2) / unit * unit;
     let units = [("G", 1_000_000_000_u64), ("M", 1_000_000), ("k", 1_000)];
-    match units.into_iter().find(|(_, worth)| number >= *worth) {
-        Some((name, worth)) if number < 10 * worth => {
-            format!("{}.{} {name}", number / worth, number % worth / (worth / 10))
+    match units.into_iter().find(|(_, scale)| number >= *scale) {
+        Some((name, scale)) if number < 10 * scale => {
+            format!("{}.{} {name}", number / scale, number % scale / (scale / 10))
         }
-        Some((name, worth)) => format!("{} {name}", count(number / worth)),
+        Some((name, scale)) => format!("{} {name}", count(number / scale)),
         None => number.to_string(),
     }
 }
 
 /// Formats a count with its noun: `1 step`, `2 steps`.
-pub(crate) fn of(number: u64, one: &str) -> String {
+pub(crate) fn quantity(number: u64, noun: &str) -> String {
     match number {
-        1 => format!("1 {one}"),
-        _ => format!("{} {one}s", count(number)),
+        1 => format!("1 {noun}"),
+        _ => format!("{} {noun}s", count(number)),
     }
 }
 
 /// Formats a number of tries.
-pub(crate) fn tries_of(number: u64) -> String {
+pub(crate) fn format_tries(number: u64) -> String {
     if number == 1 { "1 try".to_string() } else { format!("{} tries", count(number)) }
 }
 
 /// Formats a size in the largest binary unit that suits it.
-pub(crate) fn bytes_in_words(bytes: u64) -> String {
+pub(crate) fn format_bytes(bytes: u64) -> String {
     let units = [("G", 1_u64 << 30), ("M", 1 << 20), ("K", 1 << 10)];
-    let unit = units.iter().find(|(_, worth)| bytes >= 10 * worth || bytes.is_multiple_of(*worth));
+    let unit = units.iter().find(|(_, scale)| bytes >= 10 * scale || bytes.is_multiple_of(*scale));
     match unit {
-        Some((name, worth)) if bytes >= *worth => format!("{}{name}", bytes / worth),
+        Some((name, scale)) if bytes >= *scale => format!("{}{name}", bytes / scale),
         Some(_) | None => bytes.to_string(),
     }
 }
@@ -353,7 +353,7 @@ mod tests {
             (1_960_000_000, "2.0 G"),
             (3_456_000_000_000, "3,500 G"),
         ] {
-            assert_eq!(roughly(number), text);
+            assert_eq!(format_estimate(number), text);
         }
     }
 
@@ -369,13 +369,13 @@ mod tests {
         for (bytes, text) in
             [(8 << 30, "8G"), (512 << 20, "512M"), (1_500 << 20, "1500M"), (7, "7")]
         {
-            assert_eq!(bytes_in_words(bytes), text);
+            assert_eq!(format_bytes(bytes), text);
         }
     }
 
     #[test]
     fn long_rows_wrap_at_spaces() {
-        assert_eq!(wrapped("one two three", 7), ["one two", "three"]);
-        assert_eq!(wrapped("incomprehensibilities", 7), ["incomprehensibilities"]);
+        assert_eq!(wrap("one two three", 7), ["one two", "three"]);
+        assert_eq!(wrap("incomprehensibilities", 7), ["incomprehensibilities"]);
     }
 }

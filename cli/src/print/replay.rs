@@ -2,50 +2,52 @@
 
 use splitbrain::Verdict;
 use splitbrain::report::{ReplayOutcome, ReplayReport};
-use splitbrain::shrink::Standing;
+use splitbrain::shrink::FixStatus;
 
-use super::{Mood, Page, of};
+use super::{Page, Tone, quantity};
 
 /// Prints the result of replaying a saved counterexample.
-pub(crate) fn replayed(page: &mut Page, path: &str, report: &ReplayReport) {
+pub(crate) fn print(page: &mut Page, path: &str, report: &ReplayReport) {
     let recorded = report.steps as u64;
     match &report.outcome {
         ReplayOutcome::Breaks { after, reason, as_recorded } => {
-            let (mood, how) = match as_recorded {
-                true => (Mood::Bad, "violates its invariant, exactly as recorded"),
-                false => (Mood::Bad, "violates its invariant, but not as recorded"),
+            let (tone, status) = match as_recorded {
+                true => (Tone::Bad, "violates its invariant, exactly as recorded"),
+                false => (Tone::Bad, "violates its invariant, but not as recorded"),
             };
-            page.headline(mood, &format!("✗ {path}: {how}"));
+            page.headline(tone, &format!("✗ {path}: {status}"));
             page.row("violated", &format!("{}: {reason}", report.invariant));
             let rest = match *after as u64 == recorded {
-                _ if report.of_run => format!("a repeated run of {}", of(*after as u64, "step")),
-                true => format!("the last of {}", of(recorded, "step")),
+                _ if report.of_run => {
+                    format!("a repeated run of {}", quantity(*after as u64, "step"))
+                }
+                true => format!("the last of {}", quantity(recorded, "step")),
                 false => format!("step {after} of {recorded}"),
             };
             page.row("after", &rest);
         }
         ReplayOutcome::RanToEnd if report.invariant.is_empty() => {
-            page.headline(Mood::Good, &format!("✓ {path}: replays as saved, without a violation"));
-            page.row("after", &format!("all of {}", of(recorded, "step")));
+            page.headline(Tone::Good, &format!("✓ {path}: replays as saved, without a violation"));
+            page.row("after", &format!("all of {}", quantity(recorded, "step")));
         }
         ReplayOutcome::RanToEnd => {
-            rechecked(page, path, report);
-            let replayed = match report.of_run {
+            print_recheck(page, path, report);
+            let summary = match report.of_run {
                 true => format!("its run meets {} when it is repeated", report.invariant),
-                false => format!("all of {}, without a violation", of(recorded, "step")),
+                false => format!("all of {}, without a violation", quantity(recorded, "step")),
             };
-            page.row("replayed", &replayed);
+            page.row("replayed", &summary);
         }
-        ReplayOutcome::WentAnotherWay { at, step, why, enabled } => {
+        ReplayOutcome::WentAnotherWay { at: index, step, why: message, enabled } => {
             if report.of_run {
-                page.headline(Mood::Unsure, &format!("? {path}: its run ends differently"));
-                page.row("ended at", &format!("step {at}: {step}"));
-                page.row("why", why);
+                page.headline(Tone::Unsure, &format!("? {path}: its run ends differently"));
+                page.row("ended at", &format!("step {index}: {step}"));
+                page.row("why", message);
                 return scenario_row(page, report);
             }
-            rechecked(page, path, report);
-            page.row("diverges at", &format!("step {at} of {recorded}: {step}"));
-            page.row("why", why);
+            print_recheck(page, path, report);
+            page.row("diverges at", &format!("step {index} of {recorded}: {step}"));
+            page.row("why", message);
             let mut label = "possible";
             for other in enabled {
                 page.row(label, other);
@@ -60,47 +62,49 @@ pub(crate) fn replayed(page: &mut Page, path: &str, report: &ReplayReport) {
 }
 
 /// Prints what looking for the violation again found.
-fn rechecked(page: &mut Page, path: &str, report: &ReplayReport) {
+fn print_recheck(page: &mut Page, path: &str, report: &ReplayReport) {
     let invariant = &report.invariant;
-    let unsure = |page: &mut Page, what: &str| {
-        page.headline(Mood::Unsure, &format!("? {path}: {what}"));
+    let inconclusive = |page: &mut Page, status: &str| {
+        page.headline(Tone::Unsure, &format!("? {path}: {status}"));
     };
     match (&report.result, &report.bug) {
-        _ if invariant.is_empty() => unsure(page, "can no longer be replayed"),
+        _ if invariant.is_empty() => inconclusive(page, "can no longer be replayed"),
         (Verdict::Violated { reason, .. }, _) => {
             page.headline(
-                Mood::Bad,
+                Tone::Bad,
                 &format!("✗ {path}: still violates its invariant, with another trace"),
             );
             page.row("violated", &format!("{invariant}: {reason}"));
-            if let Some(Standing::StillBreaks { steps, .. }) = report.standing {
-                let steps = of(steps as u64, "step");
+            if let Some(FixStatus::StillBreaks { steps, .. }) = report.standing {
+                let steps = quantity(steps as u64, "step");
                 page.row("after", &format!("{steps}; find it again to save them"));
             }
         }
-        (Verdict::Inconclusive { why, .. }, _) if report.standing == Some(Standing::Stale) => {
-            unsure(page, "is stale");
-            page.row("note", why);
+        (Verdict::Inconclusive { why: message, .. }, _)
+            if report.standing == Some(FixStatus::Stale) =>
+        {
+            inconclusive(page, "is stale");
+            page.row("note", message);
         }
         (_, Some(bug)) => {
-            unsure(page, "no longer shows its bug");
+            inconclusive(page, "no longer shows its bug");
             page.row("note", &format!("{bug} is still enabled: find it again, or fix the file"));
         }
         (Verdict::Holds { covered }, None) => {
-            page.headline(Mood::Good, &format!("✓ {path}: no longer violates its invariant"));
+            page.headline(Tone::Good, &format!("✓ {path}: no longer violates its invariant"));
             page.row("holds", &format!("{invariant}, {covered}"));
         }
-        (Verdict::Inconclusive { why, covered }, None) => {
-            unsure(page, "not shown to be fixed");
-            page.row("why", why);
+        (Verdict::Inconclusive { why: message, covered }, None) => {
+            inconclusive(page, "not shown to be fixed");
+            page.row("why", message);
             page.row("covered", covered);
-            if matches!(report.standing, Some(Standing::FixedAsDrawn { .. })) {
+            if matches!(report.standing, Some(FixStatus::FixedAsDrawn { .. })) {
                 let search = if report.of_run { "" } else { ", and --states searches further" };
                 page.row("note", &format!("--accept-sample accepts a sample{search}"));
             }
         }
         (vacuous @ Verdict::Vacuous { .. }, None) => {
-            unsure(page, "not shown to be fixed");
+            inconclusive(page, "not shown to be fixed");
             page.row("why", &vacuous.to_string());
         }
     }

@@ -2,25 +2,25 @@
 
 use splitbrain::report::ShrinkReport;
 
-use super::{Mood, Page, counterexample, of};
+use super::{Page, Tone, counterexample, quantity};
 
 /// Prints the shrunk counterexample and where it was saved.
-pub(crate) fn shrunk(page: &mut Page, report: &ShrinkReport, path: Option<&str>, program: &str) {
-    let one = &report.counterexample;
-    let (before, after) = (of(report.before as u64, "step"), one.steps as u64);
-    let text = match one.steps < report.before {
-        _ if one.plan.is_some() => format!("✓ a run of {before}, with a shrunk fault plan"),
+pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, program: &str) {
+    let shrunk = &report.counterexample;
+    let (before, after) = (quantity(report.before as u64, "step"), shrunk.steps as u64);
+    let text = match shrunk.steps < report.before {
+        _ if shrunk.plan.is_some() => format!("✓ a run of {before}, with a shrunk fault plan"),
         true => format!("✓ shrunk from {before} to {after}"),
         false => format!("✓ {before}, and no shorter trace was found"),
     };
-    page.headline(Mood::Good, &text);
-    page.row("violated", &format!("{}: {}", one.invariant, one.reason));
+    page.headline(Tone::Good, &text);
+    page.row("violated", &format!("{}: {}", shrunk.invariant, shrunk.reason));
     page.row("stages", &counterexample::stages(&report.stages));
-    if let Some(plan) = &one.plan {
+    if let Some(plan) = &shrunk.plan {
         super::simulate::plan(page, "shrunk plan", plan);
     }
-    page.row("tried", &of(report.tries, if one.plan.is_some() { "run" } else { "trace" }));
-    counterexample::size(page, one);
-    counterexample::story(page, one);
+    page.row("tried", &quantity(report.tries, if shrunk.plan.is_some() { "run" } else { "trace" }));
+    counterexample::size(page, shrunk);
+    counterexample::diagram(page, shrunk);
     counterexample::saved(page, program, path);
 }

@@ -4,10 +4,10 @@ use splitbrain::Verdict;
 use splitbrain::report::{FailureReport, SimulateReport};
 use splitbrain::simulate::{Guided, RunId, Tally};
 
-use super::measures::measured;
+use super::metrics::metrics;
 use super::{
-    Page, Style, count, counterexample, headline, of, progress_goal, reasons, system, tries_of,
-    wording,
+    Page, Style, count, counterexample, format_tries, headline, progress_goal, quantity, reasons,
+    system, wording,
 };
 
 /// The number of lines that are printed of a fault plan.
@@ -17,7 +17,7 @@ const PLAN_LINES: usize = 8;
 #[derive(Clone, Copy)]
 pub(crate) struct RunCounts {
     /// The requested number, if the campaign is limited by runs.
-    pub(crate) asked: Option<u64>,
+    pub(crate) requested: Option<u64>,
     pub(crate) timed: u64,
     pub(crate) paced: u64,
 }
@@ -28,16 +28,19 @@ impl RunCounts {
         (total * 10).checked_div(self.timed + self.paced).unwrap_or(0)
     }
 
-    /// Returns a description such as `7 of 100 runs and 30 paced runs`.
+    /// Returns a description such as `7 quantity 100 runs and 30 paced runs`.
     pub(crate) fn describe(self) -> String {
-        let requested = |made, noun| match self.asked.filter(|asked| *asked != made) {
-            None => of(made, noun),
-            Some(asked) => format!("{} of {}", count(made), of(asked, noun)),
+        let requested = |completed, noun| match self.requested.filter(|target| *target != completed)
+        {
+            None => quantity(completed, noun),
+            Some(target) => format!("{} of {}", count(completed), quantity(target, noun)),
         };
         match (self.timed, self.paced) {
             (timed, 0) => requested(timed, "run"),
             (0, paced) => requested(paced, "paced run"),
-            (timed, paced) => format!("{} and {}", requested(timed, "run"), of(paced, "paced run")),
+            (timed, paced) => {
+                format!("{} and {}", requested(timed, "run"), quantity(paced, "paced run"))
+            }
         }
     }
 }
@@ -46,40 +49,40 @@ impl RunCounts {
 pub(crate) struct Context<'a> {
     pub(crate) runs: RunCounts,
     /// The command that repeats the failed run.
-    pub(crate) again: String,
+    pub(crate) rerun: String,
     /// The path of its counterexample.
     pub(crate) saved: Option<&'a str>,
     /// The command that repeats a run in which clients were rarely answered, or an empty string.
     pub(crate) unserved: &'a str,
     /// The commands to suggest if a scenario that is meant for exploration does not hold.
-    pub(crate) instead: &'a [String],
+    pub(crate) suggestions: &'a [String],
     /// A warning for each given parameter that sets a bound which simulation ignores.
     pub(crate) ignored: &'a [String],
 }
 
 /// Prints a simulation, with any counterexample first.
-pub(crate) fn simulated(
+pub(crate) fn print(
     page: &mut Page,
     report: &SimulateReport,
-    beside: &Context<'_>,
+    context: &Context<'_>,
     style: &Style,
 ) {
     headline(page, "simulated", &report.system, &report.verdict);
     // Shrinking can change the reason. The one at the top must describe the diagram below it.
     match (&report.verdict, report.failure.as_ref().and_then(|it| it.counterexample.as_ref())) {
-        (Verdict::Violated { invariant, .. }, Some(one)) if one.invariant == *invariant => {
-            page.row("violated", &format!("{invariant}: {}", one.reason));
+        (Verdict::Violated { invariant, .. }, Some(found)) if found.invariant == *invariant => {
+            page.row("violated", &format!("{invariant}: {}", found.reason));
         }
         (verdict, _) => reasons(page, verdict),
     }
-    suggest_instead(page, beside.instead);
+    print_suggestions(page, context.suggestions);
     if let Some(failure) = &report.failure {
-        failed(page, failure, beside, style);
+        print_failure(page, failure, context, style);
         page.gap();
     }
-    page.row("covered", &covered(report, beside.runs));
+    page.row("covered", &describe_extent(report, context.runs));
     system(page, &report.system, style);
-    page.list("warning", beside.ignored, " · ");
+    page.list("warning", context.ignored, " · ");
     page.row("progress", &progress_goal(&report.system).unwrap_or_default());
     page.list("bounds", &wording::bounds(&report.system.assumptions), " · ");
     page.row("faults", &faults(&report.tally));
@@ -88,10 +91,10 @@ pub(crate) fn simulated(
     }
     page.row("planted bug", &marks(report));
     page.list("note", &wording::notes(&notes(report)), " · ");
-    if !beside.unserved.is_empty() {
-        page.whole_row("such a run", beside.unserved);
+    if !context.unserved.is_empty() {
+        page.unwrapped_row("such a run", context.unserved);
     }
-    measured(page, report, beside.runs, style.details);
+    metrics(page, report, context.runs, style.details);
     page.row("corpus", &report.guided.as_ref().map_or(String::new(), corpus));
     if style.details {
         page.row("fingerprint", &report.digest);
@@ -102,54 +105,54 @@ pub(crate) fn simulated(
 /// fairness was not checked.
 pub(super) fn notes(report: &SimulateReport) -> Vec<String> {
     let mut notes = report.untested.clone();
-    if let Verdict::Holds { covered } = &report.verdict {
-        let parts = covered.split("; ").filter(|part| part.ends_with("safety only"));
+    if let Verdict::Holds { covered: describe_extent } = &report.verdict {
+        let parts = describe_extent.split("; ").filter(|part| part.ends_with("safety only"));
         notes.extend(parts.map(str::to_string));
     }
     notes
 }
 
 /// The warning for a scenario that is meant for exploration and does not hold in simulation.
-pub(crate) const MEANT_FOR_EXPLORING: &str =
+pub(crate) const EXPLORATION_ONLY: &str =
     "exploration only: its settings may not suit simulation, so the protocol may not be at fault";
 
-fn suggest_instead(page: &mut Page, instead: &[String]) {
-    if instead.is_empty() {
+fn print_suggestions(page: &mut Page, suggestions: &[String]) {
+    if suggestions.is_empty() {
         return;
     }
-    page.row("meant for", MEANT_FOR_EXPLORING);
+    page.row("meant for", EXPLORATION_ONLY);
     let mut label = "instead";
-    for command in instead {
-        page.whole_row(label, command);
+    for command in suggestions {
+        page.unwrapped_row(label, command);
         label = "";
     }
 }
 
-fn failed(page: &mut Page, failure: &FailureReport, beside: &Context<'_>, style: &Style) {
+fn print_failure(page: &mut Page, failure: &FailureReport, context: &Context<'_>, style: &Style) {
     let (run, seed) = (RunId::of(failure.run), failure.seed);
     let counterexample = failure.counterexample.as_ref();
-    if let Some(one) = counterexample {
-        counterexample::size(page, one);
-        counterexample::story(page, one);
-        counterexample::saved(page, style.program, beside.saved);
-        if beside.saved.is_none() {
+    if let Some(found) = counterexample {
+        counterexample::size(page, found);
+        counterexample::diagram(page, found);
+        counterexample::saved(page, style.program, context.saved);
+        if context.saved.is_none() {
             page.gap();
         }
     }
-    let is_shrunk = counterexample.is_some_and(|one| one.steps < failure.steps);
+    let is_shrunk = counterexample.is_some_and(|found| found.steps < failure.steps);
     let when = if is_shrunk { " before shrinking" } else { "" };
     page.row("failed", &format!("{run} of seed {seed}{}{when}", steps(failure)));
-    page.whole_row("rerun", &beside.again);
+    page.unwrapped_row("rerun", &context.rerun);
     // Without a counterexample, the plan is all there is to see.
     if style.details || counterexample.is_none() {
         plan(page, "fault plan", &failure.plan);
     }
-    let Some(one) = counterexample.filter(|_| style.details) else { return };
+    let Some(found) = counterexample.filter(|_| style.details) else { return };
     if !failure.stages.is_empty() {
         let stages = counterexample::stages(&failure.stages);
-        page.row("shrunk", &format!("{stages}; {}", tries_of(failure.tries)));
+        page.row("shrunk", &format!("{stages}; {}", format_tries(failure.tries)));
     }
-    if let Some(shrunk) = one.plan.as_ref().filter(|shrunk| **shrunk != failure.plan) {
+    if let Some(shrunk) = found.plan.as_ref().filter(|shrunk| **shrunk != failure.plan) {
         plan(page, "shrunk plan", shrunk);
     }
 }
@@ -158,7 +161,7 @@ fn failed(page: &mut Page, failure: &FailureReport, beside: &Context<'_>, style:
 pub(crate) fn steps(failure: &FailureReport) -> String {
     match failure.steps {
         0 => String::new(),
-        steps => format!(", {}", of(steps as u64, "step")),
+        steps => format!(", {}", quantity(steps as u64, "step")),
     }
 }
 
@@ -171,11 +174,11 @@ pub(crate) fn plan(page: &mut Page, label: &str, plan: &str) {
     }
     let more = plan.lines().count().saturating_sub(PLAN_LINES);
     if more > 0 {
-        page.row("", &format!("and {} (--json has them all)", of(more as u64, "more fault")));
+        page.row("", &format!("and {} (--json has them all)", quantity(more as u64, "more fault")));
     }
 }
 
-pub(crate) fn covered(report: &SimulateReport, runs: RunCounts) -> String {
+pub(crate) fn describe_extent(report: &SimulateReport, runs: RunCounts) -> String {
     let runs = runs.describe();
     let failures = match report.failures {
         0 => String::new(),
@@ -186,13 +189,13 @@ pub(crate) fn covered(report: &SimulateReport, runs: RunCounts) -> String {
     format!(
         "{runs}{plans}{twice}{failures} (seed {}), {}, {} of virtual time",
         report.seed,
-        of(report.tally.steps, "step"),
+        quantity(report.tally.steps, "step"),
         virtual_time(report.virtual_micros / 1_000_000)
     )
 }
 
 fn corpus(guided: &Guided) -> String {
-    let (known, kept) = (of(guided.known, "run"), count(guided.corpus.len() as u64));
+    let (known, kept) = (quantity(guided.known, "run"), count(guided.corpus.len() as u64));
     format!("{known} repeated, {kept} kept; --guided does not change how new runs are sampled")
 }
 
@@ -243,9 +246,9 @@ pub(crate) fn fault_kinds(tally: &Tally) -> Vec<(u64, &'static str, &'static str
 
 fn faults(tally: &Tally) -> String {
     let kinds = fault_kinds(tally);
-    let happened = kinds.iter().filter(|(times, ..)| *times > 0);
-    let parts = happened.map(|(times, one, many)| {
-        format!("{} {}", count(*times), if *times == 1 { one } else { many })
+    let injected = kinds.iter().filter(|(times, ..)| *times > 0);
+    let parts = injected.map(|(times, singular, plural_name)| {
+        format!("{} {}", count(*times), if *times == 1 { singular } else { plural_name })
     });
     let parts: Vec<String> = parts.collect();
     if parts.is_empty() { "none".to_string() } else { parts.join(", ") }
@@ -255,7 +258,7 @@ fn goals(goals: &[(String, u64)], runs: u64) -> Vec<String> {
     let parts = goals.iter().map(|(goal, reached)| match *reached {
         0 => format!("{goal} never"),
         all if all == runs => format!("{goal} in every run"),
-        some => format!("{goal} in {}", of(some, "run")),
+        some => format!("{goal} in {}", quantity(some, "run")),
     });
     parts.collect()
 }
@@ -263,7 +266,11 @@ fn goals(goals: &[(String, u64)], runs: u64) -> Vec<String> {
 /// Reports how often the marked lines of a bug ran, which shows whether the check reached them.
 fn marks(report: &SimulateReport) -> String {
     let parts = report.marks.iter().map(|(mark, (runs, times))| {
-        format!("the faulty code of {mark} ran {} in {}", of(*times, "time"), of(*runs, "run"))
+        format!(
+            "the faulty code of {mark} ran {} in {}",
+            quantity(*times, "time"),
+            quantity(*runs, "run")
+        )
     });
     let parts: Vec<String> = parts.collect();
     match (parts.is_empty(), &report.system.bug) {

@@ -7,7 +7,7 @@ use splitbrain_histories::record::Process;
 
 /// An operation to be drawn.
 pub(crate) struct Bar {
-    pub(crate) lane: Process,
+    pub(crate) process: Process,
     /// The indices of its first and last event. `to` is `None` if it extends beyond the picture.
     pub(crate) from: usize,
     pub(crate) to: Option<usize>,
@@ -23,53 +23,53 @@ impl Bar {
 }
 
 /// Draws the bars.
-pub(crate) fn picture(bars: &[Bar]) -> String {
+pub(crate) fn render(bars: &[Bar]) -> String {
     let (columns, last) = columns(bars);
     let mut bars: Vec<&Bar> = bars.iter().collect();
     bars.sort_by_key(|bar| bar.from);
-    let mut lanes: BTreeMap<(&Process, usize), Vec<&Bar>> = BTreeMap::new();
+    let mut rows: BTreeMap<(&Process, usize), Vec<&Bar>> = BTreeMap::new();
     for bar in bars {
         // A drain is several concurrent operations, so each needs its own row.
-        let is_free = |row: &usize| match lanes.get(&(&bar.lane, *row)).and_then(|bars| bars.last())
-        {
-            Some(before) => before.to.is_none_or(|to| to < bar.from),
-            None => true,
-        };
+        let is_free =
+            |row: &usize| match rows.get(&(&bar.process, *row)).and_then(|bars| bars.last()) {
+                Some(before) => before.to.is_none_or(|to| to < bar.from),
+                None => true,
+            };
         let row = (0..).find(is_free).expect("there are always more");
-        lanes.entry((&bar.lane, row)).or_default().push(bar);
+        rows.entry((&bar.process, row)).or_default().push(bar);
     }
-    let name = |(lane, row): &(&Process, usize)| match row {
-        0 => format!("process {lane}"),
+    let name = |(process, row): &(&Process, usize)| match row {
+        0 => format!("process {process}"),
         _ => String::new(),
     };
-    let names: Vec<String> = lanes.keys().map(name).collect();
-    let widest = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
-    let mut drawn = String::new();
-    for (name, bars) in names.iter().zip(lanes.values()) {
+    let names: Vec<String> = rows.keys().map(name).collect();
+    let max_width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
+    let mut output = String::new();
+    for (name, bars) in names.iter().zip(rows.values()) {
         let mut line: Vec<char> = Vec::new();
-        for (at, bar) in bars.iter().enumerate() {
+        for (index, bar) in bars.iter().enumerate() {
             let from = columns[&bar.from];
             // An operation without a response ends before the next operation of its process.
-            let beyond = bars.get(at + 1).map_or(last + 2, |next| columns[&next.from] - 2);
-            let to = bar.to.map_or(beyond, |to| columns[&to]);
+            let open_end = bars.get(index + 1).map_or(last + 2, |next| columns[&next.from] - 2);
+            let to = bar.to.map_or(open_end, |to| columns[&to]);
             line.resize(from, ' ');
             line.push('├');
-            let room = to - from - 1;
-            let before = (room - bar.width()) / 2;
+            let inner_width = to - from - 1;
+            let before = (inner_width - bar.width()) / 2;
             line.extend(std::iter::repeat_n('─', before));
             line.push(' ');
             line.extend(bar.text.chars());
             line.push(' ');
-            line.extend(std::iter::repeat_n('─', room - before - bar.width()));
-            line.extend(end_of(bar).chars());
+            line.extend(std::iter::repeat_n('─', inner_width - before - bar.width()));
+            line.extend(end_cap(bar).chars());
         }
         let line: String = line.into_iter().collect();
-        drawn.push_str(&format!("  {name:<widest$}  {line}\n"));
+        output.push_str(&format!("  {name:<max_width$}  {line}\n"));
     }
-    drawn
+    output
 }
 
-fn end_of(bar: &Bar) -> &'static str {
+fn end_cap(bar: &Bar) -> &'static str {
     match (bar.to, bar.unknown) {
         (Some(_), _) => "┤",
         (None, false) => "┄",
@@ -87,19 +87,19 @@ fn columns(bars: &[Bar]) -> (BTreeMap<usize, usize>, usize) {
     for event in events {
         let mut column = next;
         for bar in bars.iter().filter(|bar| bar.from < event) {
-            let fits = columns[&bar.from] + bar.width() + 1;
-            let begins = |other: &Bar| other.lane == bar.lane && other.from == event;
+            let min_end = columns[&bar.from] + bar.width() + 1;
+            let starts_here = |other: &Bar| other.process == bar.process && other.from == event;
             if bar.to == Some(event) {
-                column = column.max(fits);
-            } else if bar.to.is_none() && bars.iter().any(begins) {
-                column = column.max(fits + 2);
+                column = column.max(min_end);
+            } else if bar.to.is_none() && bars.iter().any(starts_here) {
+                column = column.max(min_end + 2);
             }
         }
         columns.insert(event, column);
         next = column + 2;
     }
-    let beyond = bars.iter().filter(|bar| bar.to.is_none());
-    let needed = beyond.map(|bar| (columns[&bar.from] + bar.width()).saturating_sub(1));
+    let unfinished = bars.iter().filter(|bar| bar.to.is_none());
+    let needed = unfinished.map(|bar| (columns[&bar.from] + bar.width()).saturating_sub(1));
     let last = needed.fold(next.saturating_sub(2), usize::max);
     (columns, last)
 }
@@ -108,13 +108,19 @@ fn columns(bars: &[Bar]) -> (BTreeMap<usize, usize>, usize) {
 mod tests {
     use super::*;
 
-    fn bar(lane: u64, from: usize, to: Option<usize>, text: &str) -> Bar {
-        Bar { lane: Process::Number(lane), from, to, unknown: to.is_none(), text: text.to_string() }
+    fn bar(process: u64, from: usize, to: Option<usize>, text: &str) -> Bar {
+        Bar {
+            process: Process::Number(process),
+            from,
+            to,
+            unknown: to.is_none(),
+            text: text.to_string(),
+        }
     }
 
     fn check(bars: &[Bar], expected: &[&str]) {
-        let drawn = picture(bars);
-        assert_eq!(drawn.lines().collect::<Vec<_>>(), expected, "\n{drawn}");
+        let output = render(bars);
+        assert_eq!(output.lines().collect::<Vec<_>>(), expected, "\n{output}");
     }
 
     #[test]

@@ -10,38 +10,38 @@ use serde_json::{Value, json};
 
 const SPLITBRAIN: &str = env!("CARGO_BIN_EXE_splitbrain");
 /// How long a test waits for the page.
-const PATIENCE: u32 = 30;
+const TIMEOUT_SECONDS: u32 = 30;
 
 /// One browser at a time: they take much memory.
-static TURN: Mutex<()> = Mutex::new(());
+static BROWSER_LOCK: Mutex<()> = Mutex::new(());
 
 /// A headless browser, driven over pipes by its debugging protocol.
 struct Browser {
     process: Child,
-    to: ChildStdin,
-    from: BufReader<ChildStdout>,
+    stdin: ChildStdin,
+    stdout: BufReader<ChildStdout>,
     session: Option<String>,
     calls: u64,
     /// The errors of its scripts.
     errors: Vec<String>,
-    folder: tempfile::TempDir,
-    _turn: MutexGuard<'static, ()>,
+    dir: tempfile::TempDir,
+    _guard: MutexGuard<'static, ()>,
 }
 
 /// The browser to use, if there is one.
 fn chromium() -> Option<String> {
-    let answers = |name: &&str| {
+    let is_installed = |name: &&str| {
         let mut version = Command::new(name);
         version.arg("--version").stdout(Stdio::null()).stderr(Stdio::null());
         version.status().is_ok_and(|status| status.success())
     };
-    if let Ok(named) = std::env::var("CHROMIUM") {
-        assert!(answers(&named.as_str()), "CHROMIUM names no browser: {named}");
-        return Some(named);
+    if let Ok(configured) = std::env::var("CHROMIUM") {
+        assert!(is_installed(&configured.as_str()), "CHROMIUM names no browser: {configured}");
+        return Some(configured);
     }
     ["chromium", "chromium-browser", "google-chrome"]
         .iter()
-        .find(|it| answers(it))
+        .find(|it| is_installed(it))
         .map(|it| it.to_string())
 }
 
@@ -53,8 +53,8 @@ impl Browser {
             let _ = writeln!(std::io::stderr(), "skipped, because there is no Chromium: {test}");
             return None;
         };
-        let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-        let folder = tempfile::tempdir().expect("a folder");
+        let guard = BROWSER_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
+        let dir = tempfile::tempdir().expect("a folder");
         // It reads from file 3 and writes to file 4.
         let script = r#"exec "$0" "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1"#;
         let mut process = Command::new("sh")
@@ -63,26 +63,26 @@ impl Browser {
             // Keep it from contacting other hosts.
             .args(["--disable-background-networking", "--disable-component-update"])
             .arg("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")
-            .arg(format!("--user-data-dir={}", folder.path().join("profile").display()))
+            .arg(format!("--user-data-dir={}", dir.path().join("profile").display()))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
             .expect("a browser");
-        let to = process.stdin.take().expect("a pipe");
-        let from = BufReader::new(process.stdout.take().expect("a pipe"));
+        let stdin = process.stdin.take().expect("a pipe");
+        let stdout = BufReader::new(process.stdout.take().expect("a pipe"));
         let (session, errors) = (None, Vec::new());
         let mut browser =
-            Browser { process, to, from, session, calls: 0, errors, folder, _turn: turn };
+            Browser { process, stdin, stdout, session, calls: 0, errors, dir, _guard: guard };
         let target = browser.call("Target.createTarget", json!({ "url": "about:blank" }));
         let attached = json!({ "targetId": target["targetId"], "flatten": true });
         let attached = browser.call("Target.attachToTarget", attached);
-        let downloads = json!({ "behavior": "allow", "downloadPath": browser.folder.path() });
+        let downloads = json!({ "behavior": "allow", "downloadPath": browser.dir.path() });
         browser.call("Browser.setDownloadBehavior", downloads);
         browser.session = attached["sessionId"].as_str().map(str::to_string);
         for domain in ["Runtime.enable", "Log.enable", "Page.enable", "DOM.enable"] {
             browser.call(domain, json!({}));
         }
-        browser.size(1366, 768);
+        browser.resize(1366, 768);
         Some(browser)
     }
 
@@ -93,10 +93,10 @@ impl Browser {
         if let Some(session) = &self.session {
             call["sessionId"] = json!(session);
         }
-        write!(self.to, "{call}\0").expect("it listens");
+        write!(self.stdin, "{call}\0").expect("it listens");
         loop {
             let mut message = Vec::new();
-            self.from.read_until(0, &mut message).expect("it answers");
+            self.stdout.read_until(0, &mut message).expect("it answers");
             let message: Value =
                 serde_json::from_slice(message.strip_suffix(b"\0").expect("it runs"))
                     .expect("it speaks JSON");
@@ -115,26 +115,26 @@ impl Browser {
     }
 
     /// Evaluates an expression on the page.
-    fn ask(&mut self, expression: &str) -> Value {
-        let asked = json!({
+    fn eval(&mut self, expression: &str) -> Value {
+        let params = json!({
             "expression": expression, "awaitPromise": true, "returnByValue": true, "userGesture": true,
         });
-        let answer = self.call("Runtime.evaluate", asked);
-        assert!(answer["exceptionDetails"].is_null(), "{expression}: {answer}");
-        answer["result"]["value"].clone()
+        let response = self.call("Runtime.evaluate", params);
+        assert!(response["exceptionDetails"].is_null(), "{expression}: {response}");
+        response["result"]["value"].clone()
     }
 
     /// Waits until a condition holds and the page has been drawn.
-    fn until(&mut self, is_so: &str) {
-        let looks = PATIENCE * 50;
-        let came = self.ask(&format!(
-            "(async () => {{ for (let i = 0; i < {looks}; i++) {{
-             try {{ if (document.body.ariaBusy !== 'true' && ({is_so})) return true }} catch {{}}
+    fn wait_until(&mut self, condition: &str) {
+        let polls = TIMEOUT_SECONDS * 50;
+        let satisfied = self.eval(&format!(
+            "(async () => {{ for (let i = 0; i < {polls}; i++) {{
+             try {{ if (document.body.ariaBusy !== 'true' && ({condition})) return true }} catch {{}}
              await new Promise(go => setTimeout(go, 20)) }} }})()"
         ));
-        if came != true {
-            let page = self.ask("location.href + '\\n' + document.body?.innerText");
-            panic!("it never came to this: {is_so}\n{}", page.as_str().unwrap_or_default());
+        if satisfied != true {
+            let page = self.eval("location.href + '\\n' + document.body?.innerText");
+            panic!("it never came to this: {condition}\n{}", page.as_str().unwrap_or_default());
         }
     }
 
@@ -142,10 +142,10 @@ impl Browser {
         // Another fragment alone would load nothing.
         self.call("Page.navigate", json!({ "url": "about:blank" }));
         self.call("Page.navigate", json!({ "url": address }));
-        self.until("view && view.way.length === at");
+        self.wait_until("view && view.way.length === at");
     }
 
-    fn size(&mut self, width: u32, height: u32) {
+    fn resize(&mut self, width: u32, height: u32) {
         let size =
             json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": false });
         self.call("Emulation.setDeviceMetricsOverride", size);
@@ -163,33 +163,33 @@ impl Browser {
     }
 
     /// Presses a key that leads to that step.
-    fn go(&mut self, key: &str, step: usize) {
+    fn press_to_step(&mut self, key: &str, step: usize) {
         self.press(key);
-        self.until(&format!("at === {step} && view.way.length === {step}"));
+        self.wait_until(&format!("at === {step} && view.way.length === {step}"));
     }
 
     /// Clicks on a button that saves a file, and waits for it.
-    fn saved(&mut self, button: &str, name: &str) -> PathBuf {
-        let path = self.folder.path().join(name);
+    fn download(&mut self, button: &str, name: &str) -> PathBuf {
+        let path = self.dir.path().join(name);
         let _ = std::fs::remove_file(&path);
-        self.ask(&format!("$('{button}').click()"));
-        for _ in 0..PATIENCE * 50 {
+        self.eval(&format!("$('{button}').click()"));
+        for _ in 0..TIMEOUT_SECONDS * 50 {
             if path.exists() {
                 return path;
             }
             std::thread::sleep(std::time::Duration::from_millis(20));
         }
-        panic!("{name} was not saved: {}", self.ask("$('note').textContent"));
+        panic!("{name} was not saved: {}", self.eval("$('note').textContent"));
     }
 
     /// Opens a file on the page, through its file picker.
-    fn pick(&mut self, path: &Path) {
+    fn upload(&mut self, path: &Path) {
         let input = json!({ "expression": "$('file')" });
         let input = self.call("Runtime.evaluate", input)["result"]["objectId"].clone();
         self.call("DOM.setFileInputFiles", json!({ "files": [path], "objectId": input }));
     }
 
-    fn ends_without_errors(self) {
+    fn assert_no_errors(self) {
         assert!(self.errors.is_empty(), "{:#?}", self.errors);
     }
 }
@@ -205,7 +205,7 @@ impl Drop for Browser {
 struct Server(Child, String);
 
 impl Server {
-    fn of(arguments: &str) -> Server {
+    fn start(arguments: &str) -> Server {
         let mut play = Command::new(SPLITBRAIN);
         play.arg("play").args(arguments.split(' ')).args(["--no-open", "--json"]);
         play.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
@@ -226,145 +226,147 @@ impl Drop for Server {
 }
 
 const FILE: &str = "counterexamples/raft-forgot-vote.json";
-const BROKEN: &str = "view.steps.at(-1)?.broken[0]?.[0] === 'election-safety'";
+const IS_VIOLATED: &str = "view.steps.at(-1)?.broken[0]?.[0] === 'election-safety'";
 
 #[test]
-fn a_run_is_made_by_keyboard_alone() {
+fn keyboard_navigation_works() {
     let Some(mut browser) = Browser::start("a run by keyboard alone") else { return };
-    let server = Server::of("raft --scenario election");
+    let server = Server::start("raft --scenario election");
     browser.open(&server.1);
-    let number_of = |browser: &mut Browser, what: &str| {
+    let key_for = |browser: &mut Browser, label: &str| {
         let key = browser
-            .ask(&format!("options.find(it => it.key && it.label.startsWith('{what}')).key"));
+            .eval(&format!("options.find(it => it.key && it.label.startsWith('{label}')).key"));
         key.to_string()
     };
     // A digit takes its option, and so do the arrows and Enter.
-    let key = number_of(&mut browser, "timeout Election");
-    browser.go(&key, 1);
+    let key = key_for(&mut browser, "timeout Election");
+    browser.press_to_step(&key, 1);
     browser.press("ArrowRight");
-    browser.until("document.activeElement.dataset.code");
+    browser.wait_until("document.activeElement.dataset.code");
     browser.press("ArrowDown");
     browser.press("ArrowUp");
-    browser.go("Enter", 2);
-    browser.go("Backspace", 1);
-    let key = number_of(&mut browser, "deliver RequestVote");
-    browser.go(&key, 2);
-    let key = number_of(&mut browser, "deliver Vote");
-    browser.go(&key, 3);
-    browser.until("$('cards').innerText.includes('★ Leader')");
-    browser.go("Home", 0);
-    browser.go(" ", 1);
-    browser.go("End", 3);
+    browser.press_to_step("Enter", 2);
+    browser.press_to_step("Backspace", 1);
+    let key = key_for(&mut browser, "deliver RequestVote");
+    browser.press_to_step(&key, 2);
+    let key = key_for(&mut browser, "deliver Vote");
+    browser.press_to_step(&key, 3);
+    browser.wait_until("$('cards').innerText.includes('★ Leader')");
+    browser.press_to_step("Home", 0);
+    browser.press_to_step(" ", 1);
+    browser.press_to_step("End", 3);
     browser.press("w");
-    browser.until("$('why').ariaPressed === 'true'");
+    browser.wait_until("$('why').ariaPressed === 'true'");
     // A search can be cancelled, and reports its result.
-    browser.ask("void find('leader-elected'); moves.cancel()");
-    browser.until("$('note').textContent === 'The search was cancelled.'");
-    browser.ask("find('two-leaders-at-once-that-is-no-goal')");
-    browser.until("/^No path was found/.test($('note').textContent)");
-    browser.ends_without_errors();
+    browser.eval("void find('leader-elected'); moves.cancel()");
+    browser.wait_until("$('note').textContent === 'The search was cancelled.'");
+    browser.eval("find('two-leaders-at-once-that-is-no-goal')");
+    browser.wait_until("/^No path was found/.test($('note').textContent)");
+    browser.assert_no_errors();
 }
 
 #[test]
-fn a_link_a_file_and_a_recording_lead_there_and_back() {
+fn links_files_and_recordings_round_trip() {
     if !super::thorough() {
         return;
     }
     let Some(mut browser) = Browser::start("link, file and recording") else { return };
-    let server = Server::of(FILE);
+    let server = Server::start(FILE);
     browser.open(&server.1);
-    browser.until("run.length === 8 && at === 0");
-    browser.ask("$('end').click()");
-    browser.until(&format!("at === 8 && {BROKEN}"));
-    let link = browser.ask("location.href");
+    browser.wait_until("run.length === 8 && at === 0");
+    browser.eval("$('end').click()");
+    browser.wait_until(&format!("at === 8 && {IS_VIOLATED}"));
+    let link = browser.eval("location.href");
     browser.open(link.as_str().expect("an address"));
-    browser.until(&format!("at === 8 && {BROKEN}"));
+    browser.wait_until(&format!("at === 8 && {IS_VIOLATED}"));
 
-    let file = browser.saved("save", "raft-forgot-vote-election-safety.json");
+    let file = browser.download("save", "raft-forgot-vote-election-safety.json");
     let replayed = Command::new(SPLITBRAIN).arg("replay").arg(&file).output().expect("an answer");
     let message = String::from_utf8_lossy(&replayed.stdout);
     assert!(message.contains("exactly as recorded"), "{message}");
 
     // The recording needs no server.
-    let page = browser.saved("page", "raft-forgot-vote.html");
+    let page = browser.download("page", "raft-forgot-vote.html");
     drop(server);
     browser.open(&format!("file://{}", page.display()));
     for step in 1..=8 {
-        browser.go(" ", step);
+        browser.press_to_step(" ", step);
     }
-    browser.until(&format!("{BROKEN} && $('sheet').innerText.includes('Here is the bug')"));
-    browser.go("Backspace", 7);
-    browser.until("!view.steps.at(-1).broken.length");
+    browser
+        .wait_until(&format!("{IS_VIOLATED} && $('sheet').innerText.includes('Here is the bug')"));
+    browser.press_to_step("Backspace", 7);
+    browser.wait_until("!view.steps.at(-1).broken.length");
 
     // Both open on a server that plays another scenario.
-    let server = Server::of("paxos");
+    let server = Server::start("paxos");
     for path in [&file, &page] {
         browser.open(&server.1);
-        browser.pick(path);
-        browser.until("view.model === 'raft' && run.length === 8");
-        browser.go("End", 8);
-        browser.until(BROKEN);
-        browser.ask("history.go(-1)");
-        browser.until("view.model === 'paxos'");
+        browser.upload(path);
+        browser.wait_until("view.model === 'raft' && run.length === 8");
+        browser.press_to_step("End", 8);
+        browser.wait_until(IS_VIOLATED);
+        browser.eval("history.go(-1)");
+        browser.wait_until("view.model === 'paxos'");
     }
-    browser.ends_without_errors();
+    browser.assert_no_errors();
 }
 
 #[test]
-fn a_run_that_does_not_recover_is_shown_to_where_it_repeats() {
+fn recovery_violation_shows_its_cycle() {
     if !super::thorough() {
         return;
     }
     let Some(mut browser) = Browser::start("a run that does not recover") else { return };
-    let server = Server::of("counterexamples/primary_backup-transfer-once.json");
+    let server = Server::start("counterexamples/primary_backup-transfer-once.json");
     browser.open(&server.1);
-    browser.until("run.length === 9 && at === 0");
-    browser.go(" ", 1);
-    browser.until("!view.remarks.length");
-    browser.go(" ", 2);
+    browser.wait_until("run.length === 9 && at === 0");
+    browser.press_to_step(" ", 1);
+    browser.wait_until("!view.remarks.length");
+    browser.press_to_step(" ", 2);
     // The third step loses the message in flight.
-    browser.go(" ", 3);
-    browser
-        .until("$('sheet').innerText.includes('faults stop') && !view.steps.at(-1).broken.length");
+    browser.press_to_step(" ", 3);
+    browser.wait_until(
+        "$('sheet').innerText.includes('faults stop') && !view.steps.at(-1).broken.length",
+    );
     let end = "$('sheet').innerText.includes('and again from step 5')
                && view.steps.at(-1).broken[0][0] === 'recovers'";
-    browser.go("End", 9);
-    browser.until(end);
-    let file = browser.saved("save", "primary_backup-transfer-once-recovers.json");
+    browser.press_to_step("End", 9);
+    browser.wait_until(end);
+    let file = browser.download("save", "primary_backup-transfer-once-recovers.json");
     let replayed = Command::new(SPLITBRAIN).arg("replay").arg(&file).output().expect("an answer");
     let message = String::from_utf8_lossy(&replayed.stdout);
     assert!(message.contains("exactly as recorded"), "{message}");
 
-    let page = browser.saved("page", "primary_backup-transfer-once.html");
+    let page = browser.download("page", "primary_backup-transfer-once.html");
     browser.open(&format!("file://{}", page.display()));
-    browser.go("End", 9);
-    browser.until(end);
-    browser.go("Backspace", 8);
-    browser.until("!view.steps.at(-1).broken.length");
+    browser.press_to_step("End", 9);
+    browser.wait_until(end);
+    browser.press_to_step("Backspace", 8);
+    browser.wait_until("!view.steps.at(-1).broken.length");
 
     // A search finds it, too.
-    let server = Server::of("primary_backup --scenario reboot --bug transfer-once");
+    let server = Server::start("primary_backup --scenario reboot --bug transfer-once");
     browser.open(&server.1);
-    browser.ask("find('recovers')");
-    browser.until("run.length === 9 && at === 0");
-    browser.go("End", 9);
-    browser.until(end);
-    browser.ends_without_errors();
+    browser.eval("find('recovers')");
+    browser.wait_until("run.length === 9 && at === 0");
+    browser.press_to_step("End", 9);
+    browser.wait_until(end);
+    browser.assert_no_errors();
 }
 
 #[test]
-fn a_stale_link_goes_as_far_as_it_fits() {
+fn stale_link_replays_its_valid_prefix() {
     if !super::thorough() {
         return;
     }
     let Some(mut browser) = Browser::start("a stale link") else { return };
-    let server = Server::of("raft --scenario election");
+    let server = Server::start("raft --scenario election");
     browser.open(&server.1);
-    let first = browser.ask("options[0].code");
+    let first = browser.eval("options[0].code");
     let link = format!("{}#{}.999z.0a", server.1, first.as_str().expect("a code"));
     browser.open(&link);
-    browser.until("at === 1 && /only up to step 1/.test($('note').textContent)");
-    browser.ends_without_errors();
+    browser.wait_until("at === 1 && /only up to step 1/.test($('note').textContent)");
+    browser.assert_no_errors();
 }
 
 /// Takes thirty steps, one after the other at each node if it can, and faults within the bounds.
@@ -388,7 +390,7 @@ const OVERFLOW: &str = "[
 
 /// Finds text with too little contrast (WCAG 2.2, 1.4.3). It compares only lightness,
 /// so that the result also holds in greyscale.
-const PALE: &str = "(() => {
+const LOW_CONTRAST: &str = "(() => {
   const read = text => {
     const numbers = text.match(/[\\d.]+/g).map(Number), unit = text.startsWith('color(') ? 1 : 255;
     return [...numbers.slice(0, 3).map(it => it / unit), numbers[3] ?? 1];
@@ -412,23 +414,23 @@ const PALE: &str = "(() => {
 })()";
 
 #[test]
-fn five_nodes_and_thirty_steps_fit_and_are_read_in_dark_light_and_grey() {
+fn large_trace_has_no_overflow_or_low_contrast() {
     if !super::thorough() {
         return;
     }
     let Some(mut browser) = Browser::start("sizes and colours") else { return };
-    let server = Server::of("raft --scenario election --nodes 5");
+    let server = Server::start("raft --scenario election --nodes 5");
     browser.open(&server.1);
-    browser.ask(THIRTY_STEPS);
+    browser.eval(THIRTY_STEPS);
     for (width, height) in [(1366, 768), (1920, 1080)] {
-        browser.size(width, height);
-        browser.ask("new Promise(go => requestAnimationFrame(() => setTimeout(go)))");
-        assert_eq!(browser.ask(OVERFLOW), json!([]), "{width} × {height}");
+        browser.resize(width, height);
+        browser.eval("new Promise(go => requestAnimationFrame(() => setTimeout(go)))");
+        assert_eq!(browser.eval(OVERFLOW), json!([]), "{width} × {height}");
     }
     for scheme in ["dark", "light"] {
         let features = json!([{ "name": "prefers-color-scheme", "value": scheme }]);
         browser.call("Emulation.setEmulatedMedia", json!({ "features": features }));
-        assert_eq!(browser.ask(PALE), json!([]), "{scheme}");
+        assert_eq!(browser.eval(LOW_CONTRAST), json!([]), "{scheme}");
     }
-    browser.ends_without_errors();
+    browser.assert_no_errors();
 }

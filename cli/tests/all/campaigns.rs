@@ -5,44 +5,44 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::{Answer, as_uninterrupted, toy_in};
+use super::{CommandOutput, as_uninterrupted, toy_in};
 
-fn answer(folder: &Path, arguments: &str) -> Answer {
-    as_uninterrupted(toy_in(folder, arguments))
+fn run(dir: &Path, arguments: &str) -> CommandOutput {
+    as_uninterrupted(toy_in(dir, arguments))
 }
 
-fn in_json(folder: &Path, arguments: &str) -> Value {
-    let (_, out, err) = answer(folder, &format!("{arguments} --json"));
+fn run_json(dir: &Path, arguments: &str) -> Value {
+    let (_, out, err) = run(dir, &format!("{arguments} --json"));
     serde_json::from_str(&out).unwrap_or_else(|error| panic!("{arguments}: {error}: {out}{err}"))
 }
 
-fn folder() -> tempfile::TempDir {
+fn dir() -> tempfile::TempDir {
     tempfile::tempdir().expect("a folder")
 }
 
 #[test]
 fn a_campaign_ends_by_the_clock_or_by_virtual_time_and_holds() {
-    let folder = folder();
-    let (code, out, _) = answer(folder.path(), "simulate toy --for 1s --threads 1");
+    let folder = dir();
+    let (code, out, _) = run(folder.path(), "simulate toy --for 1s --threads 1");
     assert_eq!(code, 0, "an open campaign asks for no number of runs: {out}");
     assert!(out.contains("  covered       ") && !out.contains(" of 10,000 runs"), "{out}");
 
-    let virtually = |threads: u8| {
-        in_json(folder.path(), &format!("simulate toy --virtual-time 10m --threads {threads}"))
+    let by_virtual_time = |threads: u8| {
+        run_json(folder.path(), &format!("simulate toy --virtual-time 10m --threads {threads}"))
     };
-    let one = virtually(1);
+    let one = by_virtual_time(1);
     assert!(one["virtual_micros"].as_u64() >= Some(600_000_000), "{one}");
-    assert_eq!(one.to_string(), virtually(2).to_string());
+    assert_eq!(one.to_string(), by_virtual_time(2).to_string());
     let runs = one["runs"].as_u64().expect("a number");
-    let by_runs = in_json(folder.path(), &format!("simulate toy --runs {runs}"));
+    let by_runs = run_json(folder.path(), &format!("simulate toy --runs {runs}"));
     assert_eq!(by_runs.to_string(), one.to_string(), "which are the first {runs}");
-    let less = in_json(folder.path(), &format!("simulate toy --runs {}", runs - 1));
+    let less = run_json(folder.path(), &format!("simulate toy --runs {}", runs - 1));
     assert!(less["virtual_micros"].as_u64() < Some(600_000_000), "{less}");
 }
 
 #[test]
-fn flags_that_do_not_go_together_are_refused() {
-    for (arguments, words) in [
+fn invalid_and_conflicting_flags_are_rejected() {
+    for (arguments, expected) in [
         ("--for 10", "such as 90s, 10m, 2h or 30d"),
         ("--for 0s", "such as 90s, 10m, 2h or 30d"),
         ("--virtual-time soon", "such as 90s, 10m, 2h or 30d"),
@@ -53,44 +53,44 @@ fn flags_that_do_not_go_together_are_refused() {
         ("--for 1s --time 1s", "cannot be used with"),
         ("--failures 0", "invalid value '0'"),
     ] {
-        let (code, out, err) = answer(Path::new("none"), &format!("simulate toy {arguments}"));
+        let (code, out, err) = run(Path::new("none"), &format!("simulate toy {arguments}"));
         assert_eq!((code, out.as_str()), (2, ""), "{arguments}: {err}");
-        assert!(err.contains(words), "{arguments}: {err}");
+        assert!(err.contains(expected), "{arguments}: {err}");
     }
 }
 
 #[test]
 fn failures_of_one_kind_are_counted_and_reported_once() {
-    let folder = folder();
+    let folder = dir();
     // This bug causes only one kind of failure.
-    let found = "simulate toy --bug forgets-holder --runs 200 --failures 3 --save DIR";
-    let report = in_json(folder.path(), found);
+    let command = "simulate toy --bug forgets-holder --runs 200 --failures 3 --save DIR";
+    let report = run_json(folder.path(), command);
     assert_eq!(report["failure"]["alike"], report["failures"], "{report}");
     assert!(report.get("other_failures").is_none(), "one kind: {report}");
     assert_eq!(report["runs"], 200, "it went on");
-    let (code, out, _) = answer(folder.path(), found);
+    let (code, out, _) = run(folder.path(), command);
     assert_eq!(code, 1);
     assert!(!out.contains("kinds of failure"), "{out}");
 }
 
 #[test]
 fn a_campaign_resumes_from_its_file() {
-    let folder = folder();
+    let folder = dir();
     for arguments in [
         "simulate toy --seed 4",
         "simulate toy --preset crashes",
         "simulate toy --bug always-grants --keep-going --no-save",
         "simulate toy --bug forgets-holder --no-save --first-run 5",
     ] {
-        let whole = answer(folder.path(), &format!("{arguments} --runs 400"));
+        let uninterrupted = run(folder.path(), &format!("{arguments} --runs 400"));
         let campaign_file = folder.path().join("campaign.json");
         let _ = std::fs::remove_file(&campaign_file);
         for runs in [1, 40, 333, 400, 400] {
             let part = format!("{arguments} --runs {runs} --campaign DIR/campaign.json");
-            let printed = answer(folder.path(), &part);
-            assert!(printed.0 != 2, "{part}: {}", printed.2);
+            let output = run(folder.path(), &part);
+            assert!(output.0 != 2, "{part}: {}", output.2);
             if runs == 400 {
-                assert_eq!(printed, whole, "{part}");
+                assert_eq!(output, uninterrupted, "{part}");
             }
         }
         let campaign_file: Value =
@@ -102,38 +102,38 @@ fn a_campaign_resumes_from_its_file() {
 
 #[test]
 fn a_file_older_than_a_parameter_resumes_with_its_default() {
-    let folder = folder();
+    let folder = dir();
     let path = folder.path().join("campaign.json");
-    let asked = "simulate toy --runs 50 --campaign DIR/campaign.json";
-    let whole = answer(folder.path(), asked);
+    let args = "simulate toy --runs 50 --campaign DIR/campaign.json";
+    let uninterrupted = run(folder.path(), args);
     let mut older: Value =
         serde_json::from_str(&std::fs::read_to_string(&path).expect("a campaign file"))
             .expect("JSON");
     let parameters = older["campaign"]["parameters"].as_object_mut().expect("parameters");
     assert_eq!(parameters.remove("clients"), Some(2.into()));
     std::fs::write(&path, older.to_string()).expect("written");
-    assert_eq!(answer(folder.path(), asked), whole);
+    assert_eq!(run(folder.path(), args), uninterrupted);
     std::fs::write(&path, older.to_string()).expect("written");
-    let (code, _, err) = answer(folder.path(), &format!("{asked} --clients 3"));
+    let (code, _, err) = run(folder.path(), &format!("{args} --clients 3"));
     assert!(code == 2 && err.contains("`parameters.clients` is 2"), "{err}");
 }
 
 #[test]
-fn foreign_and_damaged_campaign_files_are_refused() {
-    let folder = folder();
+fn foreign_and_damaged_campaign_files_are_rejected() {
+    let folder = dir();
     let path = folder.path().join("campaign.json");
-    let asked = "simulate toy --runs 50 --campaign DIR/campaign.json";
-    assert_eq!(answer(folder.path(), asked).0, 0);
-    let sound = std::fs::read_to_string(&path).expect("a campaign file");
-    let refused = |arguments: &str, words: &[&str]| {
-        let (code, out, err) = answer(folder.path(), arguments);
+    let args = "simulate toy --runs 50 --campaign DIR/campaign.json";
+    assert_eq!(run(folder.path(), args).0, 0);
+    let valid = std::fs::read_to_string(&path).expect("a campaign file");
+    let assert_rejected = |arguments: &str, expected: &[&str]| {
+        let (code, out, err) = run(folder.path(), arguments);
         assert_eq!((code, out.as_str()), (2, ""), "{arguments}: {err}");
         assert_eq!(err.lines().count(), 1, "{arguments}: {err}");
-        for word in words {
+        for word in expected {
             assert!(err.contains(word), "{arguments}: no `{word}` in {err}");
         }
     };
-    for (more, words) in [
+    for (flags, expected) in [
         ("--seed 2", ["`seed` is 1", "not 2"]),
         ("--clients 3", ["`parameters.clients` is 2", "not 3"]),
         ("--bug always-grants", ["`bug` is nothing", "not `always-grants`"]),
@@ -142,19 +142,25 @@ fn foreign_and_damaged_campaign_files_are_refused() {
         ("--keep-going", ["`keep_going` is false", "not true"]),
         ("--check-determinism", ["`twice` is false", "not true"]),
     ] {
-        refused(&format!("{asked} {more}"), &words);
-        refused(&format!("{asked} {more}"), &["campaign.json belongs to another campaign"]);
+        assert_rejected(&format!("{args} {flags}"), &expected);
+        assert_rejected(&format!("{args} {flags}"), &["campaign.json belongs to another campaign"]);
     }
     let other = "simulate toy --campaign DIR/campaign.json";
-    refused(&format!("{other} --runs 49"), &["of 50 runs", "of 49 runs", "as much or more"]);
-    refused(&format!("{other} --virtual-time 2h"), &["of 50 runs", "of 7200 s in virtual time"]);
+    assert_rejected(
+        &format!("{other} --runs 49"),
+        &["of 50 runs", "of 49 runs", "as much or more"],
+    );
+    assert_rejected(
+        &format!("{other} --virtual-time 2h"),
+        &["of 50 runs", "of 7200 s in virtual time"],
+    );
     let edited = |from: &str, to: &str| {
-        assert!(sound.contains(from), "{from} is in {sound}");
-        sound.replacen(from, to, 1)
+        assert!(valid.contains(from), "{from} is in {valid}");
+        valid.replacen(from, to, 1)
     };
-    for (text, words) in [
+    for (text, expected) in [
         (String::new(), ["line 1, column 0", "delete it to start over"]),
-        (sound[..sound.len() / 2].to_string(), ["is the file cut off?", "delete it to start over"]),
+        (valid[..valid.len() / 2].to_string(), ["is the file cut off?", "delete it to start over"]),
         ("{}".to_string(), ["is not a campaign file", "`splitbrain-campaign`"]),
         (edited("splitbrain-campaign", "diary"), ["is not a campaign file", "says diary"]),
         (edited("\"version\": 1", "\"version\": 9"), ["version 9", "reads version 1"]),
@@ -166,21 +172,21 @@ fn foreign_and_damaged_campaign_files_are_refused() {
         ),
     ] {
         std::fs::write(&path, text).expect("a file");
-        refused(asked, &words);
-        refused(asked, &["campaign.json"]);
+        assert_rejected(args, &expected);
+        assert_rejected(args, &["campaign.json"]);
     }
     let (code, out, err) =
-        answer(folder.path(), "simulate toy --runs 50 --campaign DIR/campaign.json/no");
+        run(folder.path(), "simulate toy --runs 50 --campaign DIR/campaign.json/no");
     assert_eq!(code, 2, "{out}");
     assert!(err.contains("cannot"), "{err}");
 }
 
 #[test]
-fn the_report_is_one_page_that_needs_nothing_else_and_has_every_failure() {
-    let folder = folder();
-    let asked =
+fn html_report_is_self_contained_and_complete() {
+    let folder = dir();
+    let args =
         "simulate toy --bug always-grants --runs 60 --keep-going --save DIR --report DIR/r.html";
-    let (code, out, err) = answer(folder.path(), asked);
+    let (code, out, err) = run(folder.path(), args);
     assert_eq!(code, 1, "{err}");
     assert!(out.ends_with("  report        DIR/r.html\n"), "{out}");
     let page = std::fs::read_to_string(folder.path().join("r.html")).expect("a page");
@@ -202,31 +208,31 @@ fn the_report_is_one_page_that_needs_nothing_else_and_has_every_failure() {
     }
     let open = page.matches("<section").count();
     assert_eq!(open, page.matches("</section>").count());
-    let again = answer(folder.path(), asked);
+    let rerun = run(folder.path(), args);
     let second = std::fs::read_to_string(folder.path().join("r.html")).expect("a page");
-    assert_eq!((again.1, second), (out, page), "the same for the same campaign");
+    assert_eq!((rerun.1, second), (out, page), "the same for the same campaign");
 
     let (code, out, err) =
-        answer(folder.path(), "simulate toy --runs 5 --report DIR/r.html/inside.html");
+        run(folder.path(), "simulate toy --runs 5 --report DIR/r.html/inside.html");
     assert_eq!((code, out.as_str()), (2, ""));
     assert!(err.contains("cannot write"), "{err}");
 }
 
 #[test]
 fn a_campaign_of_a_changed_model_is_reported_without_resuming() {
-    let folder = folder();
+    let folder = dir();
     let path = folder.path().join("campaign.json");
-    let asked = |runs: u64, more: &str| {
-        answer(
+    let simulate = |runs: u64, flags: &str| {
+        run(
             folder.path(),
-            &format!("simulate toy --runs {runs} --campaign DIR/campaign.json --details {more}"),
+            &format!("simulate toy --runs {runs} --campaign DIR/campaign.json --details {flags}"),
         )
     };
-    let whole = asked(50, "").1;
-    let sound = std::fs::read_to_string(&path).expect("a campaign file");
-    let first = sound.split_once("\"first_digest\": \"").expect("that of its first run").1;
+    let uninterrupted = simulate(50, "").1;
+    let valid = std::fs::read_to_string(&path).expect("a campaign file");
+    let first = valid.split_once("\"first_digest\": \"").expect("that of its first run").1;
     let first = &first[..16];
-    for (what, from, to, why) in [
+    for (case, from, to, reason) in [
         ("an invariant", "\"one-inside\"", "\"nobody-waits\"", "`one-inside` was added to toy"),
         ("a goal", "\"entered\"", "\"left\"", "`entered` was added to toy"),
         (
@@ -236,76 +242,81 @@ fn a_campaign_of_a_changed_model_is_reported_without_resuming() {
             "run 0 gave a different result when it was repeated",
         ),
     ] {
-        assert!(sound.contains(from), "{from} is in {sound}");
-        let older = sound.replace(from, to);
+        assert!(valid.contains(from), "{from} is in {valid}");
+        let older = valid.replace(from, to);
         std::fs::write(&path, &older).expect("written");
         // The result is inconclusive for the changed model, even if all runs were complete.
         for runs in [50, 60] {
-            let (answered, out, err) = asked(runs, "--report DIR/r.html");
-            assert_eq!((answered, err.as_str()), (3, ""), "{what}: {out}");
+            let (exit_code, out, err) = simulate(runs, "--report DIR/r.html");
+            assert_eq!((exit_code, err.as_str()), (3, ""), "{case}: {out}");
             let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
-            assert!(line.contains("simulated: inconclusive"), "{what}: {out}");
-            assert_eq!(line.matches("name another file").count(), 1, "{what}: {out}");
-            assert!(line.contains(why) && !line.contains(&format!("{why} {why}")), "{what}: {out}");
-            for kept in ["  faults", "  fingerprint"] {
-                let of =
-                    |text: &str| text.lines().find(|line| line.starts_with(kept)).map(String::from);
-                assert_eq!(of(&out), of(&whole), "{what}");
+            assert!(line.contains("simulated: inconclusive"), "{case}: {out}");
+            assert_eq!(line.matches("name another file").count(), 1, "{case}: {out}");
+            assert!(
+                line.contains(reason) && !line.contains(&format!("{reason} {reason}")),
+                "{case}: {out}"
+            );
+            for label in ["  faults", "  fingerprint"] {
+                let find_line = |text: &str| {
+                    text.lines().find(|line| line.starts_with(label)).map(String::from)
+                };
+                assert_eq!(find_line(&out), find_line(&uninterrupted), "{case}");
             }
         }
         assert_eq!(
             std::fs::read_to_string(&path).expect("a campaign file"),
             older,
-            "{what}: they stay"
+            "{case}: they stay"
         );
     }
 }
 
-/// The first release wrote these files, with the commands in `asked.txt`.
+/// The first release wrote these files, with the commands in `command_line.txt`.
 #[test]
 fn campaign_files_of_the_first_release_still_open() {
-    let kept = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/campaigns"));
-    let folder = folder();
-    let asked = std::fs::read_to_string(kept.join("asked.txt")).expect("what was asked");
-    let since = [
+    let fixtures = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/campaigns"));
+    let folder = dir();
+    let command_line = std::fs::read_to_string(fixtures.join("asked.txt")).expect("what was asked");
+    let cases = [
         ("`learned-in-the-end` was added to paxos", 3),
         ("`served-in-the-end`, `updates-add-up` were added to lock", 1),
         // This one resumes.
         ("simulated: holds", 0),
     ];
-    let (merge, asked): (Vec<&str>, Vec<&str>) =
-        asked.lines().partition(|it| it.contains("--merge"));
-    let merge = merge[0].replace("paxos-shard", &kept.join("paxos-shard").display().to_string());
+    let (merge, command_line): (Vec<&str>, Vec<&str>) =
+        command_line.lines().partition(|it| it.contains("--merge"));
+    let merge =
+        merge[0].replace("paxos-shard", &fixtures.join("paxos-shard").display().to_string());
     let (code, out, err) = super::splitbrain(&format!("{merge} --no-save --no-progress"));
     assert!(code == 0 && out.contains("covered       20 runs"), "{out}{err}");
-    assert_eq!(asked.len(), since.len());
-    for (asked, (words, code)) in asked.into_iter().zip(since) {
-        let (command, name) = asked.rsplit_once(' ').expect("a file");
-        let campaign_file = std::fs::read_to_string(kept.join(name)).expect("a campaign file");
+    assert_eq!(command_line.len(), cases.len());
+    for (command_line, (expected, code)) in command_line.into_iter().zip(cases) {
+        let (command, name) = command_line.rsplit_once(' ').expect("a file");
+        let campaign_file = std::fs::read_to_string(fixtures.join(name)).expect("a campaign file");
         std::fs::write(folder.path().join(name), &campaign_file).expect("a copy");
         let path = folder.path().join(name);
         let arguments = format!("{command} {} --details --no-save --no-progress", path.display());
-        let (answered, out, err) = as_uninterrupted(super::splitbrain(&arguments));
-        assert_eq!((answered, err.as_str()), (code, ""), "{asked}: {out}");
+        let (exit_code, out, err) = as_uninterrupted(super::splitbrain(&arguments));
+        assert_eq!((exit_code, err.as_str()), (code, ""), "{command_line}: {out}");
         let campaign_file: Value = serde_json::from_str(&campaign_file).expect("JSON");
         let digest = campaign_file["books"]["digest"].as_str().expect("its fingerprint");
         let runs = format!("  covered       {} runs", campaign_file["books"]["runs"]);
         let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
-            out.contains(&runs) && out.contains(digest) && line.contains(words),
-            "{asked}: {out}"
+            out.contains(&runs) && out.contains(digest) && line.contains(expected),
+            "{command_line}: {out}"
         );
     }
 }
 
 #[test]
 fn a_resumed_or_merged_campaign_says_what_it_assumes() {
-    let folder = folder();
+    let folder = dir();
     let is_noted = |flags: &str| {
         let (_, _, err) = toy_in(folder.path(), &format!("simulate toy --runs 20 {flags}"));
         err.contains("assumed to be of the same code")
     };
-    let (whole, shard) = ("--campaign DIR/all.json", "--shard 1/1 --campaign DIR/1.json");
-    let noted = [whole, whole, shard, "--merge DIR/1.json"].map(is_noted);
+    let (uninterrupted, shard) = ("--campaign DIR/all.json", "--shard 1/1 --campaign DIR/1.json");
+    let noted = [uninterrupted, uninterrupted, shard, "--merge DIR/1.json"].map(is_noted);
     assert_eq!(noted, [false, true, false, true]);
 }

@@ -6,12 +6,12 @@ use super::golden::golden;
 use super::splitbrain;
 
 /// The pictures, in the order in which the page shows them.
-const PICTURES: [&str; 2] = ["latency", "availability"];
+const CHARTS: [&str; 2] = ["latency", "availability"];
 
 #[test]
 fn the_charts_in_the_docs_are_current() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let report = folder.path().join("report.html");
+    let dir = tempfile::tempdir().expect("a folder");
+    let report = dir.path().join("report.html");
     let command = format!("simulate raft --runs 60 --report {}", report.display());
     let (code, _, err) = splitbrain(&command);
     assert_eq!(code, 0, "{err}");
@@ -19,21 +19,21 @@ fn the_charts_in_the_docs_are_current() {
     let page = fs::read_to_string(&report).expect("the report");
     let style = between(&page, "<style>", "</style>").expect("its style");
     let mut rest = page.as_str();
-    for name in PICTURES {
-        let begins = rest.find("<svg class=\"chart\"").expect("another picture");
-        let drawn = between(&rest[begins..], "<svg", "</svg>").expect("its end");
-        rest = &rest[begins + drawn.len()..];
+    for name in CHARTS {
+        let start = rest.find("<svg class=\"chart\"").expect("another picture");
+        let svg = between(&rest[start..], "<svg", "</svg>").expect("its end");
+        rest = &rest[start + svg.len()..];
         // A standalone chart needs the page's styles and a background.
-        let alone = format!(
-            "<svg xmlns=\"http://www.w3.org/2000/svg\"{drawn}<style>{style}svg {{ font-family: sans-serif; background: \
+        let standalone = format!(
+            "<svg xmlns=\"http://www.w3.org/2000/svg\"{svg}<style>{style}svg {{ font-family: sans-serif; background: \
              var(--card); }}</style>\n</svg>\n"
         );
-        golden(&format!("docs/charts/{name}.svg"), &alone);
+        golden(&format!("docs/charts/{name}.svg"), &standalone);
     }
 }
 
 /// Returns the text between two markers.
-fn between<'a>(text: &'a str, begins: &str, ends: &str) -> Option<&'a str> {
-    let after = &text[text.find(begins)? + begins.len()..];
-    Some(&after[..after.find(ends)?])
+fn between<'a>(text: &'a str, start: &str, end: &str) -> Option<&'a str> {
+    let after = &text[text.find(start)? + start.len()..];
+    Some(&after[..after.find(end)?])
 }

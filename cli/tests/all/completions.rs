@@ -4,29 +4,29 @@ use std::path::Path;
 use std::process::Command;
 
 fn script(shell: &str) -> String {
-    let asked = ["completions", shell];
-    let printed = Command::new(env!("CARGO_BIN_EXE_splitbrain")).args(asked).output();
-    String::from_utf8(printed.expect("the binary runs").stdout).expect("text")
+    let args = ["completions", shell];
+    let output = Command::new(env!("CARGO_BIN_EXE_splitbrain")).args(args).output();
+    String::from_utf8(output.expect("the binary runs").stdout).expect("text")
 }
 
 /// Returns bash's completions for the last word.
 #[cfg(unix)]
-fn offered(script: &Path, words: &[&str]) -> Vec<String> {
+fn completions(script: &Path, expected: &[&str]) -> Vec<String> {
     let complete = ". \"$0\"; COMP_WORDS=(\"$@\"); COMP_CWORD=$(($# - 1))\n\
                     _splitbrain \"$1\" \"${COMP_WORDS[$COMP_CWORD]}\" \"${COMP_WORDS[$((COMP_CWORD - 1))]}\"\n\
                     printf '%s\\n' \"${COMPREPLY[@]}\"";
     let mut bash = Command::new("bash");
-    bash.args(["-c", complete]).arg(script).args(words);
-    let printed = bash.output().expect("bash runs");
-    let printed = String::from_utf8(printed.stdout).expect("text");
-    printed.lines().map(str::to_string).collect()
+    bash.args(["-c", complete]).arg(script).args(expected);
+    let output = bash.output().expect("bash runs");
+    let output = String::from_utf8(output.stdout).expect("text");
+    output.lines().map(str::to_string).collect()
 }
 
 #[cfg(unix)]
 #[test]
 fn bash_completes_names_of_the_given_model() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("splitbrain.bash");
+    let dir = tempfile::tempdir().expect("a folder");
+    let file = dir.path().join("splitbrain.bash");
     std::fs::write(&file, script("bash")).expect("written");
     for (line, names) in [
         ("splitbrain explore multi", "multi_leader multi_paxos"),
@@ -42,7 +42,7 @@ fn bash_completes_names_of_the_given_model() {
         ("splitbrain help com", "completions"),
         ("splitbrain check-", "check-isolation check-log"),
     ] {
-        let mut found = offered(&file, &line.split(' ').collect::<Vec<_>>());
+        let mut found = completions(&file, &line.split(' ').collect::<Vec<_>>());
         found.sort();
         let mut names: Vec<&str> = names.split(' ').collect();
         names.sort_unstable();
@@ -61,14 +61,15 @@ fn zsh_and_fish_have_the_same_completions() {
     ] {
         assert!(zsh.contains(part), "{part}");
     }
-    let of_lock = "__fish_splitbrain_using_subcommand show; and __fish_seen_subcommand_from lock\"";
-    let of_raft =
+    let lock_condition =
+        "__fish_splitbrain_using_subcommand show; and __fish_seen_subcommand_from lock\"";
+    let raft_condition =
         "__fish_splitbrain_using_subcommand reach; and __fish_seen_subcommand_from raft\"";
     for part in [
         format!(
-            "{of_lock} -l bug -d 'Describe this bug' -r -f -a \"no-fencing\\t''\ntoken-ge\\t''"
+            "{lock_condition} -l bug -d 'Describe this bug' -r -f -a \"no-fencing\\t''\ntoken-ge\\t''"
         ),
-        format!("{of_raft} -f -a \"second-leader\""),
+        format!("{raft_condition} -f -a \"second-leader\""),
     ] {
         assert!(fish.contains(&part), "{part}");
     }

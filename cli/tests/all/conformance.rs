@@ -6,14 +6,14 @@ use std::process::{Command, Output};
 use serde_json::Value;
 use splitbrain_models::catalog;
 
-use super::{answer_in, splitbrain};
+use super::{run_cli_in, splitbrain};
 
 #[test]
 fn a_log_written_by_tracing_conforms() {
     let (code, out, _) = splitbrain("check-log raft cli/tests/logs/tracing.jsonl --no-save --json");
-    let answer: Value = serde_json::from_str(&out).expect("JSON");
+    let report: Value = serde_json::from_str(&out).expect("JSON");
     assert_eq!(
-        (code, &answer["verdict"], &answer["explained"]),
+        (code, &report["verdict"], &report["explained"]),
         (0, &"holds".into(), &8.into()),
         "{out}"
     );
@@ -30,26 +30,26 @@ fn json_names_the_field_of_a_mismatch() {
 
 #[test]
 fn a_generated_test_replays_and_its_log_conforms() {
-    let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
     let run = |line: &str, expected: u8| {
         let (code, out, err) =
-            answer_in(folder.path(), "splitbrain", &catalog, &format!("{line} --no-progress"));
+            run_cli_in(dir.path(), "splitbrain", &catalog, &format!("{line} --no-progress"));
         assert_eq!(code, expected, "{line}:\n{out}{err}");
         out + &err
     };
-    let printed = run("gen-tests raft --scenario rivals,retry --states 300 --out DIR", 0);
+    let output = run("gen-tests raft --scenario rivals,retry --states 300 --out DIR", 0);
     for part in [
         "there may be more cases",
         "left out      retry:",
         "receive append",
         "play DIR/runs/001.json",
     ] {
-        assert!(printed.contains(part), "{part} is not in:\n{printed}");
+        assert!(output.contains(part), "{part} is not in:\n{output}");
     }
     run("replay DIR/runs/002.json", 0);
     run("explain DIR/runs/002.json --format log --out DIR/log", 0);
-    let printed = run("check-log raft DIR/log --always-logged all --save DIR", 0);
-    assert!(printed.contains("play DIR/raft-storm-followed.json"), "{printed}");
+    let output = run("check-log raft DIR/log --always-logged all --save DIR", 0);
+    assert!(output.contains("play DIR/raft-storm-followed.json"), "{output}");
     run("replay DIR/raft-storm-followed.json", 0);
 
     assert!(
@@ -64,39 +64,40 @@ fn a_generated_test_replays_and_its_log_conforms() {
 
 #[test]
 fn default_scenarios_that_cannot_run_are_left_out_and_named_ones_are_an_error() {
-    let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
-    let cover = |flags: &str| {
+    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let gen_tests = |flags: &str| {
         let line = format!("gen-tests raft_textbook --states 50 --out DIR --no-progress {flags}");
-        answer_in(folder.path(), "splitbrain", &catalog, &line)
+        run_cli_in(dir.path(), "splitbrain", &catalog, &line)
     };
-    let (code, out, err) = cover("--nodes 5");
+    let (code, out, err) = gen_tests("--nodes 5");
     assert!(code == 0 && out.contains("left out      rivals: it cannot run"), "{out}{err}");
-    let (code, out, _) = cover("--nodes 5 --json");
-    let answer: Value = serde_json::from_str(&out).expect("JSON");
+    let (code, out, _) = gen_tests("--nodes 5 --json");
+    let report: Value = serde_json::from_str(&out).expect("JSON");
     assert_eq!(
-        (code, &answer["left_out"]),
+        (code, &report["left_out"]),
         (0, &serde_json::json!(["rivals", "figure-8", "stale-ack"]))
     );
-    let (code, _, err) = cover("--nodes 5 --scenario election,rivals");
+    let (code, _, err) = gen_tests("--nodes 5 --scenario election,rivals");
     assert!(code == 2 && err.contains("`rivals` cannot run"), "{err}");
 }
 
 #[test]
 fn a_format_problem_exits_with_2_and_its_advice_works() {
-    let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
-    let chatter = r#"{"node":"n1","level":"info","msg":"election timer set","timeout":"150ms"}"#;
-    let text = include_str!("../../../docs/logs/election.jsonl").to_string() + chatter;
-    std::fs::write(folder.path().join("log"), text).expect("it can be written");
-    let follow = |flags: &str| {
+    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let unrelated_line =
+        r#"{"node":"n1","level":"info","msg":"election timer set","timeout":"150ms"}"#;
+    let text = include_str!("../../../docs/logs/election.jsonl").to_string() + unrelated_line;
+    std::fs::write(dir.path().join("log"), text).expect("it can be written");
+    let check_log = |flags: &str| {
         let line = format!("check-log raft_textbook DIR/log --always-logged all --no-save {flags}");
-        answer_in(folder.path(), "splitbrain", &catalog, &line)
+        run_cli_in(dir.path(), "splitbrain", &catalog, &line)
     };
-    let (code, _, err) = follow("");
+    let (code, _, err) = check_log("");
     assert!(
         code == 2 && err.contains("line 11") && err.contains("--ignore timeout=150ms"),
         "{err}"
     );
-    assert_eq!(follow("--ignore timeout=150ms").0, 0);
+    assert_eq!(check_log("--ignore timeout=150ms").0, 0);
 }
 
 const PYTHON_RAFT: &str = include_str!("../../../docs/logs/raft.py");
@@ -110,8 +111,8 @@ const BUGS: [(&str, &str, &str); 5] = [
     (r#"is_now and self.role == "candidate""#, r#"self.role == "candidate""#, "role"),
 ];
 
-fn python(folder: &Path, source: &str, arguments: &[&str]) -> std::io::Result<Output> {
-    Command::new("python3").current_dir(folder).args(["-c", source]).args(arguments).output()
+fn python(dir: &Path, source: &str, arguments: &[&str]) -> std::io::Result<Output> {
+    Command::new("python3").current_dir(dir).args(["-c", source]).args(arguments).output()
 }
 
 #[test]
@@ -124,52 +125,53 @@ fn the_python_raft_passes_both_checks_and_its_mutants_fail() {
         let (block, _) = block.split_once("```").expect("its end");
         assert!(PYTHON_RAFT.contains(block), "raft.py lacks:\n{block}");
     }
-    let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
-    let folder = folder.path();
-    let is_new = python(folder, "import sys; sys.exit(sys.version_info < (3, 10))", &[]);
+    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let dir = dir.path();
+    let is_new = python(dir, "import sys; sys.exit(sys.version_info < (3, 10))", &[]);
     if !is_new.is_ok_and(|it| it.status.success()) {
         return eprintln!("left out: there is no python3 of version 3.10 or later");
     }
-    let ours =
-        |line: &str| answer_in(folder, "splitbrain", &catalog, &format!("{line} --no-progress"));
-    assert_eq!(ours("gen-tests raft_textbook --out DIR").0, 0);
-    let judged = |source: &str| {
-        let log = python(folder, source, &["run"]).expect("Python runs");
+    let run =
+        |line: &str| run_cli_in(dir, "splitbrain", &catalog, &format!("{line} --no-progress"));
+    assert_eq!(run("gen-tests raft_textbook --out DIR").0, 0);
+    let run_checks = |source: &str| {
+        let log = python(dir, source, &["run"]).expect("Python runs");
         assert!(log.status.success(), "{}", String::from_utf8_lossy(&log.stderr));
-        std::fs::write(folder.join("log"), log.stdout).expect("it can be written");
-        let (code, printed, _) = ours(
+        std::fs::write(dir.join("log"), log.stdout).expect("it can be written");
+        let (code, output, _) = run(
             "check-log raft_textbook DIR/log --always-logged receive,timeout,input,send --no-save",
         );
-        let tested = python(folder, source, &["test", "."]).expect("Python runs");
+        let test_output = python(dir, source, &["test", "."]).expect("Python runs");
         (
             code,
-            printed,
-            String::from_utf8_lossy(&[tested.stdout, tested.stderr].concat()).into_owned(),
+            output,
+            String::from_utf8_lossy(&[test_output.stdout, test_output.stderr].concat())
+                .into_owned(),
         )
     };
-    let (code, printed, tested) = judged(PYTHON_RAFT);
-    assert!(code == 0 && tested.ends_with(" tests pass\n"), "{printed}{tested}");
+    let (code, output, test_output) = run_checks(PYTHON_RAFT);
+    assert!(code == 0 && test_output.ends_with(" tests pass\n"), "{output}{test_output}");
     // Random runs seldom show this bug, so only the generated tests must find it.
     let check = r#"is_now and self.role == "leader" and kind == "appended""#;
     let accepts_stale = PYTHON_RAFT.replace(check, &check.replace("is_now and ", ""));
-    let failed = python(folder, &accepts_stale, &["test", "."]).expect("Python runs");
+    let failed = python(dir, &accepts_stale, &["test", "."]).expect("Python runs");
     assert!(String::from_utf8_lossy(&failed.stderr).contains(": commit is 2, not 0"));
-    for (right, wrong, field) in BUGS {
-        let (code, printed, tested) = judged(&PYTHON_RAFT.replace(right, wrong));
+    for (original, mutated, field) in BUGS {
+        let (code, output, test_output) = run_checks(&PYTHON_RAFT.replace(original, mutated));
         assert!(
-            code == 1 && printed.contains(&format!("differs     state.{field} is ")),
-            "{right}:\n{printed}"
+            code == 1 && output.contains(&format!("differs     state.{field} is ")),
+            "{original}:\n{output}"
         );
-        assert!(tested.contains(&format!(": {field} is ")), "{right}:\n{tested}");
+        assert!(test_output.contains(&format!(": {field} is ")), "{original}:\n{test_output}");
     }
 }
 
 #[test]
 fn a_raft_leader_may_step_down_in_its_own_term() {
-    let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
-    let run = |line: &str| answer_in(folder.path(), "splitbrain", &catalog, line);
+    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let run = |line: &str| run_cli_in(dir.path(), "splitbrain", &catalog, line);
     let check = |log: &str| {
-        std::fs::write(folder.path().join("log"), log).expect("written");
+        std::fs::write(dir.path().join("log"), log).expect("written");
         run("check-log raft_textbook DIR/log --always-logged receive,timeout,input --save DIR")
     };
     let campaigns = include_str!("../logs/leader-steps-down.jsonl");
@@ -178,10 +180,10 @@ fn a_raft_leader_may_step_down_in_its_own_term() {
     assert!(code == 0 && out.contains("all of 4 steps"), "{out}");
 
     let elected = campaigns.lines().take(9).collect::<Vec<_>>().join("\n");
-    let follows = r#"{"node":"n0","timeout":"election","state":{"role":"follower","term":1}}"#;
-    assert_eq!(check(&format!("{elected}\n{follows}\n")).0, 0);
+    let steps_down = r#"{"node":"n0","timeout":"election","state":{"role":"follower","term":1}}"#;
+    assert_eq!(check(&format!("{elected}\n{steps_down}\n")).0, 0);
     let append = r#"{"node":"n0","input":"replicate","prev_index":0,"entries":0,"commit":0}
                     {"node":"n0","send":"append","to":"n1"}"#;
     assert_eq!(check(&format!("{elected}\n{append}\n")).0, 0);
-    assert_eq!(check(&format!("{elected}\n{follows}\n{append}\n")).0, 1);
+    assert_eq!(check(&format!("{elected}\n{steps_down}\n{append}\n")).0, 1);
 }

@@ -7,24 +7,28 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::Answer;
+use super::CommandOutput;
 use disk_errors::{EACCES, EBUSY, ENOSPC, Errors, FAILURES, FailingDisk};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/raft-forgot-vote.json");
 
-/// Runs a command in `folder`. `FILE` stands for a counterexample.
-fn run(disk: &FailingDisk, errors: Errors, folder: &Path, arguments: &str) -> Answer {
+/// Runs a command in `dir`. `FILE` stands for a counterexample.
+fn run(disk: &FailingDisk, errors: Errors, dir: &Path, arguments: &str) -> CommandOutput {
     let mut command = disk.command(env!("CARGO_BIN_EXE_splitbrain"), errors);
     command.args(arguments.split(' ').map(|it| if it == "FILE" { FILE } else { it }));
-    let ran = command.current_dir(folder).output().expect("it runs");
+    let output = command.current_dir(dir).output().expect("it runs");
     let text = |bytes| String::from_utf8(bytes).expect("text");
-    (ran.status.code().expect("it ends by itself") as u8, text(ran.stdout), text(ran.stderr))
+    (
+        output.status.code().expect("it ends by itself") as u8,
+        text(output.stdout),
+        text(output.stderr),
+    )
 }
 
 /// All files below a folder.
-fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();
-    for path in fs::read_dir(folder).expect("a folder").map(|it| it.expect("an entry").path()) {
+    for path in fs::read_dir(dir).expect("a folder").map(|it| it.expect("an entry").path()) {
         match path.is_dir() {
             true => files.extend(contents(&path)),
             false => files.extend([(path.clone(), fs::read(path).expect("a file"))]),
@@ -38,20 +42,20 @@ fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 fn assert_files_survive(writers: &[(&str, &str)]) {
     let disk = FailingDisk::compile();
     for (first, second) in writers.iter().take(if super::thorough() { usize::MAX } else { 2 }) {
-        let folder = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a folder");
         match first.is_empty() {
-            true => fs::write(folder.path().join("out"), "old").expect("written"),
-            false => assert_ne!(run(&disk, &[], folder.path(), first).0, 2, "{first}"),
+            true => fs::write(dir.path().join("out"), "old").expect("written"),
+            false => assert_ne!(run(&disk, &[], dir.path(), first).0, 2, "{first}"),
         }
-        let before = contents(folder.path());
+        let before = contents(dir.path());
         assert!(!before.is_empty(), "{first} writes nothing");
         for errors in FAILURES {
-            let (_, out, err) = run(&disk, errors, folder.path(), second);
-            assert!(contents(folder.path()) == before, "{second}, {errors:?}: files changed");
+            let (_, out, err) = run(&disk, errors, dir.path(), second);
+            assert!(contents(dir.path()) == before, "{second}, {errors:?}: files changed");
             assert!(err.contains("cannot write"), "{second}, {errors:?}: {out}{err}");
         }
-        assert_ne!(run(&disk, &[], folder.path(), second).0, 2, "{second}");
-        assert!(contents(folder.path()) != before, "{second} writes nothing");
+        assert_ne!(run(&disk, &[], dir.path(), second).0, 2, "{second}");
+        assert!(contents(dir.path()) != before, "{second} writes nothing");
     }
 }
 
@@ -87,51 +91,51 @@ fn counterexamples_and_output_files_survive_every_error() {
 #[test]
 fn generated_tests_survive_every_error() {
     let disk = FailingDisk::compile();
-    let folder = tempfile::tempdir().expect("a folder");
-    let cover = "gen-tests raft_textbook --states 20 --out suite";
-    assert_ne!(run(&disk, &[], folder.path(), cover).0, 2);
-    let before = contents(folder.path());
+    let dir = tempfile::tempdir().expect("a folder");
+    let command = "gen-tests raft_textbook --states 20 --out suite";
+    assert_ne!(run(&disk, &[], dir.path(), command).0, 2);
+    let before = contents(dir.path());
     assert!(!before.is_empty());
     for errors in FAILURES {
-        let (code, _, err) = run(&disk, errors, folder.path(), cover);
-        assert!(code == 2 && contents(folder.path()) == before, "{errors:?}: {err}");
+        let (code, _, err) = run(&disk, errors, dir.path(), command);
+        assert!(code == 2 && contents(dir.path()) == before, "{errors:?}: {err}");
     }
 }
 
 #[test]
 fn a_file_that_cannot_be_replaced_is_overwritten_unless_the_disk_is_full() {
     let disk = FailingDisk::compile();
-    let folder = tempfile::tempdir().expect("a folder");
-    let (_, expected, _) = run(&disk, &[], folder.path(), "explain FILE");
+    let dir = tempfile::tempdir().expect("a folder");
+    let (_, expected, _) = run(&disk, &[], dir.path(), "explain FILE");
     let mounted_or_read_only: [Errors; 2] = [&[("FAIL_RENAME", EBUSY)], &[("FAIL_CREATE", EACCES)]];
     for (errors, old) in mounted_or_read_only.into_iter().zip([1, 100_000]) {
-        fs::write(folder.path().join("out"), "x".repeat(old)).expect("written");
-        assert_eq!(run(&disk, errors, folder.path(), "explain FILE --out out").0, 0, "{errors:?}");
-        assert_eq!(fs::read_to_string(folder.path().join("out")).expect("text"), expected);
+        fs::write(dir.path().join("out"), "x".repeat(old)).expect("written");
+        assert_eq!(run(&disk, errors, dir.path(), "explain FILE --out out").0, 0, "{errors:?}");
+        assert_eq!(fs::read_to_string(dir.path().join("out")).expect("text"), expected);
     }
-    fs::write(folder.path().join("out"), "old").expect("written");
+    fs::write(dir.path().join("out"), "old").expect("written");
     let full: Errors = &[("FAIL_CREATE", EACCES), ("FAIL_WRITE", ENOSPC)];
-    assert_eq!(run(&disk, full, folder.path(), "explain FILE --out out").0, 2);
-    assert_eq!(fs::read_to_string(folder.path().join("out")).expect("text"), "old");
+    assert_eq!(run(&disk, full, dir.path(), "explain FILE --out out").0, 2);
+    assert_eq!(fs::read_to_string(dir.path().join("out")).expect("text"), "old");
 }
 
 #[test]
 fn a_checkpoint_survives_a_full_disk_and_its_folder_is_synced() {
     let disk = FailingDisk::compile();
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     let search = |errors, states: u32| {
         let arguments = format!("explore raft --checkpoint saved --states {states}");
-        let (_, out, err) = run(&disk, errors, folder.path(), &arguments);
+        let (_, out, err) = run(&disk, errors, dir.path(), &arguments);
         out + &err
     };
     let unsynced: Errors = &[("FAIL_SYNC_FOLDER", ENOSPC)];
     for name in ["the new folder", "search.txt", "the file of states"] {
-        let printed = search(unsynced, 50);
-        assert!(printed.contains("cannot write to saved"), "{name}: {printed}");
+        let output = search(unsynced, 50);
+        assert!(output.contains("cannot write to saved"), "{name}: {output}");
     }
     search(&[], 50);
-    let printed = search(&[("FAIL_WRITE", ENOSPC)], 200);
-    assert!(printed.contains("cannot write to saved"), "{printed}");
-    let printed = search(&[], 200);
-    assert!(printed.contains("resuming from a checkpoint with 5"), "{printed}");
+    let output = search(&[("FAIL_WRITE", ENOSPC)], 200);
+    assert!(output.contains("cannot write to saved"), "{output}");
+    let output = search(&[], 200);
+    assert!(output.contains("resuming from a checkpoint with 5"), "{output}");
 }

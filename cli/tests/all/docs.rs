@@ -16,72 +16,72 @@ const README: &str = include_str!("../../../README.md");
 const COMMANDS: &str = include_str!("../../../docs/commands.md");
 
 /// The line that stands for omitted lines.
-const GAP: &str = "…";
+const ELLIPSIS: &str = "…";
 
 /// Returns the arguments of a command, if it runs our program.
-fn arguments_of(command: &str) -> Option<&str> {
+fn program_args(command: &str) -> Option<&str> {
     let command = command.split(" #").next()?.trim_end();
     ["cargo run -- ", "splitbrain "].iter().find_map(|name| command.strip_prefix(name))
 }
 
-/// Runs a command, with the directory `found` in place of `found/`.
-fn run(found: &Path, arguments: &str) -> (u8, String) {
+/// Runs a command, with the directory `save_dir` in place of `found/`.
+fn run(save_dir: &Path, arguments: &str) -> (u8, String) {
     // `play` serves until it is stopped, so only check that its subject can be opened.
     if let Some(subject) = arguments.strip_prefix("play ").filter(|it| !it.contains("--help")) {
         let (code, output) = match subject.ends_with(".json") {
-            true => run(found, &format!("replay {subject}")),
-            false => run(found, &format!("explore {subject} --states 1")),
+            true => run(save_dir, &format!("replay {subject}")),
+            false => run(save_dir, &format!("explore {subject} --states 1")),
         };
         return if code == 2 { (code, output) } else { (0, String::new()) };
     }
-    let folder = format!("{}/", found.display());
+    let dir = format!("{}/", save_dir.display());
     let command = arguments.split(' ').next().unwrap_or_default();
     let saves = ["check", "explore", "simulate", "check-log"].contains(&command);
     let save = if saves && !arguments.contains("-save") { " --save found/" } else { "" };
-    let line = format!("{arguments}{save} --no-progress").replace("found/", &folder);
+    let line = format!("{arguments}{save} --no-progress").replace("found/", &dir);
     let (code, out, err) = splitbrain(&line);
-    (code, (out + &err).replace(&folder, "found/"))
+    (code, (out + &err).replace(&dir, "found/"))
 }
 
 /// Returns the exit code that the verdicts in these lines imply.
 fn implied_code(lines: &[&str]) -> Option<u8> {
     let signs = [("error", 2), ("✗ ", 1), ("? ", 3), ("∅ ", 4), ("✓ ", 0)];
-    let found = signs.iter().find(|(sign, _)| lines.iter().any(|line| line.starts_with(sign)));
-    found.map(|(_, code)| *code)
+    let matched = signs.iter().find(|(sign, _)| lines.iter().any(|line| line.starts_with(sign)));
+    matched.map(|(_, code)| *code)
 }
 
 fn trimmed<'a>(lines: &[&'a str]) -> Vec<&'a str> {
     lines.iter().map(|line| line.trim()).filter(|line| !line.is_empty()).collect()
 }
 
-/// Returns whether `shown` equals `printed`, where [`GAP`] matches any number of lines.
-fn is_excerpt(shown: &[&str], printed: &[&str]) -> bool {
-    match shown {
-        [] => printed.is_empty(),
-        [GAP, rest @ ..] => (0..=printed.len()).any(|skip| is_excerpt(rest, &printed[skip..])),
-        [line, rest @ ..] => printed.first() == Some(line) && is_excerpt(rest, &printed[1..]),
+/// Returns whether `documented` equals `actual`, where [`ELLIPSIS`] matches any number of lines.
+fn is_excerpt(documented: &[&str], actual: &[&str]) -> bool {
+    match documented {
+        [] => actual.is_empty(),
+        [ELLIPSIS, rest @ ..] => (0..=actual.len()).any(|skip| is_excerpt(rest, &actual[skip..])),
+        [line, rest @ ..] => actual.first() == Some(line) && is_excerpt(rest, &actual[1..]),
     }
 }
 
-/// Returns the part of `printed` that corresponds to the outdated excerpt `shown`.
-fn updated<'a>(shown: &[&str], printed: &[&'a str]) -> Vec<&'a str> {
-    if !shown.contains(&GAP) && trimmed(printed).len() <= 2 * shown.len() {
-        return printed.to_vec();
+/// Returns the part of `actual` that corresponds to the outdated excerpt `documented`.
+fn updated<'a>(documented: &[&str], actual: &[&'a str]) -> Vec<&'a str> {
+    if !documented.contains(&ELLIPSIS) && trimmed(actual).len() <= 2 * documented.len() {
+        return actual.to_vec();
     }
-    let mut keep = vec![false; printed.len()];
-    for line in shown.iter().filter(|line| **line != GAP) {
+    let mut keep = vec![false; actual.len()];
+    for line in documented.iter().filter(|line| **line != ELLIPSIS) {
         let words: Vec<&str> = line.split_whitespace().collect();
         let score = |index: &usize| {
-            let other: Vec<&str> = printed[*index].split_whitespace().collect();
+            let other: Vec<&str> = actual[*index].split_whitespace().collect();
             (words.iter().filter(|word| other.contains(word)).count(), other == words)
         };
-        let best = (0..printed.len()).rev().filter(|index| !keep[*index]).max_by_key(score);
+        let best = (0..actual.len()).rev().filter(|index| !keep[*index]).max_by_key(score);
         if let Some(best) = best.filter(|best| 2 * score(best).0 >= words.len()) {
             keep[best] = true;
         }
     }
     let mut lines = Vec::new();
-    for (line, keep) in printed.iter().zip(keep) {
+    for (line, keep) in actual.iter().zip(keep) {
         if keep {
             lines.push(*line);
         } else if !line.is_empty() && lines.last() != Some(&"  …") {
@@ -93,9 +93,9 @@ fn updated<'a>(shown: &[&str], printed: &[&'a str]) -> Vec<&'a str> {
 
 /// Runs the console blocks of a page. Returns the page with current output and the number of
 /// commands that were run, and adds each difference to `problems`.
-fn check_page(path: &Path, found: &Path, problems: &mut Vec<String>) -> (String, usize) {
+fn check_page(path: &Path, save_dir: &Path, problems: &mut Vec<String>) -> (String, usize) {
     let page = fs::read_to_string(path).expect("a page");
-    let is_lesson = path.parent().is_some_and(|folder| folder.ends_with("lessons"));
+    let is_lesson = path.parent().is_some_and(|dir| dir.ends_with("lessons"));
     let mut parts = page.split("```console\n");
     let (mut current, mut commands) = (parts.next().unwrap_or_default().to_string(), 0);
     for part in parts {
@@ -105,26 +105,27 @@ fn check_page(path: &Path, found: &Path, problems: &mut Vec<String>) -> (String,
         current.push_str("```console\n");
         for entry in lines.chunk_by(|_, next| !next.starts_with("$ ")) {
             let mut text = entry.join("\n");
-            let arguments = entry[0].strip_prefix("$ ").and_then(arguments_of);
+            let arguments = entry[0].strip_prefix("$ ").and_then(program_args);
             // Checking a whole model takes half a minute.
             let is_slow = |it: &str| it.starts_with("check ") && !it.contains("--bug");
             if let Some(arguments) = arguments.filter(|it| runs && (all_pages() || !is_slow(it))) {
-                let (code, output) = run(found, arguments);
-                let (mut shown, printed) = (entry[1..].to_vec(), Vec::from_iter(output.lines()));
-                let place = format!("{}: `{arguments}`", path.display());
-                let is_current = trimmed(&shown).is_empty()
+                let (code, output) = run(save_dir, arguments);
+                let (mut documented, actual) =
+                    (entry[1..].to_vec(), Vec::from_iter(output.lines()));
+                let location = format!("{}: `{arguments}`", path.display());
+                let is_current = trimmed(&documented).is_empty()
                     || arguments.starts_with("play ")
-                    || is_excerpt(&trimmed(&shown), &trimmed(&printed));
+                    || is_excerpt(&trimmed(&documented), &trimmed(&actual));
                 // A changed verdict is never written into the page.
                 let expected =
-                    implied_code(&shown).or(implied_code(&printed).filter(|it| *it != 2));
+                    implied_code(&documented).or(implied_code(&actual).filter(|it| *it != 2));
                 if code != expected.unwrap_or(0) {
-                    problems.push(format!("{place} exits with {code}:\n{output}"));
-                } else if !is_current && !writes() {
-                    problems.push(format!("{place} now prints:\n{output}"));
+                    problems.push(format!("{location} exits with {code}:\n{output}"));
+                } else if !is_current && !updates_goldens() {
+                    problems.push(format!("{location} now prints:\n{output}"));
                 } else if !is_current {
-                    shown = updated(&trimmed(&shown), &printed);
-                    text = format!("{}\n{}", entry[0], shown.join("\n"));
+                    documented = updated(&trimmed(&documented), &actual);
+                    text = format!("{}\n{}", entry[0], documented.join("\n"));
                 }
                 commands += 1;
             }
@@ -135,17 +136,17 @@ fn check_page(path: &Path, found: &Path, problems: &mut Vec<String>) -> (String,
     (current, commands)
 }
 
-fn writes() -> bool {
-    std::env::var("GOLDENS").is_ok_and(|what| what == "write")
+fn updates_goldens() -> bool {
+    std::env::var("GOLDENS").is_ok_and(|value| value == "write")
 }
 
 fn all_pages() -> bool {
-    thorough() || writes()
+    thorough() || updates_goldens()
 }
 
-/// Returns the pages below `folder`, except for benchmarks and those that need another feature.
-fn pages(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).expect("a folder").map(|it| it.expect("an entry").path());
+/// Returns the pages below `dir`, except for benchmarks and those that need another feature.
+fn pages(dir: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(dir).expect("a folder").map(|it| it.expect("an entry").path());
     let mut paths: Vec<PathBuf> = entries.collect();
     paths.retain(|path| !path.ends_with("performance.md") && !path.ends_with("databases"));
     paths.sort();
@@ -155,7 +156,7 @@ fn pages(folder: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn console_blocks_show_what_their_commands_print() {
-    let (repository, found) = (Path::new(REPOSITORY), tempfile::tempdir().expect("a folder"));
+    let (repository, save_dir) = (Path::new(REPOSITORY), tempfile::tempdir().expect("a folder"));
     let mut paths = vec![repository.join("README.md")];
     match all_pages() {
         true => paths.extend(pages(&repository.join("docs"))),
@@ -165,8 +166,8 @@ fn console_blocks_show_what_their_commands_print() {
     }
     let (mut problems, mut commands) = (Vec::new(), 0);
     for path in paths {
-        let (current, count) = check_page(&path, found.path(), &mut problems);
-        if writes() && count > 0 {
+        let (current, count) = check_page(&path, save_dir.path(), &mut problems);
+        if updates_goldens() && count > 0 {
             fs::write(&path, current).expect("the page is writable");
         }
         commands += count;
@@ -178,23 +179,24 @@ fn console_blocks_show_what_their_commands_print() {
 
 #[test]
 fn an_outdated_excerpt_is_detected_and_updated() {
-    let printed =
-        ["✓ toy: holds", "  covered  9 states", "", "  bounds  none", "  a", "  b", "  c"];
-    let is_current = |shown: &[&str]| is_excerpt(&trimmed(shown), &trimmed(&printed));
-    assert!(is_current(&printed) && is_current(&["✓ toy: holds", GAP, "a", GAP]));
-    assert!(!is_current(&["✓ toy: holds"]) && !is_current(&[GAP, "b", GAP, "a", GAP]));
-    let current = updated(&["covered  8 states", "a line that is gone", GAP], &printed);
+    let actual = ["✓ toy: holds", "  covered  9 states", "", "  bounds  none", "  a", "  b", "  c"];
+    let is_current = |documented: &[&str]| is_excerpt(&trimmed(documented), &trimmed(&actual));
+    assert!(is_current(&actual) && is_current(&["✓ toy: holds", ELLIPSIS, "a", ELLIPSIS]));
+    assert!(
+        !is_current(&["✓ toy: holds"]) && !is_current(&[ELLIPSIS, "b", ELLIPSIS, "a", ELLIPSIS])
+    );
+    let current = updated(&["covered  8 states", "a line that is gone", ELLIPSIS], &actual);
     assert_eq!(current, ["  …", "  covered  9 states", "  …"]);
     assert!(is_current(&current));
 }
 
 #[test]
 fn inline_commands_work_and_have_their_documented_exit_codes() {
-    let found = tempfile::tempdir().expect("a folder");
+    let save_dir = tempfile::tempdir().expect("a folder");
     let inline = |page: &'static str| page.split('`').skip(1).step_by(2);
     let mut commands = 0;
     for command in inline(README).chain(inline(COMMANDS)) {
-        let Some(arguments) = arguments_of(command) else { continue };
+        let Some(arguments) = program_args(command) else { continue };
         let documented = COMMANDS.lines().find_map(|line| {
             let (code, rest) = line.strip_prefix("| ")?.split_once(" | ")?;
             rest.contains(&format!("`{command}`")).then(|| code.parse::<u8>().ok())?
@@ -208,7 +210,7 @@ fn inline_commands_work_and_have_their_documented_exit_codes() {
             _ if arguments.ends_with("--nodes 5") => " --depth 10",
             _ => "",
         };
-        let (code, output) = run(found.path(), &format!("{arguments}{smaller}"));
+        let (code, output) = run(save_dir.path(), &format!("{arguments}{smaller}"));
         let expected = documented.unwrap_or(u8::from(output.starts_with('✗')));
         assert_eq!(code, expected, "{command}:\n{output}");
         commands += 1;
@@ -263,13 +265,13 @@ fn the_commands_of_earlier_readmes_still_work() {
     if !thorough() {
         return;
     }
-    let found = tempfile::tempdir().expect("a folder");
+    let save_dir = tempfile::tempdir().expect("a folder");
     for (arguments, expected) in [
         ("check raft", 0),
         ("explore raft --scenario deep-crash --nodes 5 --depth 10", 0),
         ("explore raft --bug commit-old-term", 1),
     ] {
-        let (code, output) = run(found.path(), arguments);
+        let (code, output) = run(save_dir.path(), arguments);
         assert_eq!(code, expected, "{arguments}:\n{output}");
     }
 }

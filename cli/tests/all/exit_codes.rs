@@ -3,11 +3,11 @@
 use std::io::{self, ErrorKind, Write};
 
 use splitbrain::Scenario;
-use splitbrain::catalog::{Ask, BugInfo, Catalog, Model, Parameter, ScenarioInfo};
+use splitbrain::catalog::{BugInfo, Catalog, Model, Parameter, ScenarioInfo, ScenarioRequest};
 use tempfile::{TempDir, tempdir};
 
 use super::model::{Lock, LockModel};
-use super::{answer_in, toy, toy_in};
+use super::{run_cli_in, toy, toy_in};
 
 /// The toy without its known bugs, and with a limit on steps that truncates its simulated runs.
 struct Truncated;
@@ -36,17 +36,17 @@ impl Model for Truncated {
     fn bugs(&self) -> &'static [BugInfo] {
         &[]
     }
-    fn build(&self, ask: &Ask<'_>) -> Result<Scenario<Lock>, String> {
-        let mut scenario = LockModel.build(ask)?;
+    fn build(&self, request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
+        let mut scenario = LockModel.build(request)?;
         scenario.storm.steps = 1;
         Ok(scenario)
     }
 }
 
 /// Returns the exit code of a command line of [`Truncated`], and everything that it prints.
-fn truncated(folder: &TempDir, arguments: &str) -> (u8, String) {
+fn truncated(dir: &TempDir, arguments: &str) -> (u8, String) {
     let catalog = Catalog::new().with(Truncated);
-    let (code, out, err) = answer_in(folder.path(), "toy", &catalog, arguments);
+    let (code, out, err) = run_cli_in(dir.path(), "toy", &catalog, arguments);
     (code, out + &err)
 }
 
@@ -54,17 +54,17 @@ const COUNTEREXAMPLE: &str = "DIR/toy-always-grants-one-inside.json";
 
 /// Returns a folder with [`COUNTEREXAMPLE`].
 fn with_counterexample() -> TempDir {
-    let folder = tempdir().expect("a folder");
-    assert_eq!(toy_in(folder.path(), "explore toy --bug always-grants --save DIR").0, 1);
-    folder
+    let dir = tempdir().expect("a folder");
+    assert_eq!(toy_in(dir.path(), "explore toy --bug always-grants --save DIR").0, 1);
+    dir
 }
 
 #[test]
 fn a_shard_with_truncated_runs_is_inconclusive_like_its_merge() {
-    let (folder, campaign) = (tempdir().expect("a folder"), "simulate truncated --runs 4");
-    let (code, out) = truncated(&folder, &format!("{campaign} --shard 1/1 --campaign DIR/1"));
+    let (dir, campaign) = (tempdir().expect("a folder"), "simulate truncated --runs 4");
+    let (code, out) = truncated(&dir, &format!("{campaign} --shard 1/1 --campaign DIR/1"));
     assert!(code == 3 && out.contains("4 runs reached the limit on steps"), "{code}: {out}");
-    let (code, out) = truncated(&folder, &format!("{campaign} --merge DIR/1"));
+    let (code, out) = truncated(&dir, &format!("{campaign} --merge DIR/1"));
     assert!(code == 3 && out.contains("4 runs were cut short"), "{code}: {out}");
 }
 
@@ -83,8 +83,8 @@ fn a_later_check_does_not_hide_a_violation() {
 
 #[test]
 fn a_later_file_does_not_hide_a_violation() {
-    let folder = with_counterexample();
-    let code = |arguments: &str| toy_in(folder.path(), arguments).0;
+    let dir = with_counterexample();
+    let code = |arguments: &str| toy_in(dir.path(), arguments).0;
     assert_eq!(code("gen-tests toy --scenario small --states 50 --out DIR"), 0);
     assert_eq!(code("replay DIR/runs/001.json"), 0);
     assert_eq!(code(&format!("replay {COUNTEREXAMPLE} DIR/runs/001.json")), 1);
@@ -104,12 +104,15 @@ impl Write for ClosedPipe {
 
 #[test]
 fn files_that_were_not_replayed_are_inconclusive() {
-    let folder = with_counterexample();
-    let file = COUNTEREXAMPLE.replace("DIR", &folder.path().display().to_string());
+    let dir = with_counterexample();
+    let file = COUNTEREXAMPLE.replace("DIR", &dir.path().display().to_string());
     let catalog = Catalog::new().with(LockModel);
     for (files, expected) in [(1, 0), (2, 3)] {
-        let words = [vec!["toy", "replay", "--without-bug"], vec![file.as_str(); files]].concat();
+        let args = [vec!["toy", "replay", "--without-bug"], vec![file.as_str(); files]].concat();
         let (out, err) = (&mut ClosedPipe, &mut io::sink());
-        assert_eq!(splitbrain_cli::answer("toy", "1.2.3", &catalog, words, out, err), expected);
+        assert_eq!(
+            splitbrain_cli::run_with_args("toy", "1.2.3", &catalog, args, out, err),
+            expected
+        );
     }
 }

@@ -4,7 +4,7 @@ use std::panic::catch_unwind;
 
 use super::model::{Lock, LockModel};
 use splitbrain::Scenario;
-use splitbrain::catalog::{Ask, BugInfo, Catalog, Model, Parameter, ScenarioInfo};
+use splitbrain::catalog::{BugInfo, Catalog, Model, Parameter, ScenarioInfo, ScenarioRequest};
 
 /// The toy with something wrong in its catalog entry.
 struct Faulty {
@@ -35,41 +35,41 @@ impl Model for Faulty {
     fn bugs(&self) -> &'static [BugInfo] {
         &[]
     }
-    fn build(&self, ask: &Ask<'_>) -> Result<Scenario<Lock>, String> {
+    fn build(&self, request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
         // It asks for a parameter it has not declared.
-        ask.get("users");
-        LockModel.build(ask)
+        request.get("users");
+        LockModel.build(request)
     }
 }
 
 /// Returns the exit code and standard error of a command.
-fn answer(parameters: &'static [Parameter], arguments: &[&str]) -> (u8, String) {
+fn run(parameters: &'static [Parameter], arguments: &[&str]) -> (u8, String) {
     let catalog = Catalog::new().with(Faulty { parameters });
-    let (code, _, err) = super::answer("faulty", &catalog, &arguments.join(" "));
+    let (code, _, err) = super::run_cli("faulty", &catalog, &arguments.join(" "));
     (code, err)
 }
 
 #[test]
 fn a_panic_while_building_a_scenario_is_an_error() {
     for arguments in [["explore", "faulty"], ["check", "faulty"], ["show", "faulty"]] {
-        let (code, complaint) = answer(&[], &arguments);
-        assert_eq!(code, 2, "{complaint}");
-        assert!(complaint.contains("declares no parameter `users`"), "{complaint}");
-        assert!(complaint.contains("the program or the model panicked"), "{complaint}");
+        let (code, stderr) = run(&[], &arguments);
+        assert_eq!(code, 2, "{stderr}");
+        assert!(stderr.contains("declares no parameter `users`"), "{stderr}");
+        assert!(stderr.contains("the program or the model panicked"), "{stderr}");
     }
 }
 
 #[test]
-fn a_parameter_called_like_a_flag_is_refused_before_anything_else() {
-    const NAMED: [&[Parameter]; 4] = [
+fn parameter_that_clashes_with_a_flag_panics() {
+    const CLASHING: [&[Parameter]; 4] = [
         &[Parameter { name: "depth", about: "Depth.", default: 0, range: 0..=1 }],
         &[Parameter { name: "seed", about: "Seed.", default: 0, range: 0..=1 }],
         &[Parameter { name: "json", about: "JSON.", default: 0, range: 0..=1 }],
         &[Parameter { name: "help", about: "Help.", default: 0, range: 0..=1 }],
     ];
-    for parameters in NAMED {
-        let refused = catch_unwind(|| answer(parameters, &["list"]));
-        let message = refused.expect_err("a name clash panics");
+    for parameters in CLASHING {
+        let result = catch_unwind(|| run(parameters, &["list"]));
+        let message = result.expect_err("a name clash panics");
         let message = message.downcast_ref::<String>().expect("a sentence");
         assert!(message.contains("rename the parameter"), "{message}");
     }

@@ -16,10 +16,10 @@ fn start(arguments: &str) -> Child {
     command.spawn().expect("it runs")
 }
 
-/// Waits until the files in `folder` total `bytes`, or the process has ended.
-fn wait_for_bytes(process: &mut Child, folder: &Path, bytes: u64) {
+/// Waits until the files in `dir` total `bytes`, or the process has ended.
+fn wait_for_bytes(process: &mut Child, dir: &Path, bytes: u64) {
     let size = || -> u64 {
-        let files = std::fs::read_dir(folder).into_iter().flatten().flatten();
+        let files = std::fs::read_dir(dir).into_iter().flatten().flatten();
         files.filter_map(|file| Some(file.metadata().ok()?.len())).sum()
     };
     while size() < bytes && process.try_wait().expect("a child").is_none() {
@@ -32,22 +32,22 @@ fn a_search_that_is_killed_ten_times_has_the_same_totals() {
     if !super::thorough() {
         return;
     }
-    let folder = tempfile::tempdir().expect("a folder");
-    let (place, search) = (folder.path().display(), format!("{SEARCH} --no-symmetry"));
-    let (code, _, why) = splitbrain(&format!("{search} --resume {place}"));
-    assert!(code == 2 && why.contains("has no checkpoint"), "{why}");
+    let dir = tempfile::tempdir().expect("a folder");
+    let (path, search) = (dir.path().display(), format!("{SEARCH} --no-symmetry"));
+    let (code, _, stderr) = splitbrain(&format!("{search} --resume {path}"));
+    assert!(code == 2 && stderr.contains("has no checkpoint"), "{stderr}");
     for kill in 1..=10 {
         let flags =
-            format!("--checkpoint {place} --checkpoint-every 1ms --threads {}", 1 + kill % 2);
+            format!("--checkpoint {path} --checkpoint-every 1ms --threads {}", 1 + kill % 2);
         let mut process = start(&format!("{search} {flags}"));
-        wait_for_bytes(&mut process, folder.path(), kill * 400_000);
+        wait_for_bytes(&mut process, dir.path(), kill * 400_000);
         process.kill().and_then(|()| process.wait()).expect("it ends");
     }
-    let (code, out, err) = splitbrain(&format!("{search} --resume {place}"));
+    let (code, out, err) = splitbrain(&format!("{search} --resume {path}"));
     assert!(code == 0 && out.contains(COVERED), "{out}{err}");
     assert!(err.contains("resuming from a checkpoint with "), "{err}");
-    let (code, _, why) = splitbrain(&format!("{search} --resume {place} --commands 2"));
-    assert!(code == 2 && why.contains("this search has `--commands: 2`"), "{why}");
+    let (code, _, stderr) = splitbrain(&format!("{search} --resume {path} --commands 2"));
+    assert!(code == 2 && stderr.contains("this search has `--commands: 2`"), "{stderr}");
 }
 
 #[cfg(unix)]
@@ -56,12 +56,12 @@ fn a_search_resumes_after_its_disk_was_full() {
     if !super::thorough() {
         return;
     }
-    let folder = tempfile::tempdir().expect("a folder");
-    let search =
-        format!("{SEARCH} --checkpoint {} --checkpoint-every 1ms", folder.path().display());
+    let dir = tempfile::tempdir().expect("a folder");
+    let search = format!("{SEARCH} --checkpoint {} --checkpoint-every 1ms", dir.path().display());
     let limited = format!("trap '' XFSZ; ulimit -f 400; exec \"$0\" {search}");
-    let ran = Command::new("sh").args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).output();
-    let out = String::from_utf8(ran.expect("it runs").stdout).expect("text");
+    let output =
+        Command::new("sh").args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).output();
+    let out = String::from_utf8(output.expect("it runs").stdout).expect("text");
     assert!(out.contains("inconclusive") && out.contains("cannot write to"), "{out}");
     let (code, out, err) = splitbrain(&search);
     assert!(code == 0 && out.contains(COVERED), "{out}{err}");
@@ -69,18 +69,18 @@ fn a_search_resumes_after_its_disk_was_full() {
 
 #[test]
 fn a_parameter_keeps_its_name_beside_a_flag() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let flags = format!("--checkpoint 2 --explore-checkpoint {}", folder.path().display());
+    let dir = tempfile::tempdir().expect("a folder");
+    let flags = format!("--checkpoint 2 --explore-checkpoint {}", dir.path().display());
     let (_, out, err) = splitbrain(&format!("explore write_ahead_log --depth 3 {flags}"));
-    let kept = std::fs::read_to_string(folder.path().join("search.txt")).unwrap_or_default();
-    assert!(kept.contains("--checkpoint: 2"), "{out}{err}");
+    let settings = std::fs::read_to_string(dir.path().join("search.txt")).unwrap_or_default();
+    assert!(settings.contains("--checkpoint: 2"), "{out}{err}");
 }
 
 #[cfg(not(feature = "hosts"))]
 #[test]
 fn a_build_without_hosts_says_how_to_get_them() {
-    let (code, _, why) = splitbrain("explore raft --hosts hosts.txt --process 0");
-    assert!(code == 2 && why.contains("--features hosts"), "{why}");
+    let (code, _, stderr) = splitbrain("explore raft --hosts hosts.txt --process 0");
+    assert!(code == 2 && stderr.contains("--features hosts"), "{stderr}");
 }
 
 #[cfg(feature = "hosts")]
@@ -91,43 +91,43 @@ mod hosts {
     use super::*;
 
     /// Writes a hosts file with free ports, and returns its flag and the first address.
-    fn listed(folder: &Path, hosts: &[&str]) -> (String, String) {
+    fn write_hosts(dir: &Path, hosts: &[&str]) -> (String, String) {
         let free: Vec<_> =
             hosts.iter().map(|host| TcpListener::bind((*host, 0)).expect("a port")).collect();
         let lines: Vec<_> =
             free.iter().map(|it| it.local_addr().expect("bound").to_string()).collect();
-        let file = folder.join("hosts.txt");
+        let file = dir.join("hosts.txt");
         std::fs::write(&file, lines.join("\n")).expect("written");
         (format!("--hosts {}", file.display()), lines[0].clone())
     }
 
-    fn start_all<const N: usize>(folder: &Path, search: &str) -> [Child; N] {
-        let (hosts, _) = listed(folder, &["127.0.0.1"; N]);
+    fn start_all<const N: usize>(dir: &Path, search: &str) -> [Child; N] {
+        let (hosts, _) = write_hosts(dir, &["127.0.0.1"; N]);
         std::array::from_fn(|process| start(&format!("{search} {hosts} --process {process}")))
     }
 
     /// Returns the exit code and the report, or all output if there is no full report.
-    fn ended(process: Child) -> (Option<i32>, String) {
-        let ran = process.wait_with_output().expect("it ends");
-        let out = String::from_utf8_lossy(&ran.stdout);
+    fn wait(process: Child) -> (Option<i32>, String) {
+        let output = process.wait_with_output().expect("it ends");
+        let out = String::from_utf8_lossy(&output.stdout);
         let out = match out.contains("  invariants") {
             true => out.into_owned(),
-            false => format!("{out}{}", String::from_utf8_lossy(&ran.stderr)),
+            false => format!("{out}{}", String::from_utf8_lossy(&output.stderr)),
         };
-        (ran.status.code(), out)
+        (output.status.code(), out)
     }
 
     #[test]
     fn two_processes_report_the_same_as_one() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a folder");
         let mut searches = vec![SEARCH.to_string(), format!("{SEARCH} --no-symmetry")];
         for model in splitbrain_models::catalog().models() {
             let search = format!("explore {} --no-save", model.name());
             searches.extend([format!("{search} --bug {}", model.bugs()[0].name), search]);
         }
         for search in searches {
-            let [leader, other] = start_all(folder.path(), &search).map(ended);
-            assert_eq!(leader, ended(start(&search)), "{search}");
+            let [leader, other] = start_all(dir.path(), &search).map(wait);
+            assert_eq!(leader, wait(start(&search)), "{search}");
             assert_eq!(other.0, leader.0, "{search}: {}", other.1);
         }
     }
@@ -136,19 +136,22 @@ mod hosts {
     #[test]
     fn a_lost_process_stops_the_others_and_fewer_can_resume() {
         for signal in ["KILL", "STOP"] {
-            let folder = tempfile::tempdir().expect("a folder");
-            let place = folder.path().display();
+            let dir = tempfile::tempdir().expect("a folder");
+            let path = dir.path().display();
             let search =
-                format!("{SEARCH} --no-symmetry --checkpoint {place} --checkpoint-every 1ms");
-            let [mut leader, other, mut lost] = start_all(folder.path(), &search);
-            wait_for_bytes(&mut leader, folder.path(), 50_000);
+                format!("{SEARCH} --no-symmetry --checkpoint {path} --checkpoint-every 1ms");
+            let [mut leader, other, mut lost] = start_all(dir.path(), &search);
+            wait_for_bytes(&mut leader, dir.path(), 50_000);
             let kill = format!("kill -{signal} {}", lost.id());
             assert!(Command::new("sh").args(["-c", &kill]).status().expect("it runs").success());
-            let ends = [leader, other].map(ended);
+            let results = [leader, other].map(wait);
             lost.kill().and_then(|()| lost.wait()).expect("it ends");
-            assert!(ends.iter().all(|(code, _)| *code == Some(3)), "{ends:?}");
-            assert!(ends.iter().any(|(_, out)| out.contains("process 2 (127.0.0.1:")), "{ends:?}");
-            let [(code, out), _] = start_all(folder.path(), &search).map(ended);
+            assert!(results.iter().all(|(code, _)| *code == Some(3)), "{results:?}");
+            assert!(
+                results.iter().any(|(_, out)| out.contains("process 2 (127.0.0.1:")),
+                "{results:?}"
+            );
+            let [(code, out), _] = start_all(dir.path(), &search).map(wait);
             assert!(code == Some(0) && out.contains(COVERED), "{out}");
         }
     }
@@ -157,28 +160,29 @@ mod hosts {
     #[cfg(target_os = "linux")]
     #[test]
     fn a_host_that_is_not_listed_gets_no_answer() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let (hosts, address) = listed(folder.path(), &["127.0.0.2"; 2]);
+        let dir = tempfile::tempdir().expect("a folder");
+        let (hosts, address) = write_hosts(dir.path(), &["127.0.0.2"; 2]);
         let mut leader = start(&format!("{SEARCH} {hosts} --process 0"));
-        let call =
+        let connect =
             |_| TcpStream::connect(&address).inspect_err(|_| sleep(Duration::from_millis(50))).ok();
-        let mut socket = (0..600).find_map(call).expect("it listens");
-        let greeting = [*b"splitbr1", 1_u64.to_le_bytes(), 2_u64.to_le_bytes()];
-        let heard = socket.write_all(greeting.as_flattened()).and_then(|()| socket.read(&mut [0]));
-        let waits = leader.try_wait().expect("a child").is_none();
+        let mut socket = (0..600).find_map(connect).expect("it listens");
+        let handshake = [*b"splitbr1", 1_u64.to_le_bytes(), 2_u64.to_le_bytes()];
+        let received =
+            socket.write_all(handshake.as_flattened()).and_then(|()| socket.read(&mut [0]));
+        let is_running = leader.try_wait().expect("a child").is_none();
         leader.kill().and_then(|()| leader.wait()).expect("it ends");
-        assert_eq!((heard.unwrap_or(0), waits), (0, true));
+        assert_eq!((received.unwrap_or(0), is_running), (0, true));
     }
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn another_build_refuses_a_checkpoint_and_leaves_it_intact() {
-    let [folder, programs] = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
-    let search = format!("explore raft --depth 4 --checkpoint {}", folder.path().display());
+    let [dir, programs] = [(); 2].map(|()| tempfile::tempdir().expect("a folder"));
+    let search = format!("explore raft --depth 4 --checkpoint {}", dir.path().display());
     let (code, ..) = splitbrain(&search);
     let contents = || {
-        let files = std::fs::read_dir(folder.path()).expect("a folder").flatten();
+        let files = std::fs::read_dir(dir.path()).expect("a folder").flatten();
         let mut files: Vec<_> =
             files.map(|it| (it.path(), std::fs::read(it.path()).ok())).collect();
         files.sort();
@@ -189,12 +193,15 @@ fn another_build_refuses_a_checkpoint_and_leaves_it_intact() {
     let other = format!(r#"cp "$0" other && echo >> other && exec ./other {search}"#);
     let mut command = Command::new("sh");
     command.args(["-c", &other, env!("CARGO_BIN_EXE_splitbrain")]).current_dir(programs.path());
-    let ran = command.output().expect("it runs");
-    let why = String::from_utf8_lossy(&ran.stderr);
-    assert!(ran.status.code() == Some(2) && why.contains("it has `build of the program"), "{why}");
+    let output = command.output().expect("it runs");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        output.status.code() == Some(2) && stderr.contains("it has `build of the program"),
+        "{stderr}"
+    );
     assert!(contents() == before);
-    let (again, _, err) = splitbrain(&search);
-    assert!(again == code && err.contains("resuming from a checkpoint"), "{err}");
+    let (second_code, _, err) = splitbrain(&search);
+    assert!(second_code == code && err.contains("resuming from a checkpoint"), "{err}");
 }
 
 #[cfg(target_os = "linux")]
@@ -206,12 +213,12 @@ fn a_search_ends_with_a_verdict_and_advice_under_a_resource_limit() {
     for limit in ["-v 150000", "-d 40000"] {
         let limited =
             format!(r#"ulimit {limit}; exec "$0" explore raft --elections 4 --crashes 2"#);
-        let ran =
+        let output =
             Command::new("sh").args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).output();
-        let ran = ran.expect("it runs");
-        let out = String::from_utf8_lossy(&ran.stdout);
+        let output = output.expect("it runs");
+        let out = String::from_utf8_lossy(&output.stdout);
         let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(ran.status.code(), Some(3), "{limit}: {out}");
+        assert_eq!(output.status.code(), Some(3), "{limit}: {out}");
         assert!(out.contains("give it more memory (--memory)") && !out.contains("::"), "{out}");
     }
 }
@@ -222,21 +229,22 @@ fn a_resumed_search_stops_before_its_tables_outgrow_the_memory_limit() {
     if !super::thorough() {
         return;
     }
-    let folder = tempfile::tempdir().expect("a folder");
-    let search = format!("{SEARCH} --no-symmetry --checkpoint {}", folder.path().display());
+    let dir = tempfile::tempdir().expect("a folder");
+    let search = format!("{SEARCH} --no-symmetry --checkpoint {}", dir.path().display());
     assert_eq!(splitbrain(&search).0, 0);
     // The whole checkpoint needs more than this limit, and the process would abort.
     let limited = format!(r#"ulimit -d 35000; exec "$0" {search} --no-spill --memory 8M"#);
-    let ran = Command::new("sh").args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).output();
-    let ran = ran.expect("it runs");
-    let out = String::from_utf8_lossy(&ran.stdout);
-    assert!(ran.status.code() == Some(3) && out.contains("out of memory"), "{out}");
+    let output =
+        Command::new("sh").args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).output();
+    let output = output.expect("it runs");
+    let out = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.code() == Some(3) && out.contains("out of memory"), "{out}");
 }
 
 #[test]
 fn a_resumed_search_says_what_it_assumes() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     let search = "explore toy --checkpoint DIR/saved --checkpoint-every 1ms --no-progress";
-    let is_noted = || super::toy_in(folder.path(), search).2.contains("are not checked again");
+    let is_noted = || super::toy_in(dir.path(), search).2.contains("are not checked again");
     assert_eq!([is_noted(), is_noted()], [false, true]);
 }

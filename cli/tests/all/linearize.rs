@@ -11,11 +11,11 @@ use splitbrain::catalog::Catalog;
 use splitbrain_cli::inside::Stopwatch;
 
 use super::golden::golden;
-use super::{Answer, answer_in};
+use super::{CommandOutput, run_cli_in};
 
 /// Runs a command with an empty catalog.
-fn answer(folder: &Path, arguments: &str) -> Answer {
-    answer_in(folder, "splitbrain", &Catalog::new(), arguments)
+fn run(dir: &Path, arguments: &str) -> CommandOutput {
+    run_cli_in(dir, "splitbrain", &Catalog::new(), arguments)
 }
 
 fn histories() -> &'static Path {
@@ -38,15 +38,15 @@ fn reports_of_histories_match_their_goldens() {
         ("nothing-ended", "DIR/nothing-ended.jsonl", 4),
         ("help", "--help", 0),
     ] {
-        let (answered, out, err) = answer(histories(), &format!("linearize {arguments}"));
-        assert_eq!((answered, err.as_str()), (code, ""), "{name}: {out}");
+        let (exit_code, out, err) = run(histories(), &format!("linearize {arguments}"));
+        assert_eq!((exit_code, err.as_str()), (code, ""), "{name}: {out}");
         golden(&format!("cli/tests/goldens/linearize-{name}.txt"), &out);
     }
 }
 
 #[test]
-fn no_spelling_or_file_shape_decides_a_verdict() {
-    for (arguments, code, words) in [
+fn verdict_is_independent_of_history_format() {
+    for (arguments, code, expected) in [
         (
             "drain-loses.edn",
             1,
@@ -79,37 +79,50 @@ fn no_spelling_or_file_shape_decides_a_verdict() {
         ("failed-cas.edn --fail-is-refusal", 1, "swapped would be valid"),
         ("touching.jsonl --memory 1K", 3, "out of memory (--memory 1K), while reading the history"),
     ] {
-        let asked = format!("linearize DIR/operations/{arguments}");
-        let (answered, out, err) = answer(histories(), &asked);
+        let args = format!("linearize DIR/operations/{arguments}");
+        let (exit_code, out, err) = run(histories(), &args);
         let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(answered == code && line.contains(words), "{arguments}: {answered}, {out}{err}");
-        let (answered, out, _) = answer(histories(), &format!("{asked} --json"));
+        assert!(
+            exit_code == code && line.contains(expected),
+            "{arguments}: {exit_code}, {out}{err}"
+        );
+        let (exit_code, out, _) = run(histories(), &format!("{args} --json"));
         let report: serde_json::Value = serde_json::from_str(&out).expect("JSON");
-        assert!(answered == code && report["exit_code"] == code, "{arguments}: {out}");
+        assert!(exit_code == code && report["exit_code"] == code, "{arguments}: {out}");
     }
 }
 
 /// The errors for a truncated last event, in JSON and in EDN.
-const CUT_OFF: &str = "the value that begins here has no `}` at its end; is the file cut off?";
+const TRUNCATED: &str = "the value that begins here has no `}` at its end; is the file cut off?";
 
 const EVENTS: &str = "{:process 0, :type :invoke, :f :write, :value 1}\n\
                       {:process 0, :type :ok, :f :write, :value 1}";
 
 #[test]
-fn invalid_histories_are_refused_with_a_location_and_advice() {
+fn invalid_histories_are_rejected_with_a_location_and_advice() {
     let invoke = r#"{"process": 0, "type": "invoke", "f": "write", "value": 1}"#;
     let ok = r#"{"process": 0, "type": "ok", "f": "write"}"#;
     let read = r#"{"process": 0, "type": "invoke", "f": "read"}"#;
-    let two = |one: &str, other: &str| format!("{one}\n{other}\n");
-    let table: Vec<(&str, String, &str, &[&str])> = vec![
+    let join_lines = |one: &str, other: &str| format!("{one}\n{other}\n");
+    let cases: Vec<(&str, String, &str, &[&str])> = vec![
         ("empty", String::new(), "", &["there is no operation in it", "one a line"]),
         ("no history", "hello".into(), "", &["line 1, column 1", "expected a map, found hello"]),
         ("a JSON array", "[[1]]".into(), "", &["line 1, column 2", "expected a map, found [1]"]),
-        ("JSON cut off", two(invoke, "{\"process\": 0,"), "", &["line 2, column 1:", CUT_OFF]),
-        ("in a text", two(invoke, "{\"process\": 0, \"f\": \"re"), "", &["line 2", CUT_OFF]),
-        ("EDN cut off", EVENTS[..EVENTS.len() - 1].into(), "", &["line 2, column 1:", CUT_OFF]),
+        (
+            "JSON cut off",
+            join_lines(invoke, "{\"process\": 0,"),
+            "",
+            &["line 2, column 1:", TRUNCATED],
+        ),
+        (
+            "in a text",
+            join_lines(invoke, "{\"process\": 0, \"f\": \"re"),
+            "",
+            &["line 2", TRUNCATED],
+        ),
+        ("EDN cut off", EVENTS[..EVENTS.len() - 1].into(), "", &["line 2, column 1:", TRUNCATED]),
         ("in a value", EVENTS[..EVENTS.len() - 3].into(), "", &["line 2", "is the file cut off?"]),
-        ("broken JSON", two(invoke, "{\"process\" 0}"), "", &["line 2, column 12", "`:`"]),
+        ("broken JSON", join_lines(invoke, "{\"process\" 0}"), "", &["line 2, column 12", "`:`"]),
         (
             "broken EDN",
             "{:process 0, :type".into(),
@@ -129,7 +142,7 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
         ("an array cut off", format!("[{invoke},"), "", &["no `]` at its end"]),
         (
             "logs put together",
-            two(
+            join_lines(
                 &invoke.replace("1}", "1, \"time\": 50}"),
                 &ok.replace("\"ok\"", "\"ok\", \"time\": 10"),
             ),
@@ -148,27 +161,37 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
         ("another type", invoke.replace("invoke", "start"), "", &["the type is \"start\"", "info"]),
         ("a number as f", invoke.replace("\"write\"", "7"), "", &["the f is 7"]),
         ("another f", invoke.replace("write", "fly"), "", &["`fly`", "enqueue, dequeue and drain"]),
-        ("mixed fs", two(invoke, &ok.replace("write", "release")), "", &["line 2", "--as"]),
+        ("mixed fs", join_lines(invoke, &ok.replace("write", "release")), "", &["line 2", "--as"]),
         (
             "only reads",
-            two(read, &read.replace("0", "1")),
+            join_lines(read, &read.replace("0", "1")),
             "",
             &["cannot infer the object", "--as"],
         ),
         ("an end of nothing", ok.into(), "", &["line 1", "without invoking it"]),
-        ("another end", two(invoke, &ok.replace("write", "cas")), "", &["line 2", "in line 1"]),
-        ("two at once", two(invoke, invoke), "", &["line 2", "write of line 1 has not ended"]),
+        (
+            "another end",
+            join_lines(invoke, &ok.replace("write", "cas")),
+            "",
+            &["line 2", "in line 1"],
+        ),
+        (
+            "two at once",
+            join_lines(invoke, invoke),
+            "",
+            &["line 2", "write of line 1 has not ended"],
+        ),
         ("a write without a value", invoke.replace("value", "val"), "", &["needs a value"]),
         ("a cas of one", invoke.replace("write", "cas"), "", &["[expected new], found 1"]),
         (
             "another value than was written",
-            two(invoke, &ok.replace("\"write\"", "\"write\", \"value\": 2")),
+            join_lines(invoke, &ok.replace("\"write\"", "\"write\", \"value\": 2")),
             "",
             &["line 2", "the write of 1 is ok with 2"],
         ),
         (
             "a cas that was refused and is ok",
-            two(
+            join_lines(
                 &invoke.replace("write", "cas").replace("1}", "[1, 2]}"),
                 &ok.replace("\"write\"", "\"cas\", \"value\": false"),
             ),
@@ -177,7 +200,7 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
         ),
         (
             "a read of nothing known",
-            two(read, &ok.replace("write", "read")),
+            join_lines(read, &ok.replace("write", "read")),
             "--as register",
             &["line 2", "nil if there was nothing"],
         ),
@@ -191,7 +214,7 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
         ),
         (
             "a key here and none there",
-            two(&invoke.replace("1}", "1, \"key\": 2}"), &invoke.replace("0", "1")),
+            join_lines(&invoke.replace("1}", "1, \"key\": 2}"), &invoke.replace("0", "1")),
             "",
             &["line 2", "that of line 1 has one"],
         ),
@@ -213,7 +236,7 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
         ),
         (
             "a fencing token",
-            two(
+            join_lines(
                 &invoke.replace("write", "acquire").replace("1}", "null}"),
                 &ok.replace("\"write\"", "\"acquire\", \"value\": 33"),
             ),
@@ -228,13 +251,13 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
         ),
         (
             "a count of text",
-            two(read, &ok.replace("\"write\"", "\"read\", \"value\": \"x\"")),
+            join_lines(read, &ok.replace("\"write\"", "\"read\", \"value\": \"x\"")),
             "--as counter",
             &["line 2", "a whole number as its value, found \"x\""],
         ),
         (
             "a dequeue of nothing known",
-            two(&read.replace("read", "dequeue"), &ok.replace("write", "dequeue")),
+            join_lines(&read.replace("read", "dequeue"), &ok.replace("write", "dequeue")),
             "",
             &["line 2", "nil if it was empty"],
         ),
@@ -272,19 +295,19 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
         ("an initial text", invoke.replace("write", "add"), "--initial x", &["an integer"]),
         ("no initial value", invoke.into(), "--initial ]", &["--initial: line 1, column 1"]),
     ];
-    let folder = tempfile::tempdir().expect("a folder");
-    for (what, text, flags, words) in table {
-        std::fs::write(folder.path().join("history"), text).expect("a file");
-        let (code, out, err) = answer(folder.path(), &format!("linearize DIR/history {flags}"));
-        assert_eq!((code, out.as_str()), (2, ""), "{what}: {err}");
-        let place = if flags.contains("--initial ]") { "error: " } else { "error: DIR/history: " };
-        assert!(err.starts_with(place), "{what}: {err}");
-        assert_eq!(err.lines().count(), 1, "{what}: {err}");
-        for word in words {
-            assert!(err.contains(word), "{what}: no `{word}` in {err}");
+    let dir = tempfile::tempdir().expect("a folder");
+    for (case, text, flags, expected) in cases {
+        std::fs::write(dir.path().join("history"), text).expect("a file");
+        let (code, out, err) = run(dir.path(), &format!("linearize DIR/history {flags}"));
+        assert_eq!((code, out.as_str()), (2, ""), "{case}: {err}");
+        let prefix = if flags.contains("--initial ]") { "error: " } else { "error: DIR/history: " };
+        assert!(err.starts_with(prefix), "{case}: {err}");
+        assert_eq!(err.lines().count(), 1, "{case}: {err}");
+        for word in expected {
+            assert!(err.contains(word), "{case}: no `{word}` in {err}");
         }
     }
-    let (code, _, err) = answer(folder.path(), "linearize DIR/none.edn");
+    let (code, _, err) = run(dir.path(), "linearize DIR/none.edn");
     assert_eq!(code, 2);
     assert!(err.contains("cannot read DIR/none.edn"), "{err}");
 }
@@ -292,96 +315,110 @@ fn invalid_histories_are_refused_with_a_location_and_advice() {
 /// Valid and invalid results for each kind of object, in sequential histories.
 #[test]
 fn each_object_is_checked_against_its_specification() {
-    let did = |f: &str, asked: &str, answered: &str| {
-        format!("0 :invoke :{f} {asked}\n0 :ok :{f} {answered}\n")
+    let op = |f: &str, input: &str, result: &str| {
+        format!("0 :invoke :{f} {input}\n0 :ok :{f} {result}\n")
     };
-    let done = |f: &str, value: &str| did(f, value, value);
-    let found = |f: &str, value: &str| did(f, "nil", value);
-    let texts = [done("append", r#""a""#), done("append", r#""b""#)].concat();
-    let lists = [done("append", "5"), done("append", "6")].concat();
-    let deleted = [done("write", "1"), found("delete", "nil")].concat();
+    let echo_op = |f: &str, value: &str| op(f, value, value);
+    let query_op = |f: &str, value: &str| op(f, "nil", value);
+    let texts = [echo_op("append", r#""a""#), echo_op("append", r#""b""#)].concat();
+    let lists = [echo_op("append", "5"), echo_op("append", "6")].concat();
+    let deleted = [echo_op("write", "1"), query_op("delete", "nil")].concat();
     let versions =
-        [did("write", "[nil 7]", "[1 7]"), did("cas", "[nil [7 8]]", "[2 [7 8]]")].concat();
-    let keyed = did("write", "[k [nil 7]]", "[k [1 7]]");
-    let held = [found("acquire", "nil"), found("acquire", "nil")].concat();
-    let queue = [done("enqueue", "1"), done("enqueue", "2")].concat();
-    let bank = done("transfer", "{:from 0, :to 1, :amount 5}");
-    let single = done("txn", "[[:w 1 5]]");
-    for (what, history, last, flags, code, words) in [
-        ("texts", &texts, found("read", r#""ab""#), "", 0, "as a register"),
-        ("a text twice", &texts, found("read", r#""abb""#), "", 1, r#""ab" would be valid"#),
-        ("lists", &lists, found("read", "[5 6]"), "", 0, "holds"),
-        ("a list that lacks one", &lists, found("read", "[5]"), "", 1, "[5 6] would be valid"),
-        ("a delete", &deleted, found("read", "nil"), "", 0, "holds"),
-        ("what was deleted", &deleted, found("read", "1"), "", 1, "nil would be valid"),
-        ("versions", &versions, did("read", "[nil nil]", "[2 8]"), "", 0, "with versions"),
+        [op("write", "[nil 7]", "[1 7]"), op("cas", "[nil [7 8]]", "[2 [7 8]]")].concat();
+    let keyed = op("write", "[k [nil 7]]", "[k [1 7]]");
+    let acquired = [query_op("acquire", "nil"), query_op("acquire", "nil")].concat();
+    let queue = [echo_op("enqueue", "1"), echo_op("enqueue", "2")].concat();
+    let bank = echo_op("transfer", "{:from 0, :to 1, :amount 5}");
+    let single = echo_op("txn", "[[:w 1 5]]");
+    for (case, history, last, flags, code, expected) in [
+        ("texts", &texts, query_op("read", r#""ab""#), "", 0, "as a register"),
+        ("a text twice", &texts, query_op("read", r#""abb""#), "", 1, r#""ab" would be valid"#),
+        ("lists", &lists, query_op("read", "[5 6]"), "", 0, "holds"),
+        ("a list that lacks one", &lists, query_op("read", "[5]"), "", 1, "[5 6] would be valid"),
+        ("a delete", &deleted, query_op("read", "nil"), "", 0, "holds"),
+        ("what was deleted", &deleted, query_op("read", "1"), "", 1, "nil would be valid"),
+        ("versions", &versions, op("read", "[nil nil]", "[2 8]"), "", 0, "with versions"),
         (
             "an old version",
             &versions,
-            did("read", "[nil nil]", "[1 8]"),
+            op("read", "[nil nil]", "[1 8]"),
             "",
             1,
             "[2 8] would be valid",
         ),
-        ("a key", &keyed, did("read", "[k [nil nil]]", "[k [1 7]]"), "", 0, "on 1 key"),
+        ("a key", &keyed, op("read", "[k [nil nil]]", "[k [1 7]]"), "", 0, "on 1 key"),
         (
             "a lock",
-            &held,
-            found("release", "nil"),
+            &acquired,
+            query_op("release", "nil"),
             "",
             0,
             "is violated; if that is what it is: --as mutex",
         ),
-        ("a mutex", &held, found("release", "nil"), "--as mutex", 1, "refused would be valid"),
-        ("no order", &queue, found("dequeue", "2"), "", 1, "--as unordered-queue"),
-        ("none asked for", &queue, found("dequeue", "2"), "--as unordered-queue", 0, "holds"),
+        (
+            "a mutex",
+            &acquired,
+            query_op("release", "nil"),
+            "--as mutex",
+            1,
+            "refused would be valid",
+        ),
+        ("no order", &queue, query_op("dequeue", "2"), "", 1, "--as unordered-queue"),
+        ("none asked for", &queue, query_op("dequeue", "2"), "--as unordered-queue", 0, "holds"),
         (
             "nothing",
             &queue,
-            found("dequeue", "3"),
+            query_op("dequeue", "3"),
             "--as unordered-queue",
             1,
             "another one would be valid",
         ),
-        ("a drain", &queue, found("drain", "[1 2]"), "", 0, "4 operations"),
-        ("a drain of more", &queue, found("drain", "[1 2 3]"), "", 1, "dequeue → 3"),
-        ("a bank", &bank, found("read", "{0 5, 1 5}"), "--initial {0,10,1,0}", 0, "as a bank"),
-        ("lost money", &bank, found("read", "{0 5, 1 0}"), "--initial {0,10,1,0}", 1, "(total 5)"),
-        ("one operation", &single, did("txn", "[[:r 1 nil]]", "[[:r 1 5]]"), "", 0, "on 1 key"),
-        ("another", &single, did("txn", "[[:r 1 nil]]", "[[:r 1 6]]"), "", 1, "5 would be valid"),
+        ("a drain", &queue, query_op("drain", "[1 2]"), "", 0, "4 operations"),
+        ("a drain of more", &queue, query_op("drain", "[1 2 3]"), "", 1, "dequeue → 3"),
+        ("a bank", &bank, query_op("read", "{0 5, 1 5}"), "--initial {0,10,1,0}", 0, "as a bank"),
+        (
+            "lost money",
+            &bank,
+            query_op("read", "{0 5, 1 0}"),
+            "--initial {0,10,1,0}",
+            1,
+            "(total 5)",
+        ),
+        ("one operation", &single, op("txn", "[[:r 1 nil]]", "[[:r 1 5]]"), "", 0, "on 1 key"),
+        ("another", &single, op("txn", "[[:r 1 nil]]", "[[:r 1 6]]"), "", 1, "5 would be valid"),
     ] {
-        let folder = tempfile::tempdir().expect("a folder");
-        std::fs::write(folder.path().join("history"), format!("{history}{last}")).expect("a file");
-        let (answered, out, err) = answer(folder.path(), &format!("linearize DIR/history {flags}"));
-        assert_eq!(answered, code, "{what}: {out}{err}");
+        let dir = tempfile::tempdir().expect("a folder");
+        std::fs::write(dir.path().join("history"), format!("{history}{last}")).expect("a file");
+        let (result, out, err) = run(dir.path(), &format!("linearize DIR/history {flags}"));
+        assert_eq!(result, code, "{case}: {out}{err}");
         let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(line.contains(words), "{what}: no `{words}` in {out}");
+        assert!(line.contains(expected), "{case}: no `{expected}` in {out}");
     }
 }
 
 #[test]
 fn a_jepsen_directory_is_read_even_if_gzipped() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let (code, _, err) = answer(folder.path(), "linearize DIR");
+    let dir = tempfile::tempdir().expect("a folder");
+    let (code, _, err) = run(dir.path(), "linearize DIR");
     assert_eq!(code, 2);
     assert!(err.contains("DIR is a folder without history.edn and history.txt"), "{err}");
     let log = "0 :invoke :read nil\n0 :ok :read nil\n0 :invoke :write 1\n0 :ok :write 1\n";
-    let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
-    packed.write_all(log.as_bytes()).expect("memory");
-    let packed = packed.finish().expect("memory");
+    let mut gzipped = GzEncoder::new(Vec::new(), Compression::fast());
+    gzipped.write_all(log.as_bytes()).expect("memory");
+    let gzipped = gzipped.finish().expect("memory");
     let edn = "{:process 0 :type :invoke :f :read}{:process 0 :type :ok :f :read :value nil}";
     for (name, bytes) in [
-        ("history.txt.gz", packed.as_slice()),
+        ("history.txt.gz", gzipped.as_slice()),
         ("history.txt", log.as_bytes()),
         ("history.edn", edn.as_bytes()),
     ] {
-        std::fs::write(folder.path().join(name), bytes).expect("a file");
-        let (code, out, err) = answer(folder.path(), "linearize DIR --as register");
+        std::fs::write(dir.path().join(name), bytes).expect("a file");
+        let (code, out, err) = run(dir.path(), "linearize DIR --as register");
         assert_eq!((code, err.as_str()), (0, ""), "{name}: {out}");
         assert!(out.starts_with(&format!("✓ DIR/{name}, as a register")), "{out}");
     }
-    std::fs::write(folder.path().join("half.gz"), &packed[..packed.len() / 2]).expect("a file");
-    let (code, _, err) = answer(folder.path(), "linearize DIR/half.gz");
+    std::fs::write(dir.path().join("half.gz"), &gzipped[..gzipped.len() / 2]).expect("a file");
+    let (code, _, err) = run(dir.path(), "linearize DIR/half.gz");
     assert_eq!(code, 2);
     assert!(err.contains("an incomplete gzip file") && err.contains("copy it again"), "{err}");
 }
@@ -395,7 +432,7 @@ fn common_history_formats_are_read() {
         r#"{"process": 1, "type": "ok", "f": "read", "value": 1, "time": 40}"#,
     ];
     let lines = events.join("\n");
-    let in_log = "0\t:invoke\t:write\t1\n0\t:ok\t:write\t1\n1\t:invoke\t:read\tnil\n\
+    let jepsen_log = "0\t:invoke\t:write\t1\n0\t:ok\t:write\t1\n1\t:invoke\t:read\tnil\n\
                   1\t:ok\t:read\t1\n:nemesis\t:info\t:start\tnil\n";
     let utf_16 = |text: &str| {
         let units = std::iter::once(0xFEFF).chain(text.encode_utf16());
@@ -409,10 +446,10 @@ fn common_history_formats_are_read() {
              {{:process 1 :type :ok :f :read :value {read}}}"
         )
     };
-    let whole = r#"
+    let single_records = r#"
         {"ClientId": 0, "Input": {"op": "put", "key": "a", "value": 1}, "Call": 10, "Return": 20}
         {"ClientId": 1, "Input": {"op": "get", "key": "a"}, "Output": {"value": 1}, "Call": 5, "Return": 40}"#;
-    let apart = [events[2], events[3], events[0], events[1]].join("\n");
+    let unsorted = [events[2], events[3], events[0], events[1]].join("\n");
     // A cas or a write, and the read of 2 after it.
     let after = |f: &str, value: &str, output: &str| {
         format!(
@@ -421,36 +458,36 @@ fn common_history_formats_are_read() {
             {{"client": 1, "op": "read", "value": 2, "start": 5, "end": 6}}"#
         )
     };
-    let refused = |output: &str| after("cas", "[1, 2]", output).into_bytes();
+    let with_cas = |output: &str| after("cas", "[1, 2]", output).into_bytes();
     let dated = lines.replace(": 10}", r#": "2026-12-18T10:00:00Z"}"#);
     let dated = dated.replace(": 20}", r#": "2026-12-18T09:00:00Z"}"#);
-    let touching = apart
+    let touching = unsorted
         .replace(": 30}", ": 20}")
         .replace("\"value\": 1, \"time\": 40", "\"value\": null, \"time\": 40");
-    let by_name = lines.replace("\"process\": ", "\"client\": \"a\", \"n\": ");
-    let a_little = format!("{lines}\n{}", events[2].replace("30", "9000")).replace("20}", "31}");
-    let table: Vec<(&str, Vec<u8>, &str, u8, &str)> = vec![
+    let named_clients = lines.replace("\"process\": ", "\"client\": \"a\", \"n\": ");
+    let skewed = format!("{lines}\n{}", events[2].replace("30", "9000")).replace("20}", "31}");
+    let cases: Vec<(&str, Vec<u8>, &str, u8, &str)> = vec![
         ("a line each", lines.clone().into(), "", 0, "2 operations of 2 processes"),
         ("an array", format!("[{}]", events.join(",\n")).into(), "", 0, "2 operations"),
         ("over several lines", lines.replace(", ", ",\n  ").into(), "", 0, "2 operations"),
         ("with a mark", format!("\u{feff}{lines}").into(), "", 0, "2 operations"),
         ("UTF-16", utf_16(&lines), "", 0, "2 operations"),
-        ("history.txt", in_log.into(), "", 0, "1 other event skipped"),
+        ("history.txt", jepsen_log.into(), "", 0, "1 other event skipped"),
         (
             "a console",
-            in_log.replace("0\t:", "INFO  jepsen.util - 0\t:").replace('\t', " ").into(),
+            jepsen_log.replace("0\t:", "INFO  jepsen.util - 0\t:").replace('\t', " ").into(),
             "",
             0,
             "2 operations",
         ),
-        ("clients by name", by_name.into(), "", 0, "of 1 process"),
-        ("whole operations", whole.into(), "", 0, "on 1 key"),
-        ("a cas that is done", refused(r#""status": "ok""#), "", 0, "holds"),
-        ("a cas that was refused", refused(r#""output": {"ok": false}"#), "", 1, "read → 2"),
-        ("one that failed", refused(r#""status": "failed""#), "", 1, "read → 2"),
-        ("one of unknown outcome", refused(r#""output": {"unknown": true}"#), "", 0, "1 of unk"),
+        ("clients by name", named_clients.into(), "", 0, "of 1 process"),
+        ("whole operations", single_records.into(), "", 0, "on 1 key"),
+        ("a cas that is done", with_cas(r#""status": "ok""#), "", 0, "holds"),
+        ("a cas that was refused", with_cas(r#""output": {"ok": false}"#), "", 1, "read → 2"),
+        ("one that failed", with_cas(r#""status": "failed""#), "", 1, "read → 2"),
+        ("one of unknown outcome", with_cas(r#""output": {"unknown": true}"#), "", 0, "1 of unk"),
         ("an error", after("write", "2", r#""error": "lost""#).into(), "", 0, "1 of unknown"),
-        ("another status", refused(r#""status": "blue""#), "", 2, ""),
+        ("another status", with_cas(r#""status": "blue""#), "", 2, ""),
         ("dates that go back", dated.into(), "", 2, ""),
         ("times that touch", touching.into(), "--sort", 0, "holds"),
         (
@@ -460,7 +497,7 @@ fn common_history_formats_are_read() {
             0,
             "ignored fields: room",
         ),
-        ("to be sorted", apart.into(), "--sort", 0, "2 operations"),
+        ("to be sorted", unsorted.into(), "--sort", 0, "2 operations"),
         ("sets", edn("#{1 2}", "#{2 1}").into(), "", 0, "2 operations"),
         ("maps", edn("{:a 1 :b 2}", "{:b 2 :a 1}").into(), "", 0, "2 operations"),
         ("lists", edn("[1 2]", "[2 1]").into(), "", 1, "violated"),
@@ -476,14 +513,14 @@ fn common_history_formats_are_read() {
         ("only writes", events[..2].join("\n").into(), "", 4, "nothing was read"),
         ("a set", edn("1", "#{1}").replace("write", "add").into(), "", 0, "as a set"),
         ("a set that lacks one", edn("1", "#{}").replace("write", "add").into(), "", 1, "#{1}"),
-        ("clocks that differ", a_little.into(), "", 0, "times go back by up to 1 (line 3)"),
+        ("clocks that differ", skewed.into(), "", 0, "times go back by up to 1 (line 3)"),
     ];
-    let folder = tempfile::tempdir().expect("a folder");
-    for (what, bytes, flags, code, words) in table {
-        std::fs::write(folder.path().join("history"), bytes).expect("a file");
-        let (answered, out, err) = answer(folder.path(), &format!("linearize DIR/history {flags}"));
-        assert_eq!(answered, code, "{what}: {out}{err}");
-        assert!(out.contains(words), "{what}: no `{words}` in {out}");
+    let dir = tempfile::tempdir().expect("a folder");
+    for (case, bytes, flags, code, expected) in cases {
+        std::fs::write(dir.path().join("history"), bytes).expect("a file");
+        let (exit_code, out, err) = run(dir.path(), &format!("linearize DIR/history {flags}"));
+        assert_eq!(exit_code, code, "{case}: {out}{err}");
+        assert!(out.contains(expected), "{case}: no `{expected}` in {out}");
     }
 }
 
@@ -494,8 +531,8 @@ fn a_pass_notes_faults_during_which_nothing_succeeded() {
         ("0 :invoke :write 1\n0 :ok :write 1\n", "0 :invoke :read nil\n0 :ok :read 1\n");
     let few = "1 :invoke :read nil\n1 :fail :read nil\n".repeat(10);
     let lost = &format!("{few}2 :invoke :write 2\n2 :info :write 2\n");
-    let folder = tempfile::tempdir().expect("a folder");
-    for (what, history, code, note) in [
+    let dir = tempfile::tempdir().expect("a folder");
+    for (case, history, code, note) in [
         (
             "all lost",
             [write, fault, fault, lost, fault, read].concat(),
@@ -514,12 +551,12 @@ fn a_pass_notes_faults_during_which_nothing_succeeded() {
         ("no end of the faults", [write, read, fault, lost].concat(), 0, ""),
         ("it is wrong", [write, fault, lost, fault, &read.replace('1', "7")].concat(), 1, ""),
     ] {
-        std::fs::write(folder.path().join("history"), history).expect("a file");
-        let (answered, out, err) = answer(folder.path(), "linearize DIR/history");
-        assert_eq!(answered, code, "{what}: {out}{err}");
+        std::fs::write(dir.path().join("history"), history).expect("a file");
+        let (exit_code, out, err) = run(dir.path(), "linearize DIR/history");
+        assert_eq!(exit_code, code, "{case}: {out}{err}");
         let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(line.contains("no operation was ok"), !note.is_empty(), "{what}: {out}");
-        assert!(line.contains(note), "{what}: no `{note}` in {out}");
+        assert_eq!(line.contains("no operation was ok"), !note.is_empty(), "{case}: {out}");
+        assert!(line.contains(note), "{case}: no `{note}` in {out}");
     }
 }
 
@@ -529,8 +566,8 @@ fn a_violation_lists_the_undecided_keys() {
     let hard = |key: usize| {
         let mut text = String::new();
         for kind in ["invoke", "ok"] {
-            for at in 0..30 {
-                writeln!(text, "{} :{kind} :write [{key} {}]", 30 * key + at, at / 2)
+            for index in 0..30 {
+                writeln!(text, "{} :{kind} :write [{key} {}]", 30 * key + index, index / 2)
                     .expect("memory");
             }
         }
@@ -545,15 +582,15 @@ fn a_violation_lists_the_undecided_keys() {
         text
     };
     let wrong = |key: usize| format!("0 :invoke :read [{key} nil]\n0 :ok :read [{key} 77]\n");
-    let folder = tempfile::tempdir().expect("a folder");
-    let write = |history| std::fs::write(folder.path().join("history"), history).expect("a file");
+    let dir = tempfile::tempdir().expect("a folder");
+    let write = |history| std::fs::write(dir.path().join("history"), history).expect("a file");
     let one_line = |out: &str| out.split_whitespace().collect::<Vec<_>>().join(" ");
     // Without a limit, a violated key is found after one that is slow to check.
     write([hard(1), wrong(8)].concat());
-    let (code, out, err) = answer(folder.path(), "linearize DIR/history --as key-value");
+    let (code, out, err) = run(dir.path(), "linearize DIR/history --as key-value");
     assert_eq!(code, 1, "{out}{err}");
     assert!(one_line(&out).contains("besides 1 key was not decided"), "{out}");
-    for (history, violated, undecided, words) in [
+    for (history, violated, undecided, expected) in [
         ([wrong(1), hard(8)].concat(), 0, 1, "besides 1 key was not decided"),
         (
             [wrong(1), wrong(2), hard(8), hard(9)].concat(),
@@ -563,14 +600,14 @@ fn a_violation_lists_the_undecided_keys() {
         ),
     ] {
         write(history);
-        let asked = "linearize DIR/history --as key-value --states 5000";
-        let (code, out, err) = answer(folder.path(), asked);
+        let args = "linearize DIR/history --as key-value --states 5000";
+        let (code, out, err) = run(dir.path(), args);
         assert_eq!(code, 1, "{out}{err}");
-        assert!(one_line(&out).contains(words), "no `{words}` in {out}");
-        let (_, out, _) = answer(folder.path(), &format!("{asked} --json"));
-        let printed: serde_json::Value = serde_json::from_str(&out).expect("JSON");
-        assert_eq!(printed["other_keys_violated"], violated);
-        assert_eq!(printed["keys_not_decided"], undecided);
+        assert!(one_line(&out).contains(expected), "no `{expected}` in {out}");
+        let (_, out, _) = run(dir.path(), &format!("{args} --json"));
+        let report: serde_json::Value = serde_json::from_str(&out).expect("JSON");
+        assert_eq!(report["other_keys_violated"], violated);
+        assert_eq!(report["keys_not_decided"], undecided);
     }
 }
 
@@ -579,46 +616,46 @@ fn a_violation_lists_the_undecided_keys() {
 enum Client {
     Idle,
     /// It has invoked a write of this value, or a read.
-    Asks(Option<u64>),
+    Invoked(Option<u64>),
     /// Its operation has taken effect, but has not returned.
-    Done(&'static str, u64),
+    Applied(&'static str, u64),
 }
 
 /// Returns a random history of one register with eight clients, in Jepsen's format. Each operation
 /// takes effect between its start and its end. If `wrong` is set, the first read that ends in the
 /// second half returns a value that was never written.
-fn drawn(operations: u64, mut wrong: bool) -> String {
+fn random_history(operations: u64, mut wrong: bool) -> String {
     let mut state = operations;
-    let mut below = |bound: u64| {
+    let mut random_below = |bound: u64| {
         // Knuth, Seminumerical Algorithms, §3.3.4.
         state = state.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
         (state >> 33) % bound
     };
     let (mut text, mut clients, mut register) = (String::new(), [Client::Idle; 8], 0);
-    let (mut begun, mut ended, mut events) = (0, 0, 0);
-    while ended < operations {
-        let process = below(8) as usize;
+    let (mut invoked, mut completed, mut events) = (0, 0, 0);
+    while completed < operations {
+        let process = random_below(8) as usize;
         let (kind, f, value) = match clients[process] {
-            Client::Idle if begun == operations => continue,
+            Client::Idle if invoked == operations => continue,
             Client::Idle => {
-                let value = (below(2) == 0).then(|| below(5));
-                clients[process] = Client::Asks(value);
-                begun += 1;
+                let value = (random_below(2) == 0).then(|| random_below(5));
+                clients[process] = Client::Invoked(value);
+                invoked += 1;
                 let f = if value.is_some() { "write" } else { "read" };
                 ("invoke", f, value.map_or("nil".to_string(), |value| value.to_string()))
             }
-            Client::Asks(value) => {
+            Client::Invoked(value) => {
                 register = value.unwrap_or(register);
                 let f = if value.is_some() { "write" } else { "read" };
-                clients[process] = Client::Done(f, register);
+                clients[process] = Client::Applied(f, register);
                 continue;
             }
-            Client::Done(f, value) => {
+            Client::Applied(f, value) => {
                 clients[process] = Client::Idle;
-                ended += 1;
-                let lies = wrong && f == "read" && ended > operations / 2;
-                wrong &= !lies;
-                ("ok", f, if lies { "77".to_string() } else { value.to_string() })
+                completed += 1;
+                let corrupt = wrong && f == "read" && completed > operations / 2;
+                wrong &= !corrupt;
+                ("ok", f, if corrupt { "77".to_string() } else { value.to_string() })
             }
         };
         let time = 1_000 * events;
@@ -633,25 +670,25 @@ fn drawn(operations: u64, mut wrong: bool) -> String {
 }
 
 /// Checks a random history, and returns the seconds and megabytes that it took.
-fn measured(operations: u64, wrong: bool) -> (f64, u64) {
-    let folder = tempfile::tempdir().expect("a folder");
-    std::fs::write(folder.path().join("long.edn"), drawn(operations, wrong)).expect("a file");
-    let began = Stopwatch::start();
-    let (code, out, err) = answer(folder.path(), "linearize DIR/long.edn --initial 0");
-    let seconds = began.seconds();
+fn measure(operations: u64, wrong: bool) -> (f64, u64) {
+    let dir = tempfile::tempdir().expect("a folder");
+    std::fs::write(dir.path().join("long.edn"), random_history(operations, wrong)).expect("a file");
+    let stopwatch = Stopwatch::start();
+    let (code, out, err) = run(dir.path(), "linearize DIR/long.edn --initial 0");
+    let seconds = stopwatch.seconds();
     assert_eq!(code, u8::from(wrong), "{out}{err}");
-    let words = if wrong { "read → 77" } else { "linearizable: holds" };
-    assert!(out.contains(words) && out.contains("operations of 8 processes"), "{out}");
+    let expected = if wrong { "read → 77" } else { "linearizable: holds" };
+    assert!(out.contains(expected) && out.contains("operations of 8 processes"), "{out}");
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let most = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-    let most = most.and_then(|most| most.trim().trim_end_matches(" kB").parse::<u64>().ok());
-    (seconds, most.unwrap_or(0) / 1_024)
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
+    let peak = peak.and_then(|peak| peak.trim().trim_end_matches(" kB").parse::<u64>().ok());
+    (seconds, peak.unwrap_or(0) / 1_024)
 }
 
 #[test]
 fn one_wrong_read_is_found_among_ten_thousand_operations() {
-    measured(10_000, false);
-    measured(10_000, true);
+    measure(10_000, false);
+    measure(10_000, true);
 }
 
 /// Checks the documented cost of long histories.
@@ -660,7 +697,7 @@ fn one_wrong_read_is_found_among_ten_thousand_operations() {
 fn a_million_operations_take_seconds() {
     for operations in [10_000, 100_000, 1_000_000] {
         for wrong in [false, true] {
-            let (seconds, megabytes) = measured(operations, wrong);
+            let (seconds, megabytes) = measure(operations, wrong);
             let verdict = if wrong { "violated" } else { "holds" };
             println!("{operations:>9} operations, {verdict:<8}: {seconds:5.2} s, {megabytes} MB");
         }

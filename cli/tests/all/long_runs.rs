@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 use splitbrain::catalog::{Error, Request};
-use splitbrain::conformance::{Followed, Log, Oversight};
+use splitbrain::conformance::{Log, LogReport, ProgressCallback};
 use splitbrain::play::{Play, PossibleStep};
 use splitbrain_models::catalog;
 
 /// Returns the log of a Raft leader that commits `commands` commands, in four steps each.
-fn log_of(commands: usize) -> String {
+fn leader_log(commands: usize) -> String {
     let mut log = r#"{"node":"n0","life":"start"}
 {"node":"n1","life":"start"}
 {"node":"n2","life":"start"}
@@ -16,10 +16,11 @@ fn log_of(commands: usize) -> String {
 {"node":"n0","receive":"vote","term":1,"granted":true,"from":"n1"}
 "#
     .to_string();
-    for at in 0..commands {
-        let (part, matched) = (format!(r#""prev_index":{at},"entries":1,"commit":{at}"#), at + 1);
+    for index in 0..commands {
+        let (part, matched) =
+            (format!(r#""prev_index":{index},"entries":1,"commit":{index}"#), index + 1);
         log += &format!(
-            r#"{{"node":"n0","input":{{"command":"c{at}"}}}}
+            r#"{{"node":"n0","input":{{"command":"c{index}"}}}}
 {{"node":"n0","input":"replicate",{part}}}
 {{"node":"n1","receive":"append",{part},"from":"n0"}}
 {{"node":"n0","receive":"appended","matched":{matched},"from":"n1"}}
@@ -29,14 +30,14 @@ fn log_of(commands: usize) -> String {
     log
 }
 
-fn check(log: &Log, watch: Oversight<'_>) -> Result<Followed, Error> {
+fn check(log: &Log, on_progress: ProgressCallback<'_>) -> Result<LogReport, Error> {
     let request = Request { scenario: "storm".to_string(), ..Request::default() };
-    catalog().model("raft_textbook").expect("a model").follow(&request, log, watch)
+    catalog().model("raft_textbook").expect("a model").follow(&request, log, on_progress)
 }
 
-/// Returns the player of the run of `log_of(commands)`, and the codes of its steps.
-fn play_of(commands: usize) -> (Play, Vec<String>) {
-    let run = check(&Log::new("log", log_of(commands)), &mut |_, _| None).expect("a log").run;
+/// Returns the player of the run of `leader_log(commands)`, and the codes of its steps.
+fn player(commands: usize) -> (Play, Vec<String>) {
+    let run = check(&Log::new("log", leader_log(commands)), &mut |_, _| None).expect("a log").run;
     let play = catalog().model("raft_textbook").expect("a model").play_file(&run, "the run");
     let play = play.expect("a run");
     let codes = play.look("").recorded;
@@ -47,9 +48,9 @@ fn play_of(commands: usize) -> (Play, Vec<String>) {
 #[cfg(target_os = "linux")]
 #[test]
 fn running_out_of_memory_is_inconclusive_and_does_not_blame_the_file() {
-    let folder = tempfile::tempdir().expect("a folder");
-    std::fs::write(folder.path().join("log"), log_of(100_000)).expect("written");
-    let huge = std::fs::File::create(folder.path().join("huge")).expect("created");
+    let dir = tempfile::tempdir().expect("a folder");
+    std::fs::write(dir.path().join("log"), leader_log(100_000)).expect("written");
+    let huge = std::fs::File::create(dir.path().join("huge")).expect("created");
     huge.set_len(200 << 20).expect("a sparse file");
     for (arguments, code) in [
         ("check-log raft_textbook log --no-save", 3),
@@ -61,10 +62,10 @@ fn running_out_of_memory_is_inconclusive_and_does_not_blame_the_file() {
     ] {
         let mut command = std::process::Command::new("sh");
         let limited = format!(r#"ulimit -v 100000; exec "$0" {arguments} 2>&1"#);
-        command.args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).current_dir(&folder);
-        let ran = command.output().expect("it runs");
-        let out = String::from_utf8_lossy(&ran.stdout);
-        assert_eq!(ran.status.code(), Some(code), "{arguments}: {out}");
+        command.args(["-c", &limited, env!("CARGO_BIN_EXE_splitbrain")]).current_dir(&dir);
+        let output = command.output().expect("it runs");
+        let out = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(output.status.code(), Some(code), "{arguments}: {out}");
         assert!(out.contains("out of memory"), "{arguments}: {out}");
         assert!(!out.contains("exists") && !out.contains("as text"), "{arguments}: {out}");
     }
@@ -72,10 +73,10 @@ fn running_out_of_memory_is_inconclusive_and_does_not_blame_the_file() {
 
 #[test]
 fn a_streamed_file_has_the_result_of_its_text_unless_it_changes() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().expect("a folder");
+    let path = dir.path().join("log");
     // Spaces make the file large enough to be streamed.
-    let good = format!("\u{feff}{}", log_of(30).replace('\n', &format!("{:10000}\r\n", "")));
+    let good = format!("\u{feff}{}", leader_log(30).replace('\n', &format!("{:10000}\r\n", "")));
     let bad = good.replace(r#""matched":30"#, r#""matched":31"#);
     for (text, code) in [(&bad, 1), (&format!("{good}{{\"node\":"), 0), (&good, 0)] {
         std::fs::write(&path, text).expect("written");
@@ -93,11 +94,11 @@ fn a_streamed_file_has_the_result_of_its_text_unless_it_changes() {
 
 #[test]
 fn a_window_agrees_with_the_end_of_the_whole_view() {
-    let (play, codes) = play_of(35);
+    let (play, codes) = player(35);
     let effects = |it: &PossibleStep| (it.code.clone(), it.effect.moment.changes.clone());
     for taken in [100, 101, 143, 119, 120] {
-        let way = codes[..taken].join(".");
-        let (window, whole) = (play.window(&way), play.look(&way));
+        let path = codes[..taken].join(".");
+        let (window, whole) = (play.window(&path), play.look(&path));
         assert_eq!(window.skipped + window.view.steps.len(), taken);
         assert_eq!(window.skipped > 0, taken > 100);
         for (shown, step) in window.view.steps.iter().zip(&whole.steps[window.skipped..]) {
@@ -112,7 +113,7 @@ fn a_window_agrees_with_the_end_of_the_whole_view() {
         assert_eq!(window.view.menu.next.len() + window.not_offered, all.len());
         assert!(codes.get(taken).is_none_or(|next| all.iter().any(|(code, _)| code == next)));
         for option in &window.view.menu.next {
-            let after = play.window(&format!("{way}.{}", option.code)).view;
+            let after = play.window(&format!("{path}.{}", option.code)).view;
             assert_eq!(after.way.len(), taken + 1);
             assert_eq!(after.steps.last().expect("steps").moment.label, option.effect.moment.label);
         }
@@ -122,12 +123,12 @@ fn a_window_agrees_with_the_end_of_the_whole_view() {
 #[test]
 fn a_page_grows_with_the_run_and_a_window_does_not() {
     let [short, long] = [50, 200].map(|commands| {
-        let (play, codes) = play_of(commands);
-        let (way, mut window) = (codes.join("."), json!(play.window(&codes.join("."))));
+        let (play, codes) = player(commands);
+        let (path, mut window) = (codes.join("."), json!(play.window(&codes.join("."))));
         for whole in ["way", "recorded", "nodes_in_full"] {
             window[whole] = Value::Null;
         }
-        (play.page(&way).len(), window.to_string().len())
+        (play.page(&path).len(), window.to_string().len())
     });
     assert!(long.0 < 5 * short.0 && long.1 < short.1 * 5 / 4, "{short:?} {long:?}");
 }

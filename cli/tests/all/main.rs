@@ -49,46 +49,46 @@ fn thorough() -> bool {
 }
 
 /// The exit code, standard output and standard error of a command.
-type Answer = (u8, String, String);
+type CommandOutput = (u8, String, String);
 
 /// Runs a command on `catalog`, in this process.
-fn answer(name: &'static str, catalog: &Catalog, arguments: &str) -> Answer {
+fn run_cli(name: &'static str, catalog: &Catalog, arguments: &str) -> CommandOutput {
     let (mut out, mut err) = (Vec::new(), Vec::new());
-    let words = [name].into_iter().chain(arguments.split_whitespace()).map(String::from);
-    let code = splitbrain_cli::answer(name, "1.2.3", catalog, words, &mut out, &mut err);
+    let args = [name].into_iter().chain(arguments.split_whitespace()).map(String::from);
+    let code = splitbrain_cli::run_with_args(name, "1.2.3", catalog, args, &mut out, &mut err);
     let text = |bytes| String::from_utf8(bytes).expect("text");
     (code, text(out), text(err))
 }
 
-/// Runs a command. `DIR` stands for `folder`, in both the arguments and the output.
-fn answer_in(folder: &Path, name: &'static str, catalog: &Catalog, arguments: &str) -> Answer {
-    let folder = folder.display().to_string();
-    let (code, out, err) = answer(name, catalog, &arguments.replace("DIR", &folder));
-    (code, out.replace(&folder, "DIR"), err.replace(&folder, "DIR"))
+/// Runs a command. `DIR` stands for `dir`, in both the arguments and the output.
+fn run_cli_in(dir: &Path, name: &'static str, catalog: &Catalog, arguments: &str) -> CommandOutput {
+    let dir = dir.display().to_string();
+    let (code, out, err) = run_cli(name, catalog, &arguments.replace("DIR", &dir));
+    (code, out.replace(&dir, "DIR"), err.replace(&dir, "DIR"))
 }
 
 /// Runs a command on the toy model.
-fn toy(arguments: &str) -> Answer {
-    answer("toy", &Catalog::new().with(model::LockModel), arguments)
+fn toy(arguments: &str) -> CommandOutput {
+    run_cli("toy", &Catalog::new().with(model::LockModel), arguments)
 }
 
 /// The same, with `DIR` for a folder.
-fn toy_in(folder: &Path, arguments: &str) -> Answer {
-    answer_in(folder, "toy", &Catalog::new().with(model::LockModel), arguments)
+fn toy_in(dir: &Path, arguments: &str) -> CommandOutput {
+    run_cli_in(dir, "toy", &Catalog::new().with(model::LockModel), arguments)
 }
 
 /// Removes the one line by which a resumed or merged campaign differs from an uninterrupted one.
-fn as_uninterrupted((code, out, err): Answer) -> Answer {
+fn as_uninterrupted((code, out, err): CommandOutput) -> CommandOutput {
     (code, out, err.replace("note: the saved runs are assumed to be of the same code\n", ""))
 }
 
 /// Runs the binary in the repository's root.
-fn splitbrain(arguments: &str) -> Answer {
+fn splitbrain(arguments: &str) -> CommandOutput {
     let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     command.args(arguments.split_whitespace()).env_remove("RUST_LOG").current_dir(repository);
-    let ran = command.output().expect("the program runs");
+    let output = command.output().expect("the program runs");
     let text = |bytes| String::from_utf8(bytes).expect("text");
-    let code = ran.status.code().expect("it ends by itself");
-    (code as u8, text(ran.stdout), text(ran.stderr))
+    let code = output.status.code().expect("it ends by itself");
+    (code as u8, text(output.stdout), text(output.stderr))
 }

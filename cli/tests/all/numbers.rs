@@ -6,9 +6,9 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 const SEED: u64 = u64::MAX - 1;
-const ONE_MORE: u64 = (1 << 53) + 1;
+const FIRST_INEXACT: u64 = (1 << 53) + 1;
 
-fn answer(arguments: &str) -> (u8, String) {
+fn run(arguments: &str) -> (u8, String) {
     let (code, out, err) = super::toy(arguments);
     (code, out + &err)
 }
@@ -28,37 +28,37 @@ fn through_floats(value: &Value) -> Value {
     }
 }
 
-fn rewritten(path: &Path, rewrite: impl Fn(&Value) -> Value) {
+fn rewrite_file(path: &Path, rewrite: impl Fn(&Value) -> Value) {
     let value = serde_json::from_str(&fs::read_to_string(path).expect("a file")).expect("JSON");
     fs::write(path, rewrite(&value).to_string()).expect("written");
 }
 
 /// The file as it was written before large numbers were text.
 fn with_numbers(value: &Value) -> Value {
-    let digits = [SEED, ONE_MORE].map(|number| (format!("\"{number}\""), number.to_string()));
+    let digits = [SEED, FIRST_INEXACT].map(|number| (format!("\"{number}\""), number.to_string()));
     let text = digits.iter().fold(value.to_string(), |text, (old, new)| text.replace(old, new));
     serde_json::from_str(&text).expect("JSON")
 }
 
 #[test]
 fn counterexamples_keep_their_seed_and_run() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let place = folder.path().display();
-    let which = format!("--seed {SEED} --first-run {ONE_MORE} --runs 100 --save {place}");
-    for (asked, file) in [
+    let dir = tempfile::tempdir().expect("a folder");
+    let dir_name = dir.path().display();
+    let flags = format!("--seed {SEED} --first-run {FIRST_INEXACT} --runs 100 --save {dir_name}");
+    for (args, file) in [
         ("--progress 1", "toy-storm-enters-again-simulated"),
         ("--bug forgets-holder", "toy-forgets-holder-one-inside-simulated"),
     ] {
-        let (code, page) = answer(&format!("simulate toy {asked} {which}"));
+        let (code, page) = run(&format!("simulate toy {args} {flags}"));
         assert_eq!(code, 1, "{page}");
-        let path = folder.path().join(format!("{file}.json"));
-        let shrunk = || answer(&format!("shrink {} --out {place}/short.json", path.display()));
+        let path = dir.path().join(format!("{file}.json"));
+        let shrunk = || run(&format!("shrink {} --out {dir_name}/short.json", path.display()));
         let (replay, as_saved) = (format!("replay {}", path.display()), shrunk());
-        let (code, replayed) = answer(&replay);
+        let (code, replayed) = run(&replay);
         assert_eq!(code, 1, "{replayed}");
         for rewrite in [through_floats, with_numbers] {
-            rewritten(&path, rewrite);
-            assert_eq!(answer(&replay), (1, replayed.clone()));
+            rewrite_file(&path, rewrite);
+            assert_eq!(run(&replay), (1, replayed.clone()));
             assert_eq!(shrunk(), as_saved);
         }
     }
@@ -66,22 +66,23 @@ fn counterexamples_keep_their_seed_and_run() {
 
 #[test]
 fn campaigns_resume_from_their_files() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let campaign_file = folder.path().join("campaign.json");
-    let asked = format!("simulate toy --seed {SEED} --first-run {ONE_MORE} --keep-going --no-save");
-    let asked = format!("{asked} --bug always-grants --campaign {}", campaign_file.display());
-    let whole = answer(&format!("{asked} --runs 60"));
-    assert_eq!(whole.0, 1, "{}", whole.1);
+    let dir = tempfile::tempdir().expect("a folder");
+    let campaign_file = dir.path().join("campaign.json");
+    let args =
+        format!("simulate toy --seed {SEED} --first-run {FIRST_INEXACT} --keep-going --no-save");
+    let args = format!("{args} --bug always-grants --campaign {}", campaign_file.display());
+    let expected = run(&format!("{args} --runs 60"));
+    assert_eq!(expected.0, 1, "{}", expected.1);
     for rewrite in [through_floats, with_numbers] {
-        rewritten(&campaign_file, rewrite);
-        assert_eq!(answer(&format!("{asked} --runs 60")), whole);
+        rewrite_file(&campaign_file, rewrite);
+        assert_eq!(run(&format!("{args} --runs 60")), expected);
     }
 }
 
 #[test]
 fn json_has_large_numbers_as_text_too() {
     let read = |seed: u64| -> Value {
-        let (_, out) = answer(&format!("simulate toy --runs 5 --json --seed {seed}"));
+        let (_, out) = run(&format!("simulate toy --runs 5 --json --seed {seed}"));
         serde_json::from_str(&out).expect("a document")
     };
     let large = read(SEED);

@@ -1,20 +1,20 @@
 //! Renamed commands and flags keep working under their old names, which the help does not show.
 
 use splitbrain::Scenario;
-use splitbrain::catalog::{Ask, Catalog, Listed, ModelInfo, Parameter};
+use splitbrain::catalog::{Catalog, Listed, ModelInfo, Parameter, ScenarioRequest};
 use splitbrain::catalog::{Engine, ScenarioInfo};
 
 use super::scenarios::example::{Counter, scenario};
-use super::{answer, toy, toy_in};
+use super::{run_cli, toy, toy_in};
 
 #[test]
 fn an_old_name_gives_the_same_answer_and_is_hidden() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let run = |line: &str| toy_in(folder.path(), line);
+    let dir = tempfile::tempdir().expect("a folder");
+    let run = |line: &str| toy_in(dir.path(), line);
     assert_eq!(run("gen-tests toy --scenario small --states 50 --out DIR").0, 0);
     assert_eq!(run("explain DIR/runs/001.json --format log --out DIR/log").0, 0);
     let history = include_str!("../histories/read-only.edn");
-    std::fs::write(folder.path().join("history"), history).expect("a file");
+    std::fs::write(dir.path().join("history"), history).expect("a file");
     for (line, old, new) in [
         ("@ toy DIR/log --no-save", "follow", "check-log"),
         ("@ DIR/history", "serialize", "check-isolation"),
@@ -60,8 +60,8 @@ const fn parameter(name: &'static str) -> Parameter {
     Parameter { name, about: "Unused.", default: 0, range: 0..=1 }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
-    Ok(scenario(ask.scenario))
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
+    Ok(scenario(request.scenario))
 }
 
 impl Listed for Clashing {
@@ -81,7 +81,7 @@ impl Listed for Clashing {
 
 #[test]
 fn a_parameter_keeps_its_name_and_the_flag_gets_a_prefix() {
-    let run = |line: &str| answer("toy", &Catalog::new().with(Clashing), line);
+    let run = |line: &str| run_cli("toy", &Catalog::new().with(Clashing), line);
     let (code, out, err) =
         run("explore clashing --details 1 --by-name 1 --explore-details --explore-by-name");
     assert!(

@@ -5,23 +5,23 @@ use std::path::Path;
 use serde_json::Value;
 use tempfile::tempdir;
 
-use super::{Answer, answer_in};
+use super::{CommandOutput, run_cli_in};
 
-fn simulate(folder: &Path, arguments: &str) -> Answer {
+fn simulate(dir: &Path, arguments: &str) -> CommandOutput {
     let command = format!("simulate {arguments} --no-progress --no-save --no-shrink");
-    answer_in(folder, "splitbrain", &splitbrain_models::catalog(), &command)
+    run_cli_in(dir, "splitbrain", &splitbrain_models::catalog(), &command)
 }
 
-fn report(folder: &Path, arguments: &str) -> Value {
-    let (_, out, err) = simulate(folder, &format!("{arguments} --json"));
+fn report(dir: &Path, arguments: &str) -> Value {
+    let (_, out, err) = simulate(dir, &format!("{arguments} --json"));
     serde_json::from_str(&out).unwrap_or_else(|_| panic!("{arguments}: {out}{err}"))
 }
 
 #[test]
 fn the_sampler_selects_the_runs_that_are_counted() {
-    let folder = tempdir().expect("a folder");
+    let dir = tempdir().expect("a folder");
     for (flag, paced) in [("--sampler timed", 0..=0), ("--sampler paced", 5..=5), ("", 6..=100)] {
-        let report = report(folder.path(), &format!("raft --runs 5 {flag}"));
+        let report = report(dir.path(), &format!("raft --runs 5 {flag}"));
         assert_eq!(report["runs"], 5);
         assert!(paced.contains(&report["paced"]["runs"].as_u64().expect("a count")), "{report}");
     }
@@ -31,31 +31,30 @@ fn the_sampler_selects_the_runs_that_are_counted() {
         "--first-run 7.0 --sampler timed",
         "--sampler paced --preset jepsen",
     ] {
-        assert_eq!(simulate(folder.path(), &format!("raft {flags}")).0, 2, "{flags}");
+        assert_eq!(simulate(dir.path(), &format!("raft {flags}")).0, 2, "{flags}");
     }
 }
 
 #[test]
 fn figure_8_is_found_within_a_hundred_runs_and_repeated_by_its_number() {
-    let folder = tempdir().expect("a folder");
-    let found = report(folder.path(), "raft --bug commit-old-term --runs 100");
+    let dir = tempdir().expect("a folder");
+    let found = report(dir.path(), "raft --bug commit-old-term --runs 100");
     assert_eq!(found["exit_code"], 1);
-    let once =
+    let single_run =
         format!("raft --bug commit-old-term --runs 1 --first-run {}", found["failure"]["run"]);
-    assert_eq!(report(folder.path(), &once)["failure"], found["failure"]);
+    assert_eq!(report(dir.path(), &single_run)["failure"], found["failure"]);
 }
 
 #[test]
 fn the_printed_command_and_the_printed_plan_repeat_a_paced_run() {
-    let folder = tempdir().expect("a folder");
-    let (folder, campaign) = (folder.path(), "raft --bug commit-old-term --runs 100");
-    let (_, page, _) = simulate(folder, campaign);
+    let dir = tempdir().expect("a folder");
+    let (dir, campaign) = (dir.path(), "raft --bug commit-old-term --runs 100");
+    let (_, page, _) = simulate(dir, campaign);
     let rerun =
         page.lines().find_map(|line| line.split_once("splitbrain simulate ")).expect("a command").1;
-    std::fs::write(folder.join("plan"), simulate(folder, &format!("{rerun} --print-plan")).1)
+    std::fs::write(dir.join("plan"), simulate(dir, &format!("{rerun} --print-plan")).1)
         .expect("a plan");
-    let file =
-        |arguments: &str| report(folder, arguments)["failure"]["counterexample"]["file"].take();
+    let file = |arguments: &str| report(dir, arguments)["failure"]["counterexample"]["file"].take();
     let found = file(campaign);
     assert!(found.is_string());
     assert_eq!(file(rerun), found);
@@ -64,12 +63,12 @@ fn the_printed_command_and_the_printed_plan_repeat_a_paced_run() {
 
 #[test]
 fn an_old_campaign_continues_without_paced_runs() {
-    let folder = tempdir().expect("a folder");
-    let timed = report(folder.path(), "clocks --runs 30 --sampler timed");
+    let dir = tempdir().expect("a folder");
+    let timed = report(dir.path(), "clocks --runs 30 --sampler timed");
     for flag in ["", "--sampler timed"] {
-        std::fs::write(folder.path().join("old"), include_str!("../campaigns/clocks.json"))
+        std::fs::write(dir.path().join("old"), include_str!("../campaigns/clocks.json"))
             .expect("a copy");
-        let resumed = report(folder.path(), &format!("clocks --runs 30 --campaign DIR/old {flag}"));
+        let resumed = report(dir.path(), &format!("clocks --runs 30 --campaign DIR/old {flag}"));
         assert_eq!((&resumed["digest"], &resumed["paced"]), (&timed["digest"], &timed["paced"]));
     }
 }
@@ -77,25 +76,25 @@ fn an_old_campaign_continues_without_paced_runs() {
 #[test]
 fn a_campaign_is_not_resumed_with_another_sampler() {
     let flags = ["", "--sampler timed", "--sampler paced"];
-    for began in flags {
-        let folder = tempdir().expect("a folder");
+    for original in flags {
+        let dir = tempdir().expect("a folder");
         let code =
-            |flag| simulate(folder.path(), &format!("paxos --runs 5 --campaign DIR/a {flag}")).0;
-        assert_ne!(code(began), 2);
+            |flag| simulate(dir.path(), &format!("paxos --runs 5 --campaign DIR/a {flag}")).0;
+        assert_ne!(code(original), 2);
         for flag in flags {
-            assert_eq!(code(flag) == 2, flag != began, "`{began}`, then `{flag}`");
+            assert_eq!(code(flag) == 2, flag != original, "`{original}`, then `{flag}`");
         }
     }
 }
 
 #[test]
 fn a_lease_must_outlast_a_round_trip() {
-    let folder = tempdir().expect("a folder");
+    let dir = tempdir().expect("a folder");
     let plan = "stormy = \"5s\"\nlatency = { constant = \"150ms\" }\n";
-    std::fs::write(folder.path().join("plan"), plan).expect("a plan");
+    std::fs::write(dir.path().join("plan"), plan).expect("a plan");
     for (lease, violated) in [(13, Value::from("client-answered")), (15, Value::Null)] {
         let scenario = format!("raft_extensions --scenario storm-lease --skew 12 --lease {lease}");
-        let report = report(folder.path(), &format!("{scenario} --plan DIR/plan --runs 20"));
+        let report = report(dir.path(), &format!("{scenario} --plan DIR/plan --runs 20"));
         assert_eq!(report["failure"]["invariant"], violated, "lease {lease}");
     }
 }

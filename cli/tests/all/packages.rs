@@ -9,22 +9,22 @@ use std::process::Command;
 use serde_json::Value;
 
 fn packages() -> Vec<Value> {
-    let asked = ["metadata", "--no-deps", "--offline", "--format-version", "1"];
-    let printed = Command::new(env!("CARGO")).args(asked).output().expect("cargo runs");
-    let printed: Value = serde_json::from_slice(&printed.stdout).expect("JSON");
-    printed["packages"].as_array().expect("packages").clone()
+    let args = ["metadata", "--no-deps", "--offline", "--format-version", "1"];
+    let output = Command::new(env!("CARGO")).args(args).output().expect("cargo runs");
+    let output: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    output["packages"].as_array().expect("packages").clone()
 }
 
 /// Cargo puts the programs of all packages into one folder.
 #[test]
-fn no_two_examples_have_one_name() {
+fn example_names_are_unique() {
     let targets = packages().into_iter().flat_map(|it| it["targets"].as_array().cloned());
     let examples = targets.flatten().filter(|target| target["kind"][0] == "example");
     let mut names: Vec<String> = examples.map(|it| it["name"].to_string()).collect();
-    let all = names.len();
+    let total = names.len();
     names.sort();
     names.dedup();
-    assert!(all > 20 && names.len() == all, "{names:?}");
+    assert!(total > 20 && names.len() == total, "{names:?}");
 }
 
 #[test]
@@ -36,9 +36,9 @@ fn every_published_package_has_a_self_contained_readme() {
         let name = package["name"].as_str().expect("a name");
         assert_eq!(package["documentation"], format!("https://docs.rs/{name}"));
         assert!(package["description"].is_string(), "{name}");
-        for (list, most) in [("keywords", 5), ("categories", 5)] {
-            let many = package[list].as_array().map_or(0, Vec::len);
-            assert!((1..=most).contains(&many), "{name} has {many} {list}");
+        for (list, max) in [("keywords", 5), ("categories", 5)] {
+            let count = package[list].as_array().map_or(0, Vec::len);
+            assert!((1..=max).contains(&count), "{name} has {count} {list}");
         }
         let manifest = Path::new(package["manifest_path"].as_str().expect("a path"));
         let readme = manifest.with_file_name(package["readme"].as_str().expect("a readme"));
@@ -53,17 +53,17 @@ fn every_published_package_has_a_self_contained_readme() {
 }
 
 /// Collects the Markdown and Rust files. The adapters and the programs are separate workspaces.
-fn texts(folder: &Path, into: &mut Vec<(String, String)>) {
-    for entry in fs::read_dir(folder).expect("a folder") {
+fn collect_sources(dir: &Path, sources: &mut Vec<(String, String)>) {
+    for entry in fs::read_dir(dir).expect("a folder") {
         let path = entry.expect("an entry").path();
         let name = path.file_name().expect("a name").to_string_lossy().into_owned();
         if path.is_dir()
             && !name.starts_with('.')
             && !["target", "adapters", "programs"].contains(&&*name)
         {
-            texts(&path, into);
+            collect_sources(&path, sources);
         } else if name.ends_with(".md") || name.ends_with(".rs") {
-            into.push((path.display().to_string(), fs::read_to_string(&path).expect("text")));
+            sources.push((path.display().to_string(), fs::read_to_string(&path).expect("text")));
         }
     }
 }
@@ -72,28 +72,31 @@ fn texts(folder: &Path, into: &mut Vec<(String, String)>) {
 fn cargo_commands_name_existing_targets() {
     let packages = packages();
     let targets = packages.iter().flat_map(|it| it["targets"].as_array().expect("targets"));
-    let of_target =
+    let target_flag =
         |it: &Value| Some((format!("--{}", it["kind"][0].as_str()?), it["name"].clone()));
-    let of_package = |it: &Value| ("-p".to_string(), it["name"].clone());
-    let there: BTreeSet<(String, String)> = targets
-        .filter_map(of_target)
-        .chain(packages.iter().map(of_package))
+    let package_flag = |it: &Value| ("-p".to_string(), it["name"].clone());
+    let known: BTreeSet<(String, String)> = targets
+        .filter_map(target_flag)
+        .chain(packages.iter().map(package_flag))
         .map(|(flag, name)| (flag, name.as_str().expect("a name").to_string()))
         .collect();
 
     let mut files = Vec::new();
-    texts(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."), &mut files);
+    collect_sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."), &mut files);
     let mut seen = 0;
     for (file, text) in files {
         // A command ends with its line or its quote, and cargo's own part before ` -- `.
         for command in text.split("cargo ").skip(1) {
             let command = command.split(['`', '"', '\n']).next().expect("a first part");
-            let words: Vec<&str> = command.split(" -- ").next().expect("one").split(' ').collect();
-            for pair in words.windows(2) {
-                let one = (pair[0].to_string(), pair[1].to_string());
-                let asked = ["-p", "--test", "--example", "--bench"].contains(&pair[0]);
-                if asked && pair[1].starts_with(|first: char| first.is_ascii_lowercase()) {
-                    assert!(there.contains(&one), "{file}: there is no {pair:?}: cargo {command}");
+            let args: Vec<&str> = command.split(" -- ").next().expect("one").split(' ').collect();
+            for pair in args.windows(2) {
+                let reference = (pair[0].to_string(), pair[1].to_string());
+                let names_target = ["-p", "--test", "--example", "--bench"].contains(&pair[0]);
+                if names_target && pair[1].starts_with(|first: char| first.is_ascii_lowercase()) {
+                    assert!(
+                        known.contains(&reference),
+                        "{file}: there is no {pair:?}: cargo {command}"
+                    );
                     seen += 1;
                 }
             }

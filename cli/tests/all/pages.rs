@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use super::splitbrain;
 
 /// The files of a folder, by name.
-fn files(folder: &Path) -> Vec<(String, PathBuf)> {
-    let entries = std::fs::read_dir(folder).unwrap_or_else(|error| {
-        panic!("{} cannot be read: {error}", folder.display());
+fn files(dir: &Path) -> Vec<(String, PathBuf)> {
+    let entries = std::fs::read_dir(dir).unwrap_or_else(|error| {
+        panic!("{} cannot be read: {error}", dir.display());
     });
     let mut files: Vec<(String, PathBuf)> = entries
         .map(|entry| entry.expect("a file").path())
@@ -25,14 +25,14 @@ fn the_generated_model_pages_are_current() {
         return;
     }
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-    let there = docs.join("models");
-    let folder = tempfile::tempdir().expect("a folder");
-    let fresh = folder.path().join("models");
+    let docs_dir = docs.join("models");
+    let dir = tempfile::tempdir().expect("a folder");
+    let fresh = dir.path().join("models");
     std::fs::create_dir(&fresh).expect("a folder");
-    for (name, path) in files(&there) {
+    for (name, path) in files(&docs_dir) {
         std::fs::copy(path, fresh.join(name)).expect("a copy");
     }
-    let index = folder.path().join("models.md");
+    let index = dir.path().join("models.md");
     let (code, _, err) = splitbrain(&format!("list --no-progress --markdown {}", index.display()));
     assert_eq!(code, 0, "{err}");
 
@@ -42,19 +42,19 @@ fn the_generated_model_pages_are_current() {
     let names = |files: &[(String, PathBuf)]| -> Vec<String> {
         files.iter().map(|(name, _)| name.clone()).collect()
     };
-    let (written, kept) = (files(&fresh), files(&there));
-    assert_eq!(names(&written), names(&kept), "a page and a picture for each model");
-    for ((name, written), (_, kept)) in written.iter().zip(&kept) {
-        assert_eq!(read(written), read(kept), "{name}: {regenerate}");
+    let (written, committed) = (files(&fresh), files(&docs_dir));
+    assert_eq!(names(&written), names(&committed), "a page and a picture for each model");
+    for ((name, written), (_, committed)) in written.iter().zip(&committed) {
+        assert_eq!(read(written), read(committed), "{name}: {regenerate}");
     }
 }
 
 #[test]
 fn a_page_is_generated_for_each_model() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let (code, _, err) = super::toy_in(folder.path(), "list --markdown DIR/models.md");
+    let dir = tempfile::tempdir().expect("a folder");
+    let (code, _, err) = super::toy_in(dir.path(), "list --markdown DIR/models.md");
     assert_eq!(code, 0, "{err}");
-    let page = std::fs::read_to_string(folder.path().join("models/toy.md")).expect("a page");
+    let page = std::fs::read_to_string(dir.path().join("models/toy.md")).expect("a page");
     assert!(page.contains("one-inside") && page.contains("always-grants"), "{page}");
 }
 

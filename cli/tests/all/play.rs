@@ -9,33 +9,33 @@ use splitbrain::explain::SHIVIZ;
 use splitbrain::play::Play;
 use splitbrain_models::catalog;
 
-use super::answer;
 use super::each::with_each;
+use super::run_cli;
 
 /// Calls `check` with the text, path, model and player of each saved counterexample.
 fn with_each_file(check: impl Fn(&str, &str, &dyn AnyModel, &Play)) {
     let catalog = catalog();
     for path in files() {
-        let place = path.display().to_string();
+        let source = path.display().to_string();
         let text = std::fs::read_to_string(&path).expect("a file");
-        let model = catalog.model_of(&text, &place).expect("a model of the catalog");
-        check(&text, &place, model, &model.play_file(&text, &place).expect("steps"));
+        let model = catalog.model_of(&text, &source).expect("a model of the catalog");
+        check(&text, &source, model, &model.play_file(&text, &source).expect("steps"));
     }
 }
 
 /// Returns the saved counterexamples: all with `THOROUGH=1`, or else every eighth and one of Raft.
 fn files() -> Vec<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../counterexamples");
-    let entries = std::fs::read_dir(folder).expect("a folder");
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../counterexamples");
+    let entries = std::fs::read_dir(dir).expect("a folder");
     let paths = entries.map(|entry| entry.expect("an entry").path());
     let mut files: Vec<PathBuf> =
         paths.filter(|path| path.extension().is_some_and(|it| it == "json")).collect();
     assert!(files.len() > 100, "{} files", files.len());
     files.sort();
-    let is_tried = |(index, path): &(usize, PathBuf)| {
+    let is_selected = |(index, path): &(usize, PathBuf)| {
         super::thorough() || index % 8 == 0 || path.ends_with("raft-forgot-vote.json")
     };
-    files.into_iter().enumerate().filter(is_tried).map(|(_, path)| path).collect()
+    files.into_iter().enumerate().filter(is_selected).map(|(_, path)| path).collect()
 }
 
 #[test]
@@ -52,34 +52,34 @@ fn every_scenario_has_a_first_menu() {
 
 #[test]
 fn every_counterexample_plays_to_its_violation() {
-    with_each_file(|text, place, _, play| {
+    with_each_file(|text, source, _, play| {
         let codes = play.look("").recorded;
         let view = play.look(&codes.join("."));
         let last = view.steps.last().expect("steps");
-        let broken = last.broken.iter().any(|(name, _)| text.contains(&format!("\"{name}\"")));
-        assert!(broken, "{place}: {:?}", last.broken);
-        if place.ends_with("raft-forgot-vote.json") {
-            let mistake = view.mistake.expect("a restart that forgets");
-            assert_eq!(mistake.step, 5);
-            assert_eq!(mistake.does, ["voted_for: Some(n0) → None"]);
+        let violated = last.broken.iter().any(|(name, _)| text.contains(&format!("\"{name}\"")));
+        assert!(violated, "{source}: {:?}", last.broken);
+        if source.ends_with("raft-forgot-vote.json") {
+            let bug = view.mistake.expect("a restart that forgets");
+            assert_eq!(bug.step, 5);
+            assert_eq!(bug.does, ["voted_for: Some(n0) → None"]);
         }
     });
 }
 
 #[test]
-fn a_run_is_saved_whether_it_breaks_something_or_not() {
-    with_each_file(|_, place, model, play| {
+fn runs_are_saved_with_or_without_a_violation() {
+    with_each_file(|_, source, model, play| {
         let codes = play.look("").recorded;
         for length in [codes.len(), codes.len() - 1] {
             let saved = play.save(&codes[..length].join(".")).expect("a file");
-            let printed: Value = serde_json::from_str(&saved).expect("JSON");
-            let replayed = model.replay(&saved, place, false).expect("a sound file");
+            let json: Value = serde_json::from_str(&saved).expect("JSON");
+            let replayed = model.replay(&saved, source, false).expect("a sound file");
             let outcome = serde_json::to_value(&replayed).expect("JSON");
-            if printed["invariant"] == "" {
-                assert!(length < codes.len(), "{place} breaks something");
-                assert_eq!(outcome["outcome"], "ran_to_end", "{place}: {outcome}");
+            if json["invariant"] == "" {
+                assert!(length < codes.len(), "{source} breaks something");
+                assert_eq!(outcome["outcome"], "ran_to_end", "{source}: {outcome}");
             } else {
-                assert_eq!(outcome["as_recorded"], true, "{place}: {outcome}");
+                assert_eq!(outcome["as_recorded"], true, "{source}: {outcome}");
             }
         }
     });
@@ -88,42 +88,42 @@ fn a_run_is_saved_whether_it_breaks_something_or_not() {
 #[test]
 fn every_counterexample_is_drawn_in_every_format() {
     let catalog = catalog();
-    let printed = |path: &Path, format: &str| {
+    let render = |path: &Path, format: &str| {
         let path = path.display().to_string();
-        let asked = format!("explain {path} --format {format}");
-        let (code, out, err) = answer("splitbrain", &catalog, &asked);
+        let args = format!("explain {path} --format {format}");
+        let (code, out, err) = run_cli("splitbrain", &catalog, &args);
         assert_eq!((code, err.as_str()), (0, ""), "{path} as {format}");
         out
     };
     with_each(files(), |path| {
         let file = std::fs::read_to_string(&path).expect("a file");
-        let place = path.display().to_string();
-        let model = catalog.model_of(&file, &place).expect("a model of the catalog");
+        let source = path.display().to_string();
+        let model = catalog.model_of(&file, &source).expect("a model of the catalog");
         // A run that does not recover continues after the steps in its file.
-        let steps = model.story(&file, &place).expect("a sound file").steps.len();
-        assert!(printed(&path, "text").contains("Step by step"));
-        is_drawing(&printed(&path, "svg"));
-        is_recording(&printed(&path, "html"), steps);
-        is_sequence(&printed(&path, "mermaid"), steps);
-        is_itf(&printed(&path, "itf"), steps);
-        is_log(&printed(&path, "shiviz"), steps);
+        let steps = model.story(&file, &source).expect("a sound file").steps.len();
+        assert!(render(&path, "text").contains("Step by step"));
+        assert_svg(&render(&path, "svg"));
+        assert_html(&render(&path, "html"), steps);
+        assert_mermaid(&render(&path, "mermaid"), steps);
+        assert_itf(&render(&path, "itf"), steps);
+        assert_shiviz(&render(&path, "shiviz"), steps);
     });
 }
 
 /// Asserts that no text overflows the picture.
-fn is_drawing(picture: &str) {
+fn assert_svg(svg: &str) {
     let number = |element: &str, name: &str| -> f64 {
         let (_, rest) = element.split_once(&format!("{name}=\"")).expect(name);
         rest.split('"').next().and_then(|number| number.parse().ok()).expect("a number")
     };
-    let width = number(picture.strip_prefix("<svg").expect("a drawing"), " width");
-    for rectangle in picture.split("<rect ").filter(|rectangle| rectangle.starts_with("x=")) {
-        let (left, wide) = (number(rectangle, "x"), number(rectangle, " width"));
-        assert!(left >= 0.0 && left + wide <= width, "{rectangle}");
+    let width = number(svg.strip_prefix("<svg").expect("a drawing"), " width");
+    for rectangle in svg.split("<rect ").filter(|rectangle| rectangle.starts_with("x=")) {
+        let (left, rect_width) = (number(rectangle, "x"), number(rectangle, " width"));
+        assert!(left >= 0.0 && left + rect_width <= width, "{rectangle}");
     }
 }
 
-fn is_recording(page: &str, steps: usize) {
+fn assert_html(page: &str, steps: usize) {
     let (_, run) = page.split_once("id=\"recording\">").expect("a recording");
     let run: Value = serde_json::from_str(run.split('<').next().expect("JSON")).expect("JSON");
     assert_eq!(run["menus"].as_array().map(Vec::len), Some(steps));
@@ -131,7 +131,7 @@ fn is_recording(page: &str, steps: usize) {
 }
 
 /// Each line is one of the few statements that are used, and no text ends its line early.
-fn is_sequence(diagram: &str, steps: usize) {
+fn assert_mermaid(diagram: &str, steps: usize) {
     let mut lines = diagram.lines();
     assert_eq!(lines.next(), Some("sequenceDiagram"));
     let is_node = |text: &str| text.strip_prefix('n').is_some_and(|it| it.parse::<u8>().is_ok());
@@ -161,7 +161,7 @@ fn is_sequence(diagram: &str, steps: usize) {
     assert_eq!(numbers, steps, "{diagram}");
 }
 
-fn is_itf(trace: &str, steps: usize) {
+fn assert_itf(trace: &str, steps: usize) {
     let trace: Value = serde_json::from_str(trace).expect("JSON");
     let states = trace["states"].as_array().expect("states");
     assert_eq!(states.len(), steps + 1);
@@ -169,37 +169,41 @@ fn is_itf(trace: &str, steps: usize) {
     assert!(meta.values().all(Value::is_string), "{meta:?}");
     for state in states {
         for name in trace["vars"].as_array().expect("names") {
-            is_expression(&state[name.as_str().expect("a name")]);
+            assert_itf_value(&state[name.as_str().expect("a name")]);
         }
     }
 }
 
 /// Asserts that the trace follows Apalache's ADR-015.
-fn is_expression(value: &Value) {
+fn assert_itf_value(value: &Value) {
     match value {
         Value::Bool(_) | Value::String(_) => {}
-        Value::Array(items) => items.iter().for_each(is_expression),
-        Value::Object(fields) => match fields.iter().next().map(|(name, of)| (name.as_str(), of)) {
-            Some(("#bigint", Value::String(digits))) => {
-                assert!(digits.parse::<i128>().is_ok(), "{value}");
+        Value::Array(items) => items.iter().for_each(assert_itf_value),
+        Value::Object(fields) => {
+            match fields.iter().next().map(|(name, field)| (name.as_str(), field)) {
+                Some(("#bigint", Value::String(digits))) => {
+                    assert!(digits.parse::<i128>().is_ok(), "{value}");
+                }
+                Some(("#tup" | "#set", items)) if items.is_array() => assert_itf_value(items),
+                Some(("#map", Value::Array(pairs))) => {
+                    assert!(
+                        pairs.iter().all(|pair| pair.as_array().is_some_and(|it| it.len() == 2))
+                    );
+                    pairs.iter().for_each(assert_itf_value);
+                }
+                _ => fields.iter().for_each(|(name, value)| {
+                    assert!(!name.starts_with('#'), "{name}");
+                    assert_itf_value(value);
+                }),
             }
-            Some(("#tup" | "#set", items)) if items.is_array() => is_expression(items),
-            Some(("#map", Value::Array(pairs))) => {
-                assert!(pairs.iter().all(|pair| pair.as_array().is_some_and(|it| it.len() == 2)));
-                pairs.iter().for_each(is_expression);
-            }
-            _ => fields.iter().for_each(|(name, value)| {
-                assert!(!name.starts_with('#'), "{name}");
-                is_expression(value);
-            }),
-        },
+        }
         Value::Null | Value::Number(_) => panic!("{value} is no expression"),
     }
 }
 
 /// Its expression takes pairs of lines: an event, and below it a host without spaces and its clock. Every
 /// host counts its own events one by one, and knows of no event that has not been.
-fn is_log(log: &str, steps: usize) {
+fn assert_shiviz(log: &str, steps: usize) {
     let lines: Vec<&str> = log.lines().collect();
     assert_eq!(lines[..2], [SHIVIZ, ""]);
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();

@@ -15,7 +15,7 @@ fn output(arguments: &str) -> Output {
 }
 
 #[test]
-fn the_exit_code_is_the_answer() {
+fn exit_code_reflects_the_verdict() {
     for (arguments, code) in [
         ("list", 0),
         ("explore raft --elections 1 --depth 2", 4),
@@ -28,26 +28,26 @@ fn the_exit_code_is_the_answer() {
 }
 
 #[test]
-fn bench_is_run_by_cargo_as_it_was_typed() {
+fn bench_forwards_its_arguments_to_cargo() {
     let bench = |cargo: &str| {
         let mut command = splitbrain("--json bench paxos --short");
         command.env("CARGO", cargo).output().expect("the binary runs")
     };
-    let gone = bench("no/cargo");
-    let why = String::from_utf8_lossy(&gone.stderr);
-    assert_eq!(gone.status.code(), Some(2), "{why}");
-    assert!(why.contains("install Rust from https://rustup.rs"), "{why}");
+    let missing = bench("no/cargo");
+    let reason = String::from_utf8_lossy(&missing.stderr);
+    assert_eq!(missing.status.code(), Some(2), "{reason}");
+    assert!(reason.contains("install Rust from https://rustup.rs"), "{reason}");
     if cfg!(unix) {
-        let printed = bench("echo").stdout;
-        let printed = String::from_utf8_lossy(&printed);
-        assert!(printed.starts_with("run --release --manifest-path "), "{printed}");
-        assert!(printed.ends_with(" --quiet -- --json bench paxos --short\n"), "{printed}");
+        let out = bench("echo").stdout;
+        let out = String::from_utf8_lossy(&out);
+        assert!(out.starts_with("run --release --manifest-path "), "{out}");
+        assert!(out.ends_with(" --quiet -- --json bench paxos --short\n"), "{out}");
         assert_eq!(bench("false").status.code(), Some(1), "its exit code is ours");
     }
 }
 
 #[test]
-fn a_reader_that_goes_away_is_no_failure() {
+fn closed_stdout_is_not_an_error() {
     let mut child = splitbrain("show raft --json").stdout(Stdio::piped()).spawn().expect("it runs");
     drop(child.stdout.take());
     assert_eq!(child.wait().expect("it ends").code(), Some(0));
@@ -68,8 +68,8 @@ fn no_check_starts_after_the_pipe_is_closed() {
 #[test]
 fn a_failure_to_write_progress_is_ignored() {
     let full = || std::fs::File::create("/dev/full").expect("a full disk");
-    let printed = splitbrain("explore lock --verbose").stderr(full()).output().expect("it runs");
-    assert_eq!(printed.status.code(), Some(0), "{}", String::from_utf8_lossy(&printed.stdout));
+    let out = splitbrain("explore lock --verbose").stderr(full()).output().expect("it runs");
+    assert_eq!(out.status.code(), Some(0), "{}", String::from_utf8_lossy(&out.stdout));
     if !super::thorough() {
         return;
     }
@@ -83,24 +83,24 @@ fn a_failure_to_write_progress_is_ignored() {
     let mut unread = long().stderr(Stdio::piped()).spawn().expect("it runs");
     drop(unread.stderr.take());
     for child in [onto_full, unread] {
-        let ended = child.wait_with_output().expect("it ends");
-        let text = String::from_utf8_lossy(&ended.stdout);
-        assert_eq!(ended.status.code(), Some(0), "{text}");
+        let result = child.wait_with_output().expect("it ends");
+        let text = String::from_utf8_lossy(&result.stdout);
+        assert_eq!(result.status.code(), Some(0), "{text}");
         assert!(text.starts_with("✓ lock storm, simulated: holds"), "{text}");
     }
 }
 
 #[test]
-fn whatever_reads_a_file_reads_standard_input_too() {
+fn file_arguments_accept_stdin() {
     let repository = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let folder = tempfile::tempdir().expect("a folder");
-    let plan = folder.path().join("plan.toml");
+    let dir = tempfile::tempdir().expect("a folder");
+    let plan = dir.path().join("plan.toml");
     std::fs::write(&plan, "stormy = \"20s\"\n").expect("a plan");
     let history = repository.join("cli/tests/histories/stale-read.edn");
     let transactions = repository.join("cli/tests/histories/read-only.edn");
     let counterexample = repository.join("counterexamples/raft-forgot-vote.json");
-    let short = folder.path().join("short.json").display().to_string();
-    for (arguments, file, code, words) in [
+    let short = dir.path().join("short.json").display().to_string();
+    for (arguments, file, code, expected) in [
         ("linearize -", &history, 1, "✗ standard input, as a register"),
         ("check-isolation -", &transactions, 1, "✗ standard input, serializable"),
         ("replay -", &counterexample, 1, "standard input"),
@@ -114,11 +114,11 @@ fn whatever_reads_a_file_reads_standard_input_too() {
         ("simulate lock --runs 3 --plan -", &history, 2, "error: standard input: "),
     ] {
         let input = std::fs::File::open(file).expect("a file");
-        let answered = splitbrain(arguments).stdin(input).output().expect("it runs");
-        let text = [answered.stdout, answered.stderr].concat();
+        let result = splitbrain(arguments).stdin(input).output().expect("it runs");
+        let text = [result.stdout, result.stderr].concat();
         let text = String::from_utf8_lossy(&text);
-        assert_eq!(answered.status.code(), Some(code), "{arguments}: {text}");
-        assert!(text.contains(words), "{arguments}: {text}");
+        assert_eq!(result.status.code(), Some(code), "{arguments}: {text}");
+        assert!(text.contains(expected), "{arguments}: {text}");
     }
 }
 
@@ -126,15 +126,15 @@ fn whatever_reads_a_file_reads_standard_input_too() {
 #[test]
 fn a_path_that_is_not_utf8_is_printed_lossily() {
     use std::os::unix::ffi::OsStrExt as _;
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join(std::ffi::OsStr::from_bytes(b"b\xFFd.json"));
-    let printed = |arguments: &str| {
-        let answered = splitbrain(arguments).arg(&path).output().expect("it runs");
-        let text = String::from_utf8(answered.stdout).expect("text");
-        (answered.status.code(), serde_json::from_str::<serde_json::Value>(&text).expect("JSON"))
+    let dir = tempfile::tempdir().expect("a folder");
+    let path = dir.path().join(std::ffi::OsStr::from_bytes(b"b\xFFd.json"));
+    let json = |arguments: &str| {
+        let result = splitbrain(arguments).arg(&path).output().expect("it runs");
+        let text = String::from_utf8(result.stdout).expect("text");
+        (result.status.code(), serde_json::from_str::<serde_json::Value>(&text).expect("JSON"))
     };
     let name = path.display().to_string();
-    let (code, replayed) = printed("replay --json");
+    let (code, replayed) = json("replay --json");
     assert_eq!((code, &replayed["replays"][0]["file"]), (Some(2), &name.as_str().into()));
     let repository = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let counterexample =
@@ -143,22 +143,29 @@ fn a_path_that_is_not_utf8_is_printed_lossily() {
     for arguments in
         [&format!("explain {counterexample} --json --out"), "reach lock acquired --json --out"]
     {
-        let (code, printed) = printed(arguments);
-        assert_eq!((code, &printed["written"]), (Some(0), &name.as_str().into()), "{arguments}");
+        let (code, json) = json(arguments);
+        assert_eq!((code, &json["written"]), (Some(0), &name.as_str().into()), "{arguments}");
     }
 }
 
 #[test]
 fn help_fits_on_a_screen_and_has_the_parameters_of_the_model_that_is_named() {
     let help = |arguments: &str| String::from_utf8(output(arguments).stdout).expect("text");
-    let own = help("explore --help");
-    assert!(own.lines().count() <= 66, "{} lines", own.lines().count());
-    assert!(own.contains("To list them, name the model: splitbrain explore raft --help"), "{own}");
-    let of_raft = help("explore raft --help");
-    for (flag, of_all, of_this) in
+    let generic = help("explore --help");
+    assert!(generic.lines().count() <= 66, "{} lines", generic.lines().count());
+    assert!(
+        generic.contains("To list them, name the model: splitbrain explore raft --help"),
+        "{generic}"
+    );
+    let raft_help = help("explore raft --help");
+    for (flag, in_generic, in_raft) in
         [("--states", true, true), ("--elections", false, true), ("--acceptors", false, false)]
     {
-        assert_eq!((own.contains(flag), of_raft.contains(flag)), (of_all, of_this), "{flag}");
+        assert_eq!(
+            (generic.contains(flag), raft_help.contains(flag)),
+            (in_generic, in_raft),
+            "{flag}"
+        );
     }
     assert!(!help("simulate raft -h").contains("--acceptors"));
 }
@@ -166,20 +173,23 @@ fn help_fits_on_a_screen_and_has_the_parameters_of_the_model_that_is_named() {
 /// Two of three nodes are isolated for most of the run, so clients wait but nothing is violated.
 #[test]
 fn a_note_about_runs_has_a_command_that_repeats_one() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let plan = folder.path().join("bridge.toml");
-    let cut = |way: &str| {
-        format!("[[faults]]\nat = \"1s\"\nlasts = \"100s\"\nfault = {{ isolate = \"{way}\" }}\n")
+    let dir = tempfile::tempdir().expect("a folder");
+    let plan = dir.path().join("bridge.toml");
+    let isolate = |node: &str| {
+        format!("[[faults]]\nat = \"1s\"\nlasts = \"100s\"\nfault = {{ isolate = \"{node}\" }}\n")
     };
-    std::fs::write(&plan, format!("stormy = \"101s\"\n{}{}", cut("n0"), cut("n1")))
+    std::fs::write(&plan, format!("stormy = \"101s\"\n{}{}", isolate("n0"), isolate("n1")))
         .expect("a plan");
-    let asked = "simulate raft --runs 4 --first-run 7 --no-progress --plan";
-    let text = output(&format!("{asked} {}", plan.display()));
+    let args = "simulate raft --runs 4 --first-run 7 --no-progress --plan";
+    let text = output(&format!("{args} {}", plan.display()));
     let text = String::from_utf8(text.stdout).expect("text");
     let command = text.lines().find_map(|line| line.strip_prefix("  such a run    splitbrain "));
     let command = command.unwrap_or_else(|| panic!("{text}"));
-    let one = String::from_utf8(output(command).stdout).expect("text");
-    assert!(command.contains("--first-run 7 --runs 1") && one.contains("in 1 of 1 run"), "{one}");
+    let single = String::from_utf8(output(command).stdout).expect("text");
+    assert!(
+        command.contains("--first-run 7 --runs 1") && single.contains("in 1 of 1 run"),
+        "{single}"
+    );
 }
 
 #[test]
@@ -193,11 +203,11 @@ fn limits_end_with_what_was_covered() {
         // Spilling does not help, because the tables stay in memory.
         ("explore raft --elections 4 --crashes 2 --memory 20M", "out of memory"),
     ];
-    for (arguments, why) in limits.into_iter().take(if super::thorough() { 3 } else { 2 }) {
-        let ended = output(arguments);
-        let text = String::from_utf8_lossy(&ended.stdout);
-        assert_eq!(ended.status.code(), Some(3), "{arguments}: {text}");
-        assert!(text.contains(why), "{arguments}: {text}");
+    for (arguments, reason) in limits.into_iter().take(if super::thorough() { 3 } else { 2 }) {
+        let result = output(arguments);
+        let text = String::from_utf8_lossy(&result.stdout);
+        assert_eq!(result.status.code(), Some(3), "{arguments}: {text}");
+        assert!(text.contains(reason), "{arguments}: {text}");
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains("every schedule of up to"), "{arguments}: {text}");
     }
@@ -206,8 +216,8 @@ fn limits_end_with_what_was_covered() {
 #[cfg(unix)]
 #[test]
 fn a_time_limit_or_a_signal_ends_a_simulation_inside_its_first_run() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let (plan, campaign) = (folder.path().join("plan.toml"), folder.path().join("campaign.json"));
+    let dir = tempfile::tempdir().expect("a folder");
+    let (plan, campaign) = (dir.path().join("plan.toml"), dir.path().join("campaign.json"));
     std::fs::write(&plan, "stormy = \"100000s\"\n").expect("a plan");
     let simulate = format!("simulate raft --json --plan {}", plan.display());
     let limited = format!("{simulate} --time 100ms --campaign {}", campaign.display());
@@ -220,23 +230,23 @@ fn a_time_limit_or_a_signal_ends_a_simulation_inside_its_first_run() {
     let sent = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
     assert!(sent.expect("kill runs").success());
     outputs.push(child.wait_with_output().expect("it ends"));
-    for ended in outputs {
-        let report: serde_json::Value = serde_json::from_slice(&ended.stdout).expect("JSON");
-        assert_eq!((ended.status.code(), &report["runs"]), (Some(3), &0.into()), "{report}");
+    for result in outputs {
+        let report: serde_json::Value = serde_json::from_slice(&result.stdout).expect("JSON");
+        assert_eq!((result.status.code(), &report["runs"]), (Some(3), &0.into()), "{report}");
     }
 }
 
 #[test]
 fn distinct_counterexamples_are_printed_and_saved() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let place = folder.path().display();
-    let printed = output(&format!("explore chain --bug ack-not-tail --distinct 2 --save {place}"));
-    let text = String::from_utf8_lossy(&printed.stdout);
-    assert_eq!(printed.status.code(), Some(1), "{text}");
+    let dir = tempfile::tempdir().expect("a folder");
+    let save_dir = dir.path().display();
+    let out = output(&format!("explore chain --bug ack-not-tail --distinct 2 --save {save_dir}"));
+    let text = String::from_utf8_lossy(&out.stdout);
+    assert_eq!(out.status.code(), Some(1), "{text}");
     assert!(text.contains("other traces  linearizability (5 steps)"), "{text}");
     for (name, minimality) in [("", "shortest"), ("-2", "as_found")] {
         let name = format!("chain-ack-not-tail-linearizability{name}.json");
-        let file = std::fs::read_to_string(folder.path().join(&name)).expect("a counterexample");
+        let file = std::fs::read_to_string(dir.path().join(&name)).expect("a counterexample");
         assert!(file.contains(minimality), "{name}: {file}");
     }
 }
@@ -281,18 +291,18 @@ fn an_interrupted_search_reports_what_it_covered() {
 
 #[test]
 fn failures_of_several_kinds_are_each_kept_shrunk_and_saved() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let found = folder.path().display();
-    let report = folder.path().join("report.html");
-    let asked = "simulate raft --bug minority-quorum --runs 20 --keep-going";
-    let printed = format!("{asked} --save {found} --report {}", report.display());
-    let answered = output(&printed);
-    let text = String::from_utf8_lossy(&answered.stdout);
-    assert_eq!(answered.status.code(), Some(1), "{text}");
+    let dir = tempfile::tempdir().expect("a folder");
+    let found = dir.path().display();
+    let report = dir.path().join("report.html");
+    let args = "simulate raft --bug minority-quorum --runs 20 --keep-going";
+    let command = format!("{args} --save {found} --report {}", report.display());
+    let result = output(&command);
+    let text = String::from_utf8_lossy(&result.stdout);
+    assert_eq!(result.status.code(), Some(1), "{text}");
     assert!(text.contains("2 kinds of failure were kept. The one above is the first of"), "{text}");
     let page = std::fs::read_to_string(report).expect("a page");
-    let first = folder.path().join("raft-minority-quorum-election-safety-simulated.json");
-    let second = folder.path().join("raft-minority-quorum-leader-completeness-simulated-2.json");
+    let first = dir.path().join("raft-minority-quorum-election-safety-simulated.json");
+    let second = dir.path().join("raft-minority-quorum-leader-completeness-simulated-2.json");
     for file in [first, second] {
         assert!(text.contains(&format!("  replay        splitbrain replay {}", file.display())));
         let replayed = output(&format!("replay {}", file.display()));
@@ -300,46 +310,46 @@ fn failures_of_several_kinds_are_each_kept_shrunk_and_saved() {
         assert!(page.contains(&file.display().to_string()));
     }
     assert_eq!(page.matches("data:image/svg+xml,").count(), 2);
-    let one = output(&format!("{asked} --failures 1 --no-save --json"));
-    let value: serde_json::Value = serde_json::from_slice(&one.stdout).expect("a document");
+    let single = output(&format!("{args} --failures 1 --no-save --json"));
+    let value: serde_json::Value = serde_json::from_slice(&single.stdout).expect("a document");
     assert!(value["other_failures"].is_null() && value["failure"]["run"].is_number());
 }
 
 /// Returns the body of the server's response.
-fn fetched(address: &str, method: &str, path: &str) -> String {
+fn fetch(address: &str, method: &str, path: &str) -> String {
     let mut stream = std::net::TcpStream::connect(address).expect("it listens");
     let request = format!("{method} {path} HTTP/1.0\r\nContent-Length: 0\r\n\r\n");
     stream.write_all(request.as_bytes()).expect("asked");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("an answer");
-    answer.split_once("\r\n\r\n").expect("a body").1.to_string()
+    let mut response = String::new();
+    stream.read_to_string(&mut response).expect("an answer");
+    response.split_once("\r\n\r\n").expect("a body").1.to_string()
 }
 
 #[test]
-fn the_web_explorer_keeps_to_the_depth_and_the_budgets_asked_for() {
-    let asked = "explore lock --clients 1 --ticks 0 --depth 2 --web 127.0.0.1:0";
-    let mut child = splitbrain(asked).stderr(Stdio::piped()).spawn().expect("it runs");
+fn web_explorer_respects_depth_and_budgets() {
+    let args = "explore lock --clients 1 --ticks 0 --depth 2 --web 127.0.0.1:0";
+    let mut child = splitbrain(args).stderr(Stdio::piped()).spawn().expect("it runs");
     let mut line = String::new();
-    let printed = child.stderr.take().expect("a pipe");
-    BufReader::new(printed).read_line(&mut line).expect("a line");
+    let out = child.stderr.take().expect("a pipe");
+    BufReader::new(out).read_line(&mut line).expect("a line");
     let address = line.split(['/', ';']).nth(2).expect("an address").to_string();
     // A test that fails leaves no server behind.
-    let answers = std::panic::catch_unwind(|| {
+    let responses = std::panic::catch_unwind(|| {
         // The server starts after printing that line.
         let listens = |_| {
             std::thread::sleep(Duration::from_millis(10));
             std::net::TcpStream::connect(&address).is_ok()
         };
         assert!((0..1_000).any(listens), "nobody listens at {address}");
-        let steps = |way: &str| -> serde_json::Value {
-            let answer = fetched(&address, "GET", &format!("/.states{way}"));
-            serde_json::from_str(&answer).expect("a list of steps")
+        let steps = |path: &str| -> serde_json::Value {
+            let response = fetch(&address, "GET", &format!("/.states{path}"));
+            serde_json::from_str(&response).expect("a list of steps")
         };
         ["/0", "/0/0", "/0/0/0"].map(steps)
     });
     child.kill().expect("it was running");
     child.wait().expect("it ends");
-    let [first, second, third] = answers.expect("it answers");
+    let [first, second, third] = responses.expect("it answers");
     // Without a tick, the client can ask and the service grant.
     assert_eq!(first.as_array().map(Vec::len), Some(1), "{first}");
     assert_eq!(second.as_array().map(Vec::len), Some(1), "{second}");
@@ -349,19 +359,19 @@ fn the_web_explorer_keeps_to_the_depth_and_the_budgets_asked_for() {
 #[cfg(unix)]
 #[test]
 fn commands_that_are_printed_can_be_pasted() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     let binaries = std::path::Path::new(env!("CARGO_BIN_EXE_splitbrain")).with_file_name("");
     let path = std::env::var("PATH").unwrap_or_default();
     let in_shell = |line: &str| {
         let mut shell = Command::new("sh");
-        shell.args(["-c", line]).current_dir(folder.path()).env_remove("RUST_LOG");
+        shell.args(["-c", line]).current_dir(dir.path()).env_remove("RUST_LOG");
         shell.env("PATH", format!("{}:{path}", binaries.display())).output().expect("a shell")
     };
-    let places = ["-f \"*\" `ls`;#", "it's $HOME"];
-    for place in places.into_iter().take(if super::thorough() { 2 } else { 1 }) {
-        let asked = "simulate raft --bug minority-quorum --runs 20 --guided --keep-going";
+    let save_dirs = ["-f \"*\" `ls`;#", "it's $HOME"];
+    for save_dir in save_dirs.into_iter().take(if super::thorough() { 2 } else { 1 }) {
+        let args = "simulate raft --bug minority-quorum --runs 20 --guided --keep-going";
         let mut found = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
-        found.args(asked.split(' ')).arg(format!("--save={place}")).current_dir(folder.path());
+        found.args(args.split(' ')).arg(format!("--save={save_dir}")).current_dir(dir.path());
         let found = found.output().expect("it runs");
         let text = String::from_utf8_lossy(&found.stdout);
         assert_eq!(found.status.code(), Some(1), "{text}");
@@ -372,9 +382,9 @@ fn commands_that_are_printed_can_be_pasted() {
         let commands: Vec<&str> = commands.collect();
         assert!(commands.len() >= 3, "{text}");
         for command in commands {
-            let again = in_shell(command);
-            let message = String::from_utf8_lossy(&again.stderr);
-            assert_eq!(again.status.code(), Some(1), "{command}: {message}");
+            let rerun = in_shell(command);
+            let message = String::from_utf8_lossy(&rerun.stderr);
+            assert_eq!(rerun.status.code(), Some(1), "{command}: {message}");
         }
     }
 }
@@ -384,11 +394,11 @@ fn a_killed_campaign_resumes_with_the_same_result() {
     if !super::thorough() {
         return;
     }
-    let folder = tempfile::tempdir().expect("a folder");
-    let campaign_file = folder.path().join("campaign.json");
+    let dir = tempfile::tempdir().expect("a folder");
+    let campaign_file = dir.path().join("campaign.json");
     let lock = "simulate lock --runs 2000 --threads 1 --json --no-progress";
-    let kept = format!("{lock} --campaign {}", campaign_file.display());
-    let mut child = splitbrain(&kept).stdout(Stdio::null()).spawn().expect("it runs");
+    let campaign_args = format!("{lock} --campaign {}", campaign_file.display());
+    let mut child = splitbrain(&campaign_args).stdout(Stdio::null()).spawn().expect("it runs");
     while !campaign_file.exists() {
         std::thread::sleep(Duration::from_millis(5));
     }
@@ -399,23 +409,23 @@ fn a_killed_campaign_resumes_with_the_same_result() {
         let value: serde_json::Value = serde_json::from_str(&text).expect("JSON");
         value["books"]["runs"].as_u64().expect("a number")
     };
-    let there = runs();
-    assert!((1..2_000).contains(&there), "it was killed on its way: {there} runs");
-    let (resumed, whole) = (output(&kept), output(lock));
+    let saved_runs = runs();
+    assert!((1..2_000).contains(&saved_runs), "it was killed on its way: {saved_runs} runs");
+    let (resumed, uninterrupted) = (output(&campaign_args), output(lock));
     assert_eq!(resumed.status.code(), Some(0));
-    assert!(resumed.stdout == whole.stdout, "{}", String::from_utf8_lossy(&resumed.stdout));
+    assert!(resumed.stdout == uninterrupted.stdout, "{}", String::from_utf8_lossy(&resumed.stdout));
     assert_eq!(runs(), 2_000);
 }
 
 #[cfg(unix)]
 #[test]
 fn ctrl_c_saves_the_campaign_file_and_the_report() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     let (campaign_file, report) =
-        (folder.path().join("campaign.json"), folder.path().join("report.html"));
-    let (kept, printed) = (campaign_file.display(), report.display());
+        (dir.path().join("campaign.json"), dir.path().join("report.html"));
+    let (campaign_path, report_path) = (campaign_file.display(), report.display());
     let mut child = splitbrain(&format!(
-        "simulate raft --for 1h --details --campaign {kept} --report {printed}"
+        "simulate raft --for 1h --details --campaign {campaign_path} --report {report_path}"
     ))
     .stdout(Stdio::piped())
     .stderr(Stdio::null())

@@ -8,18 +8,18 @@ use super::{splitbrain, toy_in};
 
 #[test]
 fn no_setting_makes_a_campaign_replace_the_counterexample_of_another() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     for (plan, run) in [("a", 1), ("b", 2)] {
         let print = format!("simulate toy --print-plan --first-run {run}");
-        fs::write(folder.path().join(plan), toy_in(folder.path(), &print).1).expect("written");
+        fs::write(dir.path().join(plan), toy_in(dir.path(), &print).1).expect("written");
     }
     let settings =
         ["--plan DIR/a", "--plan DIR/b", "--preset flaky", "--first-run 50", "--guided", ""];
     let save = |setting: &str| {
         let command = format!("simulate toy --bug always-grants --save DIR --json {setting}");
-        let (_, out, err) = toy_in(folder.path(), &command);
+        let (_, out, err) = toy_in(dir.path(), &command);
         let report: Value = serde_json::from_str(&out).expect(&err);
-        let path = folder.path().join(report["saved"].as_str().expect(&out).replace("DIR/", ""));
+        let path = dir.path().join(report["saved"].as_str().expect(&out).replace("DIR/", ""));
         (fs::read_to_string(&path).expect("the file"), path)
     };
     let settings = settings.map(|it| [format!("{it} --no-shrink"), it.to_string()]);
@@ -32,22 +32,22 @@ fn no_setting_makes_a_campaign_replace_the_counterexample_of_another() {
 
 #[test]
 fn a_file_from_before_a_change_of_types_suggests_a_serde_attribute() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/raft-forgot-vote.json");
-    let (sound, path) = (fs::read_to_string(file).expect("the file"), folder.path().join("old"));
+    let (valid, path) = (fs::read_to_string(file).expect("the file"), dir.path().join("old"));
     let (alias, default) = ("#[serde(alias = ", "#[serde(default)]");
-    for (now, then, suggested) in [
+    for (current, old, suggested) in [
         (r#""last_index":0,"#, "", &[alias, default][..]),
         (r#"{"term":"#, r#"{"epoch":"#, &[r#"#[serde(alias = "epoch")]"#]),
         (r#"{"request_vote""#, r#"{"solicit""#, &[r#"#[serde(alias = "solicit")]"#]),
         // The fields of the format itself are not the user's to annotate.
         (r#""nodes": "#, r#""servers": "#, &[]),
     ] {
-        assert!(sound.contains(now), "{now}");
-        fs::write(&path, sound.replacen(now, then, 1)).expect("written");
-        let (code, _, why) = splitbrain(&format!("replay {}", path.display()));
-        assert!(code == 2 && suggested.iter().all(|it| why.contains(it)), "{why}");
-        assert_eq!(why.matches("#[serde(").count(), suggested.len(), "{why}");
+        assert!(valid.contains(current), "{current}");
+        fs::write(&path, valid.replacen(current, old, 1)).expect("written");
+        let (code, _, stderr) = splitbrain(&format!("replay {}", path.display()));
+        assert!(code == 2 && suggested.iter().all(|it| stderr.contains(it)), "{stderr}");
+        assert_eq!(stderr.matches("#[serde(").count(), suggested.len(), "{stderr}");
     }
 }
 

@@ -7,7 +7,7 @@ pub(super) mod example;
 use splitbrain::Faults;
 use splitbrain::catalog::{Catalog, Request, Scenarios};
 
-use super::answer_in;
+use super::run_cli_in;
 use example::scenario;
 
 fn catalog() -> Catalog {
@@ -17,9 +17,9 @@ fn catalog() -> Catalog {
 
 #[test]
 fn every_command_works_and_so_do_the_commands_that_it_prints() {
-    let (folder, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
+    let (dir, catalog) = (tempfile::tempdir().expect("a folder"), catalog());
     let run = |line: &str, expected: u8| {
-        let (code, out, err) = answer_in(folder.path(), "counter", &catalog, line);
+        let (code, out, err) = run_cli_in(dir.path(), "counter", &catalog, line);
         assert_eq!(code, expected, "{line}: {out}{err}");
         out
     };
@@ -28,11 +28,11 @@ fn every_command_works_and_so_do_the_commands_that_it_prints() {
     }
     let out = run("check counter --save DIR", 1);
     assert!(out.contains("4 checks: 2 violated, 2 passed") && !out.contains("meant for"), "{out}");
-    let printed = |label: &str| -> Vec<&str> {
+    let commands = |label: &str| -> Vec<&str> {
         let rows = out.lines().filter_map(|line| line.strip_prefix(label));
         rows.filter_map(|row| row.trim().strip_prefix("counter ")).collect()
     };
-    let (replays, reruns) = (printed("  replay "), printed("  rerun "));
+    let (replays, reruns) = (commands("  replay "), commands("  rerun "));
     assert_eq!((replays.len(), reruns.len()), (2, 1), "{out}");
     run(&format!("{} --no-save", reruns[0]), 1);
     for replay in replays {
@@ -50,11 +50,11 @@ fn every_command_works_and_so_do_the_commands_that_it_prints() {
 
 #[test]
 fn a_file_saved_by_a_test_replays() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let checked = scenario("duplicates").faults(Faults { duplicates: 1, ..Faults::NONE }).explore();
-    let path = folder.path().join("found.json");
-    checked.assert_violates("at-most-once").save(&path).expect("a file");
-    let (code, out, err) = answer_in(folder.path(), "counter", &catalog(), "replay DIR/found.json");
+    let dir = tempfile::tempdir().expect("a folder");
+    let result = scenario("duplicates").faults(Faults { duplicates: 1, ..Faults::NONE }).explore();
+    let path = dir.path().join("found.json");
+    result.assert_violates("at-most-once").save(&path).expect("a file");
+    let (code, out, err) = run_cli_in(dir.path(), "counter", &catalog(), "replay DIR/found.json");
     assert!(code == 1 && out.contains("exactly as recorded"), "{out}{err}");
 }
 
@@ -62,7 +62,7 @@ fn a_file_saved_by_a_test_replays() {
 fn each_scenario_is_checked_by_its_own_engine() {
     let model = Scenarios::new("counter").explore(scenario("a")).simulate(scenario("b"));
     let catalog = Catalog::new().with(model.explore_deep(scenario("c")));
-    let (code, out, _) = super::answer("counter", &catalog, "check counter --runs 5");
+    let (code, out, _) = super::run_cli("counter", &catalog, "check counter --runs 5");
     assert_eq!(code, 0, "{out}");
     for part in ["counter a, explored", "counter b, simulated", "2 checks", "1 large scenario"] {
         assert!(out.contains(part), "{part}: {out}");

@@ -5,32 +5,32 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use splitbrain::catalog::{AnyModel, Request};
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::simulate::Campaign;
 use tempfile::tempdir;
 
 use super::model::LockModel;
-use super::{Answer, answer_in};
+use super::{CommandOutput, run_cli_in};
 
-fn simulate(folder: &Path, arguments: &str) -> Answer {
+fn simulate(dir: &Path, arguments: &str) -> CommandOutput {
     let catalog = splitbrain_models::catalog().with(LockModel);
-    answer_in(folder, "toy", &catalog, &format!("simulate {arguments} --no-progress"))
+    run_cli_in(dir, "toy", &catalog, &format!("simulate {arguments} --no-progress"))
 }
 
 /// Runs all shards, and returns the flag that merges them, the last one first.
-fn run_shards(folder: &Path, campaign: &str, shards: u16) -> String {
+fn run_shards(dir: &Path, campaign: &str, shards: u16) -> String {
     (1..=shards).rev().fold("--merge".to_string(), |flag, k| {
-        let asked = format!("{campaign} --shard {k}/{shards} --campaign DIR/{k}");
-        let (code, out, err) = simulate(folder, &asked);
-        assert_eq!(code, u8::from(out.contains("violated")), "{asked}: {out}{err}");
+        let args = format!("{campaign} --shard {k}/{shards} --campaign DIR/{k}");
+        let (code, out, err) = simulate(dir, &args);
+        assert_eq!(code, u8::from(out.contains("violated")), "{args}: {out}{err}");
         format!("{flag} DIR/{k}")
     })
 }
 
-fn assert_refused(folder: &Path, arguments: &str, words: &str) {
-    let (code, out, err) = simulate(folder, arguments);
+fn assert_rejected(dir: &Path, arguments: &str, expected: &str) {
+    let (code, out, err) = simulate(dir, arguments);
     assert_eq!((code, out.as_str()), (2, ""), "{arguments}: {err}");
-    assert!(err.contains(words), "{arguments}: {err}");
+    assert!(err.contains(expected), "{arguments}: {err}");
 }
 
 #[test]
@@ -46,13 +46,13 @@ fn merged_shards_report_what_one_machine_reports() {
         // Of its two kinds of failure, a shard may first see the one that is not kept.
         ("raft --runs 20 --bug minority-quorum --failures 1 --no-shrink", 7),
     ] {
-        let folder = tempdir().expect("a folder");
-        let merge = run_shards(folder.path(), campaign, shards);
-        let all = |merge: &str| {
-            let asked = format!("{campaign} {merge} --json --save DIR/out --report DIR/out/page");
-            let (code, out, err) = simulate(folder.path(), &asked);
-            assert_ne!(code, 2, "{asked}: {err}");
-            let written = folder.path().join("out");
+        let dir = tempdir().expect("a folder");
+        let merge = run_shards(dir.path(), campaign, shards);
+        let outputs = |merge: &str| {
+            let args = format!("{campaign} {merge} --json --save DIR/out --report DIR/out/page");
+            let (code, out, err) = simulate(dir.path(), &args);
+            assert_ne!(code, 2, "{args}: {err}");
+            let written = dir.path().join("out");
             let files = fs::read_dir(&written).expect("a folder").flatten();
             let mut files: Vec<_> =
                 files.flat_map(|file| fs::read_to_string(file.path())).collect();
@@ -60,39 +60,39 @@ fn merged_shards_report_what_one_machine_reports() {
             fs::remove_dir_all(written).expect("it is ours");
             (code, out, files)
         };
-        assert_eq!(all(&merge), all(""), "{campaign}");
+        assert_eq!(outputs(&merge), outputs(""), "{campaign}");
     }
 }
 
 #[test]
 fn a_failure_that_ends_the_campaign_needs_no_later_shard() {
-    let (folder, campaign) = (tempdir().expect("a folder"), "toy --bug always-grants --no-save");
-    run_shards(folder.path(), campaign, 2);
-    let (code, out, err) = simulate(folder.path(), &format!("{campaign} --merge DIR/1"));
-    assert_eq!((code, out), (1, simulate(folder.path(), campaign).1));
+    let (dir, campaign) = (tempdir().expect("a folder"), "toy --bug always-grants --no-save");
+    run_shards(dir.path(), campaign, 2);
+    let (code, out, err) = simulate(dir.path(), &format!("{campaign} --merge DIR/1"));
+    assert_eq!((code, out), (1, simulate(dir.path(), campaign).1));
     assert!(err.contains("later shards do not count"), "{err}");
-    assert_refused(folder.path(), &format!("{campaign} --merge DIR/2"), "shard 1/2 is missing");
+    assert_rejected(dir.path(), &format!("{campaign} --merge DIR/2"), "shard 1/2 is missing");
 }
 
 #[test]
 fn an_unfinished_shard_cannot_be_merged_but_resumes() {
-    let folder = tempdir().expect("a folder");
-    let (folder, merge) = (folder.path(), "toy --runs 40 --merge DIR/1");
+    let dir = tempdir().expect("a folder");
+    let (dir, merge) = (dir.path(), "toy --runs 40 --merge DIR/1");
     let shard = "toy --runs 40 --shard 1/1 --campaign DIR/1";
-    assert_eq!(simulate(folder, &format!("{shard} --memory 1")).0, 3);
-    assert_refused(folder, merge, "shard 1/1 (DIR/1) has finished 32 of 40 runs");
-    assert_eq!(simulate(folder, shard).0, 0);
-    assert_eq!(super::as_uninterrupted(simulate(folder, merge)), simulate(folder, "toy --runs 40"));
+    assert_eq!(simulate(dir, &format!("{shard} --memory 1")).0, 3);
+    assert_rejected(dir, merge, "shard 1/1 (DIR/1) has finished 32 of 40 runs");
+    assert_eq!(simulate(dir, shard).0, 0);
+    assert_eq!(super::as_uninterrupted(simulate(dir, merge)), simulate(dir, "toy --runs 40"));
 }
 
 #[test]
-fn parts_and_flags_that_do_not_fit_are_refused() {
-    let folder = tempdir().expect("a folder");
-    let folder = folder.path();
-    run_shards(folder, "toy --runs 6", 3);
-    simulate(folder, "toy --runs 6 --shard 2/2 --campaign DIR/half");
-    simulate(folder, "toy --runs 6 --campaign DIR/whole");
-    for (flags, words) in [
+fn mismatched_shards_and_flags_are_rejected() {
+    let dir = tempdir().expect("a folder");
+    let dir = dir.path();
+    run_shards(dir, "toy --runs 6", 3);
+    simulate(dir, "toy --runs 6 --shard 2/2 --campaign DIR/half");
+    simulate(dir, "toy --runs 6 --campaign DIR/whole");
+    for (flags, expected) in [
         ("--merge DIR/2", "shard 1/3 is missing, shard 3/3 is missing"),
         ("--merge DIR/1 DIR/2 DIR/3 DIR/2", "are both shard 2/3"),
         ("--merge DIR/1 DIR/half", "DIR/1 is shard 1/3, and DIR/half is shard 2/2"),
@@ -113,43 +113,44 @@ fn parts_and_flags_that_do_not_fit_are_refused() {
         ("--shard 4/3", "counts from 1"),
         ("--shard 3", "write K/N"),
     ] {
-        assert_refused(folder, &format!("toy --runs 6 {flags}"), words);
+        assert_rejected(dir, &format!("toy --runs 6 {flags}"), expected);
     }
-    assert_refused(folder, "toy --runs 7 --merge DIR/1", "request the same");
-    assert_refused(folder, "toy --for 1s --shard 1/3", "give --runs");
-    assert_refused(folder, "toy --virtual-time 1h --merge DIR/1", "give --runs");
+    assert_rejected(dir, "toy --runs 7 --merge DIR/1", "request the same");
+    assert_rejected(dir, "toy --for 1s --shard 1/3", "give --runs");
+    assert_rejected(dir, "toy --virtual-time 1h --merge DIR/1", "give --runs");
 
-    let sound = fs::read_to_string(folder.join("2")).expect("a shard");
-    let with = |field: &str, value: Value| {
-        let mut file: Value = serde_json::from_str(&sound).expect("JSON");
+    let valid = fs::read_to_string(dir.join("2")).expect("a shard");
+    let with_field = |field: &str, value: Value| {
+        let mut file: Value = serde_json::from_str(&valid).expect("JSON");
         *file.pointer_mut(field).expect("a field") = value;
         file.to_string()
     };
-    for (text, words) in [
-        (with("/books/tally/steps", json!(1)), "damaged"),
-        (with("/part/digests", json!("00")), "damaged"),
-        (with("/part/shard", json!("3/3")), "damaged"),
-        (with("/part/shard", json!("0/0")), "counts from 1"),
-        (with("/campaign", json!(7)), "is not an object"),
-        (sound[..sound.len() / 2].to_string(), "DIR/2, line"),
+    for (text, expected) in [
+        (with_field("/books/tally/steps", json!(1)), "damaged"),
+        (with_field("/part/digests", json!("00")), "damaged"),
+        (with_field("/part/shard", json!("3/3")), "damaged"),
+        (with_field("/part/shard", json!("0/0")), "counts from 1"),
+        (with_field("/campaign", json!(7)), "is not an object"),
+        (valid[..valid.len() / 2].to_string(), "DIR/2, line"),
     ] {
-        fs::write(folder.join("2"), text).expect("written");
-        assert_refused(folder, "toy --runs 6 --merge DIR/1 DIR/2 DIR/3", words);
+        fs::write(dir.join("2"), text).expect("written");
+        assert_rejected(dir, "toy --runs 6 --merge DIR/1 DIR/2 DIR/3", expected);
     }
 }
 
 #[test]
-fn a_shard_whose_runs_differ_here_is_refused() {
+fn a_shard_whose_runs_differ_here_is_rejected() {
     let model: &dyn AnyModel = &LockModel;
     let request = Request { scenario: "storm".to_string(), ..Request::default() };
     let (campaign, mut digests) = (Campaign::new(2, 1), Vec::new());
-    let ran = model.run_shard(&request, &campaign, &mut |one| digests.push(one), &mut Undisturbed);
-    let (results, _) = ran.expect("a valid shard");
+    let result =
+        model.run_shard(&request, &campaign, &mut |digest| digests.push(digest), &mut NoObserver);
+    let (results, _) = result.expect("a valid shard");
     let append = |seed, digests: &[u64]| {
-        let sum = model.append_shard(&request, &Campaign::new(2, seed), &results, digests);
-        sum.map_err(|error| error.to_string())
+        let merged = model.append_shard(&request, &Campaign::new(2, seed), &results, digests);
+        merged.map_err(|error| error.to_string())
     };
     assert_eq!(append(1, &digests).as_ref(), Ok(&results));
-    assert!(append(2, &digests).is_err_and(|why| why.contains("different result")));
-    assert!(append(1, &[1, 2]).is_err_and(|why| why.contains("do not match")));
+    assert!(append(2, &digests).is_err_and(|reason| reason.contains("different result")));
+    assert!(append(1, &[1, 2]).is_err_and(|reason| reason.contains("do not match")));
 }

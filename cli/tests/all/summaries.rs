@@ -58,9 +58,9 @@ fn details_add_statistics_and_default_parameters() {
         ("simulate toy --clients 3 --runs 20", ["  fingerprint ", "  goals ", "crashes 0"]),
         ("check toy --runs 20", ["  searched ", "  fingerprint ", "  invariants "]),
     ] {
-        let ((code, short, _), (same, full, _)) =
+        let ((code, short, _), (details_code, full, _)) =
             (toy(command), toy(&format!("{command} --details")));
-        assert_eq!((code, same), (0, 0), "{command}");
+        assert_eq!((code, details_code), (0, 0), "{command}");
         assert_eq!(short.contains("clients 3"), command.contains("--clients"), "{short}");
         for row in rows {
             assert!(!short.contains(row) && full.contains(row), "{row}:\n{short}{full}");
@@ -71,13 +71,13 @@ fn details_add_statistics_and_default_parameters() {
 
 #[test]
 fn a_failure_starts_with_its_reason_diagram_and_replay_command() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     for command in ["explore", "simulate", "check"] {
         let line = format!("{command} toy --bug always-grants --save DIR");
-        let (_, out, _) = super::toy_in(folder.path(), &line);
+        let (_, out, _) = super::toy_in(dir.path(), &line);
         let parts = ["  violated  ", "┌", "  replay  ", "  covered  ", "  invariants  "];
-        let places = parts.map(|part| out.find(part).unwrap_or_else(|| panic!("{part}: {out}")));
-        assert!(places.is_sorted(), "{out}");
+        let positions = parts.map(|part| out.find(part).unwrap_or_else(|| panic!("{part}: {out}")));
+        assert!(positions.is_sorted(), "{out}");
     }
 }
 

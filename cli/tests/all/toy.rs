@@ -7,43 +7,43 @@ use super::golden::golden;
 use super::toy_in;
 
 /// The result of a command.
-struct Answered {
+struct Output {
     code: u8,
     out: String,
     err: String,
 }
 
-/// Runs a command in which `DIR` stands for `folder`.
-fn answer(folder: &Path, arguments: &str) -> Answered {
-    let (code, out, err) = toy_in(folder, arguments);
-    Answered { code, out, err }
+/// Runs a command in which `DIR` stands for `dir`.
+fn run_toy(dir: &Path, arguments: &str) -> Output {
+    let (code, out, err) = toy_in(dir, arguments);
+    Output { code, out, err }
 }
 
 /// Returns a folder with a counterexample of each bug, one of them not shrunk.
-fn with_found() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().expect("a folder");
+fn with_counterexamples() -> tempfile::TempDir {
+    let dir = tempfile::tempdir().expect("a folder");
     for (arguments, code) in [
         ("explore toy --bug always-grants --save DIR", 1),
         ("simulate toy --bug forgets-holder --no-shrink --save DIR", 1),
     ] {
-        assert_eq!(answer(folder.path(), arguments).code, code, "{arguments}");
+        assert_eq!(run_toy(dir.path(), arguments).code, code, "{arguments}");
     }
-    folder
+    dir
 }
 
 /// Removes the diagrams from a report, because the engine has its own goldens for
 /// them. The output of `explain` is compared in full.
 fn without_diagrams(report: &str) -> String {
-    let mut drawing = false;
+    let mut in_diagram = false;
     let mut kept = String::new();
     for line in report.lines() {
-        let begins = line.trim_start().starts_with('┌');
+        let starts = line.trim_start().starts_with('┌');
         let ends = line.starts_with('╔');
-        if begins && !drawing {
+        if starts && !in_diagram {
             kept.push_str("[diagram]\n\n");
         }
-        drawing = (drawing || begins) && !ends;
-        if !drawing {
+        in_diagram = (in_diagram || starts) && !ends;
+        if !in_diagram {
             kept.push_str(line);
             kept.push('\n');
         }
@@ -56,9 +56,9 @@ const STALLS: &str = "toy-storm-enters-again-simulated.json";
 const FORGETS: &str = "toy-forgets-holder-one-inside-simulated.json";
 
 #[test]
-fn every_command_prints_what_its_golden_says() {
-    let folder = with_found();
-    let table: &[(&str, &str, u8)] = &[
+fn every_command_matches_its_golden() {
+    let dir = with_counterexamples();
+    let cases: &[(&str, &str, u8)] = &[
         ("version", "--version", 0),
         ("help", "--help", 0),
         ("help-list", "list --help", 0),
@@ -124,28 +124,28 @@ fn every_command_prints_what_its_golden_says() {
         ("shrink", "shrink DIR/FORGETS", 0),
         ("shrink-again", "shrink DIR/GRANTS --out DIR/short.json --tries 100 --states 100", 0),
     ];
-    for (name, arguments, code) in table {
+    for (name, arguments, code) in cases {
         let arguments = arguments.replace("GRANTS", GRANTS).replace("FORGETS", FORGETS);
-        let answered = answer(folder.path(), &arguments.replace("STALLS", STALLS));
-        assert_eq!(answered.code, *code, "{name}: {}{}", answered.out, answered.err);
-        assert_eq!(answered.err, "", "{name}");
+        let output = run_toy(dir.path(), &arguments.replace("STALLS", STALLS));
+        assert_eq!(output.code, *code, "{name}: {}{}", output.out, output.err);
+        assert_eq!(output.err, "", "{name}");
         let text = match *name {
-            "explain" | "explain-stalls" => answered.out,
-            _ => without_diagrams(&answered.out),
+            "explain" | "explain-stalls" => output.out,
+            _ => without_diagrams(&output.out),
         };
         golden(&format!("cli/tests/goldens/{name}.txt"), &text);
     }
-    let svg = std::fs::read_to_string(folder.path().join("grants.svg")).expect("a drawing");
+    let svg = std::fs::read_to_string(dir.path().join("grants.svg")).expect("a drawing");
     assert!(svg.starts_with("<svg"), "{svg}");
     let shrunk = FORGETS.replace(".json", ".shrunk.json");
-    assert!(folder.path().join(shrunk).is_file(), "the short one is beside the long one");
+    assert!(dir.path().join(shrunk).is_file(), "the short one is beside the long one");
     assert!(!Path::new("found").exists(), "a check that finds nothing saves nothing");
 }
 
 #[test]
 fn json_is_one_document_that_names_its_exit_code() {
-    let folder = with_found();
-    let table: &[(&str, u8, &[&str])] = &[
+    let dir = with_counterexamples();
+    let cases: &[(&str, u8, &[&str])] = &[
         ("check toy --runs 20", 0, &["/checks/0/states", "/checks/1/runs", "/exit_code"]),
         ("explore toy", 0, &["/verdict", "/system/parameters/clients", "/exit_code"]),
         (
@@ -173,14 +173,13 @@ fn json_is_one_document_that_names_its_exit_code() {
         ("shrink DIR/FORGETS", 0, &["/before", "/counterexample/steps", "/saved"]),
         ("explore nothing", 2, &["/error", "/exit_code"]),
     ];
-    for (arguments, code, pointers) in table {
+    for (arguments, code, pointers) in cases {
         let arguments = arguments.replace("GRANTS", GRANTS).replace("FORGETS", FORGETS);
-        let answered = answer(folder.path(), &format!("{arguments} --json"));
-        assert_eq!(answered.code, *code, "{arguments}: {}", answered.err);
-        let value: serde_json::Value =
-            serde_json::from_str(&answered.out).unwrap_or_else(|error| {
-                panic!("{arguments}: {error}: {}", answered.out);
-            });
+        let output = run_toy(dir.path(), &format!("{arguments} --json"));
+        assert_eq!(output.code, *code, "{arguments}: {}", output.err);
+        let value: serde_json::Value = serde_json::from_str(&output.out).unwrap_or_else(|error| {
+            panic!("{arguments}: {error}: {}", output.out);
+        });
         for pointer in *pointers {
             assert!(
                 value.pointer(pointer).is_some_and(|value| !value.is_null()),
@@ -192,84 +191,84 @@ fn json_is_one_document_that_names_its_exit_code() {
 
 #[test]
 fn coverage_is_printed_on_request_and_changes_nothing_else() {
-    let folder = tempfile::tempdir().expect("a folder");
-    for (without, asked) in [("", "--coverage"), ("--json", "--json --coverage")] {
-        let plain = answer(folder.path(), &format!("explore toy {without}")).out;
-        let covered = answer(folder.path(), &format!("explore toy {asked}")).out;
+    let dir = tempfile::tempdir().expect("a folder");
+    for (without, args) in [("", "--coverage"), ("--json", "--json --coverage")] {
+        let plain = run_toy(dir.path(), &format!("explore toy {without}")).out;
+        let with_coverage = run_toy(dir.path(), &format!("explore toy {args}")).out;
         match without {
             "" => {
-                assert!(covered.starts_with(&plain), "{covered}");
-                assert!(covered.len() > plain.len(), "{covered}");
+                assert!(with_coverage.starts_with(&plain), "{with_coverage}");
+                assert!(with_coverage.len() > plain.len(), "{with_coverage}");
             }
             _ => {
                 let read = |text: &str| -> serde_json::Value {
                     serde_json::from_str(text).expect("a document")
                 };
-                let (plain, mut covered) = (read(&plain), read(&covered));
+                let (plain, mut with_coverage) = (read(&plain), read(&with_coverage));
                 assert!(plain.get("coverage").is_none(), "{plain}");
-                let coverage = covered.as_object_mut().and_then(|all| all.remove("coverage"));
-                assert!(coverage.is_some(), "{covered}");
-                assert_eq!(plain, covered);
+                let coverage = with_coverage.as_object_mut().and_then(|all| all.remove("coverage"));
+                assert!(coverage.is_some(), "{with_coverage}");
+                assert_eq!(plain, with_coverage);
             }
         }
     }
 }
 
 #[test]
-fn the_same_request_gets_the_same_answer() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn output_is_deterministic() {
+    let dir = tempfile::tempdir().expect("a folder");
     for arguments in [
         "check toy --bug forgets-holder --no-save --threads 1",
         "simulate toy --runs 300 --threads 1",
         "explore toy --clients 3 --crashes 1 --json",
         "explore toy --clients 3 --crashes 1 --coverage --threads 1",
     ] {
-        let first = answer(folder.path(), arguments);
-        let again = arguments.replace("--threads 1", "--threads 2");
-        let second = answer(folder.path(), &again);
+        let first = run_toy(dir.path(), arguments);
+        let rerun = arguments.replace("--threads 1", "--threads 2");
+        let second = run_toy(dir.path(), &rerun);
         assert_eq!(first.out, second.out, "{arguments}");
     }
 }
 
 #[test]
-fn a_plan_that_is_printed_can_be_given_and_makes_the_same_run() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let plan = folder.path().join("plan.toml");
+fn printed_plan_reproduces_its_run() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let plan = dir.path().join("plan.toml");
     let digest = |arguments: &str| {
-        let answered = answer(folder.path(), &format!("simulate toy {arguments} --json"));
-        let report: serde_json::Value = serde_json::from_str(&answered.out).expect("a document");
-        report["digest"].as_str().expect(&answered.out).to_string()
+        let output = run_toy(dir.path(), &format!("simulate toy {arguments} --json"));
+        let report: serde_json::Value = serde_json::from_str(&output.out).expect("a document");
+        report["digest"].as_str().expect(&output.out).to_string()
     };
     for preset in ["", "--preset flaky", "--preset jepsen"] {
         for run in [0, 7] {
-            let which = format!("--seed 5 --first-run {run} --sampler timed");
+            let flags = format!("--seed 5 --first-run {run} --sampler timed");
             let printed =
-                answer(folder.path(), &format!("simulate toy {preset} {which} --print-plan"));
+                run_toy(dir.path(), &format!("simulate toy {preset} {flags} --print-plan"));
             std::fs::write(&plan, &printed.out).expect("a file");
-            let given = digest(&format!("--plan DIR/plan.toml {which} --runs 1"));
-            assert_eq!(given, digest(&format!("{preset} {which} --runs 1")), "{}", printed.out);
-            let again = format!("simulate toy --plan DIR/plan.toml {which} --print-plan");
-            assert_eq!(answer(folder.path(), &again).out, printed.out);
+            let given = digest(&format!("--plan DIR/plan.toml {flags} --runs 1"));
+            assert_eq!(given, digest(&format!("{preset} {flags} --runs 1")), "{}", printed.out);
+            let rerun = format!("simulate toy --plan DIR/plan.toml {flags} --print-plan");
+            assert_eq!(run_toy(dir.path(), &rerun).out, printed.out);
         }
     }
     // The command that repeats a failed run names the plan file.
-    let printed = answer(folder.path(), "simulate toy --first-run 3 --print-plan");
+    let printed = run_toy(dir.path(), "simulate toy --first-run 3 --print-plan");
     std::fs::write(&plan, &printed.out).expect("a file");
     let failing = "simulate toy --bug always-grants --no-save --plan DIR/plan.toml";
-    let answered = answer(folder.path(), failing);
-    assert_eq!(answered.code, 1, "{}{}", answered.out, answered.err);
-    let again = answered.out.lines().find_map(|line| line.split_once("toy simulate"));
-    let (_, again) = again.expect("a command");
-    assert!(again.contains("--plan DIR/plan.toml"), "{again}");
-    assert_eq!(answer(folder.path(), &format!("simulate {again} --no-save")).code, 1);
+    let output = run_toy(dir.path(), failing);
+    assert_eq!(output.code, 1, "{}{}", output.out, output.err);
+    let rerun = output.out.lines().find_map(|line| line.split_once("toy simulate"));
+    let (_, rerun) = rerun.expect("a command");
+    assert!(rerun.contains("--plan DIR/plan.toml"), "{rerun}");
+    assert_eq!(run_toy(dir.path(), &format!("simulate {rerun} --no-save")).code, 1);
     // A plan that does not fit the scenario names its line.
     for (fault, word) in [("isolate = \"n9\"", "no node n9"), ("crash = \"n1\"", "let n1 crash")] {
         let text = format!(
             "stormy = \"1s\"\n[[faults]]\nat = \"0s\"\nlasts = \"1s\"\nfault = {{ {fault} }}"
         );
         std::fs::write(&plan, text).expect("a file");
-        refused(
-            folder.path(),
+        assert_rejected(
+            dir.path(),
             "simulate toy --plan DIR/plan.toml",
             &["DIR/plan.toml: line 2", word],
         );
@@ -277,22 +276,22 @@ fn a_plan_that_is_printed_can_be_given_and_makes_the_same_run() {
 }
 
 /// Asserts that a command line is refused in one paragraph that says these words.
-fn refused(folder: &Path, arguments: &str, words: &[&str]) {
-    let answered = answer(folder, arguments);
-    assert_eq!(answered.code, 2, "{arguments}: {}{}", answered.out, answered.err);
-    assert!(answered.err.starts_with("error: "), "{arguments}: {}", answered.err);
-    for word in words {
-        assert!(answered.err.contains(word), "{arguments}: no `{word}` in {}", answered.err);
+fn assert_rejected(dir: &Path, arguments: &str, expected: &[&str]) {
+    let output = run_toy(dir, arguments);
+    assert_eq!(output.code, 2, "{arguments}: {}{}", output.out, output.err);
+    assert!(output.err.starts_with("error: "), "{arguments}: {}", output.err);
+    for word in expected {
+        assert!(output.err.contains(word), "{arguments}: no `{word}` in {}", output.err);
     }
-    assert_eq!(answered.out, "", "{arguments}");
+    assert_eq!(output.out, "", "{arguments}");
 }
 
 #[test]
 fn a_stalled_run_is_rendered_in_every_format() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let found = answer(folder.path(), "simulate toy --progress 1 --runs 100 --save DIR");
+    let dir = tempfile::tempdir().expect("a folder");
+    let found = run_toy(dir.path(), "simulate toy --progress 1 --runs 100 --save DIR");
     assert_eq!(found.code, 1, "{}", found.err);
-    for (format, begins) in [
+    for (format, prefix) in [
         ("text", "toy"),
         ("svg", "<svg"),
         ("html", "<!doctype html>"),
@@ -300,9 +299,9 @@ fn a_stalled_run_is_rendered_in_every_format() {
         ("itf", "{\"#meta\":{"),
         ("shiviz", "(?<event>"),
     ] {
-        let shown = answer(folder.path(), &format!("explain DIR/{STALLS} --format {format}"));
+        let shown = run_toy(dir.path(), &format!("explain DIR/{STALLS} --format {format}"));
         assert!(
-            shown.code == 0 && shown.out.starts_with(begins),
+            shown.code == 0 && shown.out.starts_with(prefix),
             "{format}: {}{}",
             shown.err,
             shown.out
@@ -311,9 +310,9 @@ fn a_stalled_run_is_rendered_in_every_format() {
 }
 
 #[test]
-fn invalid_requests_are_refused_in_one_line() {
-    let folder = with_found();
-    let table: &[(&str, &[&str])] = &[
+fn invalid_requests_are_rejected_in_one_line() {
+    let dir = with_counterexamples();
+    let cases: &[(&str, &[&str])] = &[
         ("show nothing", &["no model `nothing`", "toy"]),
         ("check nothing", &["no model `nothing`"]),
         ("check toy --bug none", &["no bug `none`", "always-grants, forgets-holder"]),
@@ -343,18 +342,18 @@ fn invalid_requests_are_refused_in_one_line() {
     ];
     let busy = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let busy_address = busy.local_addr().expect("an address").to_string();
-    for (arguments, words) in table {
+    for (arguments, expected) in cases {
         let arguments = arguments.replace("GRANTS", GRANTS).replace("BUSY", &busy_address);
-        refused(folder.path(), &arguments, words);
-        let answered = answer(folder.path(), &arguments);
-        assert_eq!(answered.err.lines().count(), 1, "{arguments}: {}", answered.err);
+        assert_rejected(dir.path(), &arguments, expected);
+        let output = run_toy(dir.path(), &arguments);
+        assert_eq!(output.err.lines().count(), 1, "{arguments}: {}", output.err);
     }
 }
 
 #[test]
-fn invalid_flags_are_refused() {
-    let folder = tempfile::tempdir().expect("a folder");
-    for (arguments, words) in [
+fn invalid_flags_are_rejected() {
+    let dir = tempfile::tempdir().expect("a folder");
+    for (arguments, expected) in [
         ("check", "<MODEL>"),
         ("check toy --all", "cannot be used with"),
         ("explore toy --depth deep", "invalid value 'deep'"),
@@ -386,32 +385,32 @@ fn invalid_flags_are_refused() {
         ("completions cmd", "bash"),
         ("frobnicate", "unrecognized subcommand"),
     ] {
-        refused(folder.path(), arguments, &[words]);
+        assert_rejected(dir.path(), arguments, &[expected]);
     }
 }
 
 #[test]
 fn a_counterexample_that_cannot_be_saved_changes_no_verdict() {
-    let folder = with_found();
+    let dir = with_counterexamples();
     for arguments in [
         "explore toy --bug always-grants --save DIR/GRANTS/found",
         "simulate toy --bug always-grants --save DIR/GRANTS/found",
         "check toy --bug always-grants --save DIR/GRANTS/found",
     ] {
         let arguments = arguments.replace("GRANTS", GRANTS);
-        let answered = answer(folder.path(), &arguments);
-        assert_eq!(answered.code, 1, "{arguments}");
-        assert!(answered.out.contains("violated"), "{}", answered.out);
-        assert!(answered.err.contains("warning: cannot write DIR/"), "{}", answered.err);
-        let in_json = answer(folder.path(), &format!("{arguments} --json"));
-        let value: serde_json::Value = serde_json::from_str(&in_json.out).expect("JSON");
-        assert_eq!((in_json.code, &value["exit_code"]), (1, &1.into()), "{arguments}");
+        let output = run_toy(dir.path(), &arguments);
+        assert_eq!(output.code, 1, "{arguments}");
+        assert!(output.out.contains("violated"), "{}", output.out);
+        assert!(output.err.contains("warning: cannot write DIR/"), "{}", output.err);
+        let json_output = run_toy(dir.path(), &format!("{arguments} --json"));
+        let value: serde_json::Value = serde_json::from_str(&json_output.out).expect("JSON");
+        assert_eq!((json_output.code, &value["exit_code"]), (1, &1.into()), "{arguments}");
     }
 }
 
 #[test]
 fn output_paths_are_checked_before_the_work() {
-    let folder = with_found();
+    let dir = with_counterexamples();
     for arguments in [
         "simulate toy --report DIR/GRANTS/report.html",
         "simulate toy --campaign DIR/GRANTS/campaign.json",
@@ -423,20 +422,20 @@ fn output_paths_are_checked_before_the_work() {
         "list --markdown DIR/GRANTS/models.md",
     ] {
         let arguments = arguments.replace("GRANTS", GRANTS);
-        refused(folder.path(), &arguments, &["cannot write", "nothing was written"]);
+        assert_rejected(dir.path(), &arguments, &["cannot write", "nothing was written"]);
     }
-    let before = std::fs::read_dir(folder.path()).expect("a folder").count();
+    let before = std::fs::read_dir(dir.path()).expect("a folder").count();
     assert_eq!(before, 2, "nothing is left behind");
 }
 
 #[test]
-fn counterexamples_of_other_requests_are_kept_beside_each_other() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let asked = |more: &str| {
-        let answered = answer(folder.path(), &format!("{more} --save DIR --json"));
-        let value: serde_json::Value = serde_json::from_str(&answered.out).expect("JSON");
+fn different_counterexamples_get_numbered_files() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let saved_name = |flags: &str| {
+        let output = run_toy(dir.path(), &format!("{flags} --save DIR --json"));
+        let value: serde_json::Value = serde_json::from_str(&output.out).expect("JSON");
         let saved = value.get("counterexamples").map_or(&value["saved"], |all| &all[0]["saved"]);
-        saved.as_str().unwrap_or_else(|| panic!("{more}: {value}")).replace("DIR/", "")
+        saved.as_str().unwrap_or_else(|| panic!("{flags}: {value}")).replace("DIR/", "")
     };
     let (explored, simulated) =
         ("toy-always-grants-one-inside", "toy-always-grants-one-inside-simulated");
@@ -450,23 +449,23 @@ fn counterexamples_of_other_requests_are_kept_beside_each_other() {
         ("simulate toy --bug always-grants --seed 3", simulated, "-3"),
         ("simulate toy --bug always-grants --seed 2", simulated, "-2"),
     ] {
-        assert_eq!(asked(arguments), format!("{name}{number}.json"), "{arguments}");
+        assert_eq!(saved_name(arguments), format!("{name}{number}.json"), "{arguments}");
     }
-    assert_eq!(std::fs::read_dir(folder.path()).expect("a folder").count(), 5);
+    assert_eq!(std::fs::read_dir(dir.path()).expect("a folder").count(), 5);
 }
 
 #[test]
-fn invalid_files_are_refused_with_a_location() {
-    let folder = with_found();
-    let sound = std::fs::read_to_string(folder.path().join(GRANTS)).expect("the file");
+fn invalid_files_are_rejected_with_a_location() {
+    let dir = with_counterexamples();
+    let valid = std::fs::read_to_string(dir.path().join(GRANTS)).expect("the file");
     let edited = |from: &str, to: &str| {
-        assert!(sound.contains(from), "{from} is in {sound}");
-        sound.replacen(from, to, 1)
+        assert!(valid.contains(from), "{from} is in {valid}");
+        valid.replacen(from, to, 1)
     };
-    let table: Vec<(&str, String, &[&str])> = vec![
+    let cases: Vec<(&str, String, &[&str])> = vec![
         ("empty", String::new(), &["line 1", "column 0"]),
         ("no JSON", "one, two".to_string(), &["line 1", "column 1"]),
-        ("truncated", sound[..sound.len() / 2].to_string(), &["line ", "is the file cut off?"]),
+        ("truncated", valid[..valid.len() / 2].to_string(), &["line ", "is the file cut off?"]),
         ("a wrong type", edited("\"nodes\": 3", "\"nodes\": \"three\""), &["line 8", "usize"]),
         ("a field too many", edited("\"nodes\"", "\"colour\": 1, \"nodes\""), &["`colour`"]),
         ("a missing field", edited("  \"nodes\": 3,\n", ""), &["missing field `nodes`"]),
@@ -482,16 +481,16 @@ fn invalid_files_are_refused_with_a_location() {
         ("no node at all", edited("\"node\":\"n0\"", "\"node\":\"x\""), &["`x` is not a node"]),
         ("no nodes", edited("\"nodes\": 3", "\"nodes\": 0"), &["line 8", "not 0"]),
     ];
-    for (what, text, words) in table {
-        let path = folder.path().join("edited.json");
+    for (case, text, expected) in cases {
+        let path = dir.path().join("edited.json");
         std::fs::write(&path, text).expect("a file");
         for command in ["replay", "explain", "shrink"] {
             let arguments = format!("{command} DIR/edited.json");
-            let answered = answer(folder.path(), &arguments);
-            assert_eq!(answered.code, 2, "{what}: {}{}", answered.out, answered.err);
-            assert_eq!(answered.err.lines().count(), 1, "{what}: {}", answered.err);
-            for word in words {
-                assert!(answered.err.contains(word), "{what}: no `{word}` in {}", answered.err);
+            let output = run_toy(dir.path(), &arguments);
+            assert_eq!(output.code, 2, "{case}: {}{}", output.out, output.err);
+            assert_eq!(output.err.lines().count(), 1, "{case}: {}", output.err);
+            for word in expected {
+                assert!(output.err.contains(word), "{case}: no `{word}` in {}", output.err);
             }
         }
     }
@@ -499,109 +498,109 @@ fn invalid_files_are_refused_with_a_location() {
 
 #[test]
 fn a_valid_file_whose_trace_diverges_gets_a_verdict() {
-    let folder = with_found();
-    let path = folder.path().join(GRANTS);
-    let sound = std::fs::read_to_string(&path).expect("the file");
-    let reason = sound.replace("while n1 is inside", "as it likes");
-    let lines: Vec<&str> = sound.lines().filter(|line| !line.contains("\"Ask\"")).collect();
-    for (what, text, code, words) in [
+    let dir = with_counterexamples();
+    let path = dir.path().join(GRANTS);
+    let valid = std::fs::read_to_string(&path).expect("the file");
+    let reason = valid.replace("while n1 is inside", "as it likes");
+    let lines: Vec<&str> = valid.lines().filter(|line| !line.contains("\"Ask\"")).collect();
+    for (case, text, code, expected) in [
         ("another reason", reason, 1, "not as recorded"),
         ("steps left out", lines.join("\n"), 3, "is stale"),
     ] {
         std::fs::write(&path, text).expect("a file");
-        let answered = answer(folder.path(), &format!("replay DIR/{GRANTS}"));
-        assert_eq!(answered.code, code, "{what}: {}", answered.out);
-        assert!(answered.out.contains(words), "{what}: {}", answered.out);
+        let output = run_toy(dir.path(), &format!("replay DIR/{GRANTS}"));
+        assert_eq!(output.code, code, "{case}: {}", output.out);
+        assert!(output.out.contains(expected), "{case}: {}", output.out);
     }
-    let answered = answer(folder.path(), &format!("shrink DIR/{GRANTS}"));
-    assert_eq!(answered.code, 2, "there is nothing to shrink: {}", answered.out);
-    assert!(answered.err.contains("toy replay"), "{}", answered.err);
+    let output = run_toy(dir.path(), &format!("shrink DIR/{GRANTS}"));
+    assert_eq!(output.code, 2, "there is nothing to shrink: {}", output.out);
+    assert!(output.err.contains("toy replay"), "{}", output.err);
 }
 
 #[test]
 fn a_replay_that_violates_nothing_passes_only_with_a_proof_or_an_accepted_sample() {
-    let folder = with_found();
+    let dir = with_counterexamples();
     let without_bug = format!("replay DIR/{GRANTS} --without-bug");
-    for (flags, code, words) in [
+    for (flags, code, expected) in [
         ("", 0, "exhaustively within the whole scenario"),
         ("--states 3", 3, "--accept-sample accepts a sample"),
         ("--states 3 --runs 7 --accept-sample", 0, "in 7 sampled runs"),
     ] {
-        let answered = answer(folder.path(), &format!("{without_bug} {flags}"));
-        assert_eq!(answered.code, code, "{flags}: {}{}", answered.out, answered.err);
-        assert!(answered.out.contains(words), "{flags}: {}", answered.out);
+        let output = run_toy(dir.path(), &format!("{without_bug} {flags}"));
+        assert_eq!(output.code, code, "{flags}: {}{}", output.out, output.err);
+        assert!(output.out.contains(expected), "{flags}: {}", output.out);
     }
     // Without its last step the trace runs to its end, and the bug is still there.
-    let path = folder.path().join(GRANTS);
+    let path = dir.path().join(GRANTS);
     let text = std::fs::read_to_string(&path).expect("the file");
     let mut file: serde_json::Value = serde_json::from_str(&text).expect("JSON");
     file["steps"].as_array_mut().expect("steps").pop();
     std::fs::write(&path, file.to_string()).expect("a file");
-    let answered = answer(folder.path(), &format!("replay DIR/{GRANTS}"));
-    assert_eq!(answered.code, 1, "{}", answered.out);
+    let output = run_toy(dir.path(), &format!("replay DIR/{GRANTS}"));
+    assert_eq!(output.code, 1, "{}", output.out);
     assert!(
-        answered.out.contains("still violates its invariant, with another trace"),
+        output.out.contains("still violates its invariant, with another trace"),
         "{}",
-        answered.out
+        output.out
     );
 }
 
 #[test]
 fn checking_an_empty_catalog_is_vacuous() {
-    let (code, out, _) = super::answer("toy", &splitbrain::catalog::Catalog::new(), "check --all");
+    let (code, out, _) = super::run_cli("toy", &splitbrain::catalog::Catalog::new(), "check --all");
     assert_eq!(code, 4, "{out}");
 }
 
 #[test]
 fn a_dash_is_standard_output() {
-    let folder = with_found();
-    let plain = answer(folder.path(), &format!("explain DIR/{GRANTS}"));
-    let dashed = answer(folder.path(), &format!("explain DIR/{GRANTS} --out -"));
+    let dir = with_counterexamples();
+    let plain = run_toy(dir.path(), &format!("explain DIR/{GRANTS}"));
+    let dashed = run_toy(dir.path(), &format!("explain DIR/{GRANTS} --out -"));
     assert!(!plain.out.is_empty());
     assert_eq!((dashed.code, dashed.out), (plain.code, plain.out));
     // `shrink --out -` prints exactly the contents of the file.
-    let short = |flags: &str| answer(folder.path(), &format!("shrink DIR/{FORGETS} --out {flags}"));
-    assert_eq!(short("DIR/short.json").code, 0);
-    let file = std::fs::read_to_string(folder.path().join("short.json")).expect("the file");
-    let dashed = short("-");
+    let shrink = |flags: &str| run_toy(dir.path(), &format!("shrink DIR/{FORGETS} --out {flags}"));
+    assert_eq!(shrink("DIR/short.json").code, 0);
+    let file = std::fs::read_to_string(dir.path().join("short.json")).expect("the file");
+    let dashed = shrink("-");
     assert_eq!((dashed.code, dashed.out), (0, file));
-    let shown: serde_json::Value = serde_json::from_str(&short("- --json").out).expect("JSON");
+    let shown: serde_json::Value = serde_json::from_str(&shrink("- --json").out).expect("JSON");
     assert!(shown["saved"].is_null() && shown["counterexample"]["file"].is_string(), "{shown}");
     assert!(!std::path::Path::new("-").exists());
 }
 
 #[test]
-fn shrinking_in_place_needs_to_be_asked_for() {
-    let folder = with_found();
-    let path = folder.path().join(FORGETS);
+fn shrink_overwrites_only_on_request() {
+    let dir = with_counterexamples();
+    let path = dir.path().join(FORGETS);
     let before = std::fs::read_to_string(&path).expect("the file");
-    assert_eq!(answer(folder.path(), &format!("shrink DIR/{FORGETS}")).code, 0);
+    assert_eq!(run_toy(dir.path(), &format!("shrink DIR/{FORGETS}")).code, 0);
     assert_eq!(std::fs::read_to_string(&path).expect("the file"), before);
-    assert_eq!(answer(folder.path(), &format!("shrink DIR/{FORGETS} --out DIR/{FORGETS}")).code, 0);
+    assert_eq!(run_toy(dir.path(), &format!("shrink DIR/{FORGETS} --out DIR/{FORGETS}")).code, 0);
     let after = std::fs::read_to_string(&path).expect("the file");
     let steps = |text: &str| {
         let file: serde_json::Value = serde_json::from_str(text).expect("JSON");
         file["steps"].as_array().expect("steps").len()
     };
     assert!(steps(&after) < steps(&before), "{} of {} steps", steps(&after), steps(&before));
-    assert_eq!(answer(folder.path(), &format!("replay DIR/{FORGETS}")).code, 1);
+    assert_eq!(run_toy(dir.path(), &format!("replay DIR/{FORGETS}")).code, 1);
 }
 
 #[test]
 fn completions_know_the_parameters_of_the_models() {
     for shell in ["bash", "zsh", "fish", "powershell", "elvish"] {
-        let answered = answer(Path::new("none"), &format!("completions {shell}"));
-        assert_eq!(answered.code, 0, "{shell}");
-        assert!(answered.out.contains("clients"), "{shell}");
+        let output = run_toy(Path::new("none"), &format!("completions {shell}"));
+        assert_eq!(output.code, 0, "{shell}");
+        assert!(output.out.contains("clients"), "{shell}");
     }
 }
 
 #[test]
 fn simulating_a_scenario_meant_for_exploration_warns_on_failure() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let simulated = |scenario: &str, more: &str| {
-        let asked = format!("simulate toy --scenario {scenario} --runs 100 --no-save {more}");
-        answer(folder.path(), &asked).out
+    let dir = tempfile::tempdir().expect("a folder");
+    let simulated = |scenario: &str, flags: &str| {
+        let args = format!("simulate toy --scenario {scenario} --runs 100 --no-save {flags}");
+        run_toy(dir.path(), &args).out
     };
     let shown = simulated("small", "--progress 1");
     for line in [
@@ -613,7 +612,7 @@ fn simulating_a_scenario_meant_for_exploration_warns_on_failure() {
     }
     let page = simulated("small", "--progress 1 --report DIR/report.html");
     assert!(page.contains("DIR/report.html"), "{page}");
-    let page = std::fs::read_to_string(folder.path().join("report.html")).expect("a page");
+    let page = std::fs::read_to_string(dir.path().join("report.html")).expect("a page");
     assert!(page.contains("meant for exploration only"), "{page}");
     let shown = simulated("small", "--bug always-grants");
     assert!(shown.contains("  instead       toy explore toy --bug always-grants\n"), "{shown}");

@@ -2,21 +2,21 @@
 
 use splitbrain_models::catalog;
 
-use super::{answer_in, toy};
+use super::{run_cli_in, toy};
 
 fn printed_plan(plan: &str) -> (u8, String) {
-    let folder = tempfile::tempdir().expect("a folder");
-    std::fs::write(folder.path().join("plan.toml"), plan).expect("written");
+    let dir = tempfile::tempdir().expect("a folder");
+    std::fs::write(dir.path().join("plan.toml"), plan).expect("written");
     let line = "simulate raft --plan DIR/plan.toml --print-plan";
-    let (code, out, err) = answer_in(folder.path(), "splitbrain", &catalog(), line);
+    let (code, out, err) = run_cli_in(dir.path(), "splitbrain", &catalog(), line);
     (code, out + &err)
 }
 
 #[test]
 fn a_plan_may_last_minutes_hours_or_days() {
     for (written, seconds) in [("1h", 3_600), ("1.5m", 90), ("0.25d", 21_600)] {
-        let (code, printed) = printed_plan(&format!("stormy = \"{written}\""));
-        assert!(code == 0 && printed.contains(&format!("stormy = \"{seconds}s\"")), "{printed}");
+        let (code, output) = printed_plan(&format!("stormy = \"{written}\""));
+        assert!(code == 0 && output.contains(&format!("stormy = \"{seconds}s\"")), "{output}");
     }
 }
 
@@ -34,16 +34,17 @@ fn the_error_for_a_fraction_gives_a_value_that_works() {
         link("loss = { independent = P }"),
         link("loss = { bursty = { begins = 1, ends = 1, within = P, between = 1 } }"),
     ] {
-        let with = |value| printed_plan(&format!("stormy = \"5s\"\n{}", line.replace('P', value)));
+        let plan_with =
+            |value| printed_plan(&format!("stormy = \"5s\"\n{}", line.replace('P', value)));
         for (value, advice) in [("0.08", "for 0.08, write 80000"), ("\"8%\"", "10000 for 1%")] {
-            let (code, error) = with(value);
+            let (code, error) = plan_with(value);
             assert!(
                 code == 2 && error.contains("per million") && error.contains(advice),
                 "{error}"
             );
         }
-        let (code, printed) = with("80000");
-        assert!(code == 0 && printed.contains("= 80000"), "{printed}");
+        let (code, output) = plan_with("80000");
+        assert!(code == 0 && output.contains("= 80000"), "{output}");
     }
 }
 

@@ -15,16 +15,16 @@ use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{Event, Input, Raft};
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let [_, folder, commands] = &std::env::args().collect::<Vec<_>>()[..] else {
+    let [_, dir, commands] = &std::env::args().collect::<Vec<_>>()[..] else {
         return Err("name a new folder and a number of commands".into());
     };
-    std::fs::create_dir(folder)?;
+    std::fs::create_dir(dir)?;
     let ports: Vec<_> =
         (0..3).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<_, _>>()?;
     let addresses: Vec<_> = ports.iter().map(TcpListener::local_addr).collect::<Result<_, _>>()?;
-    let ((sender, answers), mut servers) = (channel(), Vec::new());
+    let ((sender, replies), mut servers) = (channel(), Vec::new());
     for (port, me) in ports.into_iter().zip((0..).map(NodeId)) {
-        let (sender, log) = (sender.clone(), Path::new(folder).join(format!("{me}.jsonl")));
+        let (sender, log) = (sender.clone(), Path::new(dir).join(format!("{me}.jsonl")));
         let driver = Driver::new(Raft::new(Total(0)), me, port, &addresses)?.log(log)?;
         servers.push(driver.start(move |event| {
             if let Event::Replied { serial, .. } = event {
@@ -40,9 +40,9 @@ fn main() -> Result<(), Box<dyn Error>> {
             for server in &servers {
                 server.input(Input::Command(request.clone()));
             }
-            let mut answers =
-                std::iter::from_fn(|| answers.recv_timeout(Duration::from_secs(1)).ok());
-            if answers.any(|answered| answered == serial) {
+            let mut replies =
+                std::iter::from_fn(|| replies.recv_timeout(Duration::from_secs(1)).ok());
+            if replies.any(|replied| replied == serial) {
                 break;
             }
         }

@@ -11,56 +11,58 @@ use splitbrain::{NodeId, Protocol};
 use crate::json::{decode, encode};
 
 /// A node's ID and the size of its cluster.
-type Place = (NodeId, usize);
+type Identity = (NodeId, usize);
 
 /// Where a node's state is kept.
 #[derive(Debug)]
 pub(crate) struct File<P: Protocol> {
     path: PathBuf,
-    place: Place,
+    identity: Identity,
     /// The contents of the file, if it exists.
-    kept: Option<P::State>,
-    text: fn(Place, &P::State) -> io::Result<String>,
+    saved: Option<P::State>,
+    serialize: fn(Identity, &P::State) -> io::Result<String>,
 }
 
 impl<P: Protocol<State: Serialize + DeserializeOwned>> File<P> {
-    /// Opens the state file of the node at `place`. The file need not exist.
-    pub(crate) fn open(path: PathBuf, place: Place) -> io::Result<File<P>> {
-        let unfit =
-            |what: String| Error::new(ErrorKind::InvalidData, format!("{} {what}", path.display()));
-        let kept = match std::fs::read(&path) {
+    /// Opens the state file of the node at `identity`. The file need not exist.
+    pub(crate) fn open(path: PathBuf, identity: Identity) -> io::Result<File<P>> {
+        let invalid = |message: String| {
+            Error::new(ErrorKind::InvalidData, format!("{} {message}", path.display()))
+        };
+        let saved = match std::fs::read(&path) {
             Ok(text) => {
-                let (whose, state) = decode::<Place, P::State>(&text).map_err(|error| {
-                    let (line, column, what) =
+                let (owner, state) = decode::<Identity, P::State>(&text).map_err(|error| {
+                    let (line, column, message) =
                         (error.line(), error.column(), what_has_changed(&error));
-                    unfit(format!("has no state: {what} (line {line}, column {column})"))
+                    invalid(format!("has no state: {message} (line {line}, column {column})"))
                 })?;
-                if whose != place {
-                    let ((node, of), (me, nodes)) = (whose, place);
-                    let what = format!("belongs to {node} of {of} nodes, not to {me} of {nodes}");
-                    return Err(unfit(what));
+                if owner != identity {
+                    let ((node, size), (me, nodes)) = (owner, identity);
+                    let message =
+                        format!("belongs to {node} of {size} nodes, not to {me} of {nodes}");
+                    return Err(invalid(message));
                 }
                 Some(state)
             }
             Err(error) if error.kind() == ErrorKind::NotFound => None,
-            Err(error) => return Err(unfit(format!("cannot be read: {error}"))),
+            Err(error) => return Err(invalid(format!("cannot be read: {error}"))),
         };
-        Ok(File { path, place, kept, text: encode })
+        Ok(File { path, identity, saved, serialize: encode })
     }
 }
 
 impl<P: Protocol> File<P> {
     /// Returns the last saved state, if any.
-    pub(crate) fn kept(&self) -> Option<&P::State> {
-        self.kept.as_ref()
+    pub(crate) fn saved(&self) -> Option<&P::State> {
+        self.saved.as_ref()
     }
 
     /// Saves `state`. It is durable when this returns.
-    pub(crate) fn keep(&mut self, state: &P::State) -> io::Result<()> {
-        if self.kept() != Some(state) {
-            let text = (self.text)(self.place, state)?;
+    pub(crate) fn save(&mut self, state: &P::State) -> io::Result<()> {
+        if self.saved() != Some(state) {
+            let text = (self.serialize)(self.identity, state)?;
             write_atomically(&self.path, &text).map_err(Error::other)?;
-            self.kept = Some(state.clone());
+            self.saved = Some(state.clone());
         }
         Ok(())
     }

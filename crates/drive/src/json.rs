@@ -38,7 +38,7 @@ where
         read == value || explicit(read).is_ok_and(|read| explicit(value).is_ok_and(|it| it == read))
     };
     let plain = serde_json::to_string(&(label, value));
-    let why = match plain.and_then(|plain| Ok((decode::<L, T>(plain.as_bytes())?.1, plain))) {
+    let reason = match plain.and_then(|plain| Ok((decode::<L, T>(plain.as_bytes())?.1, plain))) {
         Ok((read, plain)) if is_same(&read) => return Ok(plain),
         Ok((read, _)) => format!("would be read back as {read:?}"),
         Err(error) => format!("could not be read back: {error}"),
@@ -48,7 +48,7 @@ where
         Ok((_, read)) if is_same(&read) => Ok(text),
         Ok(_) | Err(_) => Err(Error::new(
             ErrorKind::InvalidData,
-            format!("{value:?} {why}; change its type or its serde attributes"),
+            format!("{value:?} {reason}; change its type or its serde attributes"),
         )),
     }
 }
@@ -62,9 +62,9 @@ where
     if !text.trim_ascii_start().starts_with(b"{") {
         return serde_json::from_slice(text);
     }
-    let mut from = Deserializer::from_slice(text);
-    let mut fields = Explicit(PhantomData::<Fields<(L, T)>>).deserialize(&mut from)?;
-    from.end()?;
+    let mut deserializer = Deserializer::from_slice(text);
+    let mut fields = Explicit(PhantomData::<Fields<(L, T)>>).deserialize(&mut deserializer)?;
+    deserializer.end()?;
     let missing = || splitbrain::serde::de::Error::custom(format!("expected `{EXPLICIT}`"));
     fields.remove(EXPLICIT).ok_or_else(missing)
 }
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_no_form_preserves_is_refused() {
+    fn value_that_cannot_round_trip_is_rejected() {
         #[data(Saved)]
         #[serde(tag = "kind")]
         enum Tagged {

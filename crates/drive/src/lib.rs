@@ -98,9 +98,9 @@ use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::{NodeId, Protocol, Span};
 
 use crate::file::File;
-use crate::links::{WAITING, listen};
+use crate::links::{QUEUE_CAPACITY, listen};
 use crate::log::Log;
-use crate::node::{Arrival, Node};
+use crate::node::{Incoming, Node};
 
 /// A builder that configures and starts one node of a cluster.
 #[derive(Debug)]
@@ -127,16 +127,18 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
         listener: TcpListener,
         nodes: &[SocketAddr],
     ) -> io::Result<Driver<P>> {
-        let wrong = |what: String| Err(Error::new(ErrorKind::InvalidInput, what));
-        if let Some(far) = nodes.iter().find(|node| !node.ip().is_loopback()) {
-            return wrong(format!(
-                "{far} is not a loopback address, and messages are neither authenticated nor \
+        let invalid = |message: String| Err(Error::new(ErrorKind::InvalidInput, message));
+        if let Some(remote) = nodes.iter().find(|node| !node.ip().is_loopback()) {
+            return invalid(format!(
+                "{remote} is not a loopback address, and messages are neither authenticated nor \
                  encrypted: use a tunnel that does both, and give the address of its local end"
             ));
         }
-        let here = listener.local_addr()?;
-        if nodes.get(me.index()) != Some(&here) {
-            return wrong(format!("{me} listens at {here}, which is not its address in {nodes:?}"));
+        let local = listener.local_addr()?;
+        if nodes.get(me.index()) != Some(&local) {
+            return invalid(format!(
+                "{me} listens at {local}, which is not its address in {nodes:?}"
+            ));
         }
         Ok(Driver {
             protocol,
@@ -199,18 +201,18 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
     /// # Errors
     /// Fails if the thread cannot be spawned.
     pub fn start(self, events: impl FnMut(P::Event) + Send + 'static) -> io::Result<Running<P>> {
-        let (inbox, arrivals) = sync_channel(WAITING);
+        let (inbox, receiver) = sync_channel(QUEUE_CAPACITY);
         let address = self.nodes[self.me.index()];
         let (nodes, tick) = (self.nodes, self.tick);
         let thread = thread::Builder::new().name(self.me.to_string());
-        let (cluster, own) = (nodes.clone(), inbox.clone());
+        let (cluster, own_inbox) = (nodes.clone(), inbox.clone());
         let node = thread.spawn(move || {
-            Node::new(self.protocol, self.me, &cluster, tick, (self.file, self.log), own)
-                .run(&arrivals, events)
+            Node::new(self.protocol, self.me, &cluster, tick, (self.file, self.log), own_inbox)
+                .run(&receiver, events)
         })?;
         let stopped = Arc::new(AtomicBool::new(false));
-        let (listener, to, until) = (self.listener, inbox.clone(), stopped.clone());
-        let listener = thread::spawn(move || listen(&listener, nodes.len(), &to, &until));
+        let (listener, sender, stop_flag) = (self.listener, inbox.clone(), stopped.clone());
+        let listener = thread::spawn(move || listen(&listener, nodes.len(), &sender, &stop_flag));
         Ok(Running { inbox, address, stopped, threads: Some((node, listener)) })
     }
 }
@@ -218,7 +220,7 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
 /// A handle to a running node. Dropping it stops the node.
 #[derive(Debug)]
 pub struct Running<P: Protocol> {
-    inbox: SyncSender<Arrival<P>>,
+    inbox: SyncSender<Incoming<P>>,
     address: SocketAddr,
     stopped: Arc<AtomicBool>,
     threads: Option<(JoinHandle<io::Result<()>>, JoinHandle<()>)>,
@@ -231,7 +233,7 @@ impl<P: Protocol> Running<P> {
     /// Returns `false` if 1,024 messages and inputs are already queued, or if the node has failed.
     /// [`stop`](Running::stop) returns the error of a failed node.
     pub fn input(&self, input: P::Input) -> bool {
-        self.inbox.try_send(Arrival::Input(input)).is_ok()
+        self.inbox.try_send(Incoming::Input(input)).is_ok()
     }
 
     /// Returns a handle for sending inputs from other threads or tasks. It does not keep the node
@@ -246,26 +248,26 @@ impl<P: Protocol> Running<P> {
     /// Fails if the node had already failed: its file could not be written, a message could not be
     /// serialized, or a handler or the event callback panicked.
     pub fn stop(mut self) -> io::Result<()> {
-        self.end()
+        self.shutdown()
     }
 
-    fn end(&mut self) -> io::Result<()> {
+    fn shutdown(&mut self) -> io::Result<()> {
         let Some((node, listener)) = self.threads.take() else { return Ok(()) };
         // The send fails only if the node has already stopped.
-        let _ = self.inbox.send(Arrival::Stop);
-        let ended = node.join().unwrap_or_else(|_| Err(Error::other("the node panicked")));
+        let _ = self.inbox.send(Incoming::Stop);
+        let result = node.join().unwrap_or_else(|_| Err(Error::other("the node panicked")));
         self.stopped.store(true, Ordering::Relaxed);
         // Wake the listener so that it sees the flag.
         if TcpStream::connect(self.address).is_ok() {
             listener.join().expect("the listener does not panic");
         }
-        ended
+        result
     }
 }
 
 /// A cloneable handle for sending inputs to a running node.
 #[derive(Debug)]
-pub struct Inputs<P: Protocol>(SyncSender<Arrival<P>>);
+pub struct Inputs<P: Protocol>(SyncSender<Incoming<P>>);
 
 impl<P: Protocol> Clone for Inputs<P> {
     fn clone(&self) -> Self {
@@ -278,13 +280,13 @@ impl<P: Protocol> Inputs<P> {
     ///
     /// Returns `false` if the node has stopped.
     pub fn put(&self, input: P::Input) -> bool {
-        self.0.send(Arrival::Input(input)).is_ok()
+        self.0.send(Incoming::Input(input)).is_ok()
     }
 }
 
 impl<P: Protocol> Drop for Running<P> {
     fn drop(&mut self) {
         // Callers that need the result use `stop`.
-        let _ = self.end();
+        let _ = self.shutdown();
     }
 }

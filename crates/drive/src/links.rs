@@ -14,12 +14,12 @@ use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::{NodeId, Protocol};
 
 use crate::json::{decode, encode};
-use crate::node::Arrival;
+use crate::node::Incoming;
 
 /// The maximum number of messages queued for a node.
-pub(crate) const WAITING: usize = 1_024;
+pub(crate) const QUEUE_CAPACITY: usize = 1_024;
 /// The maximum length of a line, in bytes.
-const LONGEST: usize = 64 << 20;
+const MAX_LINE_BYTES: usize = 64 << 20;
 /// The timeout for connecting and for writing a line.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -30,11 +30,11 @@ where
 {
     let mut line = encode(from, message)?.into_bytes();
     line.push(b'\n');
-    match line.len() <= LONGEST {
+    match line.len() <= MAX_LINE_BYTES {
         true => Ok(line),
         false => Err(Error::new(
             ErrorKind::InvalidData,
-            format!("a message of {} bytes; at most {LONGEST} can be sent", line.len()),
+            format!("a message of {} bytes; at most {MAX_LINE_BYTES} can be sent", line.len()),
         )),
     }
 }
@@ -63,7 +63,7 @@ fn connect(to: SocketAddr) -> io::Result<TcpStream> {
 pub(crate) fn listen<P: Protocol<Message: DeserializeOwned>>(
     listener: &TcpListener,
     nodes: usize,
-    inbox: &SyncSender<Arrival<P>>,
+    inbox: &SyncSender<Incoming<P>>,
     stopped: &AtomicBool,
 ) {
     for stream in listener.incoming() {
@@ -85,20 +85,20 @@ pub(crate) fn listen<P: Protocol<Message: DeserializeOwned>>(
 fn read<P: Protocol<Message: DeserializeOwned>>(
     stream: TcpStream,
     nodes: usize,
-    inbox: &SyncSender<Arrival<P>>,
+    inbox: &SyncSender<Incoming<P>>,
 ) {
     let mut stream = BufReader::new(stream);
     let mut line = Vec::new();
     loop {
         line.clear();
-        let read = stream.by_ref().take(LONGEST as u64).read_until(b'\n', &mut line);
+        let read = stream.by_ref().take(MAX_LINE_BYTES as u64).read_until(b'\n', &mut line);
         if read.is_err() || line.last() != Some(&b'\n') {
             return;
         }
         let Ok((from, message)) = decode::<NodeId, P::Message>(&line) else {
             return;
         };
-        if from.index() >= nodes || inbox.send(Arrival::Message(from, message)).is_err() {
+        if from.index() >= nodes || inbox.send(Incoming::Message(from, message)).is_err() {
             return;
         }
     }

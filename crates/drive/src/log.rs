@@ -11,7 +11,7 @@ use splitbrain::serde::Serialize;
 use splitbrain::{Effects, NodeId, Protocol, RawNode};
 
 /// Formats a step, given its node, stimulus, clock and effects.
-type Lines<P> =
+type FormatFn<P> =
     fn(NodeId, &Occurrence<P>, u64, (&RawNode<P>, &Effects<P>), bool) -> io::Result<String>;
 
 #[derive(Debug)]
@@ -20,7 +20,7 @@ pub(crate) struct Log<P: Protocol> {
     file: File,
     /// Whether the node had never run when the log was opened.
     is_new: bool,
-    lines: Lines<P>,
+    format: FormatFn<P>,
 }
 
 impl<P: Protocol> Log<P> {
@@ -31,39 +31,39 @@ impl<P: Protocol> Log<P> {
     {
         let opened = OpenOptions::new().create(true).append(true).open(&path);
         let opened = opened.and_then(|file| Ok((file.metadata()?.len(), file)));
-        let (len, file) = opened.map_err(|error| unwritable(&path, &error))?;
-        Ok(Log { path, file, is_new: len == 0, lines })
+        let (len, file) = opened.map_err(|error| write_error(&path, &error))?;
+        Ok(Log { path, file, is_new: len == 0, format: lines })
     }
 
     /// Writes all lines of a step at once, so that a killed process leaves no partial step.
     pub(crate) fn write(
         &mut self,
         (me, clock): (NodeId, u64),
-        what: &Occurrence<P>,
+        occurrence: &Occurrence<P>,
         step: (&RawNode<P>, &Effects<P>),
     ) -> io::Result<()> {
-        let lines = (self.lines)(me, what, clock, step, self.is_new)?;
+        let lines = (self.format)(me, occurrence, clock, step, self.is_new)?;
         let appended = self.file.metadata().and_then(|before| {
             // A full disk leaves part of a line, which the next process would continue.
             let written = self.file.write_all(lines.as_bytes());
             written.inspect_err(|_| drop(self.file.set_len(before.len())))
         });
-        appended.map_err(|error| unwritable(&self.path, &error))
+        appended.map_err(|error| write_error(&self.path, &error))
     }
 }
 
-fn unwritable(path: &std::path::Path, error: &Error) -> Error {
+fn write_error(path: &std::path::Path, error: &Error) -> Error {
     Error::new(error.kind(), format!("the log {} cannot be written: {error}", path.display()))
 }
 
 fn lines<P: Protocol<Message: Serialize, Timer: Serialize, Input: Serialize>>(
     me: NodeId,
-    what: &Occurrence<P>,
+    occurrence: &Occurrence<P>,
     clock: u64,
-    (node, did): (&RawNode<P>, &Effects<P>),
+    (node, effects): (&RawNode<P>, &Effects<P>),
     is_new: bool,
 ) -> io::Result<String> {
-    let stimulus = match what {
+    let stimulus = match occurrence {
         Occurrence::Message { from, message } => {
             Stimulus::Receive { from: *from, message: serde_json::to_value(message)? }
         }
@@ -75,7 +75,7 @@ fn lines<P: Protocol<Message: Serialize, Timer: Serialize, Input: Serialize>>(
         Occurrence::Wiped if is_new => Stimulus::Start,
         Occurrence::Wiped => Stimulus::Wipe,
     };
-    Ok(Response::of(node, did).to_log(me, &stimulus, node.has_read_clock().then_some(clock)))
+    Ok(Response::of(node, effects).to_log(me, &stimulus, node.has_read_clock().then_some(clock)))
 }
 
 /// Returns JSON from which `check-log` reads the same input. Plain JSON loses a `Some` around a

@@ -15,7 +15,7 @@ use splitbrain::settings::Delay;
 use splitbrain::{Effects, NodeId, Protocol, RawNode, Span};
 
 use crate::file::File;
-use crate::links::{WAITING, deliver, line};
+use crate::links::{QUEUE_CAPACITY, deliver, line};
 use crate::log::Log;
 
 #[expect(clippy::disallowed_types, reason = "these are real timers")]
@@ -24,11 +24,11 @@ type Moment = std::time::Instant;
 type WallClock = std::time::SystemTime;
 
 /// The receive timeout of a node without timers.
-const IDLE: Duration = Duration::from_secs(3_600);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// What reaches a node.
 #[derive(Debug)]
-pub(crate) enum Arrival<P: Protocol> {
+pub(crate) enum Incoming<P: Protocol> {
     Message(NodeId, P::Message),
     Input(P::Input),
     Stop,
@@ -46,9 +46,9 @@ pub(crate) struct Node<P: Protocol> {
     file: Option<File<P>>,
     log: Option<Log<P>>,
     /// Its own inbox, for what it sends to itself.
-    inbox: SyncSender<Arrival<P>>,
+    inbox: SyncSender<Incoming<P>>,
     /// The outgoing queue for each node. The node's own is unused.
-    lines: Vec<SyncSender<Vec<u8>>>,
+    outgoing: Vec<SyncSender<Vec<u8>>>,
 }
 
 impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
@@ -58,83 +58,89 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
         nodes: &[SocketAddr],
         tick: Span,
         (file, log): (Option<File<P>>, Option<Log<P>>),
-        inbox: SyncSender<Arrival<P>>,
+        inbox: SyncSender<Incoming<P>>,
     ) -> Node<P> {
         let mut raw = RawNode::new(protocol, me, nodes.len());
-        raw.draw_choices(random());
-        let lines = nodes.iter().zip(0..).map(|(&to, node)| {
-            let (lines, written) = sync_channel(WAITING);
+        raw.sample_choices(random());
+        let outgoing = nodes.iter().zip(0..).map(|(&to, node)| {
+            let (outgoing, receiver) = sync_channel(QUEUE_CAPACITY);
             if me != NodeId(node) {
-                thread::spawn(move || deliver(to, &written));
+                thread::spawn(move || deliver(to, &receiver));
             }
-            lines
+            outgoing
         });
-        let (timers, deferred, lines) = (BTreeMap::new(), Vec::new(), lines.collect());
-        Node { me, raw, timers, deferred, clock: 0, tick, file, log, inbox, lines }
+        let (timers, deferred, outgoing) = (BTreeMap::new(), Vec::new(), outgoing.collect());
+        Node { me, raw, timers, deferred, clock: 0, tick, file, log, inbox, outgoing }
     }
 
     /// Runs until the node is stopped or an effect fails.
     pub(crate) fn run(
         mut self,
-        arrivals: &Receiver<Arrival<P>>,
+        receiver: &Receiver<Incoming<P>>,
         mut events: impl FnMut(P::Event),
     ) -> io::Result<()> {
-        let kept = self.file.as_ref().and_then(|file| file.kept().cloned());
-        let begins = kept.map_or(Occurrence::Wiped, |state| {
+        let saved = self.file.as_ref().and_then(|file| file.saved().cloned());
+        let first = saved.map_or(Occurrence::Wiped, |state| {
             *self.raw.state_mut() = state;
             Occurrence::Restart
         });
-        self.handle(begins, &mut events)?;
+        self.handle(first, &mut events)?;
         loop {
             // Alternate between timers and arrivals, so that neither starves.
-            if let Some(timer) = self.due() {
+            if let Some(timer) = self.due_timer() {
                 self.timers.remove(&timer);
                 self.handle(Occurrence::Timeout(timer), &mut events)?;
             }
-            if let Some((from, message)) = self.not_deferred() {
+            if let Some((from, message)) = self.take_ready() {
                 self.handle(Occurrence::Message { from, message }, &mut events)?;
                 continue;
             }
             let next = self.timers.values().min();
-            let wait = next.map_or(IDLE, |at| at.saturating_duration_since(Moment::now()));
-            let what = match arrivals.recv_timeout(wait) {
-                Ok(Arrival::Message(from, message)) if self.raw.defers(from, &message) => {
+            let wait = next
+                .map_or(IDLE_TIMEOUT, |deadline| deadline.saturating_duration_since(Moment::now()));
+            let occurrence = match receiver.recv_timeout(wait) {
+                Ok(Incoming::Message(from, message)) if self.raw.defers(from, &message) => {
                     // Drop the message if the queue is full.
-                    if self.deferred.len() < WAITING {
+                    if self.deferred.len() < QUEUE_CAPACITY {
                         self.deferred.push((from, message));
                     }
                     continue;
                 }
-                Ok(Arrival::Message(from, message)) => Occurrence::Message { from, message },
-                Ok(Arrival::Input(input)) if self.raw.accepts(&input) => Occurrence::Input(input),
-                Ok(Arrival::Input(_)) | Err(RecvTimeoutError::Timeout) => continue,
-                Ok(Arrival::Stop) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
+                Ok(Incoming::Message(from, message)) => Occurrence::Message { from, message },
+                Ok(Incoming::Input(input)) if self.raw.accepts(&input) => Occurrence::Input(input),
+                Ok(Incoming::Input(_)) | Err(RecvTimeoutError::Timeout) => continue,
+                Ok(Incoming::Stop) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
             };
-            self.handle(what, &mut events)?;
+            self.handle(occurrence, &mut events)?;
         }
     }
 
     /// Removes and returns the first deferred message that the node now accepts.
-    fn not_deferred(&mut self) -> Option<(NodeId, P::Message)> {
+    fn take_ready(&mut self) -> Option<(NodeId, P::Message)> {
         let mut deferred = self.deferred.iter();
-        let place = deferred.position(|(from, message)| !self.raw.defers(*from, message))?;
-        Some(self.deferred.remove(place))
+        let index = deferred.position(|(from, message)| !self.raw.defers(*from, message))?;
+        Some(self.deferred.remove(index))
     }
 
     /// Returns the most overdue timer, if any.
-    fn due(&self) -> Option<P::Timer> {
-        let (timer, at) = self.timers.iter().min_by_key(|(_, at)| **at)?;
-        (*at <= Moment::now()).then(|| timer.clone())
+    fn due_timer(&self) -> Option<P::Timer> {
+        let (timer, deadline) = self.timers.iter().min_by_key(|(_, deadline)| **deadline)?;
+        (*deadline <= Moment::now()).then(|| timer.clone())
     }
 
     /// Updates the clock, calls a handler, logs the step and performs its effects.
-    fn handle(&mut self, what: Occurrence<P>, events: &mut impl FnMut(P::Event)) -> io::Result<()> {
-        let since = WallClock::now().duration_since(WallClock::UNIX_EPOCH).unwrap_or_default();
-        let ticks = since.as_micros() / u128::from(self.tick.as_micros().max(1));
+    fn handle(
+        &mut self,
+        occurrence: Occurrence<P>,
+        events: &mut impl FnMut(P::Event),
+    ) -> io::Result<()> {
+        let since_epoch =
+            WallClock::now().duration_since(WallClock::UNIX_EPOCH).unwrap_or_default();
+        let ticks = since_epoch.as_micros() / u128::from(self.tick.as_micros().max(1));
         self.clock = self.clock.max(ticks as u64);
         self.raw.set_clock(self.clock);
-        let logged = self.log.as_mut().map(|log| (log, what.clone()));
-        let did = match what {
+        let logged = self.log.as_mut().map(|log| (log, occurrence.clone()));
+        let effects = match occurrence {
             Occurrence::Message { from, message } => self.raw.on_message(from, message),
             Occurrence::Timeout(timer) => self.raw.on_timeout(timer),
             Occurrence::Input(input) => self.raw.on_input(input),
@@ -142,39 +148,43 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
             Occurrence::Wiped => self.raw.start(),
             Occurrence::Tick | Occurrence::Crash => unreachable!("these call no handler"),
         };
-        if let Some((log, what)) = logged {
-            log.write((self.me, self.clock), &what, (&self.raw, &did))?;
+        if let Some((log, occurrence)) = logged {
+            log.write((self.me, self.clock), &occurrence, (&self.raw, &effects))?;
         }
-        self.carry_out(did, events)
+        self.apply_effects(effects, events)
     }
 
     /// Performs a handler's effects, saving the state before anything becomes visible.
-    fn carry_out(&mut self, did: Effects<P>, events: &mut impl FnMut(P::Event)) -> io::Result<()> {
+    fn apply_effects(
+        &mut self,
+        effects: Effects<P>,
+        events: &mut impl FnMut(P::Event),
+    ) -> io::Result<()> {
         if let Some(file) = &mut self.file {
-            file.keep(self.raw.state())?;
+            file.save(self.raw.state())?;
         }
-        for timer in did.cancelled {
+        for timer in effects.cancelled {
             self.timers.remove(&timer);
         }
-        for (timer, delay) in did.timers {
+        for (timer, delay) in effects.timers {
             self.timers.insert(timer, Moment::now() + sample(delay));
         }
-        for (to, message) in did.sent {
+        for (to, message) in effects.sent {
             // Drop the message if the queue is full.
             let _ = match to == self.me {
-                true => self.inbox.try_send(Arrival::Message(to, message)).is_ok(),
-                false => self.lines[to.index()].try_send(line(self.me, &message)?).is_ok(),
+                true => self.inbox.try_send(Incoming::Message(to, message)).is_ok(),
+                false => self.outgoing[to.index()].try_send(line(self.me, &message)?).is_ok(),
             };
         }
-        did.events.into_iter().for_each(events);
+        effects.events.into_iter().for_each(events);
         Ok(())
     }
 }
 
 /// Samples a duration from `delay`.
 fn sample(delay: Delay) -> Duration {
-    let (least, most) = (delay.least.as_micros(), delay.most.as_micros());
-    Duration::from_micros(least + random() % most.saturating_sub(least).saturating_add(1))
+    let (min, max) = (delay.least.as_micros(), delay.most.as_micros());
+    Duration::from_micros(min + random() % max.saturating_sub(min).saturating_add(1))
 }
 
 /// Returns an unpredictable number.

@@ -7,14 +7,14 @@ use std::sync::Arc;
 
 use super::datum::Datum;
 use super::function::Function;
-use super::record::{Lane, Process, Record, Records, Type, Unchecked};
-use super::{Misread, Place};
+use super::record::{Process, Record, Records, Slot, Type, Unchecked};
+use super::{ParseError, Position};
 
 pub(crate) use drains::Turn;
 
 /// The outcome of an operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum End {
+pub(crate) enum Completion {
     /// It completed, with this value if the record has one.
     Ok(Option<Datum>),
     /// A cas found another value.
@@ -36,17 +36,17 @@ pub(crate) struct Call {
     pub(crate) key: Option<Datum>,
     /// The argument.
     pub(crate) value: Datum,
-    pub(crate) begun: Place,
-    pub(crate) ended: Option<Place>,
-    pub(crate) end: End,
+    pub(crate) invoked_at: Position,
+    pub(crate) completed_at: Option<Position>,
+    pub(crate) outcome: Completion,
     /// Why the answer, if it has one, cannot be checked.
     pub(crate) unchecked: Option<Unchecked>,
     /// The place of a dequeue within a drain.
-    pub(crate) turn: Option<Turn>,
+    pub(crate) drain_step: Option<Turn>,
 }
 
 /// The operations that have not ended, by number.
-type Open = BTreeMap<(Process, Lane), usize>;
+type Pending = BTreeMap<(Process, Slot), usize>;
 
 /// The operations of a history, and in which order they began and ended.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -64,7 +64,7 @@ pub struct Calls {
 
 /// How the keys of a history are written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Keys {
+enum KeyFormat {
     None,
     /// As a field of their own.
     Field,
@@ -75,11 +75,11 @@ enum Keys {
 impl Calls {
     /// Pairs the events of `records` into operations. `keyed` requires or forbids keys; `None`
     /// infers them.
-    pub fn of(records: Records, keyed: Option<bool>) -> Result<Calls, Misread> {
-        let keys = keys_of(&records.records, keyed)?;
+    pub fn of(records: Records, keyed: Option<bool>) -> Result<Calls, ParseError> {
+        let keys = key_format(&records.records, keyed)?;
         let mut calls =
-            Calls { keyed: keys != Keys::None, skipped: records.skipped, ..Calls::default() };
-        let mut open = Open::new();
+            Calls { keyed: keys != KeyFormat::None, skipped: records.skipped, ..Calls::default() };
+        let mut open = Pending::new();
         // The records are released as they are paired, so that a long history is not held twice.
         let mut rest = records.records;
         rest.reverse();
@@ -93,16 +93,21 @@ impl Calls {
             }
         }
         match calls.calls.iter().any(|call| call.function == Function::Drain) {
-            true => calls.without_drains(),
+            true => calls.expand_drains(),
             false => Ok(calls),
         }
     }
 
-    fn begin(&mut self, record: Record, keys: Keys, open: &mut Open) -> Result<(), Misread> {
-        if let Some(&other) = open.get(&(record.process.clone(), record.lane)) {
-            let line = self.calls[other].begun.line;
-            return Err(Misread::at(
-                record.place,
+    fn begin(
+        &mut self,
+        record: Record,
+        keys: KeyFormat,
+        open: &mut Pending,
+    ) -> Result<(), ParseError> {
+        if let Some(&other) = open.get(&(record.process.clone(), record.slot)) {
+            let line = self.calls[other].invoked_at.line;
+            return Err(ParseError::at(
+                record.position,
                 format!(
                     "process {} begins {} while its {} of line {line} has not ended; end that with \
                      ok, fail or info, or give each client a process of its own",
@@ -110,12 +115,12 @@ impl Calls {
                 ),
             ));
         }
-        let (key, value) = apart(&record, keys)?;
+        let (key, value) = split_key(&record, keys)?;
         if record.function == Function::Write && value.is_none() {
-            let what = format!("a {} needs a value; write it with the invoke", record.f);
-            return Err(Misread::at(record.place, what));
+            let message = format!("a {} needs a value; write it with the invoke", record.f);
+            return Err(ParseError::at(record.position, message));
         }
-        open.insert((record.process.clone(), record.lane), self.calls.len());
+        open.insert((record.process.clone(), record.slot), self.calls.len());
         self.events.push(self.calls.len());
         self.calls.push(Call {
             process: record.process,
@@ -124,59 +129,66 @@ impl Calls {
             f: record.f,
             key,
             value: value.unwrap_or(Datum::Nil),
-            begun: record.place,
-            ended: None,
-            end: End::Unknown,
+            invoked_at: record.position,
+            completed_at: None,
+            outcome: Completion::Unknown,
             unchecked: record.unchecked,
-            turn: None,
+            drain_step: None,
         });
         Ok(())
     }
 
-    fn finish(&mut self, record: Record, keys: Keys, open: &mut Open) -> Result<(), Misread> {
-        let wrong = |what: String| Err(Misread::at(record.place, what));
-        let Some(number) = open.remove(&(record.process.clone(), record.lane)) else {
+    fn finish(
+        &mut self,
+        record: Record,
+        keys: KeyFormat,
+        open: &mut Pending,
+    ) -> Result<(), ParseError> {
+        let error = |message: String| Err(ParseError::at(record.position, message));
+        let Some(number) = open.remove(&(record.process.clone(), record.slot)) else {
             // Jepsen logs process messages as info events.
             if record.kind == Type::Info {
                 self.skipped += 1;
                 return Ok(());
             }
-            return wrong(format!(
+            return error(format!(
                 "process {} completes {} without invoking it; expected an earlier invoke",
                 record.process, record.f
             ));
         };
         let call = &mut self.calls[number];
         if ![call.function, Function::Transaction].contains(&record.function) {
-            return wrong(format!(
+            return error(format!(
                 "process {} completes {}, but invoked {} in line {}",
-                record.process, record.f, call.f, call.begun.line
+                record.process, record.f, call.f, call.invoked_at.line
             ));
         }
-        call.ended = Some(record.place);
+        call.completed_at = Some(record.position);
         call.unchecked = record.unchecked;
-        call.end = match record.kind {
+        call.outcome = match record.kind {
             Type::Negative => {
                 self.events.push(number);
                 match call.function {
-                    Function::Cas => End::Refused,
-                    Function::Acquire | Function::Release => End::Ok(Some(Datum::Bool(false))),
-                    _ => End::Ok(Some(Datum::Nil)),
+                    Function::Cas => Completion::Refused,
+                    Function::Acquire | Function::Release => {
+                        Completion::Ok(Some(Datum::Bool(false)))
+                    }
+                    _ => Completion::Ok(Some(Datum::Nil)),
                 }
             }
-            Type::Fail => End::Fail,
-            Type::Info => End::Unknown,
+            Type::Fail => Completion::Fail,
+            Type::Info => Completion::Unknown,
             Type::Invoke | Type::Ok => {
                 // Redis and others acknowledge an update with "OK".
                 let is_acknowledgement = |value: &Datum| {
-                    !call.function.fetches()
-                        && value.word().is_some_and(|word| word.eq_ignore_ascii_case("ok"))
+                    !call.function.is_fetch()
+                        && value.as_str().is_some_and(|word| word.eq_ignore_ascii_case("ok"))
                 };
                 let (key, value) = match (keys, &record.value) {
-                    (Keys::Tuples, Some(value)) if is_acknowledgement(value) => (None, None),
+                    (KeyFormat::Tuples, Some(value)) if is_acknowledgement(value) => (None, None),
                     // A completion without a result need not repeat the key.
-                    (Keys::Tuples, None | Some(Datum::Nil)) => (None, None),
-                    _ => apart(
+                    (KeyFormat::Tuples, None | Some(Datum::Nil)) => (None, None),
+                    _ => split_key(
                         &Record { key: record.key.clone().or(call.key.clone()), ..record.clone() },
                         keys,
                     )?,
@@ -184,7 +196,7 @@ impl Calls {
                 if key.is_some() && key != call.key {
                     let (one, other) = (call.key.as_ref(), key.as_ref());
                     let name = |key: Option<&Datum>| key.map_or(String::new(), Datum::to_string);
-                    return wrong(format!(
+                    return error(format!(
                         "the {} of process {} begins with key {} and ends with key {}",
                         call.f,
                         call.process,
@@ -193,7 +205,7 @@ impl Calls {
                     ));
                 }
                 self.events.push(number);
-                End::Ok(value.filter(|value| !is_acknowledgement(value)))
+                Completion::Ok(value.filter(|value| !is_acknowledgement(value)))
             }
         };
         Ok(())
@@ -211,51 +223,56 @@ fn pair_of(record: &Record) -> Option<(Datum, Datum)> {
 }
 
 /// How keys are written, or that there are none.
-fn keys_of(records: &[Record], keyed: Option<bool>) -> Result<Keys, Misread> {
-    let begun: Vec<&Record> = records.iter().filter(|record| record.kind == Type::Invoke).collect();
-    let with = begun.iter().find(|record| record.key.is_some());
-    let without = begun.iter().find(|record| record.key.is_none());
+fn key_format(records: &[Record], keyed: Option<bool>) -> Result<KeyFormat, ParseError> {
+    let invokes: Vec<&Record> =
+        records.iter().filter(|record| record.kind == Type::Invoke).collect();
+    let with_key = invokes.iter().find(|record| record.key.is_some());
+    let without_key = invokes.iter().find(|record| record.key.is_none());
     let tuples = || {
         // A pair is ambiguous: it may be the arguments of a cas, or a written value.
-        let sure = |record: &&Record| match (record.function, pair_of(record)) {
+        let is_unambiguous = |record: &&Record| match (record.function, pair_of(record)) {
             (_, None) => false,
             (Function::Cas, Some((_, value))) => value.pair().is_some(),
             (_, Some((_, value))) => value == Datum::Nil || keyed == Some(true),
         };
-        !begun.is_empty()
-            && begun.iter().all(|record| pair_of(record).is_some_and(|(key, _)| key != Datum::Nil))
-            && begun.iter().any(sure)
-            && begun.iter().all(|record| record.function != Function::Cas || sure(record))
+        !invokes.is_empty()
+            && invokes
+                .iter()
+                .all(|record| pair_of(record).is_some_and(|(key, _)| key != Datum::Nil))
+            && invokes.iter().any(is_unambiguous)
+            && invokes
+                .iter()
+                .all(|record| record.function != Function::Cas || is_unambiguous(record))
     };
-    let keys = match (with, without) {
-        (Some(with), Some(without)) => {
-            return Err(Misread::at(
-                without.place,
+    let keys = match (with_key, without_key) {
+        (Some(with_key), Some(without_key)) => {
+            return Err(ParseError::at(
+                without_key.position,
                 format!(
                     "this operation has no `key`, and that of line {} has one; expected a key \
                      with every invoke or with none",
-                    with.place.line
+                    with_key.position.line
                 ),
             ));
         }
-        (Some(_), None) => Keys::Field,
-        (None, _) if tuples() => Keys::Tuples,
-        (None, _) => Keys::None,
+        (Some(_), None) => KeyFormat::Field,
+        (None, _) if tuples() => KeyFormat::Tuples,
+        (None, _) => KeyFormat::None,
     };
-    let mut ends = records.iter().filter(|record| keys == Keys::None && record.key.is_some());
+    let mut ends = records.iter().filter(|record| keys == KeyFormat::None && record.key.is_some());
     if let Some(other) = ends.next().and_then(|first| ends.find(|it| it.key != first.key)) {
-        let what = "the operations end with different keys, and begin without one; write the `key` in \
+        let message = "the operations end with different keys, and begin without one; write the `key` in \
                     every invoke";
-        return Err(Misread::at(other.place, what));
+        return Err(ParseError::at(other.position, message));
     }
-    match (keyed, keys, begun.first()) {
-        (Some(true), Keys::None, Some(first)) => Err(Misread::at(
-            first.place,
+    match (keyed, keys, invokes.first()) {
+        (Some(true), KeyFormat::None, Some(first)) => Err(ParseError::at(
+            first.position,
             "expected a key: write it as \"key\", or as the first of two values ([key value], as \
              jepsen.independent does), or ask for one object with --as register",
         )),
-        (Some(false), Keys::Field | Keys::Tuples, Some(first)) => Err(Misread::at(
-            first.place,
+        (Some(false), KeyFormat::Field | KeyFormat::Tuples, Some(first)) => Err(ParseError::at(
+            first.position,
             "expected one register, and the operations have keys; ask for --as key-value",
         )),
         _ => Ok(keys),
@@ -263,16 +280,19 @@ fn keys_of(records: &[Record], keyed: Option<bool>) -> Result<Keys, Misread> {
 }
 
 /// The key and the value of an event.
-fn apart(record: &Record, keys: Keys) -> Result<(Option<Datum>, Option<Datum>), Misread> {
+fn split_key(
+    record: &Record,
+    keys: KeyFormat,
+) -> Result<(Option<Datum>, Option<Datum>), ParseError> {
     match keys {
-        Keys::None => Ok((None, record.value.clone())),
-        Keys::Field => Ok((record.key.clone(), record.value.clone())),
-        Keys::Tuples => match pair_of(record) {
+        KeyFormat::None => Ok((None, record.value.clone())),
+        KeyFormat::Field => Ok((record.key.clone(), record.value.clone())),
+        KeyFormat::Tuples => match pair_of(record) {
             Some((key, value)) => Ok((Some(key), Some(value))),
             None => {
                 let found = record.value.as_ref().map_or("nothing".to_string(), Datum::to_string);
-                Err(Misread::at(
-                    record.place,
+                Err(ParseError::at(
+                    record.position,
                     format!(
                         "expected [key value] as in the other operations, found {found}; \
                          write the key, too"

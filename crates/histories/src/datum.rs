@@ -51,7 +51,7 @@ impl Datum {
     }
 
     /// Returns the text of a keyword, symbol or string.
-    pub(crate) fn word(&self) -> Option<&str> {
+    pub(crate) fn as_str(&self) -> Option<&str> {
         match self {
             Datum::Text(word) | Datum::Name(word) => Some(word),
             _ => None,
@@ -61,14 +61,14 @@ impl Datum {
     /// The value of a field of a map.
     pub(crate) fn field(&self, name: &str) -> Option<&Datum> {
         let Datum::Map(fields) = self else { return None };
-        fields.iter().find(|(key, _)| key.word() == Some(name)).map(|(_, value)| value)
+        fields.iter().find(|(key, _)| key.as_str() == Some(name)).map(|(_, value)| value)
     }
 
     /// Both values of a list of two.
     pub(crate) fn pair(&self) -> Option<(&Datum, &Datum)> {
         match self {
             Datum::List(values) => match values.as_slice() {
-                [one, other] => Some((one, other)),
+                [first, second] => Some((first, second)),
                 _ => None,
             },
             Datum::Tagged(_, value) => value.pair(),
@@ -88,17 +88,17 @@ impl fmt::Display for Datum {
             Datum::List(values) | Datum::Set(values) => {
                 let is_set = matches!(self, Datum::Set(_));
                 f.write_str(if is_set { "#{" } else { "[" })?;
-                for (at, value) in values.iter().enumerate() {
-                    let gap = if at > 0 { " " } else { "" };
-                    write!(f, "{gap}{value}")?;
+                for (index, value) in values.iter().enumerate() {
+                    let separator = if index > 0 { " " } else { "" };
+                    write!(f, "{separator}{value}")?;
                 }
                 f.write_str(if is_set { "}" } else { "]" })
             }
             Datum::Map(fields) => {
                 f.write_str("{")?;
-                for (at, (key, value)) in fields.iter().enumerate() {
-                    let gap = if at > 0 { ", " } else { "" };
-                    write!(f, "{gap}{key} {value}")?;
+                for (index, (key, value)) in fields.iter().enumerate() {
+                    let separator = if index > 0 { ", " } else { "" };
+                    write!(f, "{separator}{key} {value}")?;
                 }
                 f.write_str("}")
             }

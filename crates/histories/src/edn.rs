@@ -8,28 +8,28 @@ use std::fmt;
 use super::datum::Datum;
 use super::number::number;
 use super::time::instant;
-use super::{MAX_DEPTH, Misread, Place};
+use super::{MAX_DEPTH, ParseError, Position};
 
 /// Reads values one after the other.
 pub(super) struct Reader<'a> {
     rest: &'a str,
-    place: Place,
+    position: Position,
     /// The depth of the value being read, from 1.
     depth: usize,
 }
 
 impl<'a> Reader<'a> {
     pub(super) fn new(text: &'a str) -> Reader<'a> {
-        Reader { rest: text, place: Place { line: 1, column: 1 }, depth: 1 }
+        Reader { rest: text, position: Position { line: 1, column: 1 }, depth: 1 }
     }
 
     /// Returns the next value and its position, or `None` at the end of the text.
-    pub(super) fn value(&mut self) -> Result<Option<(Place, Datum)>, Misread> {
-        self.skip_blanks()?;
-        let place = self.place;
+    pub(super) fn value(&mut self) -> Result<Option<(Position, Datum)>, ParseError> {
+        self.skip_whitespace()?;
+        let position = self.position;
         match self.peek() {
             None => Ok(None),
-            Some(_) => Ok(Some((place, self.datum()?))),
+            Some(_) => Ok(Some((position, self.datum()?))),
         }
     }
 
@@ -39,8 +39,8 @@ impl<'a> Reader<'a> {
     }
 
     /// Enters the vector or list that begins here, if any, and returns its closing delimiter.
-    pub(super) fn steps_into_list(&mut self) -> Result<Option<char>, Misread> {
-        self.skip_blanks()?;
+    pub(super) fn enter_list(&mut self) -> Result<Option<char>, ParseError> {
+        self.skip_whitespace()?;
         let end = match self.peek() {
             Some('[') => ']',
             Some('(') => ')',
@@ -51,12 +51,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Consumes `end` and returns `true` if the list ends here.
-    pub(super) fn ends_list(&mut self, end: char) -> Result<bool, Misread> {
-        self.skip_blanks()?;
+    pub(super) fn exit_list(&mut self, end: char) -> Result<bool, ParseError> {
+        self.skip_whitespace()?;
         match self.peek() {
-            None => Err(self.unfinished("the list", end)),
-            Some(sign) => {
-                let ends = sign == end;
+            None => Err(self.unexpected_eof("the list", end)),
+            Some(ch) => {
+                let ends = ch == end;
                 if ends {
                     self.next();
                 }
@@ -70,13 +70,13 @@ impl<'a> Reader<'a> {
     }
 
     fn next(&mut self) -> Option<char> {
-        let sign = self.peek()?;
-        self.rest = &self.rest[sign.len_utf8()..];
-        match sign {
-            '\n' => self.place = Place { line: self.place.line + 1, column: 1 },
-            _ => self.place.column += 1,
+        let ch = self.peek()?;
+        self.rest = &self.rest[ch.len_utf8()..];
+        match ch {
+            '\n' => self.position = Position { line: self.position.line + 1, column: 1 },
+            _ => self.position.column += 1,
         }
-        Some(sign)
+        Some(ch)
     }
 
     fn skip(&mut self, chars: usize) {
@@ -86,15 +86,15 @@ impl<'a> Reader<'a> {
     }
 
     /// Skips blanks, commas, comments and values that are to be ignored (`#_`).
-    fn skip_blanks(&mut self) -> Result<(), Misread> {
+    fn skip_whitespace(&mut self) -> Result<(), ParseError> {
         loop {
             match self.peek() {
-                Some(sign) if sign.is_whitespace() || sign == ',' => self.skip(1),
-                Some(';') => while self.next().is_some_and(|sign| !matches!(sign, '\n' | '\r')) {},
+                Some(ch) if ch.is_whitespace() || ch == ',' => self.skip(1),
+                Some(';') => while self.next().is_some_and(|ch| !matches!(ch, '\n' | '\r')) {},
                 Some('#') if self.rest.starts_with("#_") => {
                     self.next();
                     self.next();
-                    self.inner("a value after `#_`")?;
+                    self.nested("a value after `#_`")?;
                 }
                 Some(_) | None => return Ok(()),
             }
@@ -103,15 +103,15 @@ impl<'a> Reader<'a> {
 
     /// Reads a value that must be there, one level deeper. Every recursion of the reader passes
     /// here.
-    fn inner(&mut self, expected: impl fmt::Display) -> Result<Datum, Misread> {
+    fn nested(&mut self, expected: impl fmt::Display) -> Result<Datum, ParseError> {
         if self.depth == MAX_DEPTH {
-            return Err(Misread::too_deep(self.place));
+            return Err(ParseError::too_deep(self.position));
         }
         self.depth += 1;
-        self.skip_blanks()?;
+        self.skip_whitespace()?;
         if self.peek().is_none() {
-            return Err(Misread::at(
-                self.place,
+            return Err(ParseError::at(
+                self.position,
                 format!("expected {expected}, and the text ends; is the file cut off?"),
             ));
         }
@@ -120,8 +120,8 @@ impl<'a> Reader<'a> {
         datum
     }
 
-    fn datum(&mut self) -> Result<Datum, Misread> {
-        let place = self.place;
+    fn datum(&mut self) -> Result<Datum, ParseError> {
+        let position = self.position;
         match self.peek().expect("there is something") {
             '[' => self.list(']'),
             '(' => self.list(')'),
@@ -136,88 +136,88 @@ impl<'a> Reader<'a> {
                         other => other,
                     }),
                     Some(':') => self.namespaced(),
-                    Some(sign) if sign.is_alphabetic() => {
+                    Some(ch) if ch.is_alphabetic() => {
                         let tag = self.token();
-                        let value = self.inner(format_args!("a value after #{tag}"))?;
+                        let value = self.nested(format_args!("a value after #{tag}"))?;
                         Ok(tagged(tag, value))
                     }
                     Some('#') => {
                         self.next();
                         Ok(Datum::Number(format!("##{}", self.token())))
                     }
-                    Some(_) | None => Err(Misread::at(
-                        place,
+                    Some(_) | None => Err(ParseError::at(
+                        position,
                         "expected a tag or a set after `#`; see edn-format.org",
                     )),
                 }
             }
-            sign @ (']' | ')' | '}') => Err(Misread::at(
-                place,
-                format!("expected a value, found `{sign}`, which closes nothing; take it out"),
+            ch @ (']' | ')' | '}') => Err(ParseError::at(
+                position,
+                format!("expected a value, found `{ch}`, which closes nothing; take it out"),
             )),
             _ => self.atom(),
         }
     }
 
-    fn list(&mut self, end: char) -> Result<Datum, Misread> {
-        let place = self.place;
+    fn list(&mut self, end: char) -> Result<Datum, ParseError> {
+        let position = self.position;
         self.next();
         let mut values = Vec::new();
         loop {
-            self.skip_blanks()?;
+            self.skip_whitespace()?;
             match self.peek() {
-                None => return Err(unclosed(place, end)),
-                Some(sign) if sign == end => {
+                None => return Err(unclosed(position, end)),
+                Some(ch) if ch == end => {
                     self.next();
                     return Ok(Datum::List(values));
                 }
-                Some(_) => values.push(self.inner("a value")?),
+                Some(_) => values.push(self.nested("a value")?),
             }
         }
     }
 
-    fn map(&mut self) -> Result<Datum, Misread> {
-        let place = self.place;
+    fn map(&mut self) -> Result<Datum, ParseError> {
+        let position = self.position;
         self.next();
-        let mut fields: Vec<(Datum, Place, Datum)> = Vec::with_capacity(8);
+        let mut fields: Vec<(Datum, Position, Datum)> = Vec::with_capacity(8);
         loop {
-            self.skip_blanks()?;
-            let here = self.place;
+            self.skip_whitespace()?;
+            let key_position = self.position;
             match self.peek() {
-                None => return Err(unclosed(place, '}')),
+                None => return Err(unclosed(position, '}')),
                 Some('}') => {
                     self.next();
                     fields.sort();
-                    if let Some(two) = fields.windows(2).find(|two| two[0].0 == two[1].0) {
-                        let (key, place, _) = &two[1];
-                        let what = format!("the key {key} appears twice; keep one");
-                        return Err(Misread::at(*place, what));
+                    if let Some(pair) = fields.windows(2).find(|pair| pair[0].0 == pair[1].0) {
+                        let (key, position, _) = &pair[1];
+                        let message = format!("the key {key} appears twice; keep one");
+                        return Err(ParseError::at(*position, message));
                     }
                     let fields = fields.into_iter().map(|(key, _, value)| (key, value));
                     return Ok(Datum::Map(fields.collect()));
                 }
                 Some(_) => {}
             }
-            let key = self.inner("a key")?;
-            self.skip_blanks()?;
+            let key = self.nested("a key")?;
+            self.skip_whitespace()?;
             if self.peek() == Some('}') {
-                return Err(Misread::at(
-                    self.place,
+                return Err(ParseError::at(
+                    self.position,
                     format!("expected a value for {key}, found `}}`; a map has keys and values"),
                 ));
             }
-            let value = self.inner(format_args!("a value for {key}"))?;
-            fields.push((key, here, value));
+            let value = self.nested(format_args!("a value for {key}"))?;
+            fields.push((key, key_position, value));
         }
     }
 
     /// A map whose keys are all of one namespace: `#:a{:b 1}` is `{:a/b 1}`.
-    fn namespaced(&mut self) -> Result<Datum, Misread> {
+    fn namespaced(&mut self) -> Result<Datum, ParseError> {
         let namespace = self.token().trim_start_matches(':').to_string();
-        self.skip_blanks()?;
-        let place = self.place;
+        self.skip_whitespace()?;
+        let position = self.position;
         let Some('{') = self.peek() else {
-            return Err(Misread::at(place, format!("expected a map after `#:{namespace}`")));
+            return Err(ParseError::at(position, format!("expected a map after `#:{namespace}`")));
         };
         let Datum::Map(fields) = self.map()? else { unreachable!("a map is read") };
         let key = |key: Datum| match key {
@@ -231,47 +231,47 @@ impl<'a> Reader<'a> {
         Ok(Datum::map(fields.into_iter().map(|(name, value)| (key(name), value)).collect()))
     }
 
-    fn text(&mut self) -> Result<Datum, Misread> {
-        let begun = self.place;
+    fn text(&mut self) -> Result<Datum, ParseError> {
+        let start = self.position;
         self.next();
         let mut text = String::new();
         loop {
-            let place = self.place;
+            let position = self.position;
             match self.next() {
-                None => return Err(unclosed(begun, '"')),
+                None => return Err(unclosed(start, '"')),
                 Some('"') => return Ok(Datum::Text(text)),
-                Some('\\') => text.push(self.escaped(place)?),
-                Some(sign) => text.push(sign),
+                Some('\\') => text.push(self.escaped(position)?),
+                Some(ch) => text.push(ch),
             }
         }
     }
 
-    fn escaped(&mut self, place: Place) -> Result<char, Misread> {
+    fn escaped(&mut self, position: Position) -> Result<char, ParseError> {
         match self.next() {
             Some('n') => Ok('\n'),
             Some('t') => Ok('\t'),
             Some('r') => Ok('\r'),
             Some('b') => Ok('\u{8}'),
             Some('f') => Ok('\u{c}'),
-            Some(sign @ ('"' | '\\' | '/')) => Ok(sign),
+            Some(ch @ ('"' | '\\' | '/')) => Ok(ch),
             Some('u') => {
                 let digits: String = self.rest.chars().take(4).collect();
-                let sign = u32::from_str_radix(&digits, 16).ok().and_then(char::from_u32);
-                let sign = sign.ok_or_else(|| {
-                    Misread::at(place, "expected four hexadecimal digits after `\\u`")
+                let ch = u32::from_str_radix(&digits, 16).ok().and_then(char::from_u32);
+                let ch = ch.ok_or_else(|| {
+                    ParseError::at(position, "expected four hexadecimal digits after `\\u`")
                 })?;
                 self.skip(4);
-                Ok(sign)
+                Ok(ch)
             }
-            Some(sign) => Err(Misread::at(
-                place,
-                format!("unknown escape `\\{sign}`; write `\\\\` for a backslash"),
+            Some(ch) => Err(ParseError::at(
+                position,
+                format!("unknown escape `\\{ch}`; write `\\\\` for a backslash"),
             )),
-            None => Err(unclosed(place, '"')),
+            None => Err(unclosed(position, '"')),
         }
     }
 
-    fn character(&mut self) -> Result<Datum, Misread> {
+    fn character(&mut self) -> Result<Datum, ParseError> {
         self.next();
         let mut name = self.next().map(String::from).unwrap_or_default();
         name.push_str(self.token());
@@ -291,29 +291,29 @@ impl<'a> Reader<'a> {
 
     /// Reads up to the next whitespace or delimiter.
     fn token(&mut self) -> &'a str {
-        let ends = |sign: char| {
-            matches!(sign, ' ' | ',' | '}' | ']' | ')' | '\n' | ';' | '(' | '[' | '{' | '"')
-                || sign.is_whitespace()
+        let is_delimiter = |ch: char| {
+            matches!(ch, ' ' | ',' | '}' | ']' | ')' | '\n' | ';' | '(' | '[' | '{' | '"')
+                || ch.is_whitespace()
         };
-        let length = self.rest.find(ends).unwrap_or(self.rest.len());
+        let length = self.rest.find(is_delimiter).unwrap_or(self.rest.len());
         let (token, rest) = self.rest.split_at(length);
         self.rest = rest;
         // A token contains no line break.
-        self.place.column += token.chars().count();
+        self.position.column += token.chars().count();
         token
     }
 
-    fn atom(&mut self) -> Result<Datum, Misread> {
-        let place = self.place;
+    fn atom(&mut self) -> Result<Datum, ParseError> {
+        let position = self.position;
         let token = self.token();
         let mut chars = token.chars();
         let (first, second) = (chars.next(), chars.next());
-        let digit = |sign: Option<char>| sign.is_some_and(|sign| sign.is_ascii_digit());
+        let digit = |ch: Option<char>| ch.is_some_and(|ch| ch.is_ascii_digit());
         match token {
             "nil" => Ok(Datum::Nil),
             "true" => Ok(Datum::Bool(true)),
             "false" => Ok(Datum::Bool(false)),
-            ":" => Err(Misread::at(place, "expected a keyword after `:`, such as :read")),
+            ":" => Err(ParseError::at(position, "expected a keyword after `:`, such as :read")),
             _ if first == Some(':') => Ok(Datum::Name(token[1..].to_string())),
             _ if digit(first) || (matches!(first, Some('-' | '+')) && digit(second)) => {
                 Ok(number(token))
@@ -322,11 +322,11 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn unfinished(&self, what: &str, end: char) -> Misread {
-        Misread::at(
-            self.place,
+    fn unexpected_eof(&self, context: &str, end: char) -> ParseError {
+        ParseError::at(
+            self.position,
             format!(
-                "expected `{end}` at the end of {what}, and the text ends; is the file cut off?"
+                "expected `{end}` at the end of {context}, and the text ends; is the file cut off?"
             ),
         )
     }
@@ -344,9 +344,9 @@ fn tagged(tag: &str, value: Datum) -> Datum {
     Datum::Tagged(tag.to_string(), Box::new(value))
 }
 
-pub(super) fn unclosed(begun: Place, end: char) -> Misread {
-    Misread::at(
-        begun,
+pub(super) fn unclosed(start: Position, end: char) -> ParseError {
+    ParseError::at(
+        start,
         format!("the value that begins here has no `{end}` at its end; is the file cut off?"),
     )
 }
@@ -358,14 +358,14 @@ mod tests {
     fn read(text: &str) -> Result<Vec<String>, String> {
         let mut reader = Reader::new(text);
         let mut values = Vec::new();
-        while let Some((place, value)) = reader.value().map_err(|misread| misread.to_string())? {
-            values.push(format!("{}:{} {value}", place.line, place.column));
+        while let Some((position, value)) = reader.value().map_err(|error| error.to_string())? {
+            values.push(format!("{}:{} {value}", position.line, position.column));
         }
         Ok(values)
     }
 
     #[test]
-    fn values_are_read_with_their_places() {
+    fn values_are_read_with_their_positions() {
         for (text, expected) in [
             ("", vec![]),
             (" ; nothing\n,", vec![]),
@@ -391,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_edn_is_refused_with_the_place() {
+    fn invalid_edn_is_rejected_with_position() {
         for (text, expected) in [
             ("]", "line 1, column 1: expected a value, found `]`"),
             ("\n [1 2", "line 2, column 2: the value that begins here has no `]` at its end"),
@@ -407,8 +407,8 @@ mod tests {
             ("[:]", "line 1, column 2: expected a keyword after `:`"),
             (&"[".repeat(200), "line 1, column 129: values are nested more than 128 deep"),
         ] {
-            let refused = read(text).expect_err(text);
-            assert!(refused.starts_with(expected), "{text}: {refused}");
+            let error = read(text).expect_err(text);
+            assert!(error.starts_with(expected), "{text}: {error}");
         }
     }
 }

@@ -46,7 +46,7 @@ const SPELLINGS: &[(Function, &[&str])] = &[
 ];
 
 impl Function {
-    pub(crate) fn of(spelling: &str) -> Function {
+    pub(crate) fn from_name(spelling: &str) -> Function {
         let known = SPELLINGS.iter().find(|(_, names)| is_one_of(spelling, names));
         known.map_or(Function::Other, |(function, _)| *function)
     }
@@ -57,7 +57,7 @@ impl Function {
     }
 
     /// Returns whether the operation takes no argument and returns a value.
-    pub(crate) fn fetches(self) -> bool {
+    pub(crate) fn is_fetch(self) -> bool {
         matches!(self, Function::Read | Function::Dequeue | Function::Drain)
     }
 
@@ -68,7 +68,7 @@ impl Function {
 
     /// Returns whether the response depends on the state of the object, and so can be wrong.
     pub(crate) fn has_answer(self) -> bool {
-        self.fetches() || self.is_conditional()
+        self.is_fetch() || self.is_conditional()
     }
 }
 
@@ -91,17 +91,17 @@ pub(crate) fn field<'a>(map: &'a Datum, names: &[&str]) -> Option<&'a Datum> {
     let Datum::Map(fields) = map else { return None };
     names.iter().find_map(|name| {
         let mut fields = fields.iter();
-        let found = fields.find(|(key, _)| key.word().is_some_and(|key| is_one_of(key, &[name])));
+        let found = fields.find(|(key, _)| key.as_str().is_some_and(|key| is_one_of(key, &[name])));
         found.map(|(_, value)| value)
     })
 }
 
 /// Returns an error message if `map` has one of `names` in two spellings with different values.
-pub(crate) fn spelled_once(map: &Datum, names: &[&[&str]]) -> Result<(), String> {
+pub(crate) fn check_duplicate_fields(map: &Datum, names: &[&[&str]]) -> Result<(), String> {
     let Datum::Map(fields) = map else { return Ok(()) };
     let mut seen: Vec<(&str, &Datum, &Datum)> = Vec::new();
     for (key, value) in fields {
-        let Some(word) = key.word() else { continue };
+        let Some(word) = key.as_str() else { continue };
         let mut all = names.iter().copied().flatten();
         let Some(name) = all.find(|name| is_one_of(word, &[name])) else { continue };
         match seen.iter().find(|(other, ..)| other == name) {

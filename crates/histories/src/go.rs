@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::datum::Datum;
 use crate::function::field;
 use crate::record::Records;
-use crate::{Misread, Place};
+use crate::{ParseError, Position};
 
 /// Returns whether Go writes this for a field or a struct that was never set.
 pub(crate) fn is_zero(value: &Datum) -> bool {
@@ -28,9 +28,9 @@ pub(crate) fn is_go_event(event: &Datum) -> bool {
 #[derive(Default)]
 pub(crate) struct GoEvents {
     /// The fields of the operations that have not returned.
-    open: BTreeMap<Datum, (Place, Vec<(Datum, Datum)>)>,
-    position: i64,
-    first: Option<Place>,
+    open: BTreeMap<Datum, (Position, Vec<(Datum, Datum)>)>,
+    clock: i64,
+    first: Option<Position>,
     /// The number of records that came from such events.
     added: usize,
 }
@@ -39,51 +39,52 @@ impl GoEvents {
     pub(crate) fn add(
         &mut self,
         records: &mut Records,
-        place: Place,
+        position: Position,
         event: Datum,
-    ) -> Result<(), Misread> {
+    ) -> Result<(), ParseError> {
         let get = |name| field(&event, &[name]).cloned().unwrap_or(Datum::Nil);
         let entry = |name: &str, value| (Datum::Name(name.to_string()), value);
-        self.first.get_or_insert(place);
-        self.position += 1;
-        let (id, now) = (get("id"), Datum::Int(self.position));
-        let wrong = |what| Err(Misread::at(place, format!("the event with `Id` {id} {what}")));
+        self.first.get_or_insert(position);
+        self.clock += 1;
+        let (id, now) = (get("id"), Datum::Int(self.clock));
+        let error =
+            |message| Err(ParseError::at(position, format!("the event with `Id` {id} {message}")));
         match (get("kind") == Datum::Bool(true), self.open.remove(&id)) {
             (false, None) => {
                 let (client, input) = (get("client-id"), get("value"));
                 let fields = [entry("client", client), entry("input", input), entry("call", now)];
-                self.open.insert(id, (place, fields.into()));
+                self.open.insert(id, (position, fields.into()));
                 Ok(())
             }
-            (true, Some((begun, mut fields))) => {
+            (true, Some((start, mut fields))) => {
                 fields.extend([entry("output", get("value")), entry("return", now)]);
-                self.add_operation(records, [begun, place], fields)
+                self.add_operation(records, [start, position], fields)
             }
-            (false, Some(_)) => wrong("is a second call; give each operation its own `Id`"),
-            (true, None) => wrong("is a return without a call; write the call first"),
+            (false, Some(_)) => error("is a second call; give each operation its own `Id`"),
+            (true, None) => error("is a return without a call; write the call first"),
         }
     }
 
     fn add_operation(
         &mut self,
         records: &mut Records,
-        places: [Place; 2],
+        positions: [Position; 2],
         fields: Vec<(Datum, Datum)>,
-    ) -> Result<(), Misread> {
+    ) -> Result<(), ParseError> {
         let before = records.records.len();
-        records.add_interval(places, &Datum::map(fields))?;
+        records.add_interval(positions, &Datum::map(fields))?;
         self.added += records.records.len() - before;
         Ok(())
     }
 
     /// Adds the operations that never returned.
-    pub(crate) fn finish(mut self, records: &mut Records) -> Result<(), Misread> {
-        for (place, fields) in std::mem::take(&mut self.open).into_values() {
-            self.add_operation(records, [place; 2], fields)?;
+    pub(crate) fn finish(mut self, records: &mut Records) -> Result<(), ParseError> {
+        for (position, fields) in std::mem::take(&mut self.open).into_values() {
+            self.add_operation(records, [position; 2], fields)?;
         }
         match self.first.filter(|_| self.added < records.records.len()) {
-            Some(place) => Err(Misread::at(
-                place,
+            Some(position) => Err(ParseError::at(
+                position,
                 "events with `Kind` and `Id` have no time, so they cannot be ordered among the \
                  other records; keep one format in a file",
             )),

@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::datum::Datum;
-use super::function::{Function, field, is_one_of, spelled_once};
+use super::function::{Function, check_duplicate_fields, field, is_one_of};
 use super::go::is_zero;
 use super::record::{
-    Lane, OkFalse, PROCESS, Process, Record, Records, Type, Unchecked, is_error, is_missing_key,
+    OkFalse, PROCESS, Process, Record, Records, Slot, Type, Unchecked, is_error, is_missing_key,
     process_of,
 };
-use super::time::moment;
-use super::{Misread, Place};
+use super::time::timestamp;
+use super::{ParseError, Position};
 
-const BEGUN: &[&str] = &["call", "start", "begin", "invoke"];
-const ENDED: &[&str] = &["return", "end", "finish", "complete"];
+const START: &[&str] = &["call", "start", "begin", "invoke"];
+const END: &[&str] = &["return", "end", "finish", "complete"];
 const FUNCTION: &[&str] = &["f", "op", "operation"];
 const UNKNOWN: &[&str] = &["unknown", "timed-out"];
 /// Either a flag, or the time that the client was prepared to wait.
@@ -29,11 +29,11 @@ const EXISTS: &[&str] = &["exists", "found"];
 const CONDITION: &[&str] =
     &["version", "revision", "expected", "expected-version", "expected-value", "prev-value"];
 
-const SHAPE: &str = "an operation with its start and its end needs an op and both times";
+const FORMAT_HINT: &str = "an operation with its start and its end needs an op and both times";
 
 /// Returns whether a record is a whole operation: it has a start and no type.
 pub(super) fn is_interval(event: &Datum) -> bool {
-    field(event, &["type"]).is_none() && field(event, BEGUN).is_some()
+    field(event, &["type"]).is_none() && field(event, START).is_some()
 }
 
 /// How a file uses `"ok": false`, which shows what else it could mean.
@@ -84,7 +84,7 @@ impl<'a> Response<'a> {
 
     /// Returns whether the error says that the key is missing, and no other field contradicts it.
     fn reports_missing_key(&self) -> bool {
-        let is_error_status = |it: &Datum| it.word().is_some_and(|it| is_one_of(it, &["error"]));
+        let is_error_status = |it: &Datum| it.as_str().is_some_and(|it| is_one_of(it, &["error"]));
         self.all(ERROR).any(is_missing_key)
             && self.value.is_none_or(is_zero)
             && self.has(EXISTS, true) == Ok(false)
@@ -94,7 +94,7 @@ impl<'a> Response<'a> {
     fn status(&self) -> Result<Option<Type>, String> {
         let mut first = None;
         for status in self.all(STATUS) {
-            let kind = match status.word().unwrap_or_default().to_ascii_lowercase().as_str() {
+            let kind = match status.as_str().unwrap_or_default().to_ascii_lowercase().as_str() {
                 "ok" | "success" | "succeeded" | "done" | "committed" => Type::Ok,
                 "fail" | "failed" | "rejected" | "refused" | "aborted" => Type::Fail,
                 "info" | "unknown" | "error" | "timeout" | "indeterminate" => Type::Info,
@@ -139,19 +139,19 @@ impl Records {
         usage.true_elsewhere |= !is_conditional && response.has(OK, true)?;
         if response.has(OK, false)? {
             usage.on_conditional |= is_conditional;
-            usage.on_fetch |= function.fetches();
+            usage.on_fetch |= function.is_fetch();
             usage.on_completed |=
-                !is_conditional && (!function.fetches() || response.value.is_some());
+                !is_conditional && (!function.is_fetch() || response.value.is_some());
             match self.dialect.ok_false {
                 Some(OkFalse::Failed) => return Ok((Type::Fail, Some(Unchecked::OkFalse))),
                 Some(OkFalse::Unknown) => return Ok((Type::Info, Some(Unchecked::OkFalse))),
                 _ if is_conditional => return Ok((Type::Negative, None)),
-                Some(OkFalse::Missing) if function.fetches() => return Ok((Type::Negative, None)),
+                Some(OkFalse::Missing) if function.is_fetch() => return Ok((Type::Negative, None)),
                 Some(OkFalse::Unused) => {}
                 Some(OkFalse::Missing) | None => return Ok((Type::Info, Some(Unchecked::OkFalse))),
             }
         }
-        let is_negative = function.fetches() && response.has(EXISTS, false)?
+        let is_negative = function.is_fetch() && response.has(EXISTS, false)?
             || is_conditional && response.value == Some(&Datum::Bool(false));
         Ok((if is_negative { Type::Negative } else { Type::Ok }, None))
     }
@@ -159,107 +159,123 @@ impl Records {
     /// Adds the start of a whole operation and, if it has one, its end.
     pub(super) fn add_interval(
         &mut self,
-        [place, end_place]: [Place; 2],
+        [position, end_position]: [Position; 2],
         operation: &Datum,
-    ) -> Result<(), Misread> {
-        let missing = |what: &str| Misread::at(place, format!("expected {what}: {SHAPE}"));
+    ) -> Result<(), ParseError> {
+        let missing =
+            |message: &str| ParseError::at(position, format!("expected {message}: {FORMAT_HINT}"));
         let time = |names| {
             field(operation, names)
-                .map_or(Ok(None), moment)
-                .map_err(|what| Misread::at(place, what))
+                .map_or(Ok(None), timestamp)
+                .map_err(|message| ParseError::at(position, message))
         };
-        let (begun, ended) = (time(BEGUN)?.ok_or_else(|| missing("a start"))?, time(ENDED)?);
-        let client = self.client_of(place, operation);
-        if client.and_then(Datum::word) == Some("nemesis") {
-            self.add_fault(place, None, Some(begun));
-            if ended.is_some() {
-                self.add_fault(place, None, ended);
+        let (start_time, end_time) = (time(START)?.ok_or_else(|| missing("a start"))?, time(END)?);
+        let client = self.client_of(position, operation);
+        if client.and_then(Datum::as_str) == Some("nemesis") {
+            self.add_fault(position, None, Some(start_time));
+            if end_time.is_some() {
+                self.add_fault(position, None, end_time);
             }
             return Ok(());
         }
         let input = field(operation, &["input"]);
         // A field of the request may be in the input or beside it.
-        let asked =
+        let request_field =
             |names| input.and_then(|it| field(it, names)).or_else(|| field(operation, names));
-        let f = asked(FUNCTION).ok_or_else(|| missing("an op"))?;
-        let f = self.dialect.name_of(f).map_err(|what| Misread::at(place, what))?;
-        let (function, f) = (Function::of(f), Arc::<str>::from(f));
+        let f = request_field(FUNCTION).ok_or_else(|| missing("an op"))?;
+        let f = self.dialect.name_of(f).map_err(|message| ParseError::at(position, message))?;
+        let (function, f) = (Function::from_name(f), Arc::<str>::from(f));
         // A record with a single `value` holds there what was read.
         let shared = field(operation, &["value"]);
-        let shared = shared.filter(|_| function.fetches() || function == Function::Transaction);
+        let shared = shared.filter(|_| function.is_fetch() || function == Function::Transaction);
         let output = field(operation, &["output"]);
         let value = match output {
             Some(output @ Datum::Map(_)) => field(output, &["value"]).or(shared),
-            Some(Datum::Nil) if function.fetches() => shared.or(output),
+            Some(Datum::Nil) if function.is_fetch() => shared.or(output),
             Some(_) => output,
             None => shared,
         };
-        self.check_fields(operation, input, output).map_err(|what| Misread::at(place, what))?;
+        self.check_fields(operation, input, output)
+            .map_err(|message| ParseError::at(position, message))?;
         let response = Response { operation, output, value };
-        let (kind, unchecked) = self.outcome(function, &response).map_err(|what| missing(&what))?;
+        let (kind, unchecked) =
+            self.outcome(function, &response).map_err(|message| missing(&message))?;
         response.all(ERROR).for_each(|error| self.count_error(error));
         // Beside the input such a field may be a result, but an error may be a rejection.
-        let beside = field(operation, CONDITION).filter(|_| unchecked == Some(Unchecked::Error));
-        let condition = input.and_then(|it| field(it, CONDITION)).or(beside);
+        let outer = field(operation, CONDITION).filter(|_| unchecked == Some(Unchecked::Error));
+        let condition = input.and_then(|it| field(it, CONDITION)).or(outer);
         if function == Function::Write && condition.is_some_and(|it| *it != Datum::Nil) {
-            let what = format!(
+            let message = format!(
                 "the {f} has an expected version or value, and a write is unconditional; record it \
                  as a cas of [expected new] values, with \"ok\": false if it was rejected"
             );
-            return Err(Misread::at(place, what));
+            return Err(ParseError::at(position, message));
         }
         let is_blank =
             output.is_none_or(is_zero) && value.is_none_or(is_zero) && !response.reports_success();
-        let ended = match (field(operation, ENDED), ended) {
+        let end_time = match (field(operation, END), end_time) {
             // An operation that never returned has the largest time, or one that was never set.
             (Some(Datum::Int(i64::MAX)), _) if is_blank && kind != Type::Fail => None,
-            (Some(Datum::Int(-1 | 0)), Some(ended)) if ended < begun && kind == Type::Fail => {
-                Some(begun)
+            (Some(Datum::Int(-1 | 0)), Some(end_time))
+                if end_time < start_time && kind == Type::Fail =>
+            {
+                Some(start_time)
             }
-            (Some(Datum::Int(-1 | 0)), Some(ended))
-                if ended < begun && (is_blank || kind == Type::Info) =>
+            (Some(Datum::Int(-1 | 0)), Some(end_time))
+                if end_time < start_time && (is_blank || kind == Type::Info) =>
             {
                 None
             }
-            (Some(to), Some(ended)) if ended < begun => {
-                let from = field(operation, BEGUN).expect("it has a time");
+            (Some(to), Some(end_time)) if end_time < start_time => {
+                let from = field(operation, START).expect("it has a time");
                 return Err(missing(&format!("an end after its start {from}, found {to}")));
             }
-            _ => ended,
+            _ => end_time,
         };
         // Go writes every field of an output struct, also those that the operation does not use.
         // Likewise, an update returns a bare zero if the output is a number or a string.
-        let may_be_unset = matches!(output, Some(Datum::Map(_))) || !function.fetches();
+        let may_be_unset = matches!(output, Some(Datum::Map(_))) || !function.is_fetch();
         let zero = value.filter(|it| {
             may_be_unset && is_zero(it) && matches!(it, Datum::Int(_) | Datum::Text(_))
         });
-        let says = |names| response.all(names).next().is_some();
-        let is_unused = !function.fetches() && (!function.is_conditional() || says(OK));
-        if function == Function::Read && kind == Type::Ok && ended.is_some() && !says(EXISTS) {
+        let has_field = |names| response.all(names).next().is_some();
+        let is_unused = !function.is_fetch() && (!function.is_conditional() || has_field(OK));
+        if function == Function::Read
+            && kind == Type::Ok
+            && end_time.is_some()
+            && !has_field(EXISTS)
+        {
             self.zero = self.zero.take().or_else(|| zero.cloned());
         }
         let value = value.filter(|_| !(is_unused && zero.is_some()));
         let start = Record {
-            place,
-            process: process_of(client).map_err(|what| Misread::at(place, what))?,
-            lane: Lane::Own(self.records.len()),
+            position,
+            process: process_of(client).map_err(|message| ParseError::at(position, message))?,
+            slot: Slot::Exclusive(self.records.len()),
             is_session: client.is_some_and(|client| *client != Datum::Nil),
             kind: Type::Invoke,
             function,
             f,
-            value: asked(&["value"]).filter(|_| !function.fetches()).cloned(),
-            key: asked(&["key"]).cloned(),
-            unchecked: (ended.is_none()
+            value: request_field(&["value"]).filter(|_| !function.is_fetch()).cloned(),
+            key: request_field(&["key"]).cloned(),
+            unchecked: (end_time.is_none()
                 && !is_blank
                 && value.is_some_and(|value| *value != Datum::Nil))
             .then_some(Unchecked::NoEnd),
             index: None,
-            time: Some(begun),
+            time: Some(start_time),
         };
         let value = value.filter(|_| kind == Type::Ok).cloned();
-        let end = Record { place: end_place, kind, value, unchecked, time: ended, ..start.clone() };
+        let end = Record {
+            position: end_position,
+            kind,
+            value,
+            unchecked,
+            time: end_time,
+            ..start.clone()
+        };
         self.push(start)?;
-        if ended.is_some() { self.push(end) } else { Ok(()) }
+        if end_time.is_some() { self.push(end) } else { Ok(()) }
     }
 
     /// Records the fields of a whole operation that nothing reads, and refuses one that appears
@@ -272,11 +288,11 @@ impl Records {
     ) -> Result<(), String> {
         let request = [FUNCTION, &["key", "value"]].concat();
         let response = [UNKNOWN, TIMEOUT, STATUS, OK, ERROR, EXISTS, &["value"]].concat();
-        let outer = [BEGUN, ENDED, PROCESS, &["input", "output"], &request, &response].concat();
+        let outer = [START, END, PROCESS, &["input", "output"], &request, &response].concat();
         for (map, known) in [(Some(operation), outer), (input, request), (output, response)] {
             let Some(map @ Datum::Map(fields)) = map else { continue };
-            spelled_once(map, &[&known])?;
-            let names = fields.iter().filter_map(|(name, _)| name.word());
+            check_duplicate_fields(map, &[&known])?;
+            let names = fields.iter().filter_map(|(name, _)| name.as_str());
             self.ignored.extend(names.filter(|name| !is_one_of(name, &known)).map(String::from));
         }
         Ok(())
@@ -286,16 +302,16 @@ impl Records {
     /// writes `ClientId` 0 where none was set.
     pub(super) fn find_shared_clients(&mut self) {
         let mut spans: BTreeMap<&Process, Vec<_>> = BTreeMap::new();
-        for two in self.records.windows(2) {
-            if two[0].lane == two[1].lane && matches!(two[0].lane, Lane::Own(_)) {
-                spans.entry(&two[0].process).or_default().push((two[0].time, two[1].time));
+        for pair in self.records.windows(2) {
+            if pair[0].slot == pair[1].slot && matches!(pair[0].slot, Slot::Exclusive(_)) {
+                spans.entry(&pair[0].process).or_default().push((pair[0].time, pair[1].time));
             }
         }
         let mut shared = Vec::new();
         for (process, mut spans) in spans {
             spans.sort_unstable();
-            self.touching += spans.windows(2).filter(|two| two[0].1 >= two[1].0).count();
-            if spans.windows(2).any(|two| two[0].1 > two[1].0) {
+            self.touching += spans.windows(2).filter(|pair| pair[0].1 >= pair[1].0).count();
+            if spans.windows(2).any(|pair| pair[0].1 > pair[1].0) {
                 shared.push(process.clone());
             }
         }

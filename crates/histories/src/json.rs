@@ -10,10 +10,10 @@ use serde_json::{Deserializer, Value};
 use super::datum::Datum;
 use super::edn::unclosed;
 use super::number::number;
-use super::{Misread, Place};
+use super::{ParseError, Position};
 
 /// Whether the first value is an object of JSON: its first key is in quotation marks.
-pub(super) fn looks_like_it(text: &str) -> bool {
+pub(super) fn detect(text: &str) -> bool {
     let text = text.trim_start();
     let first = text.strip_prefix('[').unwrap_or(text).trim_start();
     match first.strip_prefix('{') {
@@ -22,33 +22,36 @@ pub(super) fn looks_like_it(text: &str) -> bool {
     }
 }
 
-/// Calls `show` with each value.
-pub(super) fn each(
+/// Calls `visit` with each value.
+pub(super) fn for_each(
     text: &str,
-    show: &mut dyn FnMut(Place, Datum) -> Result<(), Misread>,
-) -> Result<(), Misread> {
+    visit: &mut dyn FnMut(Position, Datum) -> Result<(), ParseError>,
+) -> Result<(), ParseError> {
     let mut rest = text;
-    let mut place = Place { line: 1, column: 1 };
+    let mut position = Position { line: 1, column: 1 };
     let is_array = text.trim_start().starts_with('[');
     if is_array {
-        skip(&mut rest, &mut place, text.len() - text.trim_start().len() + 1);
+        skip(&mut rest, &mut position, text.len() - text.trim_start().len() + 1);
     }
     loop {
-        let blank = |sign: char| sign.is_whitespace() || sign == ',';
+        let blank = |ch: char| ch.is_whitespace() || ch == ',';
         let blanks = rest.len() - rest.trim_start_matches(blank).len();
-        skip(&mut rest, &mut place, blanks);
+        skip(&mut rest, &mut position, blanks);
         if is_array && rest.starts_with(']') {
-            skip(&mut rest, &mut place, 1);
+            skip(&mut rest, &mut position, 1);
             return match rest.trim_start() {
                 "" => Ok(()),
-                _ => Err(Misread::at(place, "expected nothing after the array of all events")),
+                _ => {
+                    Err(ParseError::at(position, "expected nothing after the array of all events"))
+                }
             };
         }
         if rest.is_empty() {
             return match is_array {
-                true => {
-                    Err(Misread::at(place, "the array has no `]` at its end; is the file cut off?"))
-                }
+                true => Err(ParseError::at(
+                    position,
+                    "the array has no `]` at its end; is the file cut off?",
+                )),
                 false => Ok(()),
             };
         }
@@ -56,38 +59,41 @@ pub(super) fn each(
         match values.next() {
             Some(Ok(Parsed { has_double: true, .. })) => {
                 let text = &rest[..values.byte_offset()];
-                show(place, unrounded(text).expect("it was just read"))?;
+                visit(position, parse_exact(text).expect("it was just read"))?;
             }
-            Some(Ok(Parsed { datum, .. })) => show(place, datum)?,
+            Some(Ok(Parsed { datum, .. })) => visit(position, datum)?,
             Some(Err(error)) if error.is_eof() => {
                 let end = match rest.as_bytes()[0] {
                     b'[' => ']',
                     b'"' => '"',
                     _ => '}',
                 };
-                return Err(unclosed(place, end));
+                return Err(unclosed(position, end));
             }
             Some(Err(error)) => {
-                let place = Place {
-                    line: place.line + error.line() - 1,
+                let position = Position {
+                    line: position.line + error.line() - 1,
                     column: match error.line() {
-                        1 => place.column + error.column() - 1,
+                        1 => position.column + error.column() - 1,
                         _ => error.column(),
                     },
                 };
                 // Strip serde_json's position, which is relative to the remaining text.
-                let said = error.to_string();
-                let said = said.split(" at line ").next().unwrap_or_default();
+                let message = error.to_string();
+                let message = message.split(" at line ").next().unwrap_or_default();
                 // The limit of serde_json is `MAX_DEPTH`.
-                if said == "recursion limit exceeded" {
-                    return Err(Misread::too_deep(place));
+                if message == "recursion limit exceeded" {
+                    return Err(ParseError::too_deep(position));
                 }
-                return Err(Misread::at(place, format!("expected events as JSON objects: {said}")));
+                return Err(ParseError::at(
+                    position,
+                    format!("expected events as JSON objects: {message}"),
+                ));
             }
             None => return Ok(()),
         }
         let read = values.byte_offset();
-        skip(&mut rest, &mut place, read);
+        skip(&mut rest, &mut position, read);
     }
 }
 
@@ -160,10 +166,10 @@ impl<'de> Visitor<'de> for ParsedVisitor {
         }
         fields.sort();
         fields.dedup();
-        match fields.windows(2).find(|two| two[0].0 == two[1].0) {
-            Some(two) => Err(de::Error::custom(format_args!(
+        match fields.windows(2).find(|pair| pair[0].0 == pair[1].0) {
+            Some(pair) => Err(de::Error::custom(format_args!(
                 "the key {} appears twice, with different values; keep one",
-                two[0].0
+                pair[0].0
             ))),
             None => Ok(Parsed { datum: Datum::Map(fields), has_double }),
         }
@@ -171,14 +177,17 @@ impl<'de> Visitor<'de> for ParsedVisitor {
 }
 
 /// Parses a value without rounding, so that distinct 128-bit IDs stay distinct.
-fn unrounded(text: &str) -> serde_json::Result<Datum> {
+fn parse_exact(text: &str) -> serde_json::Result<Datum> {
     if text.starts_with('[') {
         let items = serde_json::from_str::<Vec<&RawValue>>(text)?.into_iter();
-        return items.map(|item| unrounded(item.get())).collect::<Result<_, _>>().map(Datum::List);
+        return items
+            .map(|item| parse_exact(item.get()))
+            .collect::<Result<_, _>>()
+            .map(Datum::List);
     }
     if text.starts_with('{') {
         let fields = serde_json::from_str::<BTreeMap<String, &RawValue>>(text)?.into_iter();
-        let fields = fields.map(|(key, value)| Ok((Datum::Text(key), unrounded(value.get())?)));
+        let fields = fields.map(|(key, value)| Ok((Datum::Text(key), parse_exact(value.get())?)));
         return fields.collect::<Result<_, _>>().map(Datum::map);
     }
     let value: Value = serde_json::from_str(text)?;
@@ -186,14 +195,14 @@ fn unrounded(text: &str) -> serde_json::Result<Datum> {
 }
 
 /// Advances by `bytes` bytes.
-fn skip(rest: &mut &str, place: &mut Place, bytes: usize) {
-    let (gone, left) = rest.split_at(bytes);
-    *rest = left;
-    match gone.rsplit_once('\n') {
+fn skip(rest: &mut &str, position: &mut Position, bytes: usize) {
+    let (skipped, remaining) = rest.split_at(bytes);
+    *rest = remaining;
+    match skipped.rsplit_once('\n') {
         Some((before, last)) => {
-            place.line += before.matches('\n').count() + 1;
-            place.column = last.chars().count() + 1;
+            position.line += before.matches('\n').count() + 1;
+            position.column = last.chars().count() + 1;
         }
-        None => place.column += gone.chars().count(),
+        None => position.column += skipped.chars().count(),
     }
 }

@@ -45,18 +45,20 @@ pub use datum::Datum;
 pub const MAX_DEPTH: usize = 128;
 
 /// Parses one value in EDN.
-pub fn value(text: &str) -> Result<Datum, Misread> {
+pub fn value(text: &str) -> Result<Datum, ParseError> {
     let mut reader = edn::Reader::new(text);
     match (reader.value()?, reader.value()?) {
         (Some((_, value)), None) => Ok(value),
-        (None, _) => Err(Misread::whole("there is no value")),
-        (Some(_), Some((place, _))) => Err(Misread::at(place, "there is more than one value")),
+        (None, _) => Err(ParseError::in_file("there is no value")),
+        (Some(_), Some((position, _))) => {
+            Err(ParseError::at(position, "there is more than one value"))
+        }
     }
 }
 
 /// A position in a file.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Place {
+pub struct Position {
     /// The line, from 1.
     pub line: usize,
     /// The column in characters, from 1.
@@ -65,62 +67,66 @@ pub struct Place {
 
 /// An error in a history, with its position and usually a suggested fix.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(alias = "ParseError")]
-pub struct Misread {
-    place: Option<Place>,
-    what: String,
+#[doc(alias = "Misread")]
+pub struct ParseError {
+    position: Option<Position>,
+    message: String,
 }
 
-impl Misread {
-    /// Creates an error at `place`.
-    pub(crate) fn at(place: Place, what: impl Into<String>) -> Misread {
-        Misread { place: Some(place), what: what.into() }
+impl ParseError {
+    /// Creates an error at `position`.
+    pub(crate) fn at(position: Position, message: impl Into<String>) -> ParseError {
+        ParseError { position: Some(position), message: message.into() }
     }
 
     /// Shifts the position by `lines` and `columns`.
-    fn moved(self, lines: usize, columns: usize) -> Misread {
-        let moved = |place: Place| Place {
-            line: place.line + lines,
-            column: place.column + if place.line == 1 { columns } else { 0 },
+    fn shifted(self, lines: usize, columns: usize) -> ParseError {
+        let shifted = |position: Position| Position {
+            line: position.line + lines,
+            column: position.column + if position.line == 1 { columns } else { 0 },
         };
-        Misread { place: self.place.map(moved), ..self }
+        ParseError { position: self.position.map(shifted), ..self }
     }
 
-    fn too_deep(place: Place) -> Misread {
-        Misread::at(
-            place,
+    fn too_deep(position: Position) -> ParseError {
+        ParseError::at(
+            position,
             format!("values are nested more than {MAX_DEPTH} deep; is this a history?"),
         )
     }
 
     /// Ends the reading because the caller asked for that. It never reaches the caller.
-    fn unless(may_go_on: bool) -> Result<(), Misread> {
-        if may_go_on { Ok(()) } else { Err(Misread::whole("")) }
+    fn stop_unless(should_continue: bool) -> Result<(), ParseError> {
+        if should_continue { Ok(()) } else { Err(ParseError::in_file("")) }
     }
 
-    /// Turns the error of [`Misread::unless`] into `None`.
-    fn or_stopped<T>(result: Result<T, Misread>) -> Result<Option<T>, Misread> {
+    /// Turns the error of [`ParseError::stop_unless`] into `None`.
+    fn or_stopped<T>(result: Result<T, ParseError>) -> Result<Option<T>, ParseError> {
         match result {
-            Err(misread) if misread.what.is_empty() => Ok(None),
+            Err(error) if error.message.is_empty() => Ok(None),
             result => result.map(Some),
         }
     }
 
     /// Creates an error about the whole file.
-    pub(crate) fn whole(what: impl Into<String>) -> Misread {
-        Misread { place: None, what: what.into() }
+    pub(crate) fn in_file(message: impl Into<String>) -> ParseError {
+        ParseError { position: None, message: message.into() }
     }
 }
 
-impl fmt::Display for Misread {
+impl fmt::Display for ParseError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.place {
-            Some(Place { line, column }) => {
-                write!(f, "line {line}, column {column}: {}", self.what)
+        match self.position {
+            Some(Position { line, column }) => {
+                write!(f, "line {line}, column {column}: {}", self.message)
             }
-            None => f.write_str(&self.what),
+            None => f.write_str(&self.message),
         }
     }
 }
 
-impl std::error::Error for Misread {}
+impl std::error::Error for ParseError {}
+
+// Former names.
+#[doc(hidden)]
+pub use self::{ParseError as Misread, Position as Place};

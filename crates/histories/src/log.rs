@@ -5,43 +5,44 @@ use std::borrow::Cow;
 
 use super::datum::Datum;
 use super::edn::Reader;
-use super::{Misread, Place};
+use super::{ParseError, Position};
 
 const TYPES: [&str; 4] = [":invoke", ":ok", ":fail", ":info"];
 
 /// Returns whether `text` is a log with events, rather than EDN.
-pub(super) fn looks_like_it(text: &str) -> bool {
+pub(super) fn detect(text: &str) -> bool {
     // A log may begin with a bracket too, but then no map or comment follows it.
     let first = text.trim_start().trim_start_matches(['[', '(']).trim_start().chars().next();
-    first.is_some_and(|sign| !"{#;".contains(sign))
-        && lines(text).any(|line| type_in(&line).is_some())
+    first.is_some_and(|ch| !"{#;".contains(ch))
+        && lines(text).any(|line| find_type(&line).is_some())
 }
 
-/// Calls `show` with each event, and returns the number of other lines.
-pub(super) fn each(
+/// Calls `visit` with each event, and returns the number of other lines.
+pub(super) fn for_each(
     text: &str,
-    show: &mut dyn FnMut(Place, Datum) -> Result<(), Misread>,
-) -> Result<usize, Misread> {
-    let mut others = 0;
-    for (at, line) in lines(text).enumerate() {
+    visit: &mut dyn FnMut(Position, Datum) -> Result<(), ParseError>,
+) -> Result<usize, ParseError> {
+    let mut skipped = 0;
+    for (index, line) in lines(text).enumerate() {
         let line = line.as_ref();
-        let Some(kind) = type_in(line) else {
-            others += usize::from(!line.trim().is_empty());
+        let Some(kind) = find_type(line) else {
+            skipped += usize::from(!line.trim().is_empty());
             continue;
         };
         let before = line[..kind.start].trim_end();
         let process = before.split_whitespace().next_back().unwrap_or_default();
         let column = before.chars().count() - process.chars().count() + 1;
-        let place = Place { line: at + 1, column };
-        let behind = |misread: Misread| misread.moved(at, line[..kind.end].chars().count());
-        let one = |text: &str| Reader::new(text).value().map(|value| value.map(|(_, value)| value));
+        let position = Position { line: index + 1, column };
+        let shift = |error: ParseError| error.shifted(index, line[..kind.end].chars().count());
+        let parse =
+            |text: &str| Reader::new(text).value().map(|value| value.map(|(_, value)| value));
         let mut rest = Reader::new(&line[kind.end..]);
         let mut fields = vec![
-            (name("process"), one(process)?.unwrap_or(Datum::Nil)),
+            (name("process"), parse(process)?.unwrap_or(Datum::Nil)),
             (name("type"), Datum::Name(line[kind.start + 1..kind.end].to_string())),
         ];
         for field in ["f", "value"] {
-            if let Some((_, value)) = rest.value().map_err(behind)? {
+            if let Some((_, value)) = rest.value().map_err(shift)? {
                 fields.push((name(field), value));
             }
         }
@@ -49,12 +50,15 @@ pub(super) fn each(
         if words.next().is_some_and(|it| it.parse::<u64>().is_ok())
             && words.next().is_some_and(|it| TYPES.contains(&it))
         {
-            return Err(Misread::at(place, "two events are in one line; put each in its own"));
+            return Err(ParseError::at(
+                position,
+                "two events are in one line; put each in its own",
+            ));
         }
         fields.push((name("error"), Datum::Text(rest.rest().trim().to_string())));
-        show(place, Datum::Map(fields))?;
+        visit(position, Datum::Map(fields))?;
     }
-    Ok(others)
+    Ok(skipped)
 }
 
 /// Splits a log at any kind of line break, and removes the escape sequences that colour a terminal.
@@ -72,12 +76,12 @@ fn name(field: &str) -> Datum {
 }
 
 /// Returns the range of the event type in `line`, which follows the process.
-fn type_in(line: &str) -> Option<std::ops::Range<usize>> {
+fn find_type(line: &str) -> Option<std::ops::Range<usize>> {
     // Only a colon that starts a word is examined, so that each word is scanned once.
-    let colons = line.match_indices(':').map(|(at, _)| at);
-    colons.filter(|at| line[..*at].ends_with(char::is_whitespace)).find_map(|at| {
-        let word = line[at..].split_whitespace().next()?;
-        TYPES.contains(&word).then(|| at..at + word.len())
+    let colons = line.match_indices(':').map(|(index, _)| index);
+    colons.filter(|index| line[..*index].ends_with(char::is_whitespace)).find_map(|index| {
+        let word = line[index..].split_whitespace().next()?;
+        TYPES.contains(&word).then(|| index..index + word.len())
     })
 }
 
@@ -89,6 +93,6 @@ mod tests {
     #[test]
     fn a_word_with_many_colons_is_skipped_in_linear_time() {
         let line = format!("{} 0 :ok :read 1", "a:ok".repeat(1_000_000));
-        assert_eq!(type_in(&line), Some(4_000_003..4_000_006));
+        assert_eq!(find_type(&line), Some(4_000_003..4_000_006));
     }
 }

@@ -5,7 +5,7 @@ use std::fmt;
 use super::datum::Datum;
 
 /// A double is never printed with more significant digits than this, unless more are requested.
-const DIGITS_OF_A_DOUBLE: usize = 17;
+const MAX_DOUBLE_DIGITS: usize = 17;
 
 /// An exact decimal number: `digits` times ten to the power of `exponent`.
 pub(crate) struct Decimal {
@@ -68,29 +68,30 @@ pub(crate) fn number(token: &str) -> Datum {
         return Datum::Int(integer);
     }
     let exact = || Some(Datum::Number(format!("{}M", Decimal::parse(token.strip_suffix('M')?)?)));
-    let known =
+    let parsed =
         long_integer(plain).or_else(|| ratio(token)).or_else(|| double(token)).or_else(exact);
-    known.unwrap_or_else(|| Datum::Number(token.to_string()))
+    parsed.unwrap_or_else(|| Datum::Number(token.to_string()))
 }
 
 fn long_integer(text: &str) -> Option<Datum> {
     let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
-    let sign = if text.starts_with('-') { "-" } else { "" };
+    let ch = if text.starts_with('-') { "-" } else { "" };
     let is_integer = digits.bytes().all(|digit| digit.is_ascii_digit());
-    is_integer.then(|| Datum::Number(format!("{sign}{}", digits.trim_start_matches('0'))))
+    is_integer.then(|| Datum::Number(format!("{ch}{}", digits.trim_start_matches('0'))))
 }
 
 fn ratio(text: &str) -> Option<Datum> {
-    let (above, below) = text.split_once('/')?;
-    let above = i128::from(above.parse::<i64>().ok()?);
-    let below = i128::from(below.parse::<u64>().ok().filter(|below| *below > 0)?);
-    let (mut divisor, mut rest) = (below, above.abs());
+    let (numerator, denominator) = text.split_once('/')?;
+    let numerator = i128::from(numerator.parse::<i64>().ok()?);
+    let denominator =
+        i128::from(denominator.parse::<u64>().ok().filter(|denominator| *denominator > 0)?);
+    let (mut divisor, mut rest) = (denominator, numerator.abs());
     while rest > 0 {
         (divisor, rest) = (rest, divisor % rest);
     }
-    Some(match (above / divisor, below / divisor) {
+    Some(match (numerator / divisor, denominator / divisor) {
         (whole, 1) => Datum::Int(i64::try_from(whole).ok()?),
-        (above, below) => Datum::Number(format!("{above}/{below}")),
+        (numerator, denominator) => Datum::Number(format!("{numerator}/{denominator}")),
     })
 }
 
@@ -98,7 +99,7 @@ fn ratio(text: &str) -> Option<Datum> {
 /// with.
 fn double(text: &str) -> Option<Datum> {
     let exact = Decimal::parse(text)?;
-    let fits = |double: &f64| double.is_normal() && exact.digits.len() <= DIGITS_OF_A_DOUBLE;
+    let fits = |double: &f64| double.is_normal() && exact.digits.len() <= MAX_DOUBLE_DIGITS;
     let rounded = text.parse().ok().filter(fits).and_then(|it| Decimal::parse(&format!("{it:e}")));
     Some(Datum::Number(rounded.unwrap_or(exact).to_string()))
 }

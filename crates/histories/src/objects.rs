@@ -5,16 +5,16 @@ mod check;
 mod collections;
 mod direct;
 mod kinds;
-mod look;
+mod report;
 
-use super::Misread;
+use super::ParseError;
 use super::calls::Call;
 use super::datum::Datum;
 use super::function::Function;
 use super::record::{Record, Records, Type};
 
 pub use check::{Checked, Options, check, check_owned};
-pub use look::{Answers, Looked, Operation, Situation, Told, look};
+pub use report::{Answers, HistoryReport, HistoryVerdict, Operation, PossibleState, check_calls};
 
 /// The objects that a history can be checked against.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -76,7 +76,7 @@ impl Object {
     }
 
     /// Returns the object with the same operations but different semantics, if there is one.
-    pub fn alike(self) -> Option<Object> {
+    pub fn alternative(self) -> Option<Object> {
         match self {
             Object::Lock => Some(Object::Mutex),
             Object::Queue => Some(Object::UnorderedQueue),
@@ -102,7 +102,7 @@ impl Object {
     }
 
     /// Infers the object from the operations of a history.
-    pub fn of(records: &Records) -> Result<Object, Misread> {
+    pub fn of(records: &Records) -> Result<Object, ParseError> {
         let all = [
             Object::Register,
             Object::Lock,
@@ -111,41 +111,42 @@ impl Object {
             Object::Set,
             Object::Bank,
         ];
-        let mut possible = all.to_vec();
+        let mut candidates = all.to_vec();
         // The end of a transaction need not repeat its operation, and an `info` may be a remark.
-        let names_one =
+        let names_operation =
             |one: &&Record| one.function != Function::Transaction && one.kind != Type::Info;
-        for record in records.records.iter().filter(names_one) {
-            let fits: Vec<Object> =
-                possible.iter().copied().filter(|object| object.has(record.function)).collect();
-            if fits.is_empty() {
-                let so_far: Vec<&str> = possible.iter().map(|object| object.name()).collect();
+        for record in records.records.iter().filter(names_operation) {
+            let matching: Vec<Object> =
+                candidates.iter().copied().filter(|object| object.has(record.function)).collect();
+            if matching.is_empty() {
+                let names: Vec<&str> = candidates.iter().map(|object| object.name()).collect();
                 let known = all.iter().any(|object| object.has(record.function));
-                let what = match known {
+                let message = match known {
                     true => format!(
                         "`{}` is not an operation of a {}, which the earlier operations \
                          suggest; choose the object with --as",
                         record.f,
-                        so_far.join(" or ")
+                        names.join(" or ")
                     ),
                     false => {
-                        format!("no object has an operation `{}`; {KNOWN}", record.f)
+                        format!("no object has an operation `{}`; {KNOWN_OPERATIONS}", record.f)
                     }
                 };
-                return Err(Misread::at(record.place, what));
+                return Err(ParseError::at(record.position, message));
             }
-            possible = fits;
+            candidates = matching;
         }
-        match possible.as_slice() {
+        match candidates.as_slice() {
             [Object::Register] if has_versions(&records.records) => Ok(Object::VersionedRegister),
             [one] => Ok(*one),
             // Both have `add`, but a read of a set returns a set, or a list in JSON.
             [Object::Counter, Object::Set] => {
-                let many = |value: &Datum| matches!(value, Datum::Set(_) | Datum::List(_));
-                let is_set = records.records.iter().any(|one| one.value.as_ref().is_some_and(many));
+                let is_collection = |value: &Datum| matches!(value, Datum::Set(_) | Datum::List(_));
+                let is_set =
+                    records.records.iter().any(|one| one.value.as_ref().is_some_and(is_collection));
                 Ok(if is_set { Object::Set } else { Object::Counter })
             }
-            _ if records.records.is_empty() => Err(Misread::whole(match records.skipped {
+            _ if records.records.is_empty() => Err(ParseError::in_file(match records.skipped {
                 0 => {
                     "there is no operation in it; expected events with a process, a type, an f and \
                       a value, one a line"
@@ -156,7 +157,7 @@ impl Object {
                      lines; is it the history of the clients?"
                 ),
             })),
-            _ => Err(Misread::whole(
+            _ => Err(ParseError::in_file(
                 "cannot infer the object from these operations; choose it with --as",
             )),
         }
@@ -166,11 +167,14 @@ impl Object {
 /// Returns whether every invocation has the form `[nil value]`, possibly after a key. The nil
 /// stands for a version that is not known yet.
 fn has_versions(records: &[Record]) -> bool {
-    let open = |value: &Datum| value.pair().is_some_and(|(version, _)| *version == Datum::Nil);
-    let mut begun = records.iter().filter(|record| record.kind == Type::Invoke);
-    begun.all(|record| {
+    let has_nil_version =
+        |value: &Datum| value.pair().is_some_and(|(version, _)| *version == Datum::Nil);
+    let mut invokes = records.iter().filter(|record| record.kind == Type::Invoke);
+    invokes.all(|record| {
         let value = record.value.as_ref();
-        value.is_some_and(|value| open(value) || value.pair().is_some_and(|(_, value)| open(value)))
+        value.is_some_and(|value| {
+            has_nil_version(value) || value.pair().is_some_and(|(_, value)| has_nil_version(value))
+        })
     })
 }
 
@@ -182,15 +186,15 @@ pub fn has_keys_before_versions(records: &Records) -> bool {
 }
 
 /// The hint for an unknown operation.
-const KNOWN: &str = "the known ones are read, write, cas, append and delete; acquire and release; add, \
+const KNOWN_OPERATIONS: &str = "the known ones are read, write, cas, append and delete; acquire and release; add, \
                      increment, decrement and read; add, remove and read; enqueue, dequeue and \
                      drain; transfer and read";
 
 /// Returns the error for an operation that `object` does not have.
-fn unknown(object: Object, call: &Call) -> Misread {
+fn unknown_operation(object: Object, call: &Call) -> ParseError {
     let names: Vec<&str> = object.functions().iter().map(|function| function.name()).collect();
-    Misread::at(
-        call.begun,
+    ParseError::at(
+        call.invoked_at,
         format!(
             "`{}` is not an operation of a {}; expected one of {}, or another --as",
             call.f,
@@ -199,3 +203,18 @@ fn unknown(object: Object, call: &Call) -> Misread {
         ),
     )
 }
+
+// Former names.
+#[doc(hidden)]
+impl Object {
+    pub fn alike(self) -> Option<Object> {
+        self.alternative()
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+pub use self::{
+    HistoryReport as Looked, HistoryVerdict as Told, PossibleState as Situation,
+    check_calls as look,
+};

@@ -9,11 +9,11 @@ use std::sync::Arc;
 
 use super::datum::Datum;
 use super::edn::Reader;
-use super::function::{Function, field, is_one_of, spelled_once};
+use super::function::{Function, check_duplicate_fields, field, is_one_of};
 use super::go::{GoEvents, is_go_event};
 use super::intervals::{OkUsage, is_interval};
-use super::time::moment;
-use super::{Misread, Place, json, log};
+use super::time::timestamp;
+use super::{ParseError, Position, json, log};
 
 /// A client that performs one operation at a time.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -107,19 +107,19 @@ pub(crate) enum Type {
 
 /// Pairs an end with its start: both have the same process and the same lane.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Lane {
+pub(crate) enum Slot {
     /// Shared by consecutive operations of a process.
     Shared(usize),
     /// The lane of one whole operation.
-    Own(usize),
+    Exclusive(usize),
 }
 
 /// An event of a process.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Record {
-    pub(crate) place: Place,
+    pub(crate) position: Position,
     pub(crate) process: Process,
-    pub(crate) lane: Lane,
+    pub(crate) slot: Slot,
     /// Whether `process` identifies one sequential client.
     pub(crate) is_session: bool,
     pub(crate) kind: Type,
@@ -146,7 +146,7 @@ pub struct Records {
     pub ignored: BTreeSet<String>,
     faults: Vec<Fault>,
     /// Whether each transaction is kept whole, as `check-isolation` needs.
-    whole: bool,
+    is_transactional: bool,
     pub(crate) dialect: Dialect,
     pub(crate) ok_usage: OkUsage,
     /// How many operations count as concurrent with the previous one of their own client.
@@ -158,9 +158,9 @@ pub struct Records {
     /// The first client that each integer `process` has beside it.
     first_clients: BTreeMap<i64, Datum>,
     /// The events whose client is not the first one of their integer `process`.
-    pub(crate) other_clients: BTreeMap<Place, Datum>,
+    pub(crate) other_clients: BTreeMap<Position, Datum>,
     /// The processes that were skipped because they are not clients.
-    bystanders: BTreeSet<Process>,
+    non_clients: BTreeSet<Process>,
     /// The first few distinct errors, and how often each occurs.
     errors: BTreeMap<Datum, usize>,
     /// The zero value that a read returned in a Go struct, where it may stand for no value.
@@ -170,9 +170,9 @@ pub struct Records {
 /// An event of the nemesis, with its position in the file and in the history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Fault {
-    place: Place,
+    position: Position,
     /// How many events of clients come before it.
-    behind: usize,
+    offset: usize,
     index: Option<i64>,
     time: Option<i128>,
 }
@@ -184,80 +184,86 @@ const ERROR: &[&str] = &["error", "exception"];
 const FIELDS: &[&str] = &["type", "f", "value", "key", "index", "node"];
 
 /// An example event for error messages.
-const SHAPE: &str =
+const EVENT_HINT: &str =
     r#"write one such as {"process": 0, "type": "invoke", "f": "write", "value": 1}"#;
-const SHAPE_OF_TRANSACTIONS: &str = r#"write one such as {"process": 0, "type": "ok", "value": [["append", "x", 2], ["r", "y", [1]]]}"#;
+const TRANSACTION_HINT: &str = r#"write one such as {"process": 0, "type": "ok", "value": [["append", "x", 2], ["r", "y", [1]]]}"#;
 
 impl Records {
     /// Reads a history: events in JSON or in EDN, one after the other or in a list; or a log with
     /// events in it, as Jepsen writes them.
-    pub fn read(text: &str) -> Result<Records, Misread> {
+    pub fn read(text: &str) -> Result<Records, ParseError> {
         Records::read_operations(text, Dialect::default(), &mut || true)
     }
 
     /// Reads a history of transactions, whose events need no `f`.
-    pub fn read_transactions(text: &str) -> Result<Records, Misread> {
-        Records { whole: true, ..Records::default() }.fill(text, &mut || true)
+    pub fn read_transactions(text: &str) -> Result<Records, ParseError> {
+        Records { is_transactional: true, ..Records::default() }.parse(text, &mut || true)
     }
 
-    /// Like [`read_transactions`](Records::read_transactions), but calls `may_go_on` for each event
+    /// Like [`read_transactions`](Records::read_transactions), but calls `should_continue` for each event
     /// and returns `None` as soon as that returns `false`.
     pub fn read_transactions_while(
         text: &str,
-        may_go_on: &mut dyn FnMut() -> bool,
-    ) -> Result<Option<Records>, Misread> {
-        Misread::or_stopped(Records { whole: true, ..Records::default() }.fill(text, may_go_on))
+        should_continue: &mut dyn FnMut() -> bool,
+    ) -> Result<Option<Records>, ParseError> {
+        ParseError::or_stopped(
+            Records { is_transactional: true, ..Records::default() }.parse(text, should_continue),
+        )
     }
 
     pub(crate) fn read_operations(
         text: &str,
         dialect: Dialect,
-        may_go_on: &mut dyn FnMut() -> bool,
-    ) -> Result<Records, Misread> {
-        Records { dialect, ..Records::default() }.fill(text, may_go_on)
+        should_continue: &mut dyn FnMut() -> bool,
+    ) -> Result<Records, ParseError> {
+        Records { dialect, ..Records::default() }.parse(text, should_continue)
     }
 
-    fn fill(mut self, text: &str, may_go_on: &mut dyn FnMut() -> bool) -> Result<Records, Misread> {
+    fn parse(
+        mut self,
+        text: &str,
+        should_continue: &mut dyn FnMut() -> bool,
+    ) -> Result<Records, ParseError> {
         let (text, mut empty) = (text.trim_end(), self.clone());
         let mut go_events = GoEvents::default();
-        let mut add = |place, event: Datum| {
-            Misread::unless(may_go_on())?;
+        let mut add = |position, event: Datum| {
+            ParseError::stop_unless(should_continue())?;
             match () {
-                () if is_interval(&event) => self.add_interval([place; 2], &event),
-                () if is_go_event(&event) => go_events.add(&mut self, place, event),
-                () => self.add_event(place, &event),
+                () if is_interval(&event) => self.add_interval([position; 2], &event),
+                () if is_go_event(&event) => go_events.add(&mut self, position, event),
+                () => self.add_event(position, &event),
             }
         };
-        if json::looks_like_it(text) {
-            json::each(text, &mut add)?;
-        } else if log::looks_like_it(text) {
-            self.skipped += log::each(text, &mut add)?;
+        if json::detect(text) {
+            json::for_each(text, &mut add)?;
+        } else if log::detect(text) {
+            self.skipped += log::for_each(text, &mut add)?;
         } else {
-            each_of_edn(text, &mut add)?;
+            for_each_edn(text, &mut add)?;
         }
         go_events.finish(&mut self)?;
-        self.skip_bystanders();
+        self.skip_non_clients();
         // Such a `process` is one of the operating system, with several clients in it.
         if self.has_both_ids && !self.dialect.prefers_client && self.has_overlapping_process() {
             drop(self);
             empty.dialect.prefers_client = true;
-            return empty.fill(text, may_go_on);
+            return empty.parse(text, should_continue);
         }
-        let events = || self.records.iter().filter(|one| matches!(one.lane, Lane::Shared(_)));
-        let named = events().find(|one| one.is_session);
-        if let Some((named, unnamed)) = named.zip(events().find(|one| !one.is_session)) {
-            let what = format!(
+        let events = || self.records.iter().filter(|record| matches!(record.slot, Slot::Shared(_)));
+        let named = events().find(|record| record.is_session);
+        if let Some((named, unnamed)) = named.zip(events().find(|record| !record.is_session)) {
+            let message = format!(
                 "the event has no `process`, and that of line {} has one; expected a process in \
                  every event or in none",
-                named.place.line
+                named.position.line
             );
-            return Err(Misread::at(unnamed.place, what));
+            return Err(ParseError::at(unnamed.position, message));
         }
         if events().count() < self.records.len() {
-            if let Some(untimed) = events().find(|one| one.time.is_none()) {
-                let what = "this event has no `time`, which is needed to order it among the whole \
+            if let Some(untimed) = events().find(|record| record.time.is_none()) {
+                let message = "this event has no `time`, which is needed to order it among the whole \
                             operations of this file";
-                return Err(Misread::at(untimed.place, what));
+                return Err(ParseError::at(untimed.position, message));
             }
             self.find_shared_clients();
             self.sort_by_time();
@@ -265,63 +271,63 @@ impl Records {
         Ok(self)
     }
 
-    fn add_event(&mut self, place: Place, event: &Datum) -> Result<(), Misread> {
-        let wrong = |what: String| Misread::at(place, what);
-        let shape = if self.whole { SHAPE_OF_TRANSACTIONS } else { SHAPE };
+    fn add_event(&mut self, position: Position, event: &Datum) -> Result<(), ParseError> {
+        let invalid = |message: String| ParseError::at(position, message);
+        let hint = if self.is_transactional { TRANSACTION_HINT } else { EVENT_HINT };
         let Datum::Map(fields) = event else {
-            return Err(wrong(format!("expected a map, found {event}; {shape}")));
+            return Err(invalid(format!("expected a map, found {event}; {hint}")));
         };
-        for name in fields.iter().filter_map(|(name, _)| name.word()) {
+        for name in fields.iter().filter_map(|(name, _)| name.as_str()) {
             let is_known = [FIELDS, PROCESS, TIME, ERROR].iter().any(|it| is_one_of(name, it));
             if !is_known && !self.ignored.contains(name) {
                 self.ignored.insert(name.to_string());
             }
         }
-        spelled_once(event, &[FIELDS, PROCESS, TIME, ERROR]).map_err(wrong)?;
-        let missing = |name: &str| wrong(format!("the event has no `{name}`; {shape}"));
-        let (client, value) = (self.client_of(place, event), field(event, &["value"]));
-        if client.and_then(Datum::word) == Some("nemesis") {
-            self.add_fault(place, index_of(event), time_of(event).unwrap_or(None));
+        check_duplicate_fields(event, &[FIELDS, PROCESS, TIME, ERROR]).map_err(invalid)?;
+        let missing = |name: &str| invalid(format!("the event has no `{name}`; {hint}"));
+        let (client, value) = (self.client_of(position, event), field(event, &["value"]));
+        if client.and_then(Datum::as_str) == Some("nemesis") {
+            self.add_fault(position, index_of(event), time_of(event).unwrap_or(None));
             return Ok(());
         }
-        let process = process_of(client).map_err(wrong)?;
+        let process = process_of(client).map_err(invalid)?;
         let kind = field(event, &["type"]).ok_or_else(|| missing("type"))?;
         let f = match field(event, &["f"]) {
-            None | Some(Datum::Nil) if self.whole => "txn",
+            None | Some(Datum::Nil) if self.is_transactional => "txn",
             None if value.is_some_and(is_transaction) => "txn",
             None if client.is_none() => return Err(missing("process` and no `f")),
             None => return Err(missing("f")),
-            Some(f) => self.dialect.name_of(f).map_err(wrong)?,
+            Some(f) => self.dialect.name_of(f).map_err(invalid)?,
         };
-        let (function, f) = (Function::of(f), Arc::from(f));
+        let (function, f) = (Function::from_name(f), Arc::from(f));
         if let Some(error) = field(event, ERROR) {
             self.count_error(error);
         }
-        let is = |name| kind.word().is_some_and(|kind| kind.eq_ignore_ascii_case(name));
+        let is_type = |name| kind.as_str().is_some_and(|kind| kind.eq_ignore_ascii_case(name));
         let (kind, unchecked) = match () {
-            () if is("invoke") => (Type::Invoke, None),
-            () if is("ok") => (Type::Ok, None),
-            () if is("fail")
+            () if is_type("invoke") => (Type::Invoke, None),
+            () if is_type("ok") => (Type::Ok, None),
+            () if is_type("fail")
                 && self.is_plain_read(function)
                 && field(event, ERROR).is_some_and(is_missing_key) =>
             {
                 (Type::Negative, None)
             }
-            () if is("fail") => {
+            () if is_type("fail") => {
                 (Type::Fail, field(event, ERROR).is_some_and(is_error).then_some(Unchecked::Error))
             }
-            () if is("info") => (Type::Info, None),
+            () if is_type("info") => (Type::Info, None),
             () => {
-                return Err(wrong(format!(
+                return Err(invalid(format!(
                     "the type is {kind}; expected invoke, ok, fail (it had no effect) or info \
                      (its outcome is unknown)"
                 )));
             }
         };
         self.push(Record {
-            place,
+            position,
             process,
-            lane: Lane::Shared(0),
+            slot: Slot::Shared(0),
             is_session: client.is_some_and(|client| *client != Datum::Nil),
             kind,
             function,
@@ -330,7 +336,7 @@ impl Records {
             key: field(event, &["key"]).cloned(),
             unchecked,
             index: index_of(event),
-            time: time_of(event).map_err(wrong)?,
+            time: time_of(event).map_err(invalid)?,
         })
     }
 
@@ -346,29 +352,29 @@ impl Records {
                 self.touching
             )
         });
-        let names: Vec<String> = self.bystanders.iter().map(Process::to_string).collect();
-        let bystanders =
+        let names: Vec<String> = self.non_clients.iter().map(Process::to_string).collect();
+        let non_clients =
             (!names.is_empty()).then(|| format!("skipped as not clients: {}", names.join(", ")));
-        [self.overruled_times(), ignored, bystanders, touching].into_iter().flatten().collect()
+        [self.overruled_times(), ignored, non_clients, touching].into_iter().flatten().collect()
     }
 
     pub(crate) fn count_error(&mut self, error: &Datum) {
-        const KEPT: usize = 4;
-        if is_error(error) && (self.errors.len() < KEPT || self.errors.contains_key(error)) {
+        const MAX_ERRORS: usize = 4;
+        if is_error(error) && (self.errors.len() < MAX_ERRORS || self.errors.contains_key(error)) {
             *self.errors.entry(error.clone()).or_default() += 1;
         }
     }
 
     /// Returns a note that lists the first few errors, which may explain why a check is vacuous.
     pub fn errors(&self) -> Option<String> {
-        let each = self.errors.iter().map(|(error, times)| format!("{error} ({times})"));
-        let each: Vec<String> = each.collect();
-        (!each.is_empty()).then(|| format!("recorded errors include {}", each.join(", ")))
+        let entries = self.errors.iter().map(|(error, times)| format!("{error} ({times})"));
+        let entries: Vec<String> = entries.collect();
+        (!entries.is_empty()).then(|| format!("recorded errors include {}", entries.join(", ")))
     }
 
     /// Returns whether `function` is a read outside a history of transactions.
     pub(crate) fn is_plain_read(&self, function: Function) -> bool {
-        function == Function::Read && !self.whole
+        function == Function::Read && !self.is_transactional
     }
 
     /// A failure without a stated cause is an answer if the dialect says that it is a refusal.
@@ -382,30 +388,30 @@ impl Records {
         }
     }
 
-    pub(crate) fn add_fault(&mut self, place: Place, index: Option<i64>, time: Option<i128>) {
+    pub(crate) fn add_fault(&mut self, position: Position, index: Option<i64>, time: Option<i128>) {
         self.skipped += 1;
-        self.faults.push(Fault { place, behind: self.records.len(), index, time });
+        self.faults.push(Fault { position, offset: self.records.len(), index, time });
     }
 
     /// Adds a record. Outside a history of transactions, a transaction stands for its one
     /// operation.
-    pub(crate) fn push(&mut self, mut record: Record) -> Result<(), Misread> {
+    pub(crate) fn push(&mut self, mut record: Record) -> Result<(), ParseError> {
         let is_bare_end =
             record.kind != Type::Invoke && matches!(record.value, None | Some(Datum::Nil));
-        let value = record.value.as_ref().filter(|_| !self.whole);
+        let value = record.value.as_ref().filter(|_| !self.is_transactional);
         let independent = value.and_then(Datum::pair).map(|(_, value)| value);
         if independent.is_some_and(lists_accesses) && !value.is_some_and(lists_accesses) {
-            let what = "a transaction with an independent key; use `check-isolation`";
-            return Err(Misread::at(record.place, what));
+            let message = "a transaction with an independent key; use `check-isolation`";
+            return Err(ParseError::at(record.position, message));
         }
         // Some workloads name a transaction after what it does, such as `read`.
         let is_transaction =
             record.function == Function::Transaction || value.is_some_and(lists_accesses);
-        if is_transaction && !self.whole && !is_bare_end {
+        if is_transaction && !self.is_transactional && !is_bare_end {
             let value = record.value.take();
-            let (f, key, value) =
-                single(value.as_ref()).map_err(|it| Misread::at(record.place, it))?;
-            (record.function, record.f) = (Function::of(f), f.into());
+            let (f, key, value) = single_operation(value.as_ref())
+                .map_err(|it| ParseError::at(record.position, it))?;
+            (record.function, record.f) = (Function::from_name(f), f.into());
             (record.key, record.value) = (key.cloned(), value.cloned());
         }
         if record.kind == Type::Fail {
@@ -478,7 +484,7 @@ pub(crate) fn is_missing_key(error: &Datum) -> bool {
         "doesnotexist",
         "keydoesnotexist",
     ];
-    let Some(text) = error.word() else { return false };
+    let Some(text) = error.as_str() else { return false };
     let text = text.to_ascii_lowercase().replace(|it: char| !it.is_alphanumeric(), "");
     let name = text.strip_prefix("error").or_else(|| text.strip_prefix("err")).unwrap_or(&text);
     MISSING.contains(&name)
@@ -492,7 +498,7 @@ fn index_of(event: &Datum) -> Option<i64> {
 }
 
 fn time_of(event: &Datum) -> Result<Option<i128>, String> {
-    field(event, TIME).map_or(Ok(None), moment)
+    field(event, TIME).map_or(Ok(None), timestamp)
 }
 
 /// Whether a value is a list of lists, as a transaction is.
@@ -504,7 +510,7 @@ fn is_transaction(value: &Datum) -> bool {
 fn lists_accesses(value: &Datum) -> bool {
     let is_access = |access: &Datum| {
         matches!(access, Datum::List(parts) if parts.len() == 3
-        && parts[0].word().map(Function::of).is_some_and(|function| {
+        && parts[0].as_str().map(Function::from_name).is_some_and(|function| {
             matches!(function, Function::Read | Function::Write | Function::Append)
         }))
     };
@@ -512,14 +518,16 @@ fn lists_accesses(value: &Datum) -> bool {
 }
 
 /// Returns the function, key and value of a single-operation transaction, such as `[[:w 1 5]]`.
-fn single(value: Option<&Datum>) -> Result<(&str, Option<&Datum>, Option<&Datum>), String> {
+fn single_operation(
+    value: Option<&Datum>,
+) -> Result<(&str, Option<&Datum>, Option<&Datum>), String> {
     let operations = match value {
         Some(Datum::List(operations)) => operations.as_slice(),
         _ => &[],
     };
-    if let [Datum::List(one)] = operations
-        && let [f, key, value] = one.as_slice()
-        && let Some(f) = f.word()
+    if let [Datum::List(parts)] = operations
+        && let [f, key, value] = parts.as_slice()
+        && let Some(f) = f.as_str()
     {
         return Ok((f, Some(key), Some(value)));
     }
@@ -530,27 +538,27 @@ fn single(value: Option<&Datum>) -> Result<(&str, Option<&Datum>, Option<&Datum>
     ))
 }
 
-fn each_of_edn(
+fn for_each_edn(
     text: &str,
-    add: &mut dyn FnMut(Place, Datum) -> Result<(), Misread>,
-) -> Result<(), Misread> {
+    add: &mut dyn FnMut(Position, Datum) -> Result<(), ParseError>,
+) -> Result<(), ParseError> {
     let mut reader = Reader::new(text);
-    let end = reader.steps_into_list()?;
+    let end = reader.enter_list()?;
     loop {
         if let Some(end) = end
-            && reader.ends_list(end)?
+            && reader.exit_list(end)?
         {
             return match reader.value()? {
                 None => Ok(()),
-                Some((place, _)) => {
-                    let what = "expected nothing after the vector of all events; \
+                Some((position, _)) => {
+                    let message = "expected nothing after the vector of all events; \
                                 keep one history in a file";
-                    Err(Misread::at(place, what))
+                    Err(ParseError::at(position, message))
                 }
             };
         }
         match reader.value()? {
-            Some((place, event)) => add(place, event)?,
+            Some((position, event)) => add(position, event)?,
             None => return Ok(()),
         }
     }

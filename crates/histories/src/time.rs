@@ -6,27 +6,27 @@ use super::datum::Datum;
 use super::number::Decimal;
 
 /// The resolution: the number of parts in one unit of the history, or in a second.
-const PARTS: i128 = 1_000_000_000;
-const DAY: i128 = 86_400 * PARTS;
+const TICKS_PER_UNIT: i128 = 1_000_000_000;
+const DAY: i128 = 86_400 * TICKS_PER_UNIT;
 
 /// Parses a timestamp into parts. Returns `None` for nil.
-pub(super) fn moment(said: &Datum) -> Result<Option<i128>, String> {
-    let known = match said {
+pub(super) fn timestamp(datum: &Datum) -> Result<Option<i128>, String> {
+    let parsed = match datum {
         Datum::Nil => return Ok(None),
-        Datum::Int(number) => Some(i128::from(*number) * PARTS),
+        Datum::Int(number) => Some(i128::from(*number) * TICKS_PER_UNIT),
         Datum::Number(text) | Datum::Text(text) | Datum::Name(text) => {
             Decimal::parse(text).and_then(|number| number.scaled(9)).or_else(|| date(text))
         }
-        Datum::Tagged(_, value) => return moment(value),
+        Datum::Tagged(_, value) => return timestamp(value),
         _ => None,
     };
-    let how = "expected a number, or a date such as 2026-12-18T10:00:00.125Z, as a time";
-    known.map(Some).ok_or_else(|| format!("{how}; found {said}"))
+    let hint = "expected a number, or a date such as 2026-12-18T10:00:00.125Z, as a time";
+    parsed.map(Some).ok_or_else(|| format!("{hint}; found {datum}"))
 }
 
 /// A span of parts, in the history's own units.
-pub(super) fn in_units(parts: i128) -> String {
-    let text = format!("{}.{:09}", parts / PARTS, parts % PARTS);
+pub(super) fn format_ticks(ticks: i128) -> String {
+    let text = format!("{}.{:09}", ticks / TICKS_PER_UNIT, ticks % TICKS_PER_UNIT);
     text.trim_end_matches('0').trim_end_matches('.').to_string()
 }
 
@@ -34,12 +34,13 @@ pub(super) fn in_units(parts: i128) -> String {
 pub(super) fn instant(text: &str) -> Option<String> {
     // EDN readers complete a timestamp that ends early.
     const EARLIEST: &str = "0000-01-01T00:00:00Z";
-    let moment = date(text).or_else(|| date(&format!("{text}{}", EARLIEST.get(text.len()..)?)))?;
-    let (days, rest) = (moment.div_euclid(DAY), moment.rem_euclid(DAY));
+    let timestamp =
+        date(text).or_else(|| date(&format!("{text}{}", EARLIEST.get(text.len()..)?)))?;
+    let (days, rest) = (timestamp.div_euclid(DAY), timestamp.rem_euclid(DAY));
     let year = (0..=days / 365 + 1).rev().find(|year| day_of(*year, 1) < days)?;
     let month = (1..=12).rev().find(|month| day_of(year, *month) < days)?;
-    let (day, minutes) = (days - day_of(year, month), rest / PARTS / 60);
-    let seconds = in_units(100 * PARTS + rest % (60 * PARTS));
+    let (day, minutes) = (days - day_of(year, month), rest / TICKS_PER_UNIT / 60);
+    let seconds = format_ticks(100 * TICKS_PER_UNIT + rest % (60 * TICKS_PER_UNIT));
     let (hour, minute, seconds) = (minutes / 60, minutes % 60, &seconds[1..]);
     Some(format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{seconds}Z"))
 }
@@ -63,7 +64,7 @@ fn date(text: &str) -> Option<i128> {
     let hours = days * 24 + i128::from(time.hour);
     let seconds = (hours * 60 + i128::from(time.minute) - minutes) * 60;
     let seconds = seconds + i128::from(time.second.unwrap_or(0));
-    Some(seconds * PARTS + i128::from(time.nanosecond.unwrap_or(0)))
+    Some(seconds * TICKS_PER_UNIT + i128::from(time.nanosecond.unwrap_or(0)))
 }
 
 #[cfg(test)]
@@ -71,9 +72,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_are_in_the_order_of_time_however_they_are_written() {
+    fn timestamps_are_ordered_across_formats() {
         let text = |text: &str| Datum::Text(text.to_string());
-        for rising in [
+        for ascending in [
             vec![Datum::Int(-1), Datum::Int(0), Datum::Number("0.5".to_string()), text("2")],
             vec![
                 text("2023-12-31T23:59:59.999Z"),
@@ -83,13 +84,16 @@ mod tests {
                 text("2024-03-01 00:00:00"),
             ],
         ] {
-            let moments: Result<Vec<_>, _> = rising.iter().map(moment).collect();
-            let moments = moments.expect("each is a moment");
-            assert!(moments.windows(2).all(|pair| pair[0] < pair[1]), "{moments:?}");
+            let timestamps: Result<Vec<_>, _> = ascending.iter().map(timestamp).collect();
+            let timestamps = timestamps.expect("each is a moment");
+            assert!(timestamps.windows(2).all(|pair| pair[0] < pair[1]), "{timestamps:?}");
         }
-        assert_eq!(moment(&Datum::Nil), Ok(None));
-        assert!(moment(&text("soon")).is_err() && moment(&Datum::Bool(true)).is_err());
-        assert_eq!([in_units(3 * PARTS), in_units(PARTS / 8)], ["3", "0.125"]);
+        assert_eq!(timestamp(&Datum::Nil), Ok(None));
+        assert!(timestamp(&text("soon")).is_err() && timestamp(&Datum::Bool(true)).is_err());
+        assert_eq!(
+            [format_ticks(3 * TICKS_PER_UNIT), format_ticks(TICKS_PER_UNIT / 8)],
+            ["3", "0.125"]
+        );
     }
 
     #[test]

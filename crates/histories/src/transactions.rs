@@ -21,13 +21,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use splitbrain_invariants::{
-    Access, Fate, Isolation, IsolationChecker, Serialization, Timing, Transaction, Unfit,
+    Access, InvalidHistory, Isolation, IsolationChecker, Serialization, Timing, Transaction,
+    TransactionOutcome,
 };
 
 use super::datum::Datum;
 use super::function::Function;
-use super::record::{Lane, Process, Record, Records, Type};
-use super::{Misread, Place};
+use super::record::{Process, Record, Records, Slot, Type};
+use super::{ParseError, Position};
 
 pub use levels::{Finding, Findings};
 
@@ -82,23 +83,23 @@ impl From<Level> for Isolation {
 }
 
 /// Reports show at most this many characters of a key or a value.
-const LONGEST: usize = 60;
+const MAX_CHARS: usize = 60;
 
 /// A key or a value as reports show it.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Shown<T>(T);
+struct Truncated<T>(T);
 
-impl<T: fmt::Display> fmt::Debug for Shown<T> {
+impl<T: fmt::Display> fmt::Debug for Truncated<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = self.0.to_string();
-        match text.char_indices().nth(LONGEST) {
+        match text.char_indices().nth(MAX_CHARS) {
             Some((cut, _)) => write!(f, "{}…", &text[..cut]),
             None => f.write_str(&text),
         }
     }
 }
 
-type Operation = Access<Shown<Datum>, Shown<Datum>>;
+type Operation = Access<Truncated<Datum>, Truncated<Datum>>;
 
 /// A transaction and its position in the file.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -109,18 +110,18 @@ pub struct Listing {
     /// The process that ran it.
     pub process: Process,
     /// Its outcome.
-    pub fate: Fate,
+    pub fate: TransactionOutcome,
     /// The position of its first event.
-    pub begun: Place,
+    pub begun: Position,
     /// The position of its second event, if any.
-    pub ended: Option<Place>,
+    pub ended: Option<Position>,
 }
 
 /// The transactions of a history, roughly in order of completion.
 #[derive(Debug)]
 pub struct Transactions {
     listings: Vec<Listing>,
-    transactions: Vec<Transaction<Shown<String>, Shown<Datum>, Shown<Datum>>>,
+    transactions: Vec<Transaction<Truncated<String>, Truncated<Datum>, Truncated<Datum>>>,
     timings: Vec<Timing>,
     /// The field that gives real time, if the order of the file does not.
     clock: Option<&'static str>,
@@ -130,7 +131,7 @@ pub struct Transactions {
     /// the timings with a session for each process.
     by_process: Option<Vec<Timing>>,
     /// The completions whose operations differ from those of their invocations.
-    changed: Vec<Place>,
+    changed: Vec<Position>,
     /// The number of nemesis events and log lines that were skipped.
     pub skipped: usize,
 }
@@ -147,29 +148,29 @@ struct Events {
 impl Transactions {
     /// Builds the transactions from the result of [`Records::read_transactions`]. A read of the
     /// value `initial` counts as a read of an unwritten register.
-    pub fn of(records: Records, initial: Option<&Datum>) -> Result<Transactions, Misread> {
+    pub fn of(records: Records, initial: Option<&Datum>) -> Result<Transactions, ParseError> {
         Transactions::assemble(records, initial, &mut || true)
     }
 
-    /// Like [`of`](Transactions::of), but calls `may_go_on` for each transaction and returns `None`
+    /// Like [`from_name`](Transactions::of), but calls `should_continue` for each transaction and returns `None`
     /// as soon as that returns `false`.
     pub fn of_while(
         records: Records,
         initial: Option<&Datum>,
-        may_go_on: &mut dyn FnMut() -> bool,
-    ) -> Result<Option<Transactions>, Misread> {
-        Misread::or_stopped(Transactions::assemble(records, initial, may_go_on))
+        should_continue: &mut dyn FnMut() -> bool,
+    ) -> Result<Option<Transactions>, ParseError> {
+        ParseError::or_stopped(Transactions::assemble(records, initial, should_continue))
     }
 
     fn assemble(
         records: Records,
         initial: Option<&Datum>,
-        may_go_on: &mut dyn FnMut() -> bool,
-    ) -> Result<Transactions, Misread> {
+        should_continue: &mut dyn FnMut() -> bool,
+    ) -> Result<Transactions, ParseError> {
         let (mut skipped, ranks) = (records.skipped, records.ranks());
-        let mut all = paired(records.records, &mut skipped, may_go_on)?;
+        let mut all = pair_events(records.records, &mut skipped, should_continue)?;
         if all.is_empty() {
-            return Err(Misread::whole(match skipped {
+            return Err(ParseError::in_file(match skipped {
                 0 => "there is no transaction in it; expected events with a process, a type and a \
                       value, one a line"
                     .to_string(),
@@ -209,14 +210,15 @@ impl Transactions {
             }
         }
         let (mut sessions, mut clients) = (BTreeMap::new(), BTreeMap::new());
-        for mut events in order.into_iter().filter_map(|(_, at)| all[at].take()) {
-            Misread::unless(may_go_on())?;
-            let part = events.take_independent_key()?;
+        for mut events in order.into_iter().filter_map(|(_, index)| all[index].take()) {
+            ParseError::stop_unless(should_continue())?;
+            let partition = events.take_independent_key()?;
             let (Events { last, span, .. }, next) = (&events, sessions.len());
             // Jepsen checks the parts of an independent history separately, so no session spans
             // two.
-            let session = *sessions.entry((last.process.clone(), part.clone())).or_insert(next);
-            let rank = |at: usize| ranks.as_ref().map(|(ranks, _)| ranks[at]);
+            let session =
+                *sessions.entry((last.process.clone(), partition.clone())).or_insert(next);
+            let rank = |index: usize| ranks.as_ref().map(|(ranks, _)| ranks[index]);
             let has_invoke = events.invoke.is_some() || last.kind == Type::Invoke;
             let position = rank(span.0).filter(|_| history.clock == Some("index"));
             let is_session = last.is_session && !disordered.contains(&last.process);
@@ -228,12 +230,12 @@ impl Transactions {
             if let Some(by_process) = &mut history.by_process {
                 by_process.push(timing(session));
                 let first = events.invoke.as_ref().unwrap_or(last);
-                let (client, next) = (records.other_clients.get(&first.place), clients.len());
+                let (client, next) = (records.other_clients.get(&first.position), clients.len());
                 history.timings.push(timing(*clients.entry((session, client)).or_insert(next)));
             } else {
                 history.timings.push(timing(session));
             }
-            history.add(events, part.as_ref(), initial)?;
+            history.add(events, partition.as_ref(), initial)?;
         }
         Ok(history)
     }
@@ -241,50 +243,61 @@ impl Transactions {
     fn add(
         &mut self,
         events: Events,
-        part: Option<&Datum>,
+        partition: Option<&Datum>,
         initial: Option<&Datum>,
-    ) -> Result<(), Misread> {
+    ) -> Result<(), ParseError> {
         let Events { number, mut last, invoke, .. } = events;
-        let fate = match last.kind {
-            Type::Ok => Fate::Committed,
-            Type::Fail | Type::Negative => Fate::Aborted,
-            Type::Invoke | Type::Info => Fate::Unknown,
+        let outcome = match last.kind {
+            Type::Ok => TransactionOutcome::Committed,
+            Type::Fail | Type::Negative => TransactionOutcome::Aborted,
+            Type::Invoke | Type::Info => TransactionOutcome::Unknown,
         };
         let (begun, ended) = match &invoke {
-            Some(invoke) => (invoke.place, Some(last.place).filter(|end| *end != invoke.place)),
-            None => (last.place, None),
+            Some(invoke) => {
+                (invoke.position, Some(last.position).filter(|end| *end != invoke.position))
+            }
+            None => (last.position, None),
         };
-        let mut accesses = operations(&mut last, part, initial)?;
-        let asked = invoke.map(|mut invoke| operations(&mut invoke, part, initial)).transpose()?;
-        let asked = asked.unwrap_or_default();
-        let reads = asked.iter().any(is_read);
+        let mut accesses = operations(&mut last, partition, initial)?;
+        let invoked =
+            invoke.map(|mut invoke| operations(&mut invoke, partition, initial)).transpose()?;
+        let invoked = invoked.unwrap_or_default();
+        let reads = invoked.iter().any(is_read);
         // A completion may omit the operations of its invocation.
-        if accesses.len() < asked.len() && fate != Fate::Committed || accesses.is_empty() && !reads
+        if accesses.len() < invoked.len() && outcome != TransactionOutcome::Committed
+            || accesses.is_empty() && !reads
         {
-            accesses = asked;
+            accesses = invoked;
         } else if accesses.is_empty() {
-            let what = format!(
+            let message = format!(
                 "process {} ends with other operations than it began with in line {}; expected the \
                  same ones, with what the reads found",
                 last.process, begun.line
             );
-            return Err(Misread::at(last.place, what));
-        } else if !asked.is_empty() && !are_alike(&asked, &accesses) {
+            return Err(ParseError::at(last.position, message));
+        } else if !invoked.is_empty() && !same_operations(&invoked, &accesses) {
             // As in Elle, the completion says what the transaction did.
-            self.changed.push(last.place);
+            self.changed.push(last.position);
         }
         for access in &accesses {
-            if let Access::Write(Shown(key), Shown(value)) = access
+            if let Access::Write(Truncated(key), Truncated(value)) = access
                 && (*value == Datum::Nil || Some(value) == initial)
-                && fate != Fate::Aborted
+                && outcome != TransactionOutcome::Aborted
             {
-                let what = format!("{value} is written to key {key}, but is its initial value");
-                return Err(Misread::at(last.place, format!("{what}; {OWN_VALUES}")));
+                let message = format!("{value} is written to key {key}, but is its initial value");
+                return Err(ParseError::at(
+                    last.position,
+                    format!("{message}; {UNIQUE_VALUES_HINT}"),
+                ));
             }
         }
         let name = format!("T{number}");
-        self.transactions.push(Transaction { name: Shown(name.clone()), fate, accesses });
-        self.listings.push(Listing { name, process: last.process, fate, begun, ended });
+        self.transactions.push(Transaction {
+            name: Truncated(name.clone()),
+            fate: outcome,
+            accesses,
+        });
+        self.listings.push(Listing { name, process: last.process, fate: outcome, begun, ended });
         Ok(())
     }
 
@@ -294,18 +307,19 @@ impl Transactions {
     /// # Errors
     /// The history does not show whose write a read saw, or it shows no anomaly but lacks the
     /// sessions or the times that the level considers.
-    pub fn judge(
+    pub fn check_level(
         &self,
         level: Isolation,
-        may_go_on: &mut dyn FnMut(u64) -> bool,
-    ) -> Result<Serialization, Misread> {
-        let mut may_go_on = |steps: Option<u64>| steps.is_none_or(&mut *may_go_on);
-        let checker = IsolationChecker::new(&self.transactions, &self.timings, &mut may_go_on);
-        let found = checker.expect("only the search stops").check(level, &mut may_go_on);
-        let found = found.map_err(|unfit| self.misread(&unfit))?.expect("only the search stops");
-        let (found, lack) =
-            self.confirm(level, found, &mut may_go_on)?.expect("only the search stops");
-        lack.map_or(Ok(found), |reason| Err(Misread::whole(reason)))
+        should_continue: &mut dyn FnMut(u64) -> bool,
+    ) -> Result<Serialization, ParseError> {
+        let mut should_continue = |steps: Option<u64>| steps.is_none_or(&mut *should_continue);
+        let checker =
+            IsolationChecker::new(&self.transactions, &self.timings, &mut should_continue);
+        let result = checker.expect("only the search stops").check(level, &mut should_continue);
+        let result = result.map_err(|error| self.to_error(&error))?.expect("only the search stops");
+        let (result, missing) =
+            self.confirm(level, result, &mut should_continue)?.expect("only the search stops");
+        missing.map_or(Ok(result), |reason| Err(ParseError::in_file(reason)))
     }
 
     /// Returns the result at `level` and, if it is a pass that the history does not support, the
@@ -314,58 +328,63 @@ impl Transactions {
     fn confirm(
         &self,
         level: Isolation,
-        found: Serialization,
-        may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
-    ) -> Result<Option<(Serialization, Option<String>)>, Misread> {
-        if !matches!(found, Serialization::Holds { .. }) {
-            return Ok(Some((found, None)));
+        result: Serialization,
+        should_continue: &mut dyn FnMut(Option<u64>) -> bool,
+    ) -> Result<Option<(Serialization, Option<String>)>, ParseError> {
+        if !matches!(result, Serialization::Holds { .. }) {
+            return Ok(Some((result, None)));
         }
-        let lack = self.lacks(level);
+        let missing = self.missing_timing(level);
         let uses_sessions = level.orders_sessions() || level.orders_real_time();
-        let Some(timings) = self.by_process.as_ref().filter(|_| uses_sessions && lack.is_none())
+        let Some(timings) = self.by_process.as_ref().filter(|_| uses_sessions && missing.is_none())
         else {
-            return Ok(Some((found, lack)));
+            return Ok(Some((result, missing)));
         };
-        let Some(checker) = IsolationChecker::new(&self.transactions, timings, may_go_on) else {
+        let Some(checker) = IsolationChecker::new(&self.transactions, timings, should_continue)
+        else {
             return Ok(None);
         };
-        let why = "sessions are unknown: a process has several clients, and the level holds only \
+        let reason = "sessions are unknown: a process has several clients, and the level holds only \
                    if each of them is a session; keep only one of `process` and `client`";
-        let other = checker.check(level, may_go_on).map_err(|unfit| self.misread(&unfit))?;
+        let other = checker.check(level, should_continue).map_err(|error| self.to_error(&error))?;
         Ok(other.map(|other| match other {
-            Serialization::Violated(_) => (found, Some(why.to_string())),
+            Serialization::Violated(_) => (result, Some(reason.to_string())),
             other => (other, None),
         }))
     }
 
-    fn misread(&self, unfit: &Unfit) -> Misread {
-        let [first, second] = unfit.transactions.map(|at| &self.listings[at]);
-        let what = format!(
-            "{unfit} ({} begins in line {}); {OWN_VALUES}, and each key is a list or a register",
+    fn to_error(&self, error: &InvalidHistory) -> ParseError {
+        let [first, second] = error.transactions.map(|index| &self.listings[index]);
+        let message = format!(
+            "{error} ({} begins in line {}); {UNIQUE_VALUES_HINT}, and each key is a list or a register",
             first.name, first.begun.line
         );
-        Misread::at(second.begun, what)
+        ParseError::at(second.begun, message)
     }
 
     /// Returns what the history lacks for a complete check of `level`.
-    fn lacks(&self, level: Isolation) -> Option<String> {
-        let lacking = |what: &str, has: fn(&Timing) -> bool| {
+    fn missing_timing(&self, level: Isolation) -> Option<String> {
+        let missing = |message: &str, has: fn(&Timing) -> bool| {
             let all = self.listings.iter().zip(&self.timings);
-            let lacking = all.filter(|(one, timing)| one.fate != Fate::Aborted && !has(timing));
-            let lines: Vec<usize> = lacking.map(|(one, _)| one.begun.line).collect();
+            let missing =
+                all.filter(|(txn, timing)| txn.fate != TransactionOutcome::Aborted && !has(timing));
+            let lines: Vec<usize> = missing.map(|(txn, _)| txn.begun.line).collect();
             let (first, all) = (lines.iter().min()?, self.listings.len());
-            Some(format!("{what} in {} of {all} transactions, first in line {first}", lines.len()))
+            Some(format!(
+                "{message} in {} of {all} transactions, first in line {first}",
+                lines.len()
+            ))
         };
         if level.orders_real_time() && self.is_unordered {
-            let why = "real time is unknown: `index` or `time` contradicts the order of the file, and \
+            let reason = "real time is unknown: `index` or `time` contradicts the order of the file, and \
                        neither orders all events";
-            Some(why.to_string())
+            Some(reason.to_string())
         } else if level.orders_real_time() {
-            lacking("real time is unknown: the invoke is missing", |it| it.begun.is_some())
+            missing("real time is unknown: the invoke is missing", |it| it.begun.is_some())
         } else if level.orders_sessions() {
-            let what = "sessions are unknown: the process is missing, runs several transactions at once, or has \
+            let message = "sessions are unknown: the process is missing, runs several transactions at once, or has \
                  times that go back";
-            lacking(what, |it| it.session.is_some())
+            missing(message, |it| it.session.is_some())
         } else {
             None
         }
@@ -376,7 +395,7 @@ impl Transactions {
         let clock = self.clock.filter(|_| level.orders_real_time()).map(|field| {
             format!("real time is taken from `{field}`, which contradicts the order of the file")
         });
-        let mut accesses = self.transactions.iter().flat_map(|one| &one.accesses);
+        let mut accesses = self.transactions.iter().flat_map(|txn| &txn.accesses);
         let is_blind = level == Isolation::ReadUncommitted
             && accesses.any(|it| matches!(it, Access::Write(..)));
         let blind =
@@ -391,8 +410,8 @@ impl Transactions {
         });
         let is_read = |it: &Operation| matches!(it, Access::Read(..) | Access::ReadList(..));
         let all = self.listings.iter().zip(&self.transactions);
-        let aborted = all.filter(|(one, _)| one.fate == Fate::Aborted);
-        let unchecked = aborted.flat_map(|(_, one)| &one.accesses).filter(|it| is_read(it)).count();
+        let aborted = all.filter(|(txn, _)| txn.fate == TransactionOutcome::Aborted);
+        let unchecked = aborted.flat_map(|(_, txn)| &txn.accesses).filter(|it| is_read(it)).count();
         let unchecked = (unchecked > 0).then(|| {
             format!("the reads of aborted transactions are not checked ({unchecked} here)")
         });
@@ -409,31 +428,31 @@ impl Transactions {
         &self.listings
     }
 
-    /// Formats each operation of the transaction at index `at`. Only the end of a long list is
+    /// Formats each operation of the transaction at index `index`. Only the end of a long list is
     /// shown.
-    pub fn operations(&self, at: usize) -> Vec<String> {
-        const SHOWN: usize = 6;
-        let is_answered = self.listings[at].fate == Fate::Committed;
-        let told = |access: &Operation| match access {
+    pub fn operations(&self, index: usize) -> Vec<String> {
+        const MAX_SHOWN: usize = 6;
+        let is_answered = self.listings[index].fate == TransactionOutcome::Committed;
+        let describe = |access: &Operation| match access {
             Access::Write(key, value) => format!("w {key:?} {value:?}"),
             Access::Append(key, value) => format!("append {key:?} {value:?}"),
             Access::Read(key, Some(value)) if is_answered => format!("r {key:?} → {value:?}"),
             Access::Read(key, None) if is_answered => format!("r {key:?} → nil"),
             Access::ReadList(key, list) if is_answered => {
-                let (more, last) = list.split_at(list.len().saturating_sub(SHOWN));
+                let (more, last) = list.split_at(list.len().saturating_sub(MAX_SHOWN));
                 let last: Vec<String> = last.iter().map(|value| format!("{value:?}")).collect();
                 let more = if more.is_empty() { "" } else { "… " };
                 format!("r {key:?} → [{more}{}]", last.join(" "))
             }
-            _ => format!("r {:?}", Shown(key_of(access))),
+            _ => format!("r {:?}", Truncated(key_of(access))),
         };
-        self.transactions[at].accesses.iter().map(told).collect()
+        self.transactions[index].accesses.iter().map(describe).collect()
     }
 
     /// Returns the number of distinct keys.
     pub fn keys(&self) -> usize {
         let mut keys = BTreeSet::new();
-        for access in self.transactions.iter().flat_map(|one| &one.accesses) {
+        for access in self.transactions.iter().flat_map(|txn| &txn.accesses) {
             keys.insert(key_of(access));
         }
         keys.len()
@@ -441,15 +460,16 @@ impl Transactions {
 
     /// Returns the number of reads by committed transactions. Without any, the check is vacuous.
     pub fn reads(&self) -> usize {
-        let committed = self.transactions.iter().filter(|one| one.fate == Fate::Committed);
-        committed.flat_map(|one| &one.accesses).filter(|access| is_read(access)).count()
+        let committed =
+            self.transactions.iter().filter(|txn| txn.fate == TransactionOutcome::Committed);
+        committed.flat_map(|txn| &txn.accesses).filter(|access| is_read(access)).count()
     }
 }
 
 impl Events {
     /// Removes the key from values of the form `[key transaction]`, which `jepsen.independent`
     /// writes.
-    fn take_independent_key(&mut self) -> Result<Option<Datum>, Misread> {
+    fn take_independent_key(&mut self) -> Result<Option<Datum>, ParseError> {
         let take = |record: &mut Record| {
             let (key, value) = record.value.as_ref()?.pair()?;
             let is_list = |value: &Datum| matches!(value, Datum::List(_));
@@ -463,59 +483,59 @@ impl Events {
         };
         match (self.invoke.as_mut().and_then(take), take(&mut self.last)) {
             (Some(one), Some(other)) if one != other => {
-                let what =
+                let message =
                     format!("the transaction begins with key {one} and ends with key {other}");
-                Err(Misread::at(self.last.place, what))
+                Err(ParseError::at(self.last.position, message))
             }
             (one, other) => Ok(one.or(other)),
         }
     }
 }
 
-const OWN_VALUES: &str =
+const UNIQUE_VALUES_HINT: &str =
     "each write to a key must have a unique value, so that reads identify their writes";
 
 /// Puts each invoke with its end, in the order of the ends. An end may stand alone.
-fn paired(
+fn pair_events(
     records: Vec<Record>,
     skipped: &mut usize,
-    may_go_on: &mut dyn FnMut() -> bool,
-) -> Result<Vec<Option<Events>>, Misread> {
+    should_continue: &mut dyn FnMut() -> bool,
+) -> Result<Vec<Option<Events>>, ParseError> {
     let (mut all, mut number) = (Vec::new(), 0);
-    let mut open: BTreeMap<(Process, Lane), Events> = BTreeMap::new();
-    for (at, record) in records.into_iter().enumerate() {
-        Misread::unless(may_go_on())?;
-        let lane = (record.process.clone(), record.lane);
+    let mut open: BTreeMap<(Process, Slot), Events> = BTreeMap::new();
+    for (index, record) in records.into_iter().enumerate() {
+        ParseError::stop_unless(should_continue())?;
+        let slot = (record.process.clone(), record.slot);
         let is_list = matches!(record.value, Some(Datum::List(_)));
-        match (open.remove(&lane), record.kind) {
-            (Some(begun), Type::Invoke) => {
-                let what = format!(
+        match (open.remove(&slot), record.kind) {
+            (Some(pending), Type::Invoke) => {
+                let message = format!(
                     "process {} begins a transaction while that of line {} has not ended; end that \
                      with ok, fail or info, or give each client a process of its own",
-                    record.process, begun.last.place.line
+                    record.process, pending.last.position.line
                 );
-                return Err(Misread::at(record.place, what));
+                return Err(ParseError::at(record.position, message));
             }
             (Some(Events { number, last, span, .. }), _) => {
                 all.push(Some(Events {
                     number,
                     last: record,
                     invoke: Some(last),
-                    span: (span.0, at),
+                    span: (span.0, index),
                 }));
             }
             // Jepsen logs process messages as info events.
             (None, Type::Info) if !is_list => *skipped += 1,
             (None, Type::Ok) if matches!((&record.key, &record.value), (None, None)) => {
-                let what = "a transaction has committed, but no `value` says what it did, and no \
+                let message = "a transaction has committed, but no `value` says what it did, and no \
                             invoke came before";
-                return Err(Misread::at(record.place, what));
+                return Err(ParseError::at(record.position, message));
             }
             (None, kind) => {
                 number += 1;
-                let events = Events { number, last: record, invoke: None, span: (at, at) };
+                let events = Events { number, last: record, invoke: None, span: (index, index) };
                 match kind {
-                    Type::Invoke => drop(open.insert(lane, events)),
+                    Type::Invoke => drop(open.insert(slot, events)),
                     _ => all.push(Some(events)),
                 }
             }
@@ -526,33 +546,33 @@ fn paired(
 }
 
 /// Returns the operations that an event lists. In an independent history, each key is paired with
-/// `part`.
+/// `partition`.
 fn operations(
     record: &mut Record,
-    part: Option<&Datum>,
+    partition: Option<&Datum>,
     initial: Option<&Datum>,
-) -> Result<Vec<Operation>, Misread> {
-    let wrong = |found: &dyn fmt::Display| {
+) -> Result<Vec<Operation>, ParseError> {
+    let error = |found: &dyn fmt::Display| {
         let other = match record.function {
             Function::Transaction => "",
             _ => "; the command `linearize` checks single operations",
         };
-        let what = format!(
+        let message = format!(
             "expected a transaction as the value: a list of [r key found], [w key value] and \
              [append key value]; found {found}{other}"
         );
-        Err(Misread::at(record.place, what))
+        Err(ParseError::at(record.position, message))
     };
     let listed = match record.value.take() {
-        _ if record.key.is_some() => return wrong(&"an event with a `key` of its own"),
+        _ if record.key.is_some() => return error(&"an event with a `key` of its own"),
         Some(Datum::List(listed)) => listed,
         None | Some(Datum::Nil) => Vec::new(),
-        Some(other) => return wrong(&other),
+        Some(other) => return error(&other),
     };
     let mut operations = Vec::with_capacity(listed.len());
     for operation in listed {
-        let Datum::List(mut parts) = operation else { return wrong(&operation) };
-        let function = parts.first().and_then(Datum::word).map(Function::of);
+        let Datum::List(mut parts) = operation else { return error(&operation) };
+        let function = parts.first().and_then(Datum::as_str).map(Function::from_name);
         let [reads, writes, appends] =
             [Function::Read, Function::Write, Function::Append].map(|it| function == Some(it));
         // A read that has not completed may omit its value.
@@ -560,20 +580,20 @@ fn operations(
             parts.push(Datum::Nil);
         }
         let (key, value) = match <[Datum; 3]>::try_from(parts) {
-            Ok([_, key, value]) if reads || writes || appends => match part {
-                Some(part) => (Shown(Datum::List(vec![part.clone(), key])), value),
-                None => (Shown(key), value),
+            Ok([_, key, value]) if reads || writes || appends => match partition {
+                Some(partition) => (Truncated(Datum::List(vec![partition.clone(), key])), value),
+                None => (Truncated(key), value),
             },
-            Ok(parts) => return wrong(&Datum::List(parts.into())),
-            Err(parts) => return wrong(&Datum::List(parts)),
+            Ok(parts) => return error(&Datum::List(parts.into())),
+            Err(parts) => return error(&Datum::List(parts)),
         };
         operations.push(match value {
-            Datum::List(_) if writes => return wrong(&"a list that is written; append to lists"),
-            value if writes => Access::Write(key, Shown(value)),
-            value if appends => Access::Append(key, Shown(value)),
-            Datum::List(list) => Access::ReadList(key, list.into_iter().map(Shown).collect()),
+            Datum::List(_) if writes => return error(&"a list that is written; append to lists"),
+            value if writes => Access::Write(key, Truncated(value)),
+            value if appends => Access::Append(key, Truncated(value)),
+            Datum::List(list) => Access::ReadList(key, list.into_iter().map(Truncated).collect()),
             value if value == Datum::Nil || Some(&value) == initial => Access::Read(key, None),
-            value => Access::Read(key, Some(Shown(value))),
+            value => Access::Read(key, Some(Truncated(value))),
         });
     }
     Ok(operations)
@@ -594,10 +614,22 @@ fn key_of(access: &Operation) -> &Datum {
 }
 
 /// Returns whether the operations match, ignoring read results and values unknown at invocation.
-fn are_alike(asked: &[Operation], done: &[Operation]) -> bool {
-    let alike = |(one, other): (&Operation, &Operation)| match (one, other) {
-        (Access::Write(key, Shown(Datum::Nil)), Access::Write(same, _)) => key == same,
+fn same_operations(invoked: &[Operation], completed: &[Operation]) -> bool {
+    let matches = |(one, other): (&Operation, &Operation)| match (one, other) {
+        (Access::Write(key, Truncated(Datum::Nil)), Access::Write(same, _)) => key == same,
         _ => one == other || is_read(one) && is_read(other) && key_of(one) == key_of(other),
     };
-    asked.len() == done.len() && asked.iter().zip(done).all(alike)
+    invoked.len() == completed.len() && invoked.iter().zip(completed).all(matches)
+}
+
+// Former names.
+#[doc(hidden)]
+impl Transactions {
+    pub fn judge(
+        &self,
+        level: Isolation,
+        may_go_on: &mut dyn FnMut(u64) -> bool,
+    ) -> Result<Serialization, ParseError> {
+        self.check_level(level, may_go_on)
+    }
 }

@@ -13,9 +13,9 @@
 
 #![warn(missing_docs)]
 
-mod carrier;
 mod list;
 mod sockets;
+mod transport;
 
 use std::sync::Arc;
 
@@ -34,6 +34,6 @@ type Clock = std::time::Instant;
 /// connect.
 pub fn connect(hosts: &Hosts, me: usize) -> Result<Arc<dyn Peers>, String> {
     let sockets = sockets::open(hosts, me)?;
-    let joined = carrier::Joined::over(sockets, hosts.clone(), me);
-    Ok(Arc::new(joined.map_err(|error| format!("cannot join the other processes: {error}"))?))
+    let peers = transport::TcpPeers::new(sockets, hosts.clone(), me);
+    Ok(Arc::new(peers.map_err(|error| format!("cannot join the other processes: {error}"))?))
 }

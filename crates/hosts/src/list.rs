@@ -25,8 +25,9 @@ impl Hosts {
         me: usize,
         is_local: impl Fn(IpAddr) -> bool,
     ) -> Result<Vec<SocketAddr>, String> {
-        let is_here = |it: &SocketAddr| it.ip().is_loopback() || is_local(it.ip());
-        let is_remote = |other: &usize| *other != me && !self.addresses(*other).iter().any(is_here);
+        let is_this_host = |it: &SocketAddr| it.ip().is_loopback() || is_local(it.ip());
+        let is_remote =
+            |other: &usize| *other != me && !self.addresses(*other).iter().any(is_this_host);
         let mut own = self.addresses(me).to_vec();
         let Some(remote) = (0..self.processes()).find(is_remote) else { return Ok(own) };
         let Some(first) = own.first().map(SocketAddr::ip) else { return Ok(own) };
@@ -47,7 +48,7 @@ impl Hosts {
         format!("process {process} ({})", self.0[process].0)
     }
 
-    pub(crate) fn lists(&self, host: IpAddr) -> bool {
+    pub(crate) fn contains(&self, host: IpAddr) -> bool {
         self.0.iter().flat_map(|(_, addresses)| addresses).any(|address| address.ip() == host)
     }
 }
@@ -62,17 +63,17 @@ impl FromStr for Hosts {
             if host.is_empty() {
                 continue;
             }
-            let wrong = |how: &str| format!("line {number}: `{host}` {how}");
+            let invalid = |reason: &str| format!("line {number}: `{host}` {reason}");
             let addresses: Vec<SocketAddr> = host
                 .to_socket_addrs()
-                .map_err(|error| wrong(&format!("is not an address ({error}); write host:port")))?
+                .map_err(|error| invalid(&format!("is not an address ({error}); write host:port")))?
                 .collect();
             if addresses.iter().any(|address| address.ip().is_unspecified() || address.port() == 0)
             {
-                return Err(wrong("is not reachable; name a specific host and port"));
+                return Err(invalid("is not reachable; name a specific host and port"));
             }
             if hosts.iter().flat_map(|(_, known)| known).any(|known| addresses.contains(known)) {
-                return Err(wrong("is listed twice; give each process a port of its own"));
+                return Err(invalid("is listed twice; give each process a port of its own"));
             }
             hosts.push((host.to_string(), addresses));
         }
@@ -88,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn comments_and_empty_lines_are_no_processes() {
+    fn comments_and_blank_lines_are_skipped() {
         let hosts: Hosts = "# two\r\n 127.0.0.1:1 # leads\r\n\r\n[::1]:2".parse().expect("hosts");
         assert_eq!((hosts.processes(), hosts.name(1).as_str()), (2, "process 1 ([::1]:2)"));
     }
@@ -103,17 +104,17 @@ mod tests {
             let own = hosts.reachable_addresses(0, |ip| ip == IpAddr::from([192, 0, 2, 1]));
             own.map(|own| format!("{own:?}"))
         };
-        let (looped, here, remote) = ("127.0.1.1:1", "192.0.2.1:2", "192.0.2.2:1");
-        assert_eq!(reachable(&[looped], "127.0.0.1:2").as_deref(), Ok("[127.0.1.1:1]"));
-        assert_eq!(reachable(&[looped], here).as_deref(), Ok("[127.0.1.1:1]"));
-        assert_eq!(reachable(&[looped, here], remote).as_deref(), Ok("[192.0.2.1:2]"));
-        let why = reachable(&[looped], remote).expect_err("nobody can call");
-        assert!(why.contains("127.0.1.1 here, which process 1 (beta) cannot reach"), "{why}");
+        let (loopback, local, remote) = ("127.0.1.1:1", "192.0.2.1:2", "192.0.2.2:1");
+        assert_eq!(reachable(&[loopback], "127.0.0.1:2").as_deref(), Ok("[127.0.1.1:1]"));
+        assert_eq!(reachable(&[loopback], local).as_deref(), Ok("[127.0.1.1:1]"));
+        assert_eq!(reachable(&[loopback, local], remote).as_deref(), Ok("[192.0.2.1:2]"));
+        let reason = reachable(&[loopback], remote).expect_err("nobody can call");
+        assert!(reason.contains("127.0.1.1 here, which process 1 (beta) cannot reach"), "{reason}");
     }
 
     #[test]
     fn an_error_names_its_line() {
-        for (text, said) in [
+        for (text, expected) in [
             ("# none\n", "it lists no host"),
             ("127.0.0.1:1\n127.0.0.1", "line 2: `127.0.0.1` is not an address"),
             ("127.0.0.1:70000", "line 1: `127.0.0.1:70000` is not an address"),
@@ -121,8 +122,8 @@ mod tests {
             ("127.0.0.1:0", "line 1: `127.0.0.1:0` is not reachable"),
             ("127.0.0.1:1\n\n127.0.0.1:1", "line 3: `127.0.0.1:1` is listed twice"),
         ] {
-            let why = text.parse::<Hosts>().expect_err(text);
-            assert!(why.starts_with(said), "{why}");
+            let reason = text.parse::<Hosts>().expect_err(text);
+            assert!(reason.starts_with(expected), "{reason}");
         }
     }
 }

@@ -10,19 +10,19 @@ use socket2::{Domain, Socket, Type};
 use crate::{Clock, Hosts};
 
 /// How long a process waits for the others to start.
-const TO_START: Duration = Duration::from_secs(120);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(120);
 /// The timeout for connecting and for the handshake.
-const TO_GREET: Duration = Duration::from_secs(3);
-const BETWEEN_TRIES: Duration = Duration::from_millis(50);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The start of the handshake, followed by the caller's number and the number of processes.
-const GREETING: [u8; 8] = *b"splitbr1";
+const MAGIC: [u8; 8] = *b"splitbr1";
 
 /// Returns a socket for each process, or `None` for `me`. Stops listening once all are connected.
 pub(crate) fn open(hosts: &Hosts, me: usize) -> Result<Vec<Option<TcpStream>>, String> {
-    let all = hosts.processes();
-    if me >= all {
-        return Err(format!("there is no process {me}: those listed are 0 to {}", all - 1));
+    let total = hosts.processes();
+    if me >= total {
+        return Err(format!("there is no process {me}: those listed are 0 to {}", total - 1));
     }
     let own = hosts.reachable_addresses(me, is_local)?;
     let listener = TcpListener::bind(&own[..])
@@ -30,29 +30,29 @@ pub(crate) fn open(hosts: &Hosts, me: usize) -> Result<Vec<Option<TcpStream>>, S
         .map_err(|error| {
             format!("{} cannot listen: {error}; list a free address of this host", hosts.name(me))
         })?;
-    let mut sockets: Vec<Option<TcpStream>> = (0..all).map(|_| None).collect();
-    let (began, mut stranger) = (Clock::now(), String::new());
-    while let Some(missing) = (0..all).find(|&it| it != me && sockets[it].is_none()) {
-        if began.elapsed() > TO_START {
-            let (name, seconds) = (hosts.name(missing), TO_START.as_secs());
-            return Err(format!("{name} did not connect within {seconds} s{stranger}"));
+    let mut sockets: Vec<Option<TcpStream>> = (0..total).map(|_| None).collect();
+    let (start, mut unlisted_note) = (Clock::now(), String::new());
+    while let Some(missing) = (0..total).find(|&it| it != me && sockets[it].is_none()) {
+        if start.elapsed() > STARTUP_TIMEOUT {
+            let (name, seconds) = (hosts.name(missing), STARTUP_TIMEOUT.as_secs());
+            return Err(format!("{name} did not connect within {seconds} s{unlisted_note}"));
         }
         if missing < me
-            && let Some(socket) = call(hosts, (me, &own), missing)
+            && let Some(socket) = dial(hosts, (me, &own), missing)
         {
             sockets[missing] = Some(socket);
             continue;
         }
         let Ok((socket, from)) = listener.accept() else {
-            sleep(BETWEEN_TRIES);
+            sleep(RETRY_INTERVAL);
             continue;
         };
-        if !hosts.lists(from.ip()) {
-            stranger = format!("; {} connected, but is not listed", from.ip());
-        } else if let Ok((caller, of)) = greeting(&socket) {
-            if of != all || caller <= me || caller >= all {
+        if !hosts.contains(from.ip()) {
+            unlisted_note = format!("; {} connected, but is not listed", from.ip());
+        } else if let Ok((caller, peer_total)) = read_handshake(&socket) {
+            if peer_total != total || caller <= me || caller >= total {
                 return Err(format!(
-                    "process {caller} of {of} calls process {me} of {all}: give all the same list of hosts"
+                    "process {caller} of {peer_total} calls process {me} of {total}: give all the same list of hosts"
                 ));
             }
             sockets[caller] = Some(socket);
@@ -74,32 +74,32 @@ fn connect_from(own: &[SocketAddr], to: SocketAddr) -> Option<TcpStream> {
         let mut from = *from;
         from.set_port(0);
         socket.bind(&from.into())?;
-        socket.connect_timeout(&to.into(), TO_GREET)?;
+        socket.connect_timeout(&to.into(), HANDSHAKE_TIMEOUT)?;
         Ok(socket.into())
     };
     let mut sources = own.iter().filter(|from| from.is_ipv4() == to.is_ipv4()).peekable();
     match sources.peek() {
         Some(_) => sources.find_map(|from| connect(from).ok()),
         // The peer may list this machine for another process, too.
-        None => TcpStream::connect_timeout(&to, TO_GREET).ok(),
+        None => TcpStream::connect_timeout(&to, HANDSHAKE_TIMEOUT).ok(),
     }
 }
 
-fn call(hosts: &Hosts, (me, own): (usize, &[SocketAddr]), other: usize) -> Option<TcpStream> {
+fn dial(hosts: &Hosts, (me, own): (usize, &[SocketAddr]), other: usize) -> Option<TcpStream> {
     let mut socket = hosts.addresses(other).iter().find_map(|to| connect_from(own, *to))?;
-    let [me, all] = [me, hosts.processes()].map(|number| (number as u64).to_le_bytes());
-    socket.write_all([GREETING, me, all].as_flattened()).ok()?;
+    let [me, total] = [me, hosts.processes()].map(|number| (number as u64).to_le_bytes());
+    socket.write_all([MAGIC, me, total].as_flattened()).ok()?;
     Some(socket)
 }
 
 /// Reads the handshake: the caller's number, and the number of processes in its list.
-fn greeting(mut socket: &TcpStream) -> io::Result<(usize, usize)> {
-    let mut said = [[0; 8]; 3];
+fn read_handshake(mut socket: &TcpStream) -> io::Result<(usize, usize)> {
+    let mut header = [[0; 8]; 3];
     socket.set_nonblocking(false)?;
-    socket.set_read_timeout(Some(TO_GREET))?;
-    socket.read_exact(said.as_flattened_mut())?;
-    let [GREETING, caller, all] = said else { return Err(io::ErrorKind::InvalidData.into()) };
-    Ok((u64::from_le_bytes(caller) as usize, u64::from_le_bytes(all) as usize))
+    socket.set_read_timeout(Some(HANDSHAKE_TIMEOUT))?;
+    socket.read_exact(header.as_flattened_mut())?;
+    let [MAGIC, caller, total] = header else { return Err(io::ErrorKind::InvalidData.into()) };
+    Ok((u64::from_le_bytes(caller) as usize, u64::from_le_bytes(total) as usize))
 }
 
 #[cfg(all(test, target_os = "linux"))]
@@ -114,6 +114,6 @@ mod tests {
         let hosts = format!("{}\n{free}", leader.local_addr().expect("bound"));
         let _sockets = open(&hosts.parse().expect("hosts"), 1).expect("the leader listens");
         let (socket, from) = leader.accept().expect("a connection");
-        assert_eq!((from.ip(), greeting(&socket).ok()), (free.ip(), Some((1, 2))));
+        assert_eq!((from.ip(), read_handshake(&socket).ok()), (free.ip(), Some((1, 2))));
     }
 }

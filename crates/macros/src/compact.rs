@@ -17,29 +17,31 @@ struct Variant {
 impl Variant {
     fn new(path: String, body: Option<&TokenTree>) -> Variant {
         let Some(TokenTree::Group(body)) = body else { return Variant { path, fields: vec![] } };
-        let name = |(at, field): (usize, Vec<TokenTree>)| match body.delimiter() {
+        let name = |(index, field): (usize, Vec<TokenTree>)| match body.delimiter() {
             Delimiter::Brace => Some(before(':', &field).last()?.to_string()),
-            _ => Some(at.to_string()),
+            _ => Some(index.to_string()),
         };
         let fields = split_types(body.stream()).into_iter().enumerate().filter_map(name).collect();
         Variant { path, fields }
     }
 
     /// Repeats the code for each field. `$` stands for the field's name, and `#` for its number.
-    fn each(&self, code: &str) -> String {
+    fn expand_fields(&self, code: &str) -> String {
         let fields = self.fields.iter().enumerate();
-        fields.map(|(at, name)| code.replace('#', &at.to_string()).replace('$', name)).collect()
+        fields
+            .map(|(index, name)| code.replace('#', &index.to_string()).replace('$', name))
+            .collect()
     }
 
     /// The variant with this pattern or expression in each field.
-    fn with(&self, value: &str) -> String {
-        format!("{} {{ {} }}", self.path, self.each(&format!("$: {value},")))
+    fn with_fields(&self, value: &str) -> String {
+        format!("{} {{ {} }}", self.path, self.expand_fields(&format!("$: {value},")))
     }
 }
 
 /// The `impl` for a struct or an enum that has no `where` clause.
 pub(crate) fn derive(item: TokenStream) -> Option<String> {
-    let item: Vec<TokenTree> = item.into_iter().filter(|token| !is(';', token)).collect();
+    let item: Vec<TokenTree> = item.into_iter().filter(|token| !is_punct(';', token)).collect();
     let find = |word: &str| item.iter().position(|token| token.to_string() == word);
     let keyword = find("struct").or(find("enum")).filter(|_| find("where").is_none())?;
     let (name, rest) = item[keyword + 1..].split_first()?;
@@ -50,7 +52,7 @@ pub(crate) fn derive(item: TokenStream) -> Option<String> {
 
     let (mut parameters, mut arguments, mut bounds) = (String::new(), String::new(), String::new());
     let generics = match rest {
-        [open, generics @ ..] if is('<', open) => generics,
+        [open, generics @ ..] if is_punct('<', open) => generics,
         _ => &[],
     };
     for parameter in split_types(generics.to_vec()) {
@@ -71,16 +73,18 @@ pub(crate) fn derive(item: TokenStream) -> Option<String> {
 
 fn methods(variants: &[Variant]) -> String {
     let width = variants.len().next_power_of_two().ilog2();
-    let (mut write, mut read, mut over, mut reset) = <(String, String, String, String)>::default();
+    let (mut write, mut read, mut read_over, mut reset) =
+        <(String, String, String, String)>::default();
     for (tag, variant) in variants.iter().enumerate() {
-        let (own, other) = (variant.with("__own#"), variant.with("__other#"));
-        let fields = variant.each(&format!("__bits = {TRAIT}::write_bits(__own#, __bits);"));
+        let (own, other) = (variant.with_fields("__own#"), variant.with_fields("__other#"));
+        let fields =
+            variant.expand_fields(&format!("__bits = {TRAIT}::write_bits(__own#, __bits);"));
         write += &format!("{own} => {{ __bits = __bits.put({tag}, {width}); {fields} }}");
-        let new = variant.with(&format!("{TRAIT}::read_bits(__bits)"));
+        let new = variant.with_fields(&format!("{TRAIT}::read_bits(__bits)"));
         read += &format!("{tag} => {new},");
-        let fields = variant.each(&format!("{TRAIT}::read_over(__own#, __bits);"));
-        over += &format!("({tag}, {own}) => {{ __bits.take({width}); {fields} }}");
-        let fields = variant.each(&format!("{TRAIT}::reset_to(__own#, __other#);"));
+        let fields = variant.expand_fields(&format!("{TRAIT}::read_over(__own#, __bits);"));
+        read_over += &format!("({tag}, {own}) => {{ __bits.take({width}); {fields} }}");
+        let fields = variant.expand_fields(&format!("{TRAIT}::reset_to(__own#, __other#);"));
         reset += &format!("({own}, {other}) => {{ {fields} }}");
     }
     format!(
@@ -102,7 +106,7 @@ fn methods(variants: &[Variant]) -> String {
                 return *self = {TRAIT}::read_bits(__bits);
             }}
             match (__bits.peek({width}), self) {{
-                {over}
+                {read_over}
                 (_, __own) => *__own = {TRAIT}::read_bits(__bits)
             }}
         }}
@@ -125,17 +129,17 @@ fn variants(body: TokenStream) -> Vec<Variant> {
         let name = tokens.iter().position(|token| matches!(token, TokenTree::Ident(_)))?;
         Some(Variant::new(format!("Self::{}", tokens[name]), tokens.get(name + 1)))
     };
-    body.split(|token| is(',', token)).filter_map(variant).collect()
+    body.split(|token| is_punct(',', token)).filter_map(variant).collect()
 }
 
 /// Splits a list at the commas that stand outside `<…>`. A `>` that closes nothing ends it.
 fn split_types(tokens: impl IntoIterator<Item = TokenTree>) -> Vec<Vec<TokenTree>> {
     let (mut parts, mut part, mut depth) = (Vec::new(), Vec::new(), 0);
     for token in tokens {
-        depth += i32::from(is('<', &token)) - i32::from(is('>', &token));
+        depth += i32::from(is_punct('<', &token)) - i32::from(is_punct('>', &token));
         match depth {
             ..0 => break,
-            0 if is(',', &token) => parts.push(std::mem::take(&mut part)),
+            0 if is_punct(',', &token) => parts.push(std::mem::take(&mut part)),
             _ => part.push(token),
         }
     }
@@ -143,10 +147,10 @@ fn split_types(tokens: impl IntoIterator<Item = TokenTree>) -> Vec<Vec<TokenTree
     parts
 }
 
-fn before(sign: char, tokens: &[TokenTree]) -> &[TokenTree] {
-    tokens.split(|token| is(sign, token)).next().unwrap_or(tokens)
+fn before(ch: char, tokens: &[TokenTree]) -> &[TokenTree] {
+    tokens.split(|token| is_punct(ch, token)).next().unwrap_or(tokens)
 }
 
-fn is(sign: char, token: &TokenTree) -> bool {
-    matches!(token, TokenTree::Punct(punct) if punct.as_char() == sign)
+fn is_punct(ch: char, token: &TokenTree) -> bool {
+    matches!(token, TokenTree::Punct(punct) if punct.as_char() == ch)
 }

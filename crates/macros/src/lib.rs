@@ -20,26 +20,26 @@ use proc_macro::{TokenStream, TokenTree};
 /// ```ignore
 /// #[splitbrain::data(Copy, Saved)]
 /// enum Message {
-///     Ask { term: u64 },
+///     ScenarioRequest { term: u64 },
 ///     Granted,
 /// }
 /// ```
 #[proc_macro_attribute]
-pub fn data(more: TokenStream, item: TokenStream) -> TokenStream {
+pub fn data(args: TokenStream, item: TokenStream) -> TokenStream {
     let mut derived = String::from(
         "::core::clone::Clone, ::core::cmp::PartialEq, ::core::cmp::Eq, ::core::cmp::PartialOrd, \
          ::core::cmp::Ord, ::core::hash::Hash, ::core::fmt::Debug",
     );
-    let (mut saved, mut names) = ("", String::new());
-    for word in more {
+    let (mut serde_attr, mut names) = ("", String::new());
+    for word in args {
         match word {
             TokenTree::Ident(name) if name.to_string() == "Named" => match named(item.clone()) {
                 Some(code) => names = code,
-                None => return refused("only a fieldless enum can be `Named`", item),
+                None => return compile_error("only a fieldless enum can be `Named`", item),
             },
             TokenTree::Ident(name) if name.to_string() == "Saved" => {
                 derived += ", ::splitbrain::serde::Serialize, ::splitbrain::serde::Deserialize";
-                saved = "#[serde(crate = \"::splitbrain::serde\")]";
+                serde_attr = "#[serde(crate = \"::splitbrain::serde\")]";
             }
             TokenTree::Ident(name) if name.to_string() == "Compact" => {
                 derived += ", ::splitbrain::compact::Compact";
@@ -47,35 +47,37 @@ pub fn data(more: TokenStream, item: TokenStream) -> TokenStream {
             TokenTree::Ident(name) => derived += &format!(", {name}"),
             TokenTree::Punct(comma) if comma.as_char() == ',' => {}
             other => {
-                let why = format!("`{other}` is not a trait; write #[data(Copy, Default, Saved)]");
-                return refused(&why, item);
+                let message =
+                    format!("`{other}` is not a trait; write #[data(Copy, Default, Saved)]");
+                return compile_error(&message, item);
             }
         }
     }
-    let rename = match saved.is_empty() || names.is_empty() {
+    let rename = match serde_attr.is_empty() || names.is_empty() {
         true => "",
         false => "#[serde(rename_all = \"kebab-case\")]",
     };
-    let mut whole: TokenStream =
-        format!("#[derive({derived})] {saved} {rename}").parse().expect("attributes");
-    whole.extend(item);
-    whole.extend(names.parse::<TokenStream>().expect("an impl"));
-    whole
+    let mut output: TokenStream =
+        format!("#[derive({derived})] {serde_attr} {rename}").parse().expect("attributes");
+    output.extend(item);
+    output.extend(names.parse::<TokenStream>().expect("an impl"));
+    output
 }
 
 /// What `#[data(Compact)]` derives.
 #[doc(hidden)]
 #[proc_macro_derive(Compact)]
 pub fn derive_compact(item: TokenStream) -> TokenStream {
-    let why = "only a struct or an enum without a `where` clause can be `Compact`";
+    let message = "only a struct or an enum without a `where` clause can be `Compact`";
     match compact::derive(item) {
         Some(code) => code.parse().expect("an impl"),
-        None => refused(why, TokenStream::new()),
+        None => compile_error(message, TokenStream::new()),
     }
 }
 
-fn refused(why: &str, item: TokenStream) -> TokenStream {
-    let mut error: TokenStream = format!("::core::compile_error!({why:?});").parse().expect("Rust");
+fn compile_error(message: &str, item: TokenStream) -> TokenStream {
+    let mut error: TokenStream =
+        format!("::core::compile_error!({message:?});").parse().expect("Rust");
     error.extend(item);
     error
 }
@@ -83,20 +85,20 @@ fn refused(why: &str, item: TokenStream) -> TokenStream {
 /// Generates the `Named` items, or returns `None` if the item is not a fieldless enum.
 fn named(item: TokenStream) -> Option<String> {
     let mut item = item.into_iter().skip_while(|token| token.to_string() != "enum").skip(1);
-    let (of, body) = (item.next()?, item.next()?);
+    let (ty, body) = (item.next()?, item.next()?);
     let TokenTree::Group(body) = body else { return None };
-    let (mut all, mut names, mut many) = (String::new(), String::new(), 0);
+    let (mut all, mut names, mut count) = (String::new(), String::new(), 0);
     let mut tokens = body.stream().into_iter();
     while let Some(token) = tokens.next() {
         match token {
             // An attribute, such as a comment.
-            TokenTree::Punct(sign) if sign.as_char() == '#' => drop(tokens.next()),
+            TokenTree::Punct(punct) if punct.as_char() == '#' => drop(tokens.next()),
             TokenTree::Ident(variant) => {
                 let variant = variant.to_string();
-                let name = kebab(&variant);
-                all += &format!("{of}::{variant}, ");
-                names += &format!("{of}::{variant} => {name:?}, ");
-                many += 1;
+                let name = kebab_case(&variant);
+                all += &format!("{ty}::{variant}, ");
+                names += &format!("{ty}::{variant} => {name:?}, ");
+                count += 1;
                 let is_bare = tokens.next().is_none_or(|next| next.to_string() == ",");
                 is_bare.then_some(())?;
             }
@@ -104,29 +106,29 @@ fn named(item: TokenStream) -> Option<String> {
         }
     }
     Some(format!(
-        "impl {of} {{
+        "impl {ty} {{
             /// All variants, in declaration order.
-            pub const ALL: [{of}; {many}] = [{all}];
+            pub const ALL: [{ty}; {count}] = [{all}];
 
             /// Returns the name used on the command line and in files.
             pub const fn name(self) -> &'static str {{ match self {{ {names} }} }}
 
             /// Returns the variant with the given name.
-            pub fn named(name: &str) -> ::core::option::Option<{of}> {{
-                {of}::ALL.into_iter().find(|one| one.name() == name)
+            pub fn named(name: &str) -> ::core::option::Option<{ty}> {{
+                {ty}::ALL.into_iter().find(|one| one.name() == name)
             }}
         }}"
     ))
 }
 
 /// `ForgotVote` as `forgot-vote`.
-fn kebab(variant: &str) -> String {
+fn kebab_case(variant: &str) -> String {
     let mut name = String::new();
-    for letter in variant.chars() {
-        if letter.is_uppercase() && !name.is_empty() {
+    for ch in variant.chars() {
+        if ch.is_uppercase() && !name.is_empty() {
             name.push('-');
         }
-        name.extend(letter.to_lowercase());
+        name.extend(ch.to_lowercase());
     }
     name
 }

@@ -6,7 +6,7 @@ const WIDTH: usize = 100;
 /// Renders text in quotes, and anything else in hexadecimal.
 pub(crate) fn raw(bytes: &[u8]) -> String {
     let is_text = |text: &&str| text.chars().all(|it| !it.is_control() || it.is_whitespace());
-    let (shown, is_whole) = match str::from_utf8(bytes).ok().filter(is_text) {
+    let (rendered, is_complete) = match str::from_utf8(bytes).ok().filter(is_text) {
         Some(text) => {
             let start: String = text.chars().take(WIDTH).collect();
             (format!("{start:?}"), start.len() == text.len())
@@ -16,7 +16,7 @@ pub(crate) fn raw(bytes: &[u8]) -> String {
             (format!("0x{}", digits.collect::<String>()), bytes.len() <= WIDTH / 4)
         }
     };
-    if is_whole { shown } else { format!("{shown}… of {} bytes", bytes.len()) }
+    if is_complete { rendered } else { format!("{rendered}… of {} bytes", bytes.len()) }
 }
 
 /// Renders a part of a TCP stream.
@@ -37,15 +37,15 @@ fn http1(bytes: &[u8]) -> Option<String> {
     })
 }
 
-/// Describes what a power failure does to the unsynced changes to `what`. If it loses none, the
+/// Describes what a power failure does to the unsynced changes to `target`. If it loses none, the
 /// text is empty.
-pub(crate) fn loss(what: &str, (lost, unsynced): (usize, usize), is_torn: bool) -> String {
+pub(crate) fn loss(target: &str, (lost, unsynced): (usize, usize), is_torn: bool) -> String {
     let amount = match (lost, unsynced) {
         (0, _) => return String::new(),
         (_, 1) => "the unsynced change".to_string(),
         _ => format!("the last {lost} of {unsynced} unsynced changes"),
     };
-    format!("to lose {amount} to {what}{}", if is_torn { ", with a torn write" } else { "" })
+    format!("to lose {amount} to {target}{}", if is_torn { ", with a torn write" } else { "" })
 }
 
 #[cfg(test)]

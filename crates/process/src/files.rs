@@ -50,14 +50,14 @@ pub(crate) enum Change {
 pub(crate) struct Image(BTreeMap<u32, Arc<Inode>>);
 
 impl Serialize for Image {
-    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_map(self.0.iter().map(|(number, inode)| (number, &**inode)))
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.0.iter().map(|(number, inode)| (number, &**inode)))
     }
 }
 
 impl<'de> Deserialize<'de> for Image {
-    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Image, D::Error> {
-        let inodes = BTreeMap::<u32, Inode>::deserialize(from)?;
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Image, D::Error> {
+        let inodes = BTreeMap::<u32, Inode>::deserialize(deserializer)?;
         Ok(Image(inodes.into_iter().map(|(number, inode)| (number, Arc::new(inode))).collect()))
     }
 }
@@ -76,30 +76,32 @@ impl Image {
             if names[1..].iter().any(|name| ["", ".", ".."].contains(name)) {
                 return Err(format!("the input file `{path}` has an empty, `.` or `..` part"));
             }
-            let mut at = ROOT;
+            let mut parent = ROOT;
             for name in parents {
-                at = image.child(at, name).unwrap_or_else(|| image.add(at, name, directory()));
-                if image.entries(at).is_none() {
+                parent = image
+                    .child(parent, name)
+                    .unwrap_or_else(|| image.add(parent, name, directory()));
+                if image.entries(parent).is_none() {
                     return Err(format!("the input file `{path}` is below another file"));
                 }
             }
-            if image.child(at, last).is_some() {
+            if image.child(parent, last).is_some() {
                 return Err(format!("the input file `{path}` exists already"));
             }
-            image.add(at, last, Inode::File { bytes: Bytes(bytes), read_only: true });
+            image.add(parent, last, Inode::File { bytes: Bytes(bytes), read_only: true });
         }
         Ok(image)
     }
 
     fn add(&mut self, parent: u32, name: &str, content: Inode) -> u32 {
-        let inode = self.unused();
+        let inode = self.next_inode();
         self.0.insert(inode, Arc::new(content));
         self.apply(&Change::Relink { remove: None, add: Some(((parent, name.into()), inode)) });
         inode
     }
 
     /// Returns a number that no inode has.
-    pub fn unused(&self) -> u32 {
+    pub fn next_inode(&self) -> u32 {
         self.0.last_key_value().map_or(ROOT, |(last, _)| last + 1)
     }
 
@@ -135,27 +137,27 @@ impl Image {
 
     /// Returns the absolute path and the inode of everything below the root.
     pub fn walk(&self) -> BTreeMap<String, u32> {
-        let (mut found, mut open) = (BTreeMap::new(), vec![(String::new(), ROOT)]);
-        while let Some((path, directory)) = open.pop() {
+        let (mut paths, mut stack) = (BTreeMap::new(), vec![(String::new(), ROOT)]);
+        while let Some((path, directory)) = stack.pop() {
             for (name, &inode) in self.entries(directory).into_iter().flatten() {
-                found.insert(format!("{path}/{name}"), inode);
-                open.push((format!("{path}/{name}"), inode));
+                paths.insert(format!("{path}/{name}"), inode);
+                stack.push((format!("{path}/{name}"), inode));
             }
         }
-        found
+        paths
     }
 
-    fn edit(&mut self, inode: u32) -> &mut Inode {
+    fn inode_mut(&mut self, inode: u32) -> &mut Inode {
         Arc::make_mut(self.0.get_mut(&inode).expect("an inode is created before it is changed"))
     }
 
-    fn edit_file(&mut self, inode: u32) -> &mut Vec<u8> {
-        let Inode::File { bytes, .. } = self.edit(inode) else { unreachable!("a directory") };
+    fn file_mut(&mut self, inode: u32) -> &mut Vec<u8> {
+        let Inode::File { bytes, .. } = self.inode_mut(inode) else { unreachable!("a directory") };
         &mut bytes.0
     }
 
-    fn edit_directory(&mut self, inode: u32) -> &mut BTreeMap<String, u32> {
-        let Inode::Directory(entries) = self.edit(inode) else { unreachable!("a file") };
+    fn directory_mut(&mut self, inode: u32) -> &mut BTreeMap<String, u32> {
+        let Inode::Directory(entries) = self.inode_mut(inode) else { unreachable!("a file") };
         entries
     }
 
@@ -169,17 +171,17 @@ impl Image {
                 self.0.insert(*inode, Arc::new(empty));
             }
             Change::Write { inode, offset, bytes: Bytes(bytes) } => {
-                let (file, end) = (self.edit_file(*inode), offset + bytes.len());
+                let (file, end) = (self.file_mut(*inode), offset + bytes.len());
                 file.resize(file.len().max(end), 0);
                 file[*offset..end].copy_from_slice(bytes);
             }
-            Change::Resize { inode, length } => self.edit_file(*inode).resize(*length, 0),
+            Change::Resize { inode, length } => self.file_mut(*inode).resize(*length, 0),
             Change::Relink { remove, add } => {
                 if let Some((directory, name)) = remove {
-                    self.edit_directory(*directory).remove(name);
+                    self.directory_mut(*directory).remove(name);
                 }
                 if let Some(((directory, name), inode)) = add {
-                    self.edit_directory(*directory).insert(name.clone(), *inode);
+                    self.directory_mut(*directory).insert(name.clone(), *inode);
                 }
             }
         }
@@ -191,9 +193,9 @@ const DIRECTORIES: u32 = 0;
 
 /// Decides what a power failure leaves of one log of unsynced changes.
 pub(crate) trait PowerFailure {
-    /// Returns how many of `changes` survive, and whether the next one is torn. `what` names the
+    /// Returns how many of `changes` survive, and whether the next one is torn. `name` names the
     /// log, for traces.
-    fn survivors(&mut self, changes: usize, what: &dyn Fn() -> String) -> (usize, bool);
+    fn survivors(&mut self, changes: usize, name: &dyn Fn() -> String) -> (usize, bool);
     /// Returns how many of the `bytes` of a torn write reach the disk.
     fn tear(&mut self, bytes: usize) -> usize;
 }
@@ -273,8 +275,8 @@ impl Files {
 
     fn name_of(&self, log: u32) -> String {
         let path = self.current.walk().into_iter().find(|(_, inode)| *inode == log);
-        let otherwise = if log == DIRECTORIES { "directories" } else { "a removed file" };
-        path.map_or(otherwise.to_string(), |(path, _)| path)
+        let fallback = if log == DIRECTORIES { "directories" } else { "a removed file" };
+        path.map_or(fallback.to_string(), |(path, _)| path)
     }
 
     pub fn lose_power(&mut self, failure: &mut dyn PowerFailure) {
@@ -287,9 +289,9 @@ impl Files {
                 self.durable.apply(&Change::Write { inode: *inode, offset: *offset, bytes });
             }
         }
-        let mut named: Vec<u32> = self.durable.walk().into_values().chain([ROOT]).collect();
-        named.sort_unstable();
-        self.durable.0.retain(|inode, _| named.binary_search(inode).is_ok());
+        let mut reachable: Vec<u32> = self.durable.walk().into_values().chain([ROOT]).collect();
+        reachable.sort_unstable();
+        self.durable.0.retain(|inode, _| reachable.binary_search(inode).is_ok());
         *self = Files::new(self.durable.clone());
     }
 }

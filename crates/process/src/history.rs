@@ -16,17 +16,17 @@ use rustc_hash::FxBuildHasher;
 use splitbrain::invariants::interrupt::abandon;
 
 use crate::sys;
-use crate::wire::{self, End, Entry, Reply, Request};
+use crate::wire::{self, Entry, ExitReason, Reply, Request};
 
 /// The number of processes that a thread keeps for states that it may return to.
-const RUNNING: usize = 48;
+const MAX_PROCESSES: usize = 48;
 /// The number of steps that a thread remembers outside of simulations.
-const REMEMBERED: usize = 1 << 16;
+const CACHE_SIZE: usize = 1 << 16;
 /// The capacity that every pipe has. Sending more before reading replies could deadlock.
-const PIPE: usize = 4096;
+const PIPE_CAPACITY: usize = 4096;
 
 struct Step {
-    before: Option<History>,
+    parent: Option<History>,
     entry: Entry,
     request: Vec<u8>,
     reply: Vec<u8>,
@@ -39,8 +39,8 @@ struct Step {
 impl Drop for Step {
     // Without recursion, because histories are long.
     fn drop(&mut self) {
-        while let Some(mut before) = self.before.take().and_then(|it| Arc::into_inner(it.0)) {
-            self.before = before.before.take();
+        while let Some(mut parent) = self.parent.take().and_then(|it| Arc::into_inner(it.0)) {
+            self.parent = parent.parent.take();
         }
     }
 }
@@ -50,17 +50,17 @@ pub(crate) struct History(Arc<Step>);
 
 impl Ord for History {
     fn cmp(&self, other: &History) -> Ordering {
-        let (mut one, mut other) = (&self.0, &other.0);
-        while !Arc::ptr_eq(one, other) {
-            let order = (one.hash, &one.request, &one.reply, one.before.is_some()).cmp(&(
+        let (mut this, mut other) = (&self.0, &other.0);
+        while !Arc::ptr_eq(this, other) {
+            let order = (this.hash, &this.request, &this.reply, this.parent.is_some()).cmp(&(
                 other.hash,
                 &other.request,
                 &other.reply,
-                other.before.is_some(),
+                other.parent.is_some(),
             ));
-            match (order, &one.before, &other.before) {
-                (Ordering::Equal, Some(left), Some(right)) => (one, other) = (&left.0, &right.0),
-                _ => return order.then((one.entry as usize).cmp(&(other.entry as usize))),
+            match (order, &this.parent, &other.parent) {
+                (Ordering::Equal, Some(left), Some(right)) => (this, other) = (&left.0, &right.0),
+                _ => return order.then((this.entry as usize).cmp(&(other.entry as usize))),
             }
         }
         Ordering::Equal
@@ -94,7 +94,7 @@ impl fmt::Debug for History {
 }
 
 /// The pipes of a process. It exits when they close.
-struct Running {
+struct ChildProcess {
     requests: PipeWriter,
     replies: BufReader<PipeReader>,
 }
@@ -102,58 +102,59 @@ struct Running {
 #[derive(Default)]
 struct Pool {
     /// The processes and their histories, most recently used last.
-    running: Vec<(History, Running)>,
+    running: Vec<(History, ChildProcess)>,
     /// Recent steps, in the slot that their hash selects. Searches and the shrinker repeat many.
-    remembered: Vec<Option<History>>,
+    cache: Vec<Option<History>>,
 }
 
 thread_local! {
     static POOL: RefCell<Pool> = RefCell::default();
 }
 
-/// Sends a request to the process whose history is `before`, or to a new one that runs `entry`.
+/// Sends a request to the process whose history is `parent`, or to a new one that runs `entry`.
 ///
-/// If `remembers` is set, a step that two processes have agreed on is not run again.
+/// If `use_cache` is set, a step that two processes have agreed on is not run again.
 pub(crate) fn step(
     entry: Entry,
-    before: Option<&History>,
+    parent: Option<&History>,
     request: &Request,
-    remembers: bool,
+    use_cache: bool,
 ) -> (History, Reply) {
     let mut frame = Vec::with_capacity(64);
     wire::encode(request, &mut frame);
-    let hash = FxBuildHasher.hash_one((before.map(|it| it.0.hash), &frame));
-    let (before, is_confirmed) = (before.cloned(), AtomicBool::new(false));
-    let step = Step { before, entry, request: frame, reply: Vec::new(), hash, is_confirmed };
-    POOL.with_borrow_mut(|pool| pool.take(step, remembers)).unwrap_or_else(|why| abandon(why))
+    let hash = FxBuildHasher.hash_one((parent.map(|it| it.0.hash), &frame));
+    let (parent, is_confirmed) = (parent.cloned(), AtomicBool::new(false));
+    let step = Step { parent, entry, request: frame, reply: Vec::new(), hash, is_confirmed };
+    POOL.with_borrow_mut(|pool| pool.run_step(step, use_cache))
+        .unwrap_or_else(|error| abandon(error))
 }
 
 impl Pool {
-    fn take(&mut self, mut step: Step, remembers: bool) -> Result<(History, Reply), String> {
-        let slot = step.hash as usize % REMEMBERED;
-        if remembers {
-            self.remembered.resize(REMEMBERED, None);
+    fn run_step(&mut self, mut step: Step, use_cache: bool) -> Result<(History, Reply), String> {
+        let slot = step.hash as usize % CACHE_SIZE;
+        if use_cache {
+            self.cache.resize(CACHE_SIZE, None);
         }
-        let known = self.remembered.get(slot).filter(|_| remembers).cloned().flatten();
-        let known = known.filter(|History(it)| {
+        let cached = self.cache.get(slot).filter(|_| use_cache).cloned().flatten();
+        let cached = cached.filter(|History(it)| {
             let is_same_program = it.entry as usize == step.entry as usize;
-            is_same_program && it.request == step.request && it.before == step.before
+            is_same_program && it.request == step.request && it.parent == step.parent
         });
-        if let Some(known) = known.as_ref().filter(|it| it.0.is_confirmed.load(Relaxed)) {
-            return Ok((known.clone(), wire::decode(&known.0.reply)));
+        if let Some(cached) = cached.as_ref().filter(|it| it.0.is_confirmed.load(Relaxed)) {
+            return Ok((cached.clone(), wire::decode(&cached.0.reply)));
         }
-        let mut process = self.process_after(step.entry, step.before.as_ref())?;
+        let mut process = self.process_after(step.entry, step.parent.as_ref())?;
         process.send(&step.request)?;
         process.receive(&mut step.reply)?;
         let reply: Reply = wire::decode(&step.reply);
         // Repeating a step that never ends would only cost the time limit again.
-        *step.is_confirmed.get_mut() = matches!(reply.end, Some(End::Spun(_)));
-        let history = match known {
-            Some(known) => known.0.confirm(&step.reply).map(|()| known.clone())?,
+        *step.is_confirmed.get_mut() = matches!(reply.end, Some(ExitReason::Spun(_)));
+        let history = match cached {
+            Some(cached) => cached.0.confirm(&step.reply).map(|()| cached.clone())?,
             None => History(Arc::new(step)),
         };
-        if remembers {
-            self.remembered[slot] = Some(history.clone());
+        if use_cache {
+            self.cache[slot] = Some(history.clone());
         }
         if reply.end.is_none() {
             self.running.push((history.clone(), process));
@@ -161,43 +162,47 @@ impl Pool {
         Ok((history, reply))
     }
 
-    fn process_after(&mut self, entry: Entry, past: Option<&History>) -> Result<Running, String> {
-        if let Some(at) = self.running.iter().rposition(|(history, _)| Some(history) == past) {
-            return Ok(self.running.remove(at).1);
+    fn process_after(
+        &mut self,
+        entry: Entry,
+        target: Option<&History>,
+    ) -> Result<ChildProcess, String> {
+        if let Some(index) = self.running.iter().rposition(|(history, _)| Some(history) == target) {
+            return Ok(self.running.remove(index).1);
         }
         // A history that only the pool holds belongs to a crashed node or a finished run.
         self.running.retain(|(history, _)| Arc::strong_count(&history.0) > 1);
-        if !self.remembered.is_empty() {
-            self.running.drain(..self.running.len().saturating_sub(RUNNING));
+        if !self.cache.is_empty() {
+            self.running.drain(..self.running.len().saturating_sub(MAX_PROCESSES));
         }
         let (requests, replies) =
             sys::spawn(entry).map_err(|error| format!("cannot start a node: {error}"))?;
-        let mut process = Running { requests, replies: BufReader::new(replies) };
-        let steps = std::iter::successors(past, |history| history.0.before.as_ref());
+        let mut process = ChildProcess { requests, replies: BufReader::new(replies) };
+        let steps = std::iter::successors(target, |history| history.0.parent.as_ref());
         let mut steps: Vec<&Step> = steps.map(|history| &*history.0).collect();
         steps.reverse();
-        process.repeat(&steps)?;
+        process.replay(&steps)?;
         Ok(process)
     }
 }
 
-impl Running {
+impl ChildProcess {
     fn send(&mut self, frames: &[u8]) -> Result<(), String> {
-        self.requests.write_all(frames).map_err(lost)
+        self.requests.write_all(frames).map_err(process_died)
     }
 
     fn receive(&mut self, frame: &mut Vec<u8>) -> Result<(), String> {
-        wire::read_frame(&mut self.replies, frame).map_err(lost)
+        wire::read_frame(&mut self.replies, frame).map_err(process_died)
     }
 
     /// Repeats steps, many for each context switch.
-    fn repeat(&mut self, mut steps: &[&Step]) -> Result<(), String> {
+    fn replay(&mut self, mut steps: &[&Step]) -> Result<(), String> {
         let mut bytes = Vec::new();
         while !steps.is_empty() {
             bytes.clear();
             let mut count = 0;
             while let Some(step) = steps.get(count)
-                && (count == 0 || bytes.len() + step.request.len() <= PIPE)
+                && (count == 0 || bytes.len() + step.request.len() <= PIPE_CAPACITY)
             {
                 bytes.extend(&step.request);
                 count += 1;
@@ -228,7 +233,7 @@ impl Step {
     }
 }
 
-fn lost(error: std::io::Error) -> String {
+fn process_died(error: std::io::Error) -> String {
     format!("the process of a node ended unexpectedly, perhaps for lack of memory: {error}")
 }
 
@@ -241,9 +246,9 @@ mod tests {
         fn entry(_: &[u8], _: splitbrain::NodeId, _: &[String]) {}
         let entry: Entry = entry;
         let history = |requests: [u8; 2]| {
-            requests.into_iter().fold(None, |before, request| {
+            requests.into_iter().fold(None, |parent, request| {
                 let (request, reply, is_confirmed) = (vec![request], Vec::new(), false.into());
-                let step = Step { before, entry, request, reply, hash: 7, is_confirmed };
+                let step = Step { parent, entry, request, reply, hash: 7, is_confirmed };
                 Some(History(Arc::new(step)))
             })
         };

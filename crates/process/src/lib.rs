@@ -9,7 +9,7 @@
 //! use std::io::{Read, Write};
 //! use std::net::{TcpListener, TcpStream};
 //!
-//! use splitbrain::{Goal, Invariant, Nothing, Observed, broken, data};
+//! use splitbrain::{Goal, Invariant, Nothing, Observed, violated, data};
 //! use splitbrain_process::{Host, Output, Process, Program};
 //!
 //! #[data(Saved)]
@@ -36,7 +36,7 @@
 //!     .invariant(Invariant::history("complete", "Greetings are complete.", (), |(), seen| {
 //!         match seen {
 //!             Observed::Event { event: Output::Event(text), .. } if text != "hello" => {
-//!                 broken(format!("the client read {text:?}"))
+//!                 violated(format!("the client read {text:?}"))
 //!             }
 //!             _ => Ok(()),
 //!         }

@@ -15,15 +15,15 @@ use crate::history::{self, History};
 use crate::packet::{Body, Connection, Segment};
 use crate::protocol::{Settings, Timer};
 use crate::transport::Transport;
-use crate::wire::{Boot, Effect, End, Entry, Reply, Request, Stimulus};
+use crate::wire::{Boot, Effect, Entry, ExitReason, Reply, Request, Stimulus};
 use crate::{describe, sys};
 
 /// The period of acknowledgements, and the unit of retransmission timeouts.
 const TCP_TICK: Span = Span::millis(100);
 /// The longest time for which a node refuses connections when it restarts after a kill.
-const LONGEST_BOOT: Span = Span::millis(500);
+const MAX_BOOT_DELAY: Span = Span::millis(500);
 /// The longest time that an `fsync` takes. Random crashes need a fair chance to interrupt one.
-const LONGEST_SYNC: Span = Span::millis(50);
+const MAX_SYNC_DELAY: Span = Span::millis(50);
 
 /// The state of a node, as invariants and goals see it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -41,7 +41,7 @@ pub struct Machine {
     now: u64,
     deadline: Option<u64>,
     /// The number of late deliveries to this process.
-    late: u8,
+    late_deliveries: u8,
     /// Whether [`Timer::Tcp`] is set.
     is_ticking: bool,
     /// Why the node is down, if it is.
@@ -109,7 +109,7 @@ impl Machine {
             is_timed,
             now: 0,
             deadline: None,
-            late: 0,
+            late_deliveries: 0,
             is_ticking: false,
             crash: None,
         };
@@ -151,7 +151,7 @@ impl Machine {
             Crash::Kill => self.end_process(),
             Crash::PowerFailure => (self.history, self.resets) = (None, Vec::new()),
         }
-        (self.deadline, self.late, self.crash) = (None, 0, Some(crash));
+        (self.deadline, self.late_deliveries, self.crash) = (None, 0, Some(crash));
         self.incarnation += 1;
     }
 
@@ -161,7 +161,7 @@ impl Machine {
 
     /// Brings the node up again, without a process. Returns whether it has been without power. In a
     /// simulation, power can also fail after a kill, which `lost_power` reports.
-    pub(crate) fn come_up(&mut self, lost_power: impl FnOnce() -> bool) -> bool {
+    pub(crate) fn restart(&mut self, lost_power: impl FnOnce() -> bool) -> bool {
         self.is_ticking = false;
         self.crash.take() == Some(Crash::PowerFailure) || self.is_timed && lost_power()
     }
@@ -173,8 +173,8 @@ impl Machine {
     }
 
     /// Starts the process after a delay. Until then, the node refuses connections.
-    pub(crate) fn boot_later(&mut self, context: &mut Context<'_>) {
-        context.actions.push(Action::Set(Timer::Boot, (Span::micros(1)..LONGEST_BOOT).into()));
+    pub(crate) fn schedule_boot(&mut self, context: &mut Context<'_>) {
+        context.actions.push(Action::Set(Timer::Boot, (Span::micros(1)..MAX_BOOT_DELAY).into()));
     }
 
     fn end_process(&mut self) {
@@ -196,11 +196,11 @@ impl Machine {
             }
             Body::Tcp { connection, server, tcp } => (connection, server, tcp),
         };
-        let arrived = self.transport.receive(self.incarnation, (from, connection, server), tcp);
-        if self.is_running() && !arrived.is_empty() {
-            return self.deliver(Stimulus::Segments(from, connection, arrived), context);
+        let segments = self.transport.receive(self.incarnation, (from, connection, server), tcp);
+        if self.is_running() && !segments.is_empty() {
+            return self.deliver(Stimulus::Segments(from, connection, segments), context);
         }
-        for segment in arrived {
+        for segment in segments {
             if let Segment::Connect { .. } | Segment::Accept | Segment::Data { .. } = segment {
                 self.transport.send(from, connection, Segment::Abort);
             }
@@ -214,11 +214,13 @@ impl Machine {
             return;
         }
         let mut late = 0;
-        if !self.is_timed && self.deadline.is_some() && self.late < context.settings.late_deliveries
+        if !self.is_timed
+            && self.deadline.is_some()
+            && self.late_deliveries < context.settings.late_deliveries
         {
-            let (_, timeout) = self.ask(Stimulus::Timer, 0, context);
+            let (_, timeout) = self.request(Stimulus::Timer, 0, context);
             late = context.choices.choose(u32::from(timeout.wakeups) + 1) as u8;
-            self.late += u8::from(late > 0);
+            self.late_deliveries += u8::from(late > 0);
             context.choices.describe(|| match late {
                 0 => String::new(),
                 _ => "to delay it until just before a timer".to_string(),
@@ -272,14 +274,14 @@ impl Machine {
         }
     }
 
-    fn ask(&self, stimulus: Stimulus, late: u8, context: &Context<'_>) -> (History, Reply) {
+    fn request(&self, stimulus: Stimulus, late: u8, context: &Context<'_>) -> (History, Reply) {
         let request = Request { at: self.now, late, stimulus };
-        let remembers = context.choices.moment().is_none();
-        history::step(context.entry, self.history.as_ref(), &request, remembers)
+        let use_cache = context.choices.moment().is_none();
+        history::step(context.entry, self.history.as_ref(), &request, use_cache)
     }
 
     fn run(&mut self, stimulus: Stimulus, late: u8, context: &mut Context<'_>) {
-        let (history, reply) = self.ask(stimulus, late, context);
+        let (history, reply) = self.request(stimulus, late, context);
         (self.history, self.now, self.resets) = (Some(history), reply.now, reply.resets);
         if let Some(end) = &reply.end {
             check_end(end, &reply.effects, &context.settings.hosts[context.me.index()]);
@@ -312,29 +314,31 @@ impl Machine {
 }
 
 fn sync_timer() -> Action {
-    Action::Set(Timer::Fsync, (Span::micros(100)..LONGEST_SYNC).into())
+    Action::Set(Timer::Fsync, (Span::micros(100)..MAX_SYNC_DELAY).into())
 }
 
 /// Returns only if the process exited normally. A bug is a panic of the handler, and anything that
 /// the harness cannot do abandons the check.
-fn check_end(end: &End, effects: &[Effect], host: &str) {
+fn check_end(end: &ExitReason, effects: &[Effect], host: &str) {
     match end {
-        End::Exited => {}
-        End::Failed(why) => {
+        ExitReason::Exited => {}
+        ExitReason::Failed(error) => {
             // A step that panics has no events, so its last log lines go into the reason.
             let lines = effects.iter().filter_map(|effect| match effect {
                 Effect::Log(line) => Some(format!("; after log {line:?}")),
                 _ => None,
             });
-            panic!("{why}{}", lines.rev().take(3).collect::<String>())
+            panic!("{error}{}", lines.rev().take(3).collect::<String>())
         }
-        End::Signal(11) => panic!("the process has a stack overflow or a segmentation fault"),
-        End::Signal(signal) => panic!("the process was killed by signal {signal}"),
-        End::Spun(seconds) => panic!(
+        ExitReason::Signal(11) => {
+            panic!("the process has a stack overflow or a segmentation fault")
+        }
+        ExitReason::Signal(signal) => panic!("the process was killed by signal {signal}"),
+        ExitReason::Spun(seconds) => panic!(
             "the process computed for {seconds} s without waiting, so a task may never yield \
              (the limit is `Process::cpu_seconds`)"
         ),
-        End::Unsupported { what, stack } => {
+        ExitReason::Unsupported { what, stack } => {
             let callers = match sys::callers(stack) {
                 callers if callers.is_empty() => "an unknown function".to_string(),
                 callers => callers.join(", from "),

@@ -27,18 +27,19 @@ impl fmt::Debug for Bytes {
 }
 
 impl Serialize for Bytes {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        match to.is_human_readable() {
-            true => to.serialize_str(&self.0.iter().copied().map(char::from).collect::<String>()),
-            false => to.serialize_bytes(&self.0),
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match serializer.is_human_readable() {
+            true => serializer
+                .serialize_str(&self.0.iter().copied().map(char::from).collect::<String>()),
+            false => serializer.serialize_bytes(&self.0),
         }
     }
 }
 
 impl<'de> Deserialize<'de> for Bytes {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Bytes, D::Error> {
-        struct Payload;
-        impl Visitor<'_> for Payload {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Bytes, D::Error> {
+        struct BytesVisitor;
+        impl Visitor<'_> for BytesVisitor {
             type Value = Bytes;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -54,9 +55,9 @@ impl<'de> Deserialize<'de> for Bytes {
                 bytes.map(Bytes).map_err(|_| E::custom("a payload has a character above U+00FF"))
             }
         }
-        match from.is_human_readable() {
-            true => from.deserialize_str(Payload),
-            false => from.deserialize_bytes(Payload),
+        match deserializer.is_human_readable() {
+            true => deserializer.deserialize_str(BytesVisitor),
+            false => deserializer.deserialize_bytes(BytesVisitor),
         }
     }
 }
@@ -148,11 +149,11 @@ impl<P> Packet<P> {
 
 impl<P: Program> fmt::Debug for Packet<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        show(&self.body, P::describe, f)
+        fmt_body(&self.body, P::describe, f)
     }
 }
 
-fn show(
+fn fmt_body(
     body: &Body,
     custom: fn(u16, &[u8]) -> Option<String>,
     f: &mut fmt::Formatter<'_>,

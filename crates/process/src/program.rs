@@ -109,8 +109,8 @@ impl<P: Program> Host<P> {
     /// `Some(())` is.
     pub fn emit(&self, event: P::Event) {
         let json = to_json(&event);
-        let read: P::Event = from_json(&json);
-        assert!(read == event, "{event:?} would reach the test through JSON as {read:?}");
+        let decoded: P::Event = from_json(&json);
+        assert!(decoded == event, "{event:?} would reach the test through JSON as {decoded:?}");
         sys::report(Effect::Event(json));
     }
 
@@ -147,7 +147,7 @@ fn forward_inputs() {
 }
 
 /// The [`Entry`](crate::wire::Entry) of a program.
-pub(crate) fn enter<P: Program>(program: &[u8], me: NodeId, names: &[String]) {
+pub(crate) fn entry_point<P: Program>(program: &[u8], me: NodeId, names: &[String]) {
     from_json::<P>(program).run(Host { me, names: names.into(), program: PhantomData });
 }
 

@@ -10,7 +10,7 @@ use crate::describe;
 use crate::files::{Image, PowerFailure};
 use crate::machine::{Action, Context, Crash, Machine};
 use crate::packet::Packet;
-use crate::program::{Output, Program, enter, from_json};
+use crate::program::{Output, Program, entry_point, from_json};
 use crate::wire::{Stimulus, WAKEUPS_PER_STEP};
 
 /// What searches and simulations both assume, by topic. `docs/unmodified-programs.md` explains each
@@ -34,7 +34,7 @@ const ASSUMPTIONS: [&str; 7] = [
 ];
 
 /// The default limit of searches for a shorter counterexample, or for a saved violation.
-const AFFORDABLE_STATES: usize = 20_000;
+const DEFAULT_STATE_LIMIT: usize = 20_000;
 
 /// A [`Program`] as a protocol. Most scenarios start with [`Process::scenario`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -83,7 +83,7 @@ impl<P: Program> Process<P> {
     pub fn new(program: P, hosts: &[&str]) -> Process<P> {
         check_hosts(hosts);
         for host in hosts {
-            Image::new(program.files(host)).unwrap_or_else(|why| panic!("{why}"));
+            Image::new(program.files(host)).unwrap_or_else(|error| panic!("{error}"));
         }
         let hosts = hosts.iter().map(ToString::to_string).collect();
         let settings = Settings { hosts, late_deliveries: 1, buffer: 256 << 10, cpu_seconds: 10 };
@@ -123,17 +123,17 @@ impl<P: Program> Process<P> {
         self
     }
 
-    /// Runs `work` on the machine, and copies its effects to the outbox.
+    /// Runs `f` on the machine, and copies its effects to the outbox.
     fn handle(
         &self,
         machine: &mut Machine,
         out: &mut Outbox<Self>,
-        work: impl FnOnce(&mut Machine, &mut Context<'_>),
+        f: impl FnOnce(&mut Machine, &mut Context<'_>),
     ) {
         let (settings, me, actions) = (&self.settings, out.me(), Vec::new());
         let mut context =
-            Context { settings, entry: enter::<P>, me, choices: out.choices(), actions };
-        work(machine, &mut context);
+            Context { settings, entry: entry_point::<P>, me, choices: out.choices(), actions };
+        f(machine, &mut context);
         let mut actions = context.actions;
         machine.flush(&mut actions);
         for action in actions {
@@ -155,21 +155,24 @@ impl<P: Program> Process<P> {
 /// Encodes a value for a node. If the node would get another value, it would check something other
 /// than the scenario says, so the check is abandoned.
 fn to_exact_json<T: Data + Serialize + DeserializeOwned>(value: &T) -> Vec<u8> {
-    let both = serde_json::to_vec(value).and_then(|it| Ok((serde_json::from_slice::<T>(&it)?, it)));
-    match both {
-        Ok((read, json)) if read == *value => json,
-        Ok((read, _)) => abandon(format!("{value:?} would reach a node through JSON as {read:?}")),
+    let round_trip =
+        serde_json::to_vec(value).and_then(|it| Ok((serde_json::from_slice::<T>(&it)?, it)));
+    match round_trip {
+        Ok((decoded, json)) if decoded == *value => json,
+        Ok((decoded, _)) => {
+            abandon(format!("{value:?} would reach a node through JSON as {decoded:?}"))
+        }
         Err(error) => abandon(format!("{value:?} cannot reach a node through JSON: {error}")),
     }
 }
 
-fn words_if(condition: bool, words: &str) -> String {
-    if condition { words.to_string() } else { String::new() }
+fn text_if(condition: bool, text: &str) -> String {
+    if condition { text.to_string() } else { String::new() }
 }
 
 fn check_hosts(hosts: &[&str]) {
     assert!((1..=254).contains(&hosts.len()), "a cluster has 1 to 254 hosts, not {}", hosts.len());
-    for (at, host) in hosts.iter().enumerate() {
+    for (index, host) in hosts.iter().enumerate() {
         let is_letter = |it: char| it.is_ascii_lowercase();
         let is_valid = host.starts_with(is_letter)
             && host.chars().all(|it| is_letter(it) || it.is_ascii_digit() || "-.".contains(it));
@@ -178,18 +181,18 @@ fn check_hosts(hosts: &[&str]) {
             "`{host}` cannot be a host name: start with a letter, use only a-z, 0-9, `-` and `.`, \
              and avoid `localhost`"
         );
-        assert!(!hosts[..at].contains(host), "two hosts are called `{host}`");
+        assert!(!hosts[..index].contains(host), "two hosts are called `{host}`");
     }
 }
 
 impl<P: Program> PowerFailure for Outbox<Process<P>> {
-    fn survivors(&mut self, changes: usize, what: &dyn Fn() -> String) -> (usize, bool) {
+    fn survivors(&mut self, changes: usize, name: &dyn Fn() -> String) -> (usize, bool) {
         let mut disk = Disk::new();
         (0..changes).for_each(|_| self.persist(&mut disk, ()));
         let disk = self.recover(&disk);
         let (kept, is_torn) =
             (disk.readable().count(), disk.records().last() == Some(&Written::Torn));
-        self.choices().describe(|| describe::loss(&what(), (changes - kept, changes), is_torn));
+        self.choices().describe(|| describe::loss(&name(), (changes - kept, changes), is_torn));
         (kept, is_torn)
     }
 
@@ -212,7 +215,7 @@ impl<P: Program> Protocol for Process<P> {
             abandon(format!("the cluster has {nodes} nodes, but {} host names", hosts.len()));
         }
         let image = Image::new(self.program.files(&hosts[out.me().index()]));
-        let mut machine = Machine::new(image.unwrap_or_else(|why| abandon(why)), out.choices());
+        let mut machine = Machine::new(image.unwrap_or_else(|error| abandon(error)), out.choices());
         self.boot(&mut machine, out);
         machine
     }
@@ -226,14 +229,14 @@ impl<P: Program> Protocol for Process<P> {
         machine.read_time(out.choices());
         let lost_power_later = || {
             let has_failed = out.lost_power();
-            out.choices().describe(|| words_if(has_failed, "a power failure after the kill"));
+            out.choices().describe(|| text_if(has_failed, "a power failure after the kill"));
             has_failed
         };
-        if machine.come_up(lost_power_later) {
+        if machine.restart(lost_power_later) {
             machine.lose_power(out, &self.settings);
             self.boot(&mut machine, out);
         } else {
-            self.handle(&mut machine, out, Machine::boot_later);
+            self.handle(&mut machine, out, Machine::schedule_boot);
         }
         machine
     }
@@ -243,23 +246,23 @@ impl<P: Program> Protocol for Process<P> {
     }
 
     fn on_crash(&self, machine: &mut Machine, out: &mut Outbox<Self>) {
-        let (crash, words) = match out.lost_power() {
+        let (crash, text) = match out.lost_power() {
             true => (Crash::PowerFailure, "a power failure"),
             false => (Crash::Kill, "a kill"),
         };
-        out.choices().describe(|| words.to_string());
+        out.choices().describe(|| text.to_string());
         self.handle(machine, out, |it, _| it.crash(crash));
     }
 
     fn on_message(
         &self,
-        it: &mut Machine,
+        machine: &mut Machine,
         from: NodeId,
         packet: Packet<P>,
         out: &mut Outbox<Self>,
     ) {
-        it.read_time(out.choices());
-        self.handle(it, out, |it, context| it.receive(from, packet.body, context));
+        machine.read_time(out.choices());
+        self.handle(machine, out, |machine, context| machine.receive(from, packet.body, context));
     }
 
     fn on_timeout(&self, machine: &mut Machine, timer: Timer, out: &mut Outbox<Self>) {
@@ -325,6 +328,6 @@ impl<P: Program> Protocol for Process<P> {
     }
 
     fn affordable_states(&self) -> Option<usize> {
-        Some(AFFORDABLE_STATES)
+        Some(DEFAULT_STATE_LIMIT)
     }
 }

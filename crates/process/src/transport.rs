@@ -12,7 +12,7 @@ use splitbrain::{NodeId, data};
 use crate::packet::{Body, Connection, Segment, Tcp};
 
 /// The number of ticks between retransmissions, once they have backed off.
-const LONGEST_BACKOFF: u32 = 16;
+const MAX_BACKOFF: u32 = 16;
 
 /// This node's end of a connection.
 #[data]
@@ -37,7 +37,7 @@ struct Unacknowledged {
 }
 
 /// The segments that are ready for the process, in order.
-pub(crate) type Arrived = Vec<Segment>;
+pub(crate) type ReadySegments = Vec<Segment>;
 
 #[data(Default)]
 pub(crate) struct Transport {
@@ -92,13 +92,13 @@ impl Transport {
         incarnation: u64,
         (from, connection, server): (NodeId, Connection, Option<u64>),
         tcp: Tcp,
-    ) -> Arrived {
+    ) -> ReadySegments {
         if let Tcp::Segment(_, Segment::Connect { .. }) = tcp {
             let new = || Endpoint::new(from, Some(incarnation));
             self.endpoints.entry(connection).or_insert_with(new);
         }
         let end = self.endpoints.get_mut(&connection).filter(|end| !end.is_reset);
-        let mut arrived = Arrived::new();
+        let mut ready = ReadySegments::new();
         match (tcp, end) {
             (Tcp::Segment(position, segment), Some(end)) if end.accepts(server) => {
                 if position > end.received {
@@ -112,7 +112,7 @@ impl Transport {
                             Segment::Finish | Segment::Abort => end.window_used = 0,
                             _ => {}
                         }
-                        arrived.push(segment);
+                        ready.push(segment);
                         end.received += 1;
                         next = self.early.remove(&(connection, end.server, end.received));
                     }
@@ -131,12 +131,12 @@ impl Transport {
             (Tcp::Reset, Some(end)) if end.server == server => {
                 end.is_reset = true;
                 self.unacknowledged.retain(|it| it.connection != connection);
-                arrived.push(Segment::Abort);
+                ready.push(Segment::Abort);
             }
             // These belong to another incarnation.
             (Tcp::Ack(_) | Tcp::Reset, _) => {}
         }
-        arrived
+        ready
     }
 
     /// Returns whether [`tick`](Transport::tick) has anything to do.
@@ -151,11 +151,12 @@ impl Transport {
             let end = &self.endpoints[&connection];
             self.outgoing.push(end.packet(connection, Tcp::Ack(end.received)));
         }
-        for it in &mut self.unacknowledged {
-            it.ticks += 1;
-            if [4, 8].contains(&it.ticks) || it.ticks % LONGEST_BACKOFF == 0 {
-                let tcp = Tcp::Segment(it.position, it.segment.clone());
-                self.outgoing.push(self.endpoints[&it.connection].packet(it.connection, tcp));
+        for pending in &mut self.unacknowledged {
+            pending.ticks += 1;
+            if [4, 8].contains(&pending.ticks) || pending.ticks % MAX_BACKOFF == 0 {
+                let tcp = Tcp::Segment(pending.position, pending.segment.clone());
+                self.outgoing
+                    .push(self.endpoints[&pending.connection].packet(pending.connection, tcp));
             }
         }
     }

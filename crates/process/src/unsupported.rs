@@ -5,9 +5,9 @@ use std::io::{self, PipeReader, PipeWriter};
 use crate::wire::{Effect, Entry};
 
 pub(crate) fn spawn(_: Entry) -> io::Result<(PipeWriter, PipeReader)> {
-    let why = "splitbrain-process needs Linux on x86-64, dynamically linked with glibc; \
+    let error = "splitbrain-process needs Linux on x86-64, dynamically linked with glibc; \
                splitbrain-async runs on every target";
-    Err(io::Error::new(io::ErrorKind::Unsupported, why))
+    Err(io::Error::new(io::ErrorKind::Unsupported, error))
 }
 
 pub(crate) fn callers(_: &[isize]) -> Vec<String> {

@@ -69,7 +69,7 @@ pub(crate) enum Effect {
 
 /// Why a process is gone.
 #[derive(Serialize, Deserialize, Debug)]
-pub(crate) enum End {
+pub(crate) enum ExitReason {
     Exited,
     /// The program has a bug.
     Failed(String),
@@ -94,7 +94,7 @@ pub(crate) struct Reply {
     pub wakeups: u8,
     /// The connections that are reset, and not just closed, if the process ends now.
     pub resets: Vec<Connection>,
-    pub end: Option<End>,
+    pub end: Option<ExitReason>,
 }
 
 /// Appends the frame of `value` to `bytes`.
@@ -112,11 +112,11 @@ pub(crate) fn decode<T: DeserializeOwned>(frame: &[u8]) -> T {
 }
 
 /// Replaces `frame` with the next one.
-pub(crate) fn read_frame(from: &mut impl Read, frame: &mut Vec<u8>) -> io::Result<()> {
+pub(crate) fn read_frame(reader: &mut impl Read, frame: &mut Vec<u8>) -> io::Result<()> {
     let mut length = [0; 4];
-    from.read_exact(&mut length)?;
+    reader.read_exact(&mut length)?;
     frame.clear();
     frame.resize(4 + u32::from_le_bytes(length) as usize, 0);
     frame[..4].copy_from_slice(&length);
-    from.read_exact(&mut frame[4..])
+    reader.read_exact(&mut frame[4..])
 }

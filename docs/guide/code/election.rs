@@ -93,12 +93,12 @@ impl Protocol for Election {
     }
 }
 
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::{Goal, Scenario};
 
 fn cluster(nodes: usize, timeouts: u16, bug: Option<Bug>) -> Scenario<Election> {
     Scenario::new("election", Election { bug }, nodes)
-        .timer("elections", |timer| *timer == Timer::Election, Firing::Times(timeouts))
+        .timer("elections", |timer| *timer == Timer::Election, TimerBound::Times(timeouts))
         .goal(Goal::node("elected", "Some node becomes leader.", |node| node.state.leader))
 }
 
@@ -107,14 +107,14 @@ fn a_leader_can_be_elected() {
     cluster(3, 2, None).explore().assert_holds();
 }
 
-use splitbrain::{Invariant, broken};
+use splitbrain::{Invariant, violated};
 
 fn one_leader() -> Invariant<Election> {
     Invariant::<Election>::nodes("one-leader", "No two leaders share a term.", |_, nodes| {
         let mut terms = BTreeSet::new();
         for node in nodes.iter().filter(|node| node.state.leader) {
             if !terms.insert(node.state.term) {
-                return broken(format!("term {} has two leaders", node.state.term));
+                return violated(format!("term {} has two leaders", node.state.term));
             }
         }
         Ok(())
@@ -130,9 +130,9 @@ fn half_of_the_votes_are_not_enough() {
 }
 
 use splitbrain::invariants::Agreement;
-use splitbrain::{Held, Observed};
+use splitbrain::{InvariantResult, Observed};
 
-fn observe(leaders: &mut Agreement<u64, NodeId>, observed: &Observed<'_, Election>) -> Held {
+fn observe(leaders: &mut Agreement<u64, NodeId>, observed: &Observed<'_, Election>) -> InvariantResult {
     match observed {
         Observed::Event { node, event: Event::Elected { term }, .. } => {
             leaders.agree_named("term", "leader", *term, *node)
@@ -210,24 +210,24 @@ fn six_nodes_under_random_faults() {
     large(6, Some(Bug::HalfIsEnough)).simulate(100, 1).assert_violates("election-safety");
 }
 
-use splitbrain::simulate::{FaultKinds, Keeps, Storm};
+use splitbrain::simulate::{FaultKinds, MinAvailable, SimulationConfig};
 
 #[test]
 fn five_nodes_under_partitions() {
-    let settings = Storm::default()
+    let settings = SimulationConfig::default()
         .lasts(30.s(), 5.s()) // The fault phase, and the recovery phase.
         .fault_kinds(FaultKinds { partitions: true, duplication: true, ..FaultKinds::NONE })
-        .keeps(Keeps::Majority); // A majority stays up and connected.
-    large(5, None).storm(settings).simulate(100, 1).assert_holds();
+        .keeps(MinAvailable::Majority); // A majority stays up and connected.
+    large(5, None).simulation(settings).simulate(100, 1).assert_holds();
 }
 
-use splitbrain::Calm;
+use splitbrain::RecoveryConfig;
 
 fn elects_a_leader() -> Invariant<Election> {
     let description = "After faults stop, some node becomes leader.";
-    Invariant::<Election>::recovers("elects-a-leader", description, Calm::default(), |_, nodes| {
+    Invariant::<Election>::recovers("elects-a-leader", description, RecoveryConfig::default(), |_, nodes| {
         let has_leader = nodes.iter().any(|node| node.up && node.state.leader);
-        if has_leader { Ok(()) } else { broken("there is no leader") }
+        if has_leader { Ok(()) } else { violated("there is no leader") }
     })
 }
 
@@ -243,7 +243,7 @@ fn every_run_elects_a_leader_after_its_faults() {
     let progress = Goal::event("progress", "A leader is elected.", |event| {
         matches!(event, Event::Elected { .. })
     });
-    large(5, None).storm(Storm::default().progress(progress)).simulate(100, 1).assert_holds();
+    large(5, None).simulation(SimulationConfig::default().progress(progress)).simulate(100, 1).assert_holds();
 }
 
 use splitbrain::RawNode;
@@ -271,8 +271,8 @@ const LOG: &str = r#"
 
 #[test]
 fn the_log_conforms_to_the_model() {
-    let check = |text: &str| with_crash(None).follow(&Log::new("log", text).always("all"));
-    check(LOG).assert_fits();
+    let check = |text: &str| with_crash(None).check_log(&Log::new("log", text).always("all"));
+    check(LOG).assert_conforms();
 
     // n2 cannot win an election that it never started.
     let wrong = format!(r#"{LOG}{{"node":"n2","event":"elected","term":1}}"#);

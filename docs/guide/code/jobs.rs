@@ -1,10 +1,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::testing::{assert_fixed, assert_reproduces};
-use splitbrain::{Calm, Faults, Goal, Held, Invariant, NodeId, Nodes, Observed, Outbox};
-use splitbrain::{Protocol, Scenario, To, Units, broken, data};
+use splitbrain::{RecoveryConfig, Faults, Goal, InvariantResult, Invariant, NodeId, Nodes, Observed, Outbox};
+use splitbrain::{Protocol, Scenario, To, Units, violated, data};
 
 const SENDER: NodeId = NodeId(0);
 const WORKER: NodeId = NodeId(1);
@@ -86,24 +86,24 @@ impl Protocol for Jobs {
     }
 }
 
-fn at_most_once(ran: &mut BTreeSet<u8>, observed: &Observed<'_, Jobs>) -> Held {
+fn at_most_once(ran: &mut BTreeSet<u8>, observed: &Observed<'_, Jobs>) -> InvariantResult {
     let Observed::Event { event: Event::Ran(job), .. } = observed else { return Ok(()) };
-    if ran.insert(*job) { Ok(()) } else { broken(format!("job {job} ran twice")) }
+    if ran.insert(*job) { Ok(()) } else { violated(format!("job {job} ran twice")) }
 }
 
-fn all_acked(_: &Jobs, nodes: &Nodes<Jobs>) -> Held {
+fn all_acked(_: &Jobs, nodes: &Nodes<Jobs>) -> InvariantResult {
     let pending = &nodes[SENDER.index()].state.pending;
-    if pending.is_empty() { Ok(()) } else { broken(format!("{pending:?} are pending")) }
+    if pending.is_empty() { Ok(()) } else { violated(format!("{pending:?} are pending")) }
 }
 
 fn scenario(forgets: bool) -> Scenario<Jobs> {
     Scenario::new("jobs", Jobs { forgets }, 2)
         .names(&["sender", "worker"])
         .client([(To::Node(SENDER), 1), (To::Node(SENDER), 2)]) // Or `To::Any`.
-        .timer("retries", |timer| matches!(timer, Timer::Retry(_)), Firing::Times(1))
+        .timer("retries", |timer| matches!(timer, Timer::Retry(_)), TimerBound::Times(1))
         .faults(Faults { crashes: 1, restarts: 1, drops: 1, ..Faults::NONE })
         .invariant(Invariant::history("once", "No job runs twice.", BTreeSet::new(), at_most_once))
-        .invariant(Invariant::recovers("acked", "All jobs are acked.", Calm::default(), all_acked))
+        .invariant(Invariant::recovers("acked", "All jobs are acked.", RecoveryConfig::default(), all_acked))
         .goal(Goal::event("ran", "Job 2 runs.", |event| *event == Event::Ran(2)))
 }
 
@@ -118,7 +118,7 @@ fn the_protocol_is_correct() {
 fn find_and_save_the_bug() {
     let checked = scenario(true).explore();
     checked.assert_violates("once").save(Path::new("counterexamples/jobs/forgets.json")).unwrap();
-    println!("{}", checked.story().unwrap().to_text());
+    println!("{}", checked.render().unwrap().to_text());
 }
 
 #[test]

@@ -1,5 +1,5 @@
 use splitbrain::{Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario};
-use splitbrain::{broken, data};
+use splitbrain::{violated, data};
 
 const SERVER: NodeId = NodeId(0);
 
@@ -44,7 +44,7 @@ fn scenario(durable: bool) -> Scenario<Lock> {
     Scenario::new("lock", Lock { durable }, 3)
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
         .invariant(Invariant::nodes("mutex", "At most one client holds the lock.", |_, nodes| {
-            if nodes[1].state && nodes[2].state { broken("both hold it") } else { Ok(()) }
+            if nodes[1].state && nodes[2].state { violated("both hold it") } else { Ok(()) }
         }))
         .goal(Goal::nodes("granted", "A client gets the lock.", |_, nodes| nodes[1].state))
 }

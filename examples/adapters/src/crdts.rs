@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crdts::{CmRDT, CvRDT, MVReg, Map};
-use splitbrain::foreign::{Document, Documents, documents};
+use splitbrain::adapters::{Document, Documents, documents};
 use splitbrain::{NodeId, Scenario, data};
 
 /// A replica's ID and its map.

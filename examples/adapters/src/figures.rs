@@ -22,16 +22,20 @@ pub fn simulate<P: Saved>(version: &str, scenario: &Scenario<P>, runs: u64) {
     });
 }
 
-fn row<P: Saved>(version: &str, (how, system): (&str, &str), check: impl FnOnce() -> Checked<P>) {
-    let began = Instant::now();
+fn row<P: Saved>(
+    version: &str,
+    (engine, system): (&str, &str),
+    check: impl FnOnce() -> Checked<P>,
+) {
+    let started = Instant::now();
     let checked = check();
-    let seconds = began.elapsed().as_secs_f64();
+    let seconds = started.elapsed().as_secs_f64();
     let result = match (&checked.verdict, &checked.counterexample) {
         (Verdict::Holds { .. }, _) => "holds".to_string(),
         (Verdict::Violated { invariant, .. }, Some((scenario, file))) => {
             let folder = Path::new("counterexamples").join(version.replace(' ', "-"));
-            file.save(&folder.join(format!("{how}.json"))).expect("a writable directory");
-            eprintln!("{}", file.story(scenario).steps_in_words().join("\n"));
+            file.save(&folder.join(format!("{engine}.json"))).expect("a writable directory");
+            eprintln!("{}", file.render(scenario).steps_in_words().join("\n"));
             let (steps, minimality) = (file.length(), file.minimality.in_words());
             format!("violates `{invariant}` in {steps} steps ({minimality})")
         }
@@ -42,7 +46,7 @@ fn row<P: Saved>(version: &str, (how, system): (&str, &str), check: impl FnOnce(
         1 => "1 run".to_string(),
         runs => format!("{} runs", grouped(runs)),
     };
-    println!("| {version} | {how}: {system} | {result} | {covered} | {seconds:.1} |");
+    println!("| {version} | {engine}: {system} | {result} | {covered} | {seconds:.1} |");
 }
 
 /// Formats a number with thousands separators: 120,798.

@@ -11,9 +11,11 @@ pub mod raft;
 pub mod raft_io;
 pub mod yrs;
 
-use splitbrain::catalog::{Ask, BugInfo, Catalog, Engine, Model, Parameter, ScenarioInfo};
+use splitbrain::adapters::{AsReplica, Replica, ReplicaEvent, log_invariants, something_committed};
+use splitbrain::catalog::{
+    BugInfo, Catalog, Engine, Model, Parameter, ScenarioInfo, ScenarioRequest,
+};
 use splitbrain::engine::Saved;
-use splitbrain::foreign::{Replica, ReplicaEvent, Shows, log_invariants, something_committed};
 use splitbrain::{Outbox, Protocol, Scenario, Units};
 
 /// Returns the catalog of adapters, for `cargo run --release --features command-line`.
@@ -74,25 +76,25 @@ impl Bounds {
 /// Returns a scenario with the invariants and the goal of a replicated log.
 pub fn replicated_log<P>(name: &str, protocol: P, nodes: usize) -> Scenario<P>
 where
-    P: Protocol<State: Shows, Event = ReplicaEvent>,
+    P: Protocol<State: AsReplica, Event = ReplicaEvent>,
 {
     let scenario = Scenario::new(name, protocol, nodes).goal(something_committed());
     log_invariants().into_iter().fold(scenario, Scenario::invariant)
 }
 
 /// Finishes a step of a Raft server: emits its progress and sets its only timer. A leader sets the
-/// heartbeat timer. Other servers reset the election timer if they stepped down, or if `heard` says
+/// heartbeat timer. Other servers reset the election timer if they stepped down, or if `resets_timer` says
 /// that they heard from a leader or granted a vote.
-pub fn finish_step<P>(before: &Replica, now: &Replica, heard: bool, out: &mut Outbox<P>)
+pub fn finish_step<P>(before: &Replica, now: &Replica, resets_timer: bool, out: &mut Outbox<P>)
 where
     P: Protocol<Timer = (), Event = ReplicaEvent>,
 {
     match now.leads {
         true => out.set_timer((), 50.ms()),
-        false if heard || before.leads => reset_election_timer(out),
+        false if resets_timer || before.leads => reset_election_timer(out),
         false => {}
     }
-    now.tell(before, out);
+    now.emit_changes(before, out);
 }
 
 /// Resets the server's election timer.
@@ -152,14 +154,14 @@ impl<P: Saved> Model for Adapter<P> {
     fn bugs(&self) -> &'static [BugInfo] {
         &[]
     }
-    fn build(&self, ask: &Ask<'_>) -> Result<Scenario<P>, String> {
+    fn build(&self, request: &ScenarioRequest<'_>) -> Result<Scenario<P>, String> {
         Ok(match self.explored {
-            Some(Explored::Within(explored)) if ask.scenario == EXPLORED => explored(Bounds {
-                elections: ask.count("elections"),
-                heartbeats: ask.count("heartbeats"),
-                commands: ask.count("commands"),
-                crashes: ask.count("crashes"),
-                stops: ask.get("stops") > 0,
+            Some(Explored::Within(explored)) if request.scenario == EXPLORED => explored(Bounds {
+                elections: request.count("elections"),
+                heartbeats: request.count("heartbeats"),
+                commands: request.count("commands"),
+                crashes: request.count("crashes"),
+                stops: request.get("stops") > 0,
             }),
             _ => (self.simulated)(),
         })

@@ -4,8 +4,8 @@
 use raft::eraftpb::{Entry, HardState, Message, MessageType};
 use raft::storage::MemStorage;
 use raft::{Config, RawNode, StateRole};
-use splitbrain::foreign::{Keyed, Machine, Replayed, Replica, ReplicaEvent, Shows};
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::adapters::{AsReplica, Keyed, Machine, Replayed, Replica, ReplicaEvent};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{NodeId, Outbox, Protocol, Scenario, To, Units, data};
 
 use crate::{Adapter, finish_step, replicated_log, reset_election_timer};
@@ -89,7 +89,7 @@ impl Machine for Server {
     }
     fn view(&self) -> Replica {
         let raft = &self.0.raft;
-        let log = (1..=raft.raft_log.last_index()).map(|place| raft.raft_log.term(place));
+        let log = (1..=raft.raft_log.last_index()).map(|index| raft.raft_log.term(index));
         Replica {
             term: raft.term,
             leads: raft.state == StateRole::Leader,
@@ -139,13 +139,13 @@ impl Raft {
     fn call(self, server: &mut Replayed<Server>, event: Happens, out: &mut Outbox<Self>) {
         use MessageType::{MsgAppend, MsgHeartbeat, MsgRequestVoteResponse};
         let before = server.replica();
-        let mut heard = matches!(&event, Happens::Message(message)
+        let mut resets_timer = matches!(&event, Happens::Message(message)
             if matches!(message.get_msg_type(), MsgAppend | MsgHeartbeat));
         for message in server.step(event) {
-            heard |= message.get_msg_type() == MsgRequestVoteResponse && !message.reject;
+            resets_timer |= message.get_msg_type() == MsgRequestVoteResponse && !message.reject;
             out.send(NodeId(message.to as u8 - 1), Keyed::new(message));
         }
-        finish_step(&before, &server.replica(), heard, out);
+        finish_step(&before, &server.replica(), resets_timer, out);
     }
 
     fn boot(self, disk: Disk, out: &mut Outbox<Self>) -> Replayed<Server> {
@@ -187,7 +187,10 @@ impl Protocol for Raft {
 
 /// Returns the scenario to simulate: three servers and up to three clients.
 pub fn simulated() -> Scenario<Raft> {
-    let storm =
-        Storm::<Raft>::default().lasts(10.s(), 1.s()).fault_kinds(FaultKinds::ALL).repeats(false);
-    replicated_log("raft", Raft, SERVERS).storm(storm.clients(3, |_, _, _| Some((To::Any, ()))))
+    let config = SimulationConfig::<Raft>::default()
+        .lasts(10.s(), 1.s())
+        .fault_kinds(FaultKinds::ALL)
+        .repeats(false);
+    replicated_log("raft", Raft, SERVERS)
+        .simulation(config.clients(3, |_, _, _| Some((To::Any, ()))))
 }

@@ -5,8 +5,8 @@
 //! of its own term, so the majorities of two leaders can be disjoint.
 
 use raft_io::{Action, Event, MemoryLog, Message, RaftConfig, RaftLog, RaftNode};
-use splitbrain::foreign::{Keyed, Machine, Replayed, Replica, ReplicaEvent, Shows};
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::adapters::{AsReplica, Keyed, Machine, Replayed, Replica, ReplicaEvent};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{NodeId, Outbox, Protocol, Scenario, To, Units, data};
 
 use crate::{Adapter, finish_step, replicated_log, reset_election_timer};
@@ -47,7 +47,7 @@ pub struct View {
     pub members: Vec<u64>,
 }
 
-impl Shows for View {
+impl AsReplica for View {
     fn replica(&self) -> Replica {
         self.replica.clone()
     }
@@ -91,15 +91,16 @@ impl Machine for Server {
 impl RaftIo {
     fn call(self, server: &mut Replayed<Server>, event: Happens, out: &mut Outbox<Self>) {
         let before = server.replica();
-        let mut heard =
+        let mut resets_timer =
             matches!(&event, Happens::Message(m) if matches!(**m, Message::AppendEntries(_)));
         for action in server.step(event) {
             if let Action::Send { to, message } = action {
-                heard |= matches!(&message, Message::RequestVoteReply(reply) if reply.vote_granted);
+                resets_timer |=
+                    matches!(&message, Message::RequestVoteReply(reply) if reply.vote_granted);
                 out.send(NodeId(to as u8), Keyed::new(message));
             }
         }
-        finish_step(&before, &server.replica(), heard, out);
+        finish_step(&before, &server.replica(), resets_timer, out);
     }
 
     fn boot(self, log: MemoryLog, out: &mut Outbox<Self>) -> Replayed<Server> {
@@ -150,9 +151,11 @@ impl Protocol for RaftIo {
 
 /// Returns the scenario to simulate: four servers, and clients that remove and add them.
 pub fn simulated() -> Scenario<RaftIo> {
-    let storm =
-        Storm::<RaftIo>::default().lasts(10.s(), 1.s()).fault_kinds(FaultKinds::ALL).repeats(false);
-    let storm = storm.clients(3, |protocol, client, k| {
+    let config = SimulationConfig::<RaftIo>::default()
+        .lasts(10.s(), 1.s())
+        .fault_kinds(FaultKinds::ALL)
+        .repeats(false);
+    let config = config.clients(3, |protocol, client, k| {
         let node = ((u32::from(client.0) * 5 + k * 3) % u32::from(protocol.members)) as u8;
         let input = match k % 3 {
             0 => Input::Remove(node),
@@ -161,5 +164,5 @@ pub fn simulated() -> Scenario<RaftIo> {
         };
         Some((To::Any, input))
     });
-    replicated_log("raft-io", RaftIo { members: 4 }, 4).storm(storm)
+    replicated_log("raft-io", RaftIo { members: 4 }, 4).simulation(config)
 }

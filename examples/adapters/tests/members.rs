@@ -6,9 +6,9 @@ use foca::{
     AccumulatingRuntime, Config, Foca, NoCustomBroadcast, OwnedNotification, PostcardCodec,
 };
 use rand::{SeedableRng, rngs::SmallRng};
-use splitbrain::foreign::{Machine, Replayed};
+use splitbrain::adapters::{Machine, Replayed};
 use splitbrain::{
-    Goal, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Units, broken, data,
+    Goal, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Units, data, violated,
 };
 
 #[data(Copy, Saved)]
@@ -53,16 +53,16 @@ impl Machine for Member {
     }
     fn step(&mut self, event: &Happens) -> AccumulatingRuntime<Name> {
         let Member(node) = self;
-        let mut wanted = AccumulatingRuntime::new();
-        let done = match event {
-            Happens::Join(other) => node.announce(*other, &mut wanted),
-            Happens::Packet(bytes) => node.handle_data(bytes, &mut wanted),
+        let mut runtime = AccumulatingRuntime::new();
+        let result = match event {
+            Happens::Join(other) => node.announce(*other, &mut runtime),
+            Happens::Packet(bytes) => node.handle_data(bytes, &mut runtime),
             Happens::Timer(text) => {
-                node.handle_timer(serde_json::from_str(text).unwrap(), &mut wanted)
+                node.handle_timer(serde_json::from_str(text).unwrap(), &mut runtime)
             }
         };
-        done.unwrap(); // an error is reported as a violation of `no-panic`
-        wanted
+        result.unwrap(); // an error is reported as a violation of `no-panic`
+        runtime
     }
     fn view(&self) -> (Name, Vec<Name>) {
         let mut others: Vec<Name> = self.0.iter_members().map(|member| *member.id()).collect();
@@ -93,20 +93,20 @@ fn set(mut timers: Vec<(u64, String)>, out: &mut Outbox<Swim>) {
 }
 
 /// Calls the crate and performs the actions that it requests.
-fn call(member: &mut Replayed<Member>, what: Happens, out: &mut Outbox<Swim>) {
-    let mut wanted = member.step(what);
-    while let Some((to, bytes)) = wanted.to_send() {
+fn call(member: &mut Replayed<Member>, input: Happens, out: &mut Outbox<Swim>) {
+    let mut runtime = member.step(input);
+    while let Some((to, bytes)) = runtime.to_send() {
         out.send(NodeId(to.0), Packet(bytes.to_vec()));
     }
-    while let Some(told) = wanted.to_notify() {
-        match told {
-            OwnedNotification::MemberUp(who) => out.emit(Told::Up(who)),
-            OwnedNotification::MemberDown(who) => out.emit(Told::Down(who)),
+    while let Some(notification) = runtime.to_notify() {
+        match notification {
+            OwnedNotification::MemberUp(name) => out.emit(Told::Up(name)),
+            OwnedNotification::MemberDown(name) => out.emit(Told::Down(name)),
             _ => {} // no invariant uses the other notifications
         }
     }
     let mut timers = Vec::new();
-    while let Some((after, timer)) = wanted.to_schedule() {
+    while let Some((after, timer)) = runtime.to_schedule() {
         timers.push((after.as_micros() as u64, serde_json::to_string(&timer).unwrap()));
     }
     set(timers, out);
@@ -141,8 +141,8 @@ impl Protocol for Swim {
         Wake(mut timers): Wake,
         out: &mut Outbox<Self>,
     ) {
-        let (passed, first) = timers.remove(0);
-        timers.iter_mut().for_each(|(after, _)| *after -= passed);
+        let (elapsed, first) = timers.remove(0);
+        timers.iter_mut().for_each(|(after, _)| *after -= elapsed);
         set(timers, out);
         call(member, Happens::Timer(first), out);
     }
@@ -152,9 +152,11 @@ fn up_before_down() -> Invariant<Swim> {
     let up = BTreeSet::<(NodeId, Name)>::new();
     Invariant::history("up-before-down", "Only a member that was up goes down.", up, |up, seen| {
         match seen {
-            Observed::Event { node, event: Told::Up(who), .. } => up.insert((*node, *who)),
-            Observed::Event { node, event: Told::Down(who), .. } if !up.remove(&(*node, *who)) => {
-                return broken(format!("{node} heard only that {who:?} is down"));
+            Observed::Event { node, event: Told::Up(name), .. } => up.insert((*node, *name)),
+            Observed::Event { node, event: Told::Down(name), .. }
+                if !up.remove(&(*node, *name)) =>
+            {
+                return violated(format!("{node} heard only that {name:?} is down"));
             }
             _ => true,
         };

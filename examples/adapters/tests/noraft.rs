@@ -1,8 +1,8 @@
 //! noraft 0.4.0 elects leaders that lack committed entries, and 0.7.1 does not.
 
-use splitbrain::engine::Undisturbed;
+use splitbrain::adapters::{AppendOnlyLog, ReplicaEvent};
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, explore};
-use splitbrain::foreign::{AppendOnlyLog, ReplicaEvent};
 use splitbrain::testing::{Recheck, assert_fixed_with, assert_reproduces};
 use splitbrain::{Protocol, Scenario};
 use splitbrain_adapters::Bounds;
@@ -59,7 +59,7 @@ fn only_the_new_version_refines_an_append_only_log() {
     let elected = old.explore().assert_violates("leader-completeness").steps.clone();
     let old = refining(old).after("a leader lacks a committed entry", elected);
     let limits = Limits { only: Some("append-only-log".to_string()), ..Limits::default() };
-    let found = explore(&old, &limits, &mut Undisturbed).expect("a valid scenario").found;
+    let found = explore(&old, &limits, &mut NoObserver).expect("a valid scenario").found;
     assert!(found.iter().any(|found| found.invariant == "append-only-log"), "{found:?}");
 
     let bounds = Bounds { elections: 2, commands: 1, ..Bounds::SMALL };

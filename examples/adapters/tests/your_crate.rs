@@ -25,18 +25,18 @@ fn every_snippet_of_the_page_is_in_a_test() {
 
 #[test]
 fn the_picture_shows_the_counterexample() {
-    let picture = scenario().explore().story().unwrap().to_svg();
+    let svg = scenario().explore().render().unwrap().to_svg();
     assert!(
-        include_str!("../../../docs/noraft.svg") == picture,
+        include_str!("../../../docs/noraft.svg") == svg,
         "replace docs/noraft.svg with the picture that `it_holds` saves"
     );
 }
 
 use noraft::{Action, ClusterConfig, Log, LogEntries, LogPosition, NodeGeneration, Term};
-use splitbrain::foreign::{
-    Keyed, Replica, ReplicaEvent, Shows, log_invariants, something_committed,
+use splitbrain::adapters::{
+    AsReplica, Keyed, Replica, ReplicaEvent, log_invariants, something_committed,
 };
-use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, settings::Firing};
+use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, settings::TimerBound};
 
 #[data(Copy, Saved)]
 struct Noraft;
@@ -78,9 +78,9 @@ impl Protocol for Noraft {
 }
 
 /// Calls the crate and performs the actions that it requests.
-fn call(server: &mut Server, out: &mut Outbox<Noraft>, what: impl FnOnce(&mut noraft::Node)) {
+fn call(server: &mut Server, out: &mut Outbox<Noraft>, f: impl FnOnce(&mut noraft::Node)) {
     let before = server.replica();
-    what(&mut server.0);
+    f(&mut server.0);
     while let Some(action) = server.0.actions_mut().next() {
         match action {
             Action::SetElectionTimeout => out.set_timer(Timeout, 150.ms()..300.ms()),
@@ -91,10 +91,10 @@ fn call(server: &mut Server, out: &mut Outbox<Noraft>, what: impl FnOnce(&mut no
             _ => {} // writes are ignored: this scenario has no crashes
         }
     }
-    server.replica().tell(&before, out);
+    server.replica().emit_changes(&before, out);
 }
 
-impl Shows for Server {
+impl AsReplica for Server {
     fn replica(&self) -> Replica {
         let log = self.0.log().entries().iter_with_positions();
         Replica {
@@ -108,7 +108,7 @@ impl Shows for Server {
 
 fn scenario() -> Scenario<Noraft> {
     let mut scenario = Scenario::new("noraft", Noraft, 3)
-        .timer("timeouts", |_| true, Firing::Times(3))
+        .timer("timeouts", |_| true, TimerBound::Times(3))
         .goal(something_committed());
     scenario.invariants.extend(log_invariants());
     scenario

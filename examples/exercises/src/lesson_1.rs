@@ -9,7 +9,7 @@ use std::marker::PhantomData;
 
 use splitbrain::engine::Data;
 use splitbrain::{
-    Faults, Goal, Invariant, Links, NodeId, Outbox, Protocol, Scenario, To, broken, data,
+    Faults, Goal, Invariant, Links, NodeId, Outbox, Protocol, Scenario, To, data, violated,
 };
 
 use crate::Exercise;
@@ -102,8 +102,8 @@ impl<P: Plan> Protocol for Generals<P> {
 }
 
 pub fn exercise<P: Plan>() -> Exercise<Generals<P>> {
-    let asks = "How do two generals agree to attack, if one messenger may be caught?";
-    Exercise { name: "lesson_1", asks, mistakes: &[], scenario }
+    let question = "How do two generals agree to attack, if one messenger may be caught?";
+    Exercise { name: "lesson_1", question, bugs: &[], scenario }
 }
 
 fn scenario<P: Plan>(_: Option<&str>) -> Scenario<Generals<P>> {
@@ -116,8 +116,8 @@ fn scenario<P: Plan>(_: Option<&str>) -> Scenario<Generals<P>> {
             "together",
             "When no messenger is in transit, both attack or neither does.",
             |_, generals| match (generals[0].state.attacks, generals[1].state.attacks) {
-                (true, false) => broken("Alice attacks alone"),
-                (false, true) => broken("Bob attacks alone"),
+                (true, false) => violated("Alice attacks alone"),
+                (false, true) => violated("Bob attacks alone"),
                 _ => Ok(()),
             },
         ))

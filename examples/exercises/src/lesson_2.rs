@@ -9,10 +9,10 @@
 use std::marker::PhantomData;
 
 use splitbrain::engine::Data;
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::{
-    Goal, Held, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Units, broken,
-    data,
+    Goal, Invariant, InvariantResult, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Units,
+    data, violated,
 };
 
 use crate::Exercise;
@@ -121,32 +121,32 @@ impl<F: Fence> Protocol for Lock<F> {
 }
 
 /// Checks that the store rejects exactly the stale writes. `newest` is the highest accepted token.
-fn fenced<F: Fence>(newest: &mut u8, observed: &Observed<'_, Lock<F>>) -> Held {
+fn fenced<F: Fence>(newest: &mut u8, observed: &Observed<'_, Lock<F>>) -> InvariantResult {
     let Observed::Event { event, .. } = observed else { return Ok(()) };
     match event {
         Event::Took { token } if token < newest => {
-            broken(format!("it took one of token {token} after one of token {newest}"))
+            violated(format!("it took one of token {token} after one of token {newest}"))
         }
         Event::Took { token } => {
             *newest = *token;
             Ok(())
         }
         Event::Refused { token } if token >= newest => {
-            broken(format!("it refused one of token {token}, and had taken none above {newest}"))
+            violated(format!("it refused one of token {token}, and had taken none above {newest}"))
         }
         Event::Refused { .. } => Ok(()),
     }
 }
 
 pub fn exercise<F: Fence>() -> Exercise<Lock<F>> {
-    let asks = "Which writes should a store accept, if earlier holders' writes can be delayed?";
-    Exercise { name: "lesson_2", asks, mistakes: &[], scenario }
+    let question = "Which writes should a store accept, if earlier holders' writes can be delayed?";
+    Exercise { name: "lesson_2", question, bugs: &[], scenario }
 }
 
 fn scenario<F: Fence>(_: Option<&str>) -> Scenario<Lock<F>> {
     Scenario::new("lesson_2", Lock(PhantomData), 4)
         .names(&["service", "alice", "bob", "store"])
-        .timer("leases end", |_| true, Firing::Times(2))
+        .timer("leases end", |_| true, TimerBound::Times(2))
         .invariant(Invariant::history(
             "fenced",
             "The store accepts every write, unless it has accepted one with a higher token.",

@@ -11,7 +11,7 @@ use std::marker::PhantomData;
 
 use splitbrain::engine::Data;
 use splitbrain::invariants::Agreement;
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::{
     Faults, Goal, Invariant, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Units, data,
 };
@@ -138,13 +138,13 @@ impl<V: Voter> Protocol for Election<V> {
 pub struct Silence;
 
 pub fn exercise<V: Voter>() -> Exercise<Election<V>> {
-    let asks = "When does a server grant a vote, and what must survive a crash?";
-    Exercise { name: "lesson_3", asks, mistakes: &[], scenario }
+    let question = "When does a server grant a vote, and what must survive a crash?";
+    Exercise { name: "lesson_3", question, bugs: &[], scenario }
 }
 
 fn scenario<V: Voter>(_: Option<&str>) -> Scenario<Election<V>> {
     Scenario::new("lesson_3", Election(PhantomData), 3)
-        .timer("elections", |_| true, Firing::Times(3))
+        .timer("elections", |_| true, TimerBound::Times(3))
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
         .invariant(Invariant::history(
             "one-leader",

@@ -13,8 +13,8 @@ use std::marker::PhantomData;
 
 use splitbrain::engine::Data;
 use splitbrain::{
-    Goal, Held, Invariant, Links, NodeId, Nodes, Nothing, Observed, Outbox, Protocol, Scenario, To,
-    broken, data,
+    Goal, Invariant, InvariantResult, Links, NodeId, Nodes, Nothing, Observed, Outbox, Protocol,
+    Scenario, To, data, violated,
 };
 
 use crate::Exercise;
@@ -163,7 +163,7 @@ impl<P: Paxos> Protocol for Cluster<P> {
 fn one_value<P: Paxos>(
     votes: &mut BTreeSet<(Proposal, NodeId)>,
     observed: &Observed<'_, Cluster<P>>,
-) -> Held {
+) -> InvariantResult {
     let Observed::Event { node, event: Accepted(proposal), .. } = observed else { return Ok(()) };
     votes.insert((*proposal, *node));
     let is_chosen = |it: &Proposal| votes.iter().filter(|(other, _)| other == it).count() >= 2;
@@ -171,23 +171,23 @@ fn one_value<P: Paxos>(
         votes.iter().map(|(it, _)| it).filter(|it| is_chosen(it)).map(|it| it.value).collect();
     match chosen.len() {
         0 | 1 => Ok(()),
-        _ => broken(format!("these are chosen: {chosen:?}")),
+        _ => violated(format!("these are chosen: {chosen:?}")),
     }
 }
 
 /// Returns whether two acceptors hold the same proposal for `value`.
 fn is_chosen<P: Paxos>(nodes: &Nodes<Cluster<P>>, value: Value) -> bool {
-    let held = nodes.iter().filter_map(|node| match &node.state {
+    let proposals = nodes.iter().filter_map(|node| match &node.state {
         State::Acceptor { accepted, .. } => *accepted,
         State::Proposer { .. } => None,
     });
-    let ballots: Vec<u8> = held.filter(|it| it.value == value).map(|it| it.ballot).collect();
+    let ballots: Vec<u8> = proposals.filter(|it| it.value == value).map(|it| it.ballot).collect();
     ballots.iter().collect::<BTreeSet<_>>().len() < ballots.len()
 }
 
 pub fn exercise<P: Paxos>() -> Exercise<Cluster<P>> {
-    let asks = "What does an acceptor accept, and which value does a proposer propose?";
-    Exercise { name: "lesson_4", asks, mistakes: &[], scenario }
+    let question = "What does an acceptor accept, and which value does a proposer propose?";
+    Exercise { name: "lesson_4", question, bugs: &[], scenario }
 }
 
 fn scenario<P: Paxos>(_: Option<&str>) -> Scenario<Cluster<P>> {

@@ -12,7 +12,9 @@ use std::collections::BTreeSet;
 use std::marker::PhantomData;
 
 use splitbrain::engine::Data;
-use splitbrain::{Enabled, Held, Invariant, NodeId, Scenario, Transitions, broken, data};
+use splitbrain::{
+    Enabled, Invariant, InvariantResult, NodeId, Scenario, Transitions, data, violated,
+};
 
 use crate::Exercise;
 
@@ -88,18 +90,20 @@ impl<R: Raft> Transitions for Log<R> {
         let term = state.term() + 1;
         for (leader, it) in state.servers.iter().enumerate() {
             let me = NodeId::at(leader);
-            for (other, its) in state.servers.iter().enumerate().filter(|(at, _)| *at != leader) {
-                if term <= TERMS && R::votes(&its.log, &it.log) {
+            for (other, peer) in
+                state.servers.iter().enumerate().filter(|(index, _)| *index != leader)
+            {
+                if term <= TERMS && R::votes(&peer.log, &it.log) {
                     enabled.add(Action::Elect { leader: me, voter: NodeId::at(other) }, |state| {
                         let log = it.log.clone();
                         state.servers[leader] = Server { term, leads: true, log, held: [0; 3] };
-                        state.servers[other].follow(term);
+                        state.servers[other].step_down(term);
                     });
                 }
                 // A server that knows a later term rejects this leader's entries.
-                if it.leads && its.term <= it.term && it.held[other] < it.log.len() {
+                if it.leads && peer.term <= it.term && it.held[other] < it.log.len() {
                     enabled.add(Action::Copy { leader: me, to: NodeId::at(other) }, |state| {
-                        state.servers[other].follow(it.term);
+                        state.servers[other].step_down(it.term);
                         state.servers[other].log.clone_from(&it.log);
                         state.servers[leader].held[other] = it.log.len();
                     });
@@ -123,7 +127,7 @@ impl<R: Raft> Transitions for Log<R> {
 }
 
 impl Server {
-    fn follow(&mut self, term: u8) {
+    fn step_down(&mut self, term: u8) {
         let log = std::mem::take(&mut self.log);
         *self = Server { term, log, ..Server::default() };
     }
@@ -135,21 +139,21 @@ impl State {
     }
 
     fn committed_by<R: Raft>(&self, leader: usize) -> BTreeSet<(usize, u8)> {
-        let Server { term, log, held, .. } = &self.servers[leader];
-        let copies = |entry: usize| 1 + held.iter().filter(|&&held| held > entry).count();
+        let Server { term, log, held: matched, .. } = &self.servers[leader];
+        let copies = |entry: usize| 1 + matched.iter().filter(|&&matched| matched > entry).count();
         let copies: Vec<usize> = (0..log.len()).map(copies).collect();
         log.iter().copied().enumerate().take(R::commits(log, &copies, *term)).collect()
     }
 
     /// Checks that the latest leader has every committed entry.
-    fn is_complete(&self) -> Held {
+    fn is_complete(&self) -> InvariantResult {
         let term = self.term();
         let Some(leader) = self.servers.iter().position(|it| it.leads && it.term == term) else {
             return Ok(());
         };
         let log = &self.servers[leader].log;
-        match self.committed.iter().find(|(place, term)| log.get(*place) != Some(term)) {
-            Some((_, lost)) => broken(format!(
+        match self.committed.iter().find(|(index, term)| log.get(*index) != Some(term)) {
+            Some((_, lost)) => violated(format!(
                 "n{leader} leads term {term} without an entry of term {lost} that was committed"
             )),
             None => Ok(()),
@@ -158,8 +162,8 @@ impl State {
 }
 
 pub fn exercise<R: Raft>() -> Exercise<Log<R>> {
-    let asks = "When does a server grant a vote, and when is an entry committed?";
-    Exercise { name: "lesson_5", asks, mistakes: &[], scenario }
+    let question = "When does a server grant a vote, and when is an entry committed?";
+    Exercise { name: "lesson_5", question, bugs: &[], scenario }
 }
 
 fn scenario<R: Raft>(_: Option<&str>) -> Scenario<Log<R>> {
@@ -177,8 +181,8 @@ fn scenario<R: Raft>(_: Option<&str>) -> Scenario<Log<R>> {
             "old-entry",
             "An entry is committed by the leader of a later term.",
             |_, state| {
-                state.committed.iter().any(|&(place, term)| {
-                    state.committed.iter().any(|&(next, later)| next > place && later > term)
+                state.committed.iter().any(|&(index, term)| {
+                    state.committed.iter().any(|&(next, later)| next > index && later > term)
                 })
             },
         )

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::marker::PhantomData;
 
 use splitbrain::engine::Data;
-use splitbrain::{Enabled, Invariant, NodeId, Scenario, Transitions, broken, data};
+use splitbrain::{Enabled, Invariant, NodeId, Scenario, Transitions, data, violated};
 
 use crate::Exercise;
 
@@ -116,8 +116,8 @@ impl State {
 }
 
 pub fn exercise<C: Changes>() -> Exercise<Cluster<C>> {
-    let asks = "Which membership changes are safe, and when?";
-    Exercise { name: "lesson_6", asks, mistakes: &[], scenario }
+    let question = "Which membership changes are safe, and when?";
+    Exercise { name: "lesson_6", question, bugs: &[], scenario }
 }
 
 fn scenario<C: Changes>(_: Option<&str>) -> Scenario<Cluster<C>> {
@@ -126,7 +126,7 @@ fn scenario<C: Changes>(_: Option<&str>) -> Scenario<Cluster<C>> {
             "one-side",
             "No two groups of servers can each elect a leader.",
             |_, _, node| match node.state.disjoint_quorums() {
-                Some((one, other)) => broken(format!("{one:?} can, and so can {other:?}")),
+                Some((one, other)) => violated(format!("{one:?} can, and so can {other:?}")),
                 None => Ok(()),
             },
         ))

@@ -10,7 +10,7 @@ use std::marker::PhantomData;
 
 use splitbrain::engine::Data;
 use splitbrain::{
-    Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, To, broken, data,
+    Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, To, data, violated,
 };
 
 use crate::Exercise;
@@ -88,8 +88,8 @@ impl<C: Counter> Protocol for Replicas<C> {
 }
 
 pub fn exercise<C: Counter>() -> Exercise<Replicas<C>> {
-    let asks = "How do three replicas keep one count without coordination?";
-    Exercise { name: "lesson_7", asks, mistakes: &[], scenario }
+    let question = "How do three replicas keep one count without coordination?";
+    Exercise { name: "lesson_7", question, bugs: &[], scenario }
 }
 
 fn scenario<C: Counter>(_: Option<&str>) -> Scenario<Replicas<C>> {
@@ -103,11 +103,11 @@ fn scenario<C: Counter>(_: Option<&str>) -> Scenario<Replicas<C>> {
             "none-made-up",
             "No replica counts more likes than there were.",
             |_, replicas| {
-                let there: u8 = replicas.iter().map(|it| it.state.took).sum();
-                let most = replicas.iter().map(|it| C::total(&it.state.known)).max();
-                match most {
-                    Some(most) if most > there => {
-                        broken(format!("one counts {most}, and there were {there}"))
+                let actual: u8 = replicas.iter().map(|it| it.state.took).sum();
+                let max = replicas.iter().map(|it| C::total(&it.state.known)).max();
+                match max {
+                    Some(max) if max > actual => {
+                        violated(format!("one counts {max}, and there were {actual}"))
                     }
                     _ => Ok(()),
                 }
@@ -117,11 +117,11 @@ fn scenario<C: Counter>(_: Option<&str>) -> Scenario<Replicas<C>> {
             "none-lost",
             "When all copies have arrived, every replica has the right total.",
             |_, replicas| {
-                let there: u8 = replicas.iter().map(|it| it.state.took).sum();
+                let actual: u8 = replicas.iter().map(|it| it.state.took).sum();
                 let totals: Vec<u8> = replicas.iter().map(|it| C::total(&it.state.known)).collect();
-                match totals.iter().all(|&total| total == there) {
+                match totals.iter().all(|&total| total == actual) {
                     true => Ok(()),
-                    false => broken(format!("they count {totals:?}, and there were {there}")),
+                    false => violated(format!("they count {totals:?}, and there were {actual}")),
                 }
             },
         ))

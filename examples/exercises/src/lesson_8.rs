@@ -13,7 +13,7 @@ use std::marker::PhantomData;
 use splitbrain::catalog::BugInfo;
 use splitbrain::engine::Data;
 use splitbrain::{
-    Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, To, broken, data,
+    Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, To, data, violated,
 };
 
 use crate::{Exercise, bug};
@@ -60,7 +60,7 @@ pub enum Message {
 pub struct SendCoin;
 
 #[data(Copy, Saved)]
-pub enum Mistake {
+pub enum Bug {
     BooksTwice,
     LosesLate,
     PaysLater,
@@ -75,7 +75,7 @@ const BUGS: &[BugInfo] = &[
 /// The protocol: two accounts, checked against the invariants `R`.
 #[data(Saved)]
 pub struct Bank<R> {
-    mistake: Option<Mistake>,
+    mistake: Option<Bug>,
     rules: PhantomData<R>,
 }
 
@@ -92,7 +92,7 @@ impl<R: Rules> Protocol for Bank<R> {
 
     fn on_input(&self, account: &mut Account, _: SendCoin, out: &mut Outbox<Self>) {
         account.sent += 1;
-        if self.mistake != Some(Mistake::PaysLater) {
+        if self.mistake != Some(Bug::PaysLater) {
             account.coins -= 1;
         }
         out.broadcast(Message::Coin { number: account.sent });
@@ -104,12 +104,12 @@ impl<R: Rules> Protocol for Bank<R> {
                 let late = account.received.last().is_some_and(|&last| last > number);
                 let is_new = account.received.insert(number);
                 let credits = match self.mistake {
-                    Some(Mistake::BooksTwice) => true,
-                    Some(Mistake::LosesLate) => is_new && !late,
-                    Some(Mistake::PaysLater) | None => is_new,
+                    Some(Bug::BooksTwice) => true,
+                    Some(Bug::LosesLate) => is_new && !late,
+                    Some(Bug::PaysLater) | None => is_new,
                 };
                 account.coins += u8::from(credits);
-                if self.mistake == Some(Mistake::PaysLater) && is_new {
+                if self.mistake == Some(Bug::PaysLater) && is_new {
                     out.send(from, Message::Received);
                 }
             }
@@ -119,23 +119,24 @@ impl<R: Rules> Protocol for Bank<R> {
 }
 
 pub fn exercise<R: Rules>() -> Exercise<Bank<R>> {
-    let asks = "What must be true of a bank, after every step and when no message is in flight?";
-    Exercise { name: "lesson_8", asks, mistakes: BUGS, scenario }
+    let question =
+        "What must be true of a bank, after every step and when no message is in flight?";
+    Exercise { name: "lesson_8", question, bugs: BUGS, scenario }
 }
 
-fn scenario<R: Rules>(mistake: Option<&str>) -> Scenario<Bank<R>> {
-    let mistake = mistake.map(|name| match name {
-        "books-twice" => Mistake::BooksTwice,
-        "loses-late" => Mistake::LosesLate,
-        _ => Mistake::PaysLater,
+fn scenario<R: Rules>(bug: Option<&str>) -> Scenario<Bank<R>> {
+    let bug = bug.map(|name| match name {
+        "books-twice" => Bug::BooksTwice,
+        "loses-late" => Bug::LosesLate,
+        _ => Bug::PaysLater,
     });
     let (anna, ben) = (To::Node(NodeId(0)), To::Node(NodeId(1)));
     // Only the correct bank and the bug about duplicates need a duplicated message.
-    let faults = match mistake {
-        None | Some(Mistake::BooksTwice) => Faults { duplicates: 1, ..Faults::NONE },
-        Some(Mistake::LosesLate | Mistake::PaysLater) => Faults::NONE,
+    let faults = match bug {
+        None | Some(Bug::BooksTwice) => Faults { duplicates: 1, ..Faults::NONE },
+        Some(Bug::LosesLate | Bug::PaysLater) => Faults::NONE,
     };
-    Scenario::new("lesson_8", Bank { mistake, rules: PhantomData }, 2)
+    Scenario::new("lesson_8", Bank { mistake: bug, rules: PhantomData }, 2)
         .names(&["Anna", "Ben"])
         .client([(anna, SendCoin), (anna, SendCoin)])
         .client([(ben, SendCoin)])
@@ -147,7 +148,7 @@ fn scenario<R: Rules>(mistake: Option<&str>) -> Scenario<Bank<R>> {
                 let (anna, ben) = (accounts[0].state.coins, accounts[1].state.coins);
                 match R::always(anna, ben) {
                     true => Ok(()),
-                    false => broken(format!("it says no: Anna has {anna} coins, and Ben {ben}")),
+                    false => violated(format!("it says no: Anna has {anna} coins, and Ben {ben}")),
                 }
             },
         ))
@@ -158,7 +159,7 @@ fn scenario<R: Rules>(mistake: Option<&str>) -> Scenario<Bank<R>> {
                 let (anna, ben) = (accounts[0].state.coins, accounts[1].state.coins);
                 match R::at_rest(anna, ben) {
                     true => Ok(()),
-                    false => broken(format!("it says no: Anna has {anna} coins, and Ben {ben}")),
+                    false => violated(format!("it says no: Anna has {anna} coins, and Ben {ben}")),
                 }
             },
         ))

@@ -62,7 +62,7 @@ impl Transitions for AtomicTransfers {
 }
 
 #[data(Copy, Saved)]
-pub enum Mistake {
+pub enum Bug {
     CreditsTwice,
     NeverArrives,
 }
@@ -75,7 +75,7 @@ const BUGS: &[BugInfo] = &[
 /// The implementation, checked under the mapping `V`.
 #[data(Saved)]
 pub struct Bank<V> {
-    mistake: Option<Mistake>,
+    mistake: Option<Bug>,
     view: PhantomData<V>,
 }
 
@@ -110,14 +110,14 @@ impl<V: View> Transitions for Bank<V> {
         if coins.in_flight > 0 {
             enabled.add(Action::Receive, |coins| {
                 coins.in_flight -= 1;
-                coins.ben += if self.mistake == Some(Mistake::CreditsTwice) { 2 } else { 1 };
+                coins.ben += if self.mistake == Some(Bug::CreditsTwice) { 2 } else { 1 };
             });
         }
     }
 
     fn fairness(&self) -> Vec<Fairness<'_, Self>> {
         let mut fair = vec![Fairness::weak("Send", |_, action| *action == Action::Send)];
-        if self.mistake != Some(Mistake::NeverArrives) {
+        if self.mistake != Some(Bug::NeverArrives) {
             fair.push(Fairness::weak("Receive", |_, action| *action == Action::Receive));
         }
         fair
@@ -125,19 +125,19 @@ impl<V: View> Transitions for Bank<V> {
 }
 
 pub fn exercise<V: View>() -> Exercise<Bank<V>> {
-    let asks = "Whose is a coin that is in flight?";
-    Exercise { name: "lesson_9", asks, mistakes: BUGS, scenario }
+    let question = "Whose is a coin that is in flight?";
+    Exercise { name: "lesson_9", question, bugs: BUGS, scenario }
 }
 
-fn scenario<V: View>(mistake: Option<&str>) -> Scenario<Bank<V>> {
-    let mistake = mistake.map(|name| match name {
-        "credits-twice" => Mistake::CreditsTwice,
-        _ => Mistake::NeverArrives,
+fn scenario<V: View>(bug: Option<&str>) -> Scenario<Bank<V>> {
+    let bug = bug.map(|name| match name {
+        "credits-twice" => Bug::CreditsTwice,
+        _ => Bug::NeverArrives,
     });
     let mapping = Mapping::<Bank<V>, _>::state(|_, coins| {
         V::balances(coins.anna, coins.in_flight, coins.ben)
     });
-    Scenario::of("lesson_9", Bank { mistake, view: PhantomData }).refines(
+    Scenario::of("lesson_9", Bank { mistake: bug, view: PhantomData }).refines(
         AtomicTransfers,
         mapping
             .named("always", "Each coin moves from Anna to Ben in one step, and eventually does."),

@@ -18,10 +18,10 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use splitbrain::catalog::{
-    AnyModel, Ask, BugInfo, Catalog, Engine, Model, Parameter, Request, ScenarioInfo,
+    AnyModel, BugInfo, Catalog, Engine, Model, Parameter, Request, ScenarioInfo, ScenarioRequest,
 };
 use splitbrain::counterexample::write_whole;
-use splitbrain::engine::{Saved, Undisturbed};
+use splitbrain::engine::{NoObserver, Saved};
 use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 use splitbrain::{Scenario, Verdict};
@@ -52,9 +52,9 @@ pub struct Exercise<P: Saved> {
     /// The name, such as `lesson_3`.
     pub name: &'static str,
     /// The question that the exercise asks.
-    pub asks: &'static str,
+    pub question: &'static str,
     /// The bugs that the answer must catch, if the answer is an invariant.
-    pub mistakes: &'static [BugInfo],
+    pub bugs: &'static [BugInfo],
     /// Builds the scenario that checks the answer, with the named bug or with none.
     pub scenario: fn(Option<&str>) -> Scenario<P>,
 }
@@ -75,7 +75,7 @@ impl<P: Saved> Model for Exercise<P> {
         self.name
     }
     fn about(&self) -> &'static str {
-        self.asks
+        self.question
     }
     fn source(&self) -> &'static str {
         "docs/lessons"
@@ -97,10 +97,10 @@ impl<P: Saved> Model for Exercise<P> {
         }
     }
     fn bugs(&self) -> &'static [BugInfo] {
-        self.mistakes
+        self.bugs
     }
-    fn build(&self, ask: &Ask<'_>) -> Result<Scenario<P>, String> {
-        Ok((self.scenario)(ask.bug))
+    fn build(&self, request: &ScenarioRequest<'_>) -> Result<Scenario<P>, String> {
+        Ok((self.scenario)(request.bug))
     }
 }
 
@@ -120,7 +120,7 @@ pub fn grade(exercise: &dyn AnyModel) -> Grade {
         let bug = bug.map(str::to_string);
         let request = Request { scenario: SCENARIO.to_string(), bug, ..Request::default() };
         let limits = Limits { states: Some(STATES), ..Limits::default() };
-        exercise.explore(&request, &limits, &mut Undisturbed).expect("a valid scenario")
+        exercise.explore(&request, &limits, &mut NoObserver).expect("a valid scenario")
     };
     let report = explore(None);
     let found = |bug: &BugInfo| !explore(Some(bug.name)).counterexamples.is_empty();
@@ -133,12 +133,12 @@ pub fn grade(exercise: &dyn AnyModel) -> Grade {
 
 impl Grade {
     /// Returns whether the answer is correct.
-    pub fn is_right(&self) -> bool {
+    pub fn is_correct(&self) -> bool {
         self.report.verdict.holds() && self.missed.is_none()
     }
 
     /// Describes the result in one or two sentences.
-    pub fn sentence(&self) -> String {
+    pub fn description(&self) -> String {
         if let Some(bug) = self.missed {
             return format!("Your invariants miss a bug: {}", bug.about);
         }
@@ -147,7 +147,8 @@ impl Grade {
             Verdict::Holds { .. } => format!("Correct in all {states} states."),
             Verdict::Violated { invariant, reason } => {
                 let rule = system.invariants.iter().find(|(name, ..)| name == invariant);
-                let rule = rule.map_or("Your code must not panic.", |(_, sentence, _)| sentence);
+                let rule =
+                    rule.map_or("Your code must not panic.", |(_, description, _)| description);
                 format!("{rule} But {reason}.")
             }
             Verdict::Vacuous { missing } if goals.iter().all(|(_, at)| at.is_some()) => {
@@ -157,7 +158,8 @@ impl Grade {
                 let is_missed =
                     |name: &String| goals.iter().any(|(it, at)| it == name && at.is_none());
                 let missed = system.goals.iter().filter(|(name, _)| is_missed(name));
-                let missed: Vec<&str> = missed.map(|(_, sentence)| sentence.as_str()).collect();
+                let missed: Vec<&str> =
+                    missed.map(|(_, description)| description.as_str()).collect();
                 format!("No invariant is violated, but this never happens: {}", missed.join(" "))
             }
             Verdict::Inconclusive { .. } => {
@@ -170,12 +172,12 @@ impl Grade {
     ///
     /// # Panics
     /// If it is not. The message has a shortest counterexample and the command that opens it.
-    pub fn assert_right(&self) {
-        if self.is_right() {
+    pub fn assert_correct(&self) {
+        if self.is_correct() {
             return;
         }
         let Grade { exercise, report, missed } = self;
-        let mut message = format!("{exercise} is not solved yet.\n\n{}\n", self.sentence());
+        let mut message = format!("{exercise} is not solved yet.\n\n{}\n", self.description());
         let mut subject = match missed {
             Some(bug) => format!("{exercise} --bug {}", bug.name),
             None => (*exercise).to_string(),
@@ -195,10 +197,10 @@ impl Grade {
 pub fn table(grades: &[Grade]) -> String {
     let row = |grade: &Grade| {
         let exercise = quoted(grade.exercise);
-        let (solved, says) = (grade.is_right(), quoted(&grade.sentence()));
+        let (solved, summary) = (grade.is_correct(), quoted(&grade.description()));
         let steps = grade.report.counterexamples.first().map_or(0, |found| found.steps);
         format!(
-            "  {{\"exercise\": {exercise}, \"solved\": {solved}, \"steps\": {steps}, \"says\": {says}}}"
+            "  {{\"exercise\": {exercise}, \"solved\": {solved}, \"steps\": {steps}, \"says\": {summary}}}"
         )
     };
     let rows: Vec<String> = grades.iter().map(row).collect();

@@ -18,8 +18,8 @@ fn main() -> ExitCode {
         return ExitCode::SUCCESS;
     }
     for grade in &grades {
-        let sign = if grade.is_right() { '✓' } else { '✗' };
-        println!("{sign} {}  {}", grade.exercise, grade.sentence());
+        let sign = if grade.is_correct() { '✓' } else { '✗' };
+        println!("{sign} {}  {}", grade.exercise, grade.description());
     }
     ExitCode::SUCCESS
 }

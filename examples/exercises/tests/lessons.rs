@@ -2,7 +2,7 @@
 
 fn solved(exercise: &str) {
     let exercises = exercises::all();
-    exercises::grade(exercises.model(exercise).expect("an exercise")).assert_right();
+    exercises::grade(exercises.model(exercise).expect("an exercise")).assert_correct();
 }
 
 #[test]

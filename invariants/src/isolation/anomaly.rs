@@ -65,15 +65,15 @@ pub enum Phenomenon {
 impl Phenomenon {
     /// Returns the short name, such as `G1a` or `lost-update`.
     pub fn name(self) -> &'static str {
-        self.called().0
+        self.labels().0
     }
 
     /// Returns the name as it appears in a sentence, such as `aborted read (G1a)`.
     pub fn words(self) -> &'static str {
-        self.called().1
+        self.labels().1
     }
 
-    fn called(self) -> (&'static str, &'static str) {
+    fn labels(self) -> (&'static str, &'static str) {
         match self {
             Phenomenon::GarbageRead => ("garbage-read", "garbage read"),
             Phenomenon::DuplicateAppend => ("duplicate-append", "duplicate append"),
@@ -161,23 +161,23 @@ pub struct Anomaly {
 
 impl Anomaly {
     /// Creates an anomaly that is not a cycle.
-    pub(super) fn of(phenomenon: Phenomenon, among: &[usize], reason: String) -> Anomaly {
-        let mut transactions = among.to_vec();
+    pub(super) fn new(phenomenon: Phenomenon, involved: &[usize], reason: String) -> Anomaly {
+        let mut transactions = involved.to_vec();
         transactions.dedup();
         Anomaly { phenomenon, transactions, reason, cycle: Vec::new() }
     }
 
     /// Classifies a cycle. `name` gives the name of a transaction.
-    pub(super) fn round(cycle: Vec<Dependency>, name: &dyn Fn(usize) -> String) -> Anomaly {
+    pub(super) fn from_cycle(cycle: Vec<Dependency>, name: &dyn Fn(usize) -> String) -> Anomaly {
         let count = |kind| cycle.iter().filter(|it| it.kind == kind).count();
-        let is_anti = |at: usize| cycle[at % cycle.len()].kind == "rw";
+        let is_anti = |index: usize| cycle[index % cycle.len()].kind == "rw";
         use Phenomenon as P;
         let [plain, process, realtime] = match count("rw") {
             _ if cycle.iter().any(|it| it.inferred) => [P::NoOrder; 3],
             0 if count("wr") == 0 => [P::G0, P::G0Process, P::G0Realtime],
             0 => [P::G1c, P::G1cProcess, P::G1cRealtime],
             1 => [P::GSingle, P::GSingleProcess, P::GSingleRealtime],
-            _ if (0..cycle.len()).any(|at| is_anti(at) && is_anti(at + 1)) => {
+            _ if (0..cycle.len()).any(|index| is_anti(index) && is_anti(index + 1)) => {
                 [P::G2Item, P::G2ItemProcess, P::G2ItemRealtime]
             }
             _ => [P::GNonadjacent, P::GNonadjacentProcess, P::GNonadjacentRealtime],
@@ -201,8 +201,8 @@ impl Anomaly {
 impl Display for Anomaly {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.phenomenon.words(), self.reason)?;
-        for (at, dependency) in self.cycle.iter().enumerate() {
-            write!(f, "{} {}", if at == 0 { ":" } else { ";" }, dependency.reason)?;
+        for (index, dependency) in self.cycle.iter().enumerate() {
+            write!(f, "{} {}", if index == 0 { ":" } else { ";" }, dependency.reason)?;
         }
         Ok(())
     }

@@ -12,8 +12,10 @@
 
 use std::fmt::Debug;
 
-use super::versions::{Versions, Visible};
-use super::{Anomaly, Dependency, Fate, Halt, Isolation, Phenomenon, Poll, Timing, poll};
+use super::versions::{Versions, VisibilityOrder};
+use super::{
+    Anomaly, Dependency, Halt, Isolation, Phenomenon, Poll, Timing, TransactionOutcome, poll,
+};
 use crate::sorted::sort;
 
 /// The reason for an edge. The numbers identify versions.
@@ -54,18 +56,18 @@ pub(super) struct Graph<'a, N> {
     versions: &'a Versions<'a, N>,
     /// The number of nodes per transaction. Chain ends and completions are numbered after these.
     width: usize,
-    visible: Vec<Visible>,
+    visible: Vec<VisibilityOrder>,
     edges: Vec<Edge>,
     /// The outgoing and incoming edges of each node.
-    leaving: Vec<Vec<usize>>,
-    coming: Vec<Vec<usize>>,
+    outgoing: Vec<Vec<usize>>,
+    incoming: Vec<Vec<usize>>,
     /// The topological order, and each node's position in it.
     order: Vec<usize>,
-    place: Vec<usize>,
+    position: Vec<usize>,
     /// The edge through which the current walk reached each node.
-    reached: Vec<Option<usize>>,
+    parent_edge: Vec<Option<usize>>,
     /// The chains whose order is undetermined: for each key with more than two, all but the first.
-    pub(super) open: Vec<Vec<Chain>>,
+    pub(super) unordered: Vec<Vec<Chain>>,
     /// The nodes that have moved in the order since this list was last taken.
     pub(super) moved: Vec<usize>,
     /// The number of edges that walks have visited.
@@ -74,11 +76,11 @@ pub(super) struct Graph<'a, N> {
 
 impl<'a, N: Debug> Graph<'a, N> {
     /// Builds the graph of the dependencies that the reads show, or returns a short cycle in it.
-    pub(super) fn of(
+    pub(super) fn build(
         versions: &'a Versions<'a, N>,
         level: Isolation,
         timings: &[Timing],
-        may_go_on: Poll<'_>,
+        should_continue: Poll<'_>,
     ) -> Result<Self, Halt> {
         let width = if level.has_snapshots() { 2 } else { 1 };
         let nodes = width * versions.committed.len();
@@ -87,12 +89,12 @@ impl<'a, N: Debug> Graph<'a, N> {
             width,
             visible: Vec::new(),
             edges: Vec::new(),
-            leaving: vec![Vec::new(); nodes],
-            coming: vec![Vec::new(); nodes],
+            outgoing: vec![Vec::new(); nodes],
+            incoming: vec![Vec::new(); nodes],
             order: Vec::new(),
-            place: Vec::new(),
-            reached: Vec::new(),
-            open: Vec::new(),
+            position: Vec::new(),
+            parent_edge: Vec::new(),
+            unordered: Vec::new(),
             moved: Vec::new(),
             steps: 0,
         };
@@ -101,22 +103,22 @@ impl<'a, N: Debug> Graph<'a, N> {
         }
         let anti = level.has_anti_dependencies();
         for heads in versions.heads() {
-            poll(may_go_on)?;
+            poll(should_continue)?;
             let ends = anti && heads.len() > 1;
             let mut chains: Vec<Chain> =
                 heads.iter().map(|head| graph.chain(*head, anti, ends)).collect();
             let first = chains.remove(0);
             for chain in &chains {
-                for edge in graph.between(first, *chain).into_iter().flatten() {
+                for edge in graph.ordering_edges(first, *chain).into_iter().flatten() {
                     graph.insert(edge);
                 }
             }
             if chains.len() > 1 {
-                graph.open.push(chains);
+                graph.unordered.push(chains);
             }
         }
         if level == Isolation::ReadAtomic {
-            graph.link_visible(versions.visible(may_go_on)?);
+            graph.link_visible(versions.visible(should_continue)?);
         }
         if level.orders_sessions() {
             graph.link_sessions(timings);
@@ -124,39 +126,39 @@ impl<'a, N: Debug> Graph<'a, N> {
         if level.orders_real_time() {
             graph.link_real_time(timings);
         }
-        poll(may_go_on)?;
-        graph.reached = vec![None; graph.leaving.len()];
-        match graph.arrange().as_slice() {
+        poll(should_continue)?;
+        graph.parent_edge = vec![None; graph.outgoing.len()];
+        match graph.topological_sort().as_slice() {
             [] => Ok(graph),
-            closing => {
-                let cycle = graph.short_cycle(closing);
+            back_edges => {
+                let cycle = graph.short_cycle(back_edges);
                 Err(graph.anomaly(&cycle).into())
             }
         }
     }
 
-    fn link_visible(&mut self, orders: Vec<Visible>) {
+    fn link_visible(&mut self, orders: Vec<VisibilityOrder>) {
         let versions = self.versions;
         let writer = |version| versions.writer(version).expect("it is not the empty one");
-        for (at, order) in orders.iter().enumerate() {
-            self.link(writer(order.older), writer(order.newer), Cause::Visible(at));
+        for (index, order) in orders.iter().enumerate() {
+            self.link(writer(order.older), writer(order.newer), Cause::Visible(index));
         }
         self.visible = orders;
     }
 
     /// Puts each committed transaction after the last acknowledged one of its session.
     fn link_sessions(&mut self, timings: &[Timing]) {
-        let committed = (0..timings.len()).filter(|at| self.versions.committed[*at]);
+        let committed = (0..timings.len()).filter(|index| self.versions.committed[*index]);
         let mut ordered: Vec<_> =
-            committed.filter_map(|at| Some((timings[at].session?, at))).collect();
+            committed.filter_map(|index| Some((timings[index].session?, index))).collect();
         sort(&mut ordered);
         let mut last = None;
-        for ((session, _), at) in ordered {
+        for ((session, _), index) in ordered {
             if let Some((_, before)) = last.filter(|(other, _)| *other == session) {
-                self.link(self.commit(before), self.snapshot(at), Cause::Session);
+                self.link(self.commit(before), self.snapshot(index), Cause::Session);
             }
-            if self.versions.fate(at) == Fate::Committed {
-                last = Some((session, at));
+            if self.versions.fate(index) == TransactionOutcome::Committed {
+                last = Some((session, index));
             }
         }
     }
@@ -164,30 +166,33 @@ impl<'a, N: Debug> Graph<'a, N> {
     /// Puts each committed transaction after all that were acknowledged before it began.
     fn link_real_time(&mut self, timings: &[Timing]) {
         let versions = self.versions;
-        let acknowledged = (0..timings.len()).filter(|at| versions.fate(*at) == Fate::Committed);
+        let acknowledged = (0..timings.len())
+            .filter(|index| versions.fate(*index) == TransactionOutcome::Committed);
         let mut ends: Vec<_> =
-            acknowledged.filter_map(|at| Some((timings[at].ended?, at))).collect();
+            acknowledged.filter_map(|index| Some((timings[index].ended?, index))).collect();
         sort(&mut ends);
-        let first = self.nodes();
-        for &(_, at) in &ends {
+        let first = self.node_count();
+        for &(_, index) in &ends {
             let completion = self.add_node();
-            self.link(self.commit(at), completion, Cause::None);
+            self.link(self.commit(index), completion, Cause::None);
             if completion > first {
                 self.link(completion - 1, completion, Cause::None);
             }
         }
-        for (at, timing) in timings.iter().enumerate().filter(|(at, _)| versions.committed[*at]) {
+        for (index, timing) in
+            timings.iter().enumerate().filter(|(index, _)| versions.committed[*index])
+        {
             let before = ends.partition_point(|(ended, _)| Some(*ended) < timing.begun);
             if before > 0 {
-                self.link(first + before - 1, self.snapshot(at), Cause::RealTime);
+                self.link(first + before - 1, self.snapshot(index), Cause::RealTime);
             }
         }
     }
 
     fn add_node(&mut self) -> usize {
-        self.leaving.push(Vec::new());
-        self.coming.push(Vec::new());
-        self.nodes() - 1
+        self.outgoing.push(Vec::new());
+        self.incoming.push(Vec::new());
+        self.node_count() - 1
     }
 
     /// Adds the dependencies within the chain that starts at `first`.
@@ -235,14 +240,14 @@ impl<'a, N: Debug> Graph<'a, N> {
     }
 
     fn insert(&mut self, edge: Edge) -> usize {
-        self.leaving[edge.from].push(self.edges.len());
-        self.coming[edge.to].push(self.edges.len());
+        self.outgoing[edge.from].push(self.edges.len());
+        self.incoming[edge.to].push(self.edges.len());
         self.edges.push(edge);
         self.edges.len() - 1
     }
 
     /// Returns the edges that order chain `one` before chain `other`.
-    pub(super) fn between(&self, one: Chain, other: Chain) -> [Option<Edge>; 2] {
+    pub(super) fn ordering_edges(&self, one: Chain, other: Chain) -> [Option<Edge>; 2] {
         let later = self.versions.writer(other.first).expect("the empty version follows none");
         let edge = |from, to, cause| Edge { from, to, cause, choice: None };
         let overwritten = self.versions.writer(one.last).map(|writer| {
@@ -254,9 +259,9 @@ impl<'a, N: Debug> Graph<'a, N> {
     }
 
     /// Returns whether the current order has `one` before `other`.
-    pub(super) fn has_before(&self, one: Chain, other: Chain) -> bool {
-        let mut edges = self.between(one, other).into_iter().flatten();
-        edges.all(|edge| self.place[edge.from] < self.place[edge.to])
+    pub(super) fn precedes(&self, one: Chain, other: Chain) -> bool {
+        let mut edges = self.ordering_edges(one, other).into_iter().flatten();
+        edges.all(|edge| self.position[edge.from] < self.position[edge.to])
     }
 
     /// Returns the nodes that determine the position of `chain`, which must not be the first of its
@@ -268,138 +273,139 @@ impl<'a, N: Debug> Graph<'a, N> {
     }
 
     /// Returns twice the midpoint of the range that `chain` occupies in the order.
-    pub(super) fn middle(&self, chain: Chain) -> usize {
-        let [_, first, last, end] = self.bounds(chain).map(|node| self.place[node]);
+    pub(super) fn midpoint(&self, chain: Chain) -> usize {
+        let [_, first, last, end] = self.bounds(chain).map(|node| self.position[node]);
         first + last.max(end)
     }
 
-    pub(super) fn nodes(&self) -> usize {
-        self.leaving.len()
+    pub(super) fn node_count(&self) -> usize {
+        self.outgoing.len()
     }
 
     /// Sorts the nodes topologically, staying close to history order. Returns the back edges; every
     /// cycle contains one.
-    fn arrange(&mut self) -> Vec<usize> {
-        let (mut begun, mut place) = (vec![false; self.nodes()], vec![None; self.nodes()]);
-        let (mut closing, mut path, mut placed) = (Vec::new(), Vec::new(), 0);
-        for root in 0..self.nodes() {
-            if !std::mem::replace(&mut begun[root], true) {
+    fn topological_sort(&mut self) -> Vec<usize> {
+        let (mut visited, mut position) =
+            (vec![false; self.node_count()], vec![None; self.node_count()]);
+        let (mut back_edges, mut path, mut count) = (Vec::new(), Vec::new(), 0);
+        for root in 0..self.node_count() {
+            if !std::mem::replace(&mut visited[root], true) {
                 path.push((root, 0));
             }
-            while let Some((node, looked_at)) = path.pop() {
-                let Some(&edge) = self.coming[node].get(looked_at) else {
-                    place[node] = Some(placed);
-                    placed += 1;
+            while let Some((node, next_edge)) = path.pop() {
+                let Some(&edge) = self.incoming[node].get(next_edge) else {
+                    position[node] = Some(count);
+                    count += 1;
                     continue;
                 };
-                path.push((node, looked_at + 1));
+                path.push((node, next_edge + 1));
                 let from = self.edges[edge].from;
-                if !std::mem::replace(&mut begun[from], true) {
+                if !std::mem::replace(&mut visited[from], true) {
                     path.push((from, 0));
-                } else if place[from].is_none() {
-                    closing.push(edge);
+                } else if position[from].is_none() {
+                    back_edges.push(edge);
                 }
             }
         }
         // An auxiliary node comes right after its last predecessor.
-        for end in self.width * self.versions.committed.len()..self.nodes() {
-            let readers = self.coming[end].iter().map(|edge| place[self.edges[*edge].from]);
-            place[end] = readers.max().flatten();
+        for end in self.width * self.versions.committed.len()..self.node_count() {
+            let readers = self.incoming[end].iter().map(|edge| position[self.edges[*edge].from]);
+            position[end] = readers.max().flatten();
         }
-        let mut places: Vec<(usize, usize)> = place.into_iter().flatten().zip(0..).collect();
-        sort(&mut places);
-        self.order = places.iter().map(|(_, node)| *node).collect();
-        self.place = vec![0; self.nodes()];
-        for (place, node) in self.order.iter().enumerate() {
-            self.place[*node] = place;
+        let mut positions: Vec<(usize, usize)> = position.into_iter().flatten().zip(0..).collect();
+        sort(&mut positions);
+        self.order = positions.iter().map(|(_, node)| *node).collect();
+        self.position = vec![0; self.node_count()];
+        for (position, node) in self.order.iter().enumerate() {
+            self.position[*node] = position;
         }
-        closing
+        back_edges
     }
 
-    /// Returns the shortest cycle through one of the `closing` edges that a few passes over the
+    /// Returns the shortest cycle through one of the `back_edges` edges that a few passes over the
     /// graph can find.
-    fn short_cycle(&mut self, closing: &[usize]) -> Vec<Edge> {
-        let enough = 10 * self.edges.len() as u64 + 10_000;
+    fn short_cycle(&mut self, back_edges: &[usize]) -> Vec<Edge> {
+        let max_steps = 10 * self.edges.len() as u64 + 10_000;
         let mut best: Vec<Edge> = Vec::new();
-        for &edge in closing {
+        for &edge in back_edges {
             let edge = self.edges[edge];
-            let most = best.len().checked_sub(2).unwrap_or(usize::MAX);
-            if let Err(mut path) = self.walk(edge, true, most, false) {
+            let max_depth = best.len().checked_sub(2).unwrap_or(usize::MAX);
+            if let Err(mut path) = self.bfs(edge, true, max_depth, false) {
                 path.push(edge);
                 best = path;
             }
-            if self.steps > enough {
+            if self.steps > max_steps {
                 break;
             }
         }
         best
     }
 
-    /// Searches breadth first to a depth of `most` edges, forward from the target of `closing` or
-    /// backward from its source. With `within`, visits only nodes between the two in the order.
+    /// Searches breadth first to a depth of `max_depth` edges, forward from the target of `closing` or
+    /// backward from its source. With `bounded`, visits only nodes between the two in the order.
     /// Returns the nodes reached, or the path that forms a cycle with `closing`.
-    fn walk(
+    fn bfs(
         &mut self,
         closing: Edge,
         forward: bool,
-        most: usize,
-        within: bool,
+        max_depth: usize,
+        bounded: bool,
     ) -> Result<Vec<usize>, Vec<Edge>> {
         let start = if forward { closing.to } else { closing.from };
-        let between = self.place[closing.to]..=self.place[closing.from];
-        let (mut nodes, mut done, mut far) = (vec![start], 0, 0);
-        while done < nodes.len() && far < most && self.reached[closing.from].is_none() {
-            for at in std::mem::replace(&mut done, nodes.len())..done {
-                let edges = if forward { &self.leaving } else { &self.coming };
-                self.steps += 1 + edges[nodes[at]].len() as u64;
-                for &edge in &edges[nodes[at]] {
+        let range = self.position[closing.to]..=self.position[closing.from];
+        let (mut nodes, mut done, mut depth) = (vec![start], 0, 0);
+        while done < nodes.len() && depth < max_depth && self.parent_edge[closing.from].is_none() {
+            for index in std::mem::replace(&mut done, nodes.len())..done {
+                let edges = if forward { &self.outgoing } else { &self.incoming };
+                self.steps += 1 + edges[nodes[index]].len() as u64;
+                for &edge in &edges[nodes[index]] {
                     let node = if forward { self.edges[edge].to } else { self.edges[edge].from };
-                    let is_new = node != start && self.reached[node].is_none();
-                    if is_new && (!within || between.contains(&self.place[node])) {
-                        self.reached[node] = Some(edge);
+                    let is_new = node != start && self.parent_edge[node].is_none();
+                    if is_new && (!bounded || range.contains(&self.position[node])) {
+                        self.parent_edge[node] = Some(edge);
                         nodes.push(node);
                     }
                 }
             }
-            far += 1;
+            depth += 1;
         }
         let (mut path, mut node) = (Vec::new(), closing.from);
-        while let Some(edge) = self.reached[node] {
+        while let Some(edge) = self.parent_edge[node] {
             path.push(self.edges[edge]);
             node = self.edges[edge].from;
         }
         path.reverse();
         for node in &nodes {
-            self.reached[*node] = None;
+            self.parent_edge[*node] = None;
         }
         if path.is_empty() { Ok(nodes) } else { Err(path) }
     }
 
     /// Returns a path that would form a cycle with `edge`, if there is one.
-    pub(super) fn closed_by(&mut self, edge: Edge) -> Option<Vec<Edge>> {
-        self.walk(edge, true, usize::MAX, true).err()
+    pub(super) fn cycle_path(&mut self, edge: Edge) -> Option<Vec<Edge>> {
+        self.bfs(edge, true, usize::MAX, true).err()
     }
 
     /// Adds an edge and repairs the order, or returns the cycle that the edge would close. Only
     /// nodes between its endpoints move.
     pub(super) fn add(&mut self, edge: Edge) -> Result<usize, Vec<Edge>> {
-        if self.place[edge.from] > self.place[edge.to] {
+        if self.position[edge.from] > self.position[edge.to] {
             let closed = |mut path: Vec<Edge>| {
                 path.push(edge);
                 path
             };
-            let later = self.walk(edge, true, usize::MAX, true).map_err(closed)?;
-            let earlier = self.walk(edge, false, usize::MAX, true).map_err(closed)?;
-            let (mut places, mut nodes) = (Vec::new(), Vec::new());
+            let later = self.bfs(edge, true, usize::MAX, true).map_err(closed)?;
+            let earlier = self.bfs(edge, false, usize::MAX, true).map_err(closed)?;
+            let (mut positions, mut nodes) = (Vec::new(), Vec::new());
             for part in [earlier, later] {
-                let mut part: Vec<usize> = part.iter().map(|node| self.place[*node]).collect();
+                let mut part: Vec<usize> = part.iter().map(|node| self.position[*node]).collect();
                 sort(&mut part);
-                nodes.extend(part.iter().map(|place| self.order[*place]));
-                places.append(&mut part);
+                nodes.extend(part.iter().map(|position| self.order[*position]));
+                positions.append(&mut part);
             }
-            sort(&mut places);
-            for (place, node) in places.into_iter().zip(nodes) {
-                (self.order[place], self.place[node]) = (node, place);
+            sort(&mut positions);
+            for (position, node) in positions.into_iter().zip(nodes) {
+                (self.order[position], self.position[node]) = (node, position);
                 self.moved.push(node);
             }
         }
@@ -408,15 +414,15 @@ impl<'a, N: Debug> Graph<'a, N> {
 
     /// Removes an edge. The order remains valid.
     pub(super) fn remove(&mut self, edge: usize) {
-        self.leaving[self.edges[edge].from].retain(|other| *other != edge);
-        self.coming[self.edges[edge].to].retain(|other| *other != edge);
+        self.outgoing[self.edges[edge].from].retain(|other| *other != edge);
+        self.incoming[self.edges[edge].to].retain(|other| *other != edge);
     }
 
     /// Returns the committed transactions in commit order.
     pub(super) fn commits(&self) -> Vec<usize> {
         let commits = self.order.iter().filter(|node| (*node + 1) % self.width == 0);
         let transactions = commits.map(|node| node / self.width);
-        transactions.filter(|at| self.versions.committed.get(*at) == Some(&true)).collect()
+        transactions.filter(|index| self.versions.committed.get(*index) == Some(&true)).collect()
     }
 
     /// Describes a cycle, starting from its earliest transaction.
@@ -425,16 +431,17 @@ impl<'a, N: Debug> Graph<'a, N> {
         let mut edges: Vec<&Edge> =
             cycle.iter().filter(|edge| !matches!(edge.cause, Cause::None)).collect();
         // Session order and real-time order are transitive, so a run of either is one dependency.
-        let is_run = |at: usize| {
-            let causes = (edges[at].cause, edges[(at + 1) % edges.len()].cause);
+        let is_run = |index: usize| {
+            let causes = (edges[index].cause, edges[(index + 1) % edges.len()].cause);
             matches!(causes, (Cause::Session, Cause::Session) | (Cause::RealTime, Cause::RealTime))
         };
         let ends: Vec<&Edge> =
-            (0..edges.len()).filter(|at| !is_run(*at)).map(|at| edges[at]).collect();
+            (0..edges.len()).filter(|index| !is_run(*index)).map(|index| edges[index]).collect();
         if !ends.is_empty() {
             edges = ends;
         }
-        let first = (0..edges.len()).min_by_key(|at| edges[*at].to).expect("a cycle has edges");
+        let first =
+            (0..edges.len()).min_by_key(|index| edges[*index].to).expect("a cycle has edges");
         edges.rotate_left(first + 1);
         let mut from = edges[edges.len() - 1].to / self.width;
         // Without an `rw` edge, nothing in the cycle shows why an update precedes the other writes.
@@ -446,22 +453,24 @@ impl<'a, N: Debug> Graph<'a, N> {
             let to = edge.to / self.width;
             let read = |reader, version| {
                 let (name, key) = (versions.name(reader), versions.key(version));
-                format!("{name} read {key} {}", versions.state(version))
+                format!("{name} read {key} {}", versions.describe_state(version))
             };
             let (kind, mut reason) = match edge.cause {
-                Cause::Overwritten(one, later) => {
-                    let (key, one) = (versions.key(one), versions.making(one));
-                    ("ww", format!("{one} to {key}, before {}", versions.making(later)))
+                Cause::Overwritten(earlier, later) => {
+                    let (key, earlier) = (versions.key(earlier), versions.describe_write(earlier));
+                    ("ww", format!("{earlier} to {key}, before {}", versions.describe_write(later)))
                 }
-                Cause::Read(one) => {
-                    ("wr", format!("{}, and {}", versions.making(one), read(to, one)))
-                }
-                Cause::Missed(one, later) => {
-                    ("rw", format!("{}, before {}", read(from, one), versions.making(later)))
-                }
-                Cause::Visible(at) => {
-                    readers.push(self.visible[at].reader);
-                    ("ww", versions.describe(self.visible[at]))
+                Cause::Read(earlier) => (
+                    "wr",
+                    format!("{}, and {}", versions.describe_write(earlier), read(to, earlier)),
+                ),
+                Cause::Missed(earlier, later) => (
+                    "rw",
+                    format!("{}, before {}", read(from, earlier), versions.describe_write(later)),
+                ),
+                Cause::Visible(index) => {
+                    readers.push(self.visible[index].reader);
+                    ("ww", versions.describe(self.visible[index]))
                 }
                 Cause::Session => {
                     let (from, to) = (versions.name(from), versions.name(to));
@@ -474,16 +483,18 @@ impl<'a, N: Debug> Graph<'a, N> {
                 Cause::None => unreachable!("these are left out"),
             };
             let is_last_update =
-                |one: usize| versions.next[one].is_none() && versions.is_update[one];
-            let leaps = matches!(edge.cause, Cause::Overwritten(one, _) if is_last_update(one));
-            let inferred = edge.choice.is_some() || is_forced && leaps;
+                |earlier: usize| versions.next[earlier].is_none() && versions.is_update[earlier];
+            let crosses_chains =
+                matches!(edge.cause, Cause::Overwritten(earlier, _) if is_last_update(earlier));
+            let inferred = edge.choice.is_some() || is_forced && crosses_chains;
             if inferred {
                 reason += " (the other order of these writes leads to a cycle, too)";
             }
             dependencies.push(Dependency { from, to, kind, inferred, reason });
             from = to;
         }
-        let mut anomaly = Anomaly::round(dependencies, &|transaction| versions.name(transaction));
+        let mut anomaly =
+            Anomaly::from_cycle(dependencies, &|transaction| versions.name(transaction));
         for reader in readers {
             anomaly.phenomenon = Phenomenon::FracturedRead;
             if !anomaly.transactions.contains(&reader) {

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt::{self, Debug, Display};
 
-use crate::{Held, Value, broken};
+use crate::{InvariantResult, Value, violated};
 pub use anomaly::{Anomaly, Dependency, Phenomenon};
 use graph::Graph;
 pub use level::Isolation;
@@ -43,7 +43,7 @@ pub enum Access<K, V> {
 /// The outcome of a transaction, as known to its client.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[doc(alias = "Outcome")]
-pub enum Fate {
+pub enum TransactionOutcome {
     /// The transaction took effect.
     Committed,
     /// The transaction had no effect. Its reads are ignored.
@@ -59,14 +59,14 @@ pub struct Transaction<N, K, V> {
     /// The name used in error messages.
     pub name: N,
     /// The outcome.
-    pub fate: Fate,
+    pub fate: TransactionOutcome,
     /// The operations, in program order.
     pub accesses: Vec<Access<K, V>>,
 }
 
 /// When a transaction ran. A field that is `None` orders nothing.
 ///
-/// Only a transaction that is [`Fate::Committed`] precedes others: one of unknown outcome may
+/// Only a transaction that is [`TransactionOutcome::Committed`] precedes others: one of unknown outcome may
 /// commit at any later time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Timing {
@@ -102,21 +102,21 @@ pub enum Serialization {
 /// write that it saw.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-#[doc(alias = "InvalidHistory")]
-pub struct Unfit {
+#[doc(alias = "Unfit")]
+pub struct InvalidHistory {
     /// The indices of the two conflicting transactions. Both are the same if only one is involved.
     pub transactions: [usize; 2],
     /// A description of the problem.
     pub reason: String,
 }
 
-impl Display for Unfit {
+impl Display for InvalidHistory {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.reason)
     }
 }
 
-impl Error for Unfit {}
+impl Error for InvalidHistory {}
 
 /// Checks a complete history of transactions against an isolation level.
 ///
@@ -126,17 +126,17 @@ impl Error for Unfit {}
 /// That problem is NP-complete, but the search is fast if the history is roughly in commit order.
 /// Levels up to read atomic need no search.
 ///
-/// The search calls `may_go_on` periodically with the number of steps taken, and stops if it
+/// The search calls `should_continue` periodically with the number of steps taken, and stops if it
 /// returns `false`.
 ///
 /// ```
 /// use splitbrain_invariants::Access::{Read, Write};
-/// use splitbrain_invariants::{Fate, Isolation, Serialization, Transaction, serialize};
+/// use splitbrain_invariants::{TransactionOutcome, Isolation, Serialization, Transaction, serialize};
 ///
 /// // Each doctor sees that the other is on call, and leaves.
 /// let leaves = |name, other| Transaction {
 ///     name,
-///     fate: Fate::Committed,
+///     fate: TransactionOutcome::Committed,
 ///     accesses: vec![Read(other, None), Write(name, "away")],
 /// };
 /// let history = [leaves('a', 'b'), leaves('b', 'a')];
@@ -144,7 +144,7 @@ impl Error for Unfit {}
 /// assert!(matches!(at(Isolation::SnapshotIsolation)?, Serialization::Holds { .. }));
 /// let Serialization::Violated(anomaly) = at(Isolation::Serializable)? else { panic!() };
 /// assert_eq!((anomaly.phenomenon.name(), anomaly.cycle.len()), ("G2-item", 2));
-/// # Ok::<(), splitbrain_invariants::Unfit>(())
+/// # Ok::<(), splitbrain_invariants::InvalidHistory>(())
 /// ```
 ///
 /// # Errors
@@ -155,12 +155,12 @@ impl Error for Unfit {}
 pub fn serialize<N: Debug, K: Ord + Debug, V: Ord + Debug>(
     history: &[Transaction<N, K, V>],
     level: Isolation,
-    may_go_on: &mut dyn FnMut(u64) -> bool,
-) -> Result<Serialization, Unfit> {
-    let mut may_go_on = |steps: Option<u64>| steps.is_none_or(&mut *may_go_on);
-    let checker = IsolationChecker::new(history, &[], &mut may_go_on);
-    let found = checker.expect("only the search stops").check(level, &mut may_go_on)?;
-    Ok(found.expect("only the search stops"))
+    should_continue: &mut dyn FnMut(u64) -> bool,
+) -> Result<Serialization, InvalidHistory> {
+    let mut should_continue = |steps: Option<u64>| steps.is_none_or(&mut *should_continue);
+    let checker = IsolationChecker::new(history, &[], &mut should_continue);
+    let result = checker.expect("only the search stops").check(level, &mut should_continue)?;
+    Ok(result.expect("only the search stops"))
 }
 
 /// Checks one history against any number of levels, including those that consider sessions and real
@@ -172,12 +172,12 @@ pub fn serialize<N: Debug, K: Ord + Debug, V: Ord + Debug>(
 ///
 /// ```
 /// use splitbrain_invariants::Access::{Read, Write};
-/// use splitbrain_invariants::{Fate, Isolation, IsolationChecker, Serialization, Timing, Transaction};
+/// use splitbrain_invariants::{TransactionOutcome, Isolation, IsolationChecker, Serialization, Timing, Transaction};
 ///
 /// // The read begins after the write has completed, and misses it.
 /// let history = [
-///     Transaction { name: 'a', fate: Fate::Committed, accesses: vec![Write("x", 1)] },
-///     Transaction { name: 'b', fate: Fate::Committed, accesses: vec![Read("x", None)] },
+///     Transaction { name: 'a', fate: TransactionOutcome::Committed, accesses: vec![Write("x", 1)] },
+///     Transaction { name: 'b', fate: TransactionOutcome::Committed, accesses: vec![Read("x", None)] },
 /// ];
 /// let timings = [0, 2].map(|at| Timing { session: None, begun: Some(at), ended: Some(at + 1) });
 /// let checker = IsolationChecker::new(&history, &timings, &mut |_| true).expect("not stopped");
@@ -185,10 +185,10 @@ pub fn serialize<N: Debug, K: Ord + Debug, V: Ord + Debug>(
 /// assert!(matches!(at(Isolation::Serializable)?, Some(Serialization::Holds { .. })));
 /// let Some(Serialization::Violated(anomaly)) = at(Isolation::StrictSerializable)? else { panic!() };
 /// assert_eq!(anomaly.phenomenon.name(), "G-single-realtime");
-/// # Ok::<(), splitbrain_invariants::Unfit>(())
+/// # Ok::<(), splitbrain_invariants::InvalidHistory>(())
 /// ```
 pub struct IsolationChecker<'a, N> {
-    history: Numbered<'a, N>,
+    history: InternedHistory<'a, N>,
     timings: &'a [Timing],
 }
 
@@ -198,9 +198,9 @@ impl<'a, N: Debug> IsolationChecker<'a, N> {
     pub fn new<K: Ord + Debug, V: Ord + Debug>(
         history: &'a [Transaction<N, K, V>],
         timings: &'a [Timing],
-        may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
+        should_continue: &mut dyn FnMut(Option<u64>) -> bool,
     ) -> Option<Self> {
-        Some(IsolationChecker { history: Numbered::of(history, may_go_on)?, timings })
+        Some(IsolationChecker { history: InternedHistory::new(history, should_continue)?, timings })
     }
 
     /// Checks the history against `level`. Returns `None` if it was stopped before the search, and
@@ -212,14 +212,14 @@ impl<'a, N: Debug> IsolationChecker<'a, N> {
     pub fn check(
         &self,
         level: Isolation,
-        may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
-    ) -> Result<Option<Serialization>, Unfit> {
+        should_continue: &mut dyn FnMut(Option<u64>) -> bool,
+    ) -> Result<Option<Serialization>, InvalidHistory> {
         if level.orders_sessions() && self.timings.len() != self.history.transactions.len() {
             let reason = format!("{} needs the timing of each transaction", level.words());
-            return Err(Unfit { transactions: [0, 0], reason });
+            return Err(InvalidHistory { transactions: [0, 0], reason });
         }
-        Ok(match self.order(Versions::written(&self.history)?, level, may_go_on) {
-            Ok(found) => Some(found),
+        Ok(match self.order(Versions::new(&self.history)?, level, should_continue) {
+            Ok(result) => Some(result),
             Err(Halt::Found(anomaly)) => Some(Serialization::Violated(anomaly)),
             Err(Halt::Stopped) => None,
         })
@@ -230,23 +230,23 @@ impl<'a, N: Debug> IsolationChecker<'a, N> {
         &self,
         mut versions: Versions<'_, N>,
         level: Isolation,
-        may_go_on: Poll<'_>,
+        should_continue: Poll<'_>,
     ) -> Result<Serialization, Halt> {
         match level {
-            Isolation::ReadUncommitted => versions.read_uncommitted(may_go_on)?,
-            _ => versions.read(level.reads_own_writes(), may_go_on)?,
+            Isolation::ReadUncommitted => versions.read_uncommitted(should_continue)?,
+            _ => versions.read(level.reads_own_writes(), should_continue)?,
         }
         if level.implies(Isolation::ReadAtomic) || level.has_anti_dependencies() {
-            Graph::of(&versions, Isolation::ReadCommitted, &[], may_go_on)?;
+            Graph::build(&versions, Isolation::ReadCommitted, &[], should_continue)?;
             versions.check_repeated_reads()?;
         }
         if !level.has_anti_dependencies() {
-            let order = Graph::of(&versions, level, &[], may_go_on)?.commits();
+            let order = Graph::build(&versions, level, &[], should_continue)?.commits();
             return Ok(Serialization::Holds { order });
         }
         versions.order_updates()?;
-        let graph = Graph::of(&versions, level, self.timings, may_go_on)?;
-        Ok(search::order_writes(graph, &mut |steps| may_go_on(Some(steps)))?)
+        let graph = Graph::build(&versions, level, self.timings, should_continue)?;
+        Ok(search::order_writes(graph, &mut |steps| should_continue(Some(steps)))?)
     }
 }
 
@@ -265,28 +265,29 @@ impl From<Anomaly> for Halt {
     }
 }
 
-fn poll(may_go_on: Poll<'_>) -> Result<(), Halt> {
-    if may_go_on(None) { Ok(()) } else { Err(Halt::Stopped) }
+fn poll(should_continue: Poll<'_>) -> Result<(), Halt> {
+    if should_continue(None) { Ok(()) } else { Err(Halt::Stopped) }
 }
 
 /// A history whose keys and values are replaced by numbers. It stays generic over names so that the
 /// checker is compiled in the calling crate, at that crate's optimisation level.
-struct Numbered<'a, N> {
+struct InternedHistory<'a, N> {
     transactions: Vec<Transaction<&'a N, usize, usize>>,
     keys: Vec<&'a dyn Debug>,
     /// Each value, with the number of its key.
     values: Vec<(usize, &'a dyn Debug)>,
 }
 
-impl<'a, N> Numbered<'a, N> {
-    fn of<K: Ord + Debug, V: Ord + Debug>(
+impl<'a, N> InternedHistory<'a, N> {
+    fn new<K: Ord + Debug, V: Ord + Debug>(
         history: &'a [Transaction<N, K, V>],
-        may_go_on: Poll<'_>,
+        should_continue: Poll<'_>,
     ) -> Option<Self> {
-        let mut all = Numbered { transactions: Vec::new(), keys: Vec::new(), values: Vec::new() };
+        let mut interned =
+            InternedHistory { transactions: Vec::new(), keys: Vec::new(), values: Vec::new() };
         let mut keys: BTreeMap<&K, (usize, BTreeMap<&V, usize>)> = BTreeMap::new();
         for Transaction { name, fate, accesses } in history {
-            poll(may_go_on).ok()?;
+            poll(should_continue).ok()?;
             let mut numbered = Vec::with_capacity(accesses.len());
             for access in accesses {
                 let (Access::Read(key, _)
@@ -294,34 +295,38 @@ impl<'a, N> Numbered<'a, N> {
                 | Access::ReadList(key, _)
                 | Access::Append(key, _)) = access;
                 let (key, values) = keys.entry(key).or_insert_with(|| {
-                    all.keys.push(key);
-                    (all.keys.len() - 1, BTreeMap::new())
+                    interned.keys.push(key);
+                    (interned.keys.len() - 1, BTreeMap::new())
                 });
-                let mut number = |value: &'a V| {
+                let mut intern = |value: &'a V| {
                     *values.entry(value).or_insert_with(|| {
-                        all.values.push((*key, value));
-                        all.values.len() - 1
+                        interned.values.push((*key, value));
+                        interned.values.len() - 1
                     })
                 };
                 numbered.push(match access {
-                    Access::Write(_, value) => Access::Write(*key, number(value)),
-                    Access::Append(_, value) => Access::Append(*key, number(value)),
-                    Access::Read(..) | Access::ReadList(..) if *fate != Fate::Committed => continue,
-                    Access::Read(_, value) => Access::Read(*key, value.as_ref().map(number)),
+                    Access::Write(_, value) => Access::Write(*key, intern(value)),
+                    Access::Append(_, value) => Access::Append(*key, intern(value)),
+                    Access::Read(..) | Access::ReadList(..)
+                        if *fate != TransactionOutcome::Committed =>
+                    {
+                        continue;
+                    }
+                    Access::Read(_, value) => Access::Read(*key, value.as_ref().map(intern)),
                     Access::ReadList(_, list) => {
-                        Access::ReadList(*key, list.iter().map(number).collect())
+                        Access::ReadList(*key, list.iter().map(intern).collect())
                     }
                 });
             }
-            all.transactions.push(Transaction { name, fate: *fate, accesses: numbered });
+            interned.transactions.push(Transaction { name, fate: *fate, accesses: numbered });
         }
-        Some(all)
+        Some(interned)
     }
 }
 
 /// Checks that the transactions reported by clients satisfy an [`Isolation`] level.
 ///
-/// Report each transaction as [`Fate::Unknown`] before its writes can be read, and again when its
+/// Report each transaction as [`TransactionOutcome::Unknown`] before its writes can be read, and again when its
 /// client learns the outcome. A later read can close a cycle through any transaction, so the
 /// monitor keeps them all and reruns [`serialize`] on each outcome. This suits exploration, and
 /// simulations of a few dozen transactions. The monitor has no timings, so a level that considers
@@ -329,20 +334,20 @@ impl<'a, N> Numbered<'a, N> {
 ///
 /// ```
 /// use splitbrain_invariants::Access::{Read, Write};
-/// use splitbrain_invariants::{Fate, Isolated, Isolation, Transaction};
+/// use splitbrain_invariants::{TransactionOutcome, Isolated, Isolation, Transaction};
 ///
 /// let adds = |name, sum| Transaction {
 ///     name,
-///     fate: Fate::Committed,
+///     fate: TransactionOutcome::Committed,
 ///     accesses: vec![Read(0, None), Write(0, sum)],
 /// };
 /// let mut bank = Isolated::new(Isolation::SnapshotIsolation);
-/// bank.tell(adds('a', 10))?;
+/// bank.emit_changes(adds('a', 10))?;
 /// assert_eq!(
-///     bank.tell(adds('b', 20)).unwrap_err().reason(),
+///     bank.emit_changes(adds('b', 20)).unwrap_err().reason(),
 ///     "lost update: 'a' and 'b' both read key 0 as empty, and both wrote it",
 /// );
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Isolated<N, K, V> {
@@ -359,25 +364,33 @@ impl<N: Value, K: Value, V: Value> Isolated<N, K, V> {
 
     /// Records a transaction, replacing any earlier record with the same name, and checks the
     /// history.
-    #[doc(alias = "record")]
-    pub fn tell(&mut self, mut transaction: Transaction<N, K, V>) -> Held {
+    #[doc(alias = "tell")]
+    pub fn record(&mut self, mut transaction: Transaction<N, K, V>) -> InvariantResult {
         let fate = transaction.fate;
-        if fate != Fate::Committed {
+        if fate != TransactionOutcome::Committed {
             transaction.accesses.retain(|it| matches!(it, Access::Write(..) | Access::Append(..)));
         }
         match self.transactions.binary_search_by(|other| other.name.cmp(&transaction.name)) {
-            Ok(at) => self.transactions[at] = transaction,
-            Err(at) => self.transactions.insert(at, transaction),
+            Ok(index) => self.transactions[index] = transaction,
+            Err(index) => self.transactions.insert(index, transaction),
         }
         // An unknown outcome cannot cause a violation yet.
-        if fate == Fate::Unknown {
+        if fate == TransactionOutcome::Unknown {
             return Ok(());
         }
         match serialize(&self.transactions, self.level, &mut |_| true) {
             Ok(Serialization::Holds { .. }) => Ok(()),
-            Ok(Serialization::Violated(anomaly)) => broken(anomaly.to_string()),
+            Ok(Serialization::Violated(anomaly)) => violated(anomaly.to_string()),
             Ok(Serialization::Open { .. }) => unreachable!("nothing ends the search"),
-            Err(unfit) => broken(unfit.reason),
+            Err(error) => violated(error.reason),
         }
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<N: Value, K: Value, V: Value> Isolated<N, K, V> {
+    pub fn tell(&mut self, transaction: Transaction<N, K, V>) -> InvariantResult {
+        self.record(transaction)
     }
 }

@@ -20,7 +20,7 @@ type Guesses = BTreeSet<usize>;
 struct Choice {
     chains: (Chain, Chain),
     /// The guesses under which the opposite order leads to a cycle. A guess depends only on itself.
-    rests_on: Guesses,
+    assumptions: Guesses,
     /// For a guess, the choices that depend on it, including itself. Empty once it is retracted.
     dependents: Vec<usize>,
     edges: Vec<usize>,
@@ -29,58 +29,58 @@ struct Choice {
 struct Search<'a, 'b, N> {
     graph: Graph<'a, N>,
     choices: Vec<Choice>,
-    may_go_on: &'b mut dyn FnMut(u64) -> bool,
+    should_continue: &'b mut dyn FnMut(u64) -> bool,
 }
 
 /// The unordered chains of each key, sorted by their current position in the graph's order.
 #[derive(Default)]
-struct Lines {
+struct ChainIndex {
     /// Each chain, with its key and its midpoint at the time of insertion.
     chains: Vec<(Chain, usize, usize)>,
     /// The key, midpoint and index of each chain. Sorting by midpoint moves the fewest nodes.
-    lines: BTreeSet<[usize; 3]>,
+    by_key: BTreeSet<[usize; 3]>,
     /// The midpoint, key and index of each chain that may overlap its successor.
     waiting: BTreeSet<[usize; 3]>,
     /// Likewise for chains that do overlap, and that only a guess can order.
     deferred: BTreeSet<[usize; 3]>,
 }
 
-impl Lines {
-    fn enter(&mut self, number: usize) {
-        let (_, key, middle) = self.chains[number];
-        self.lines.insert([key, middle, number]);
-        self.waiting.insert([middle, key, number]);
-        self.wake_the_one_before(number);
+impl ChainIndex {
+    fn insert(&mut self, id: usize) {
+        let (_, key, midpoint) = self.chains[id];
+        self.by_key.insert([key, midpoint, id]);
+        self.waiting.insert([midpoint, key, id]);
+        self.requeue_predecessor(id);
     }
 
     /// Updates a chain whose position may have changed.
-    fn shift(&mut self, number: usize, graph: &Graph<'_, impl Debug>) {
-        let (chain, key, middle) = self.chains[number];
-        self.wake_the_one_before(number);
-        self.lines.remove(&[key, middle, number]);
-        self.waiting.remove(&[middle, key, number]);
-        self.deferred.remove(&[middle, key, number]);
-        self.chains[number].2 = graph.middle(chain);
-        self.enter(number);
+    fn update(&mut self, id: usize, graph: &Graph<'_, impl Debug>) {
+        let (chain, key, midpoint) = self.chains[id];
+        self.requeue_predecessor(id);
+        self.by_key.remove(&[key, midpoint, id]);
+        self.waiting.remove(&[midpoint, key, id]);
+        self.deferred.remove(&[midpoint, key, id]);
+        self.chains[id].2 = graph.midpoint(chain);
+        self.insert(id);
     }
 
-    fn wake_the_one_before(&mut self, number: usize) {
-        let (_, key, middle) = self.chains[number];
-        let before = self.lines.range([key, 0, 0]..[key, middle, number]).next_back();
-        if let Some(&[key, middle, number]) = before {
-            self.waiting.insert([middle, key, number]);
+    fn requeue_predecessor(&mut self, id: usize) {
+        let (_, key, midpoint) = self.chains[id];
+        let before = self.by_key.range([key, 0, 0]..[key, midpoint, id]).next_back();
+        if let Some(&[key, midpoint, id]) = before {
+            self.waiting.insert([midpoint, key, id]);
         }
     }
 
     /// Returns the earliest pair of overlapping neighbours, and whether it was deferred. Deferred
     /// pairs come last.
-    fn overlap(&mut self, graph: &Graph<'_, impl Debug>) -> Option<(Chain, Chain, bool)> {
+    fn next_overlap(&mut self, graph: &Graph<'_, impl Debug>) -> Option<(Chain, Chain, bool)> {
         for (queue, was_deferred) in [(&mut self.waiting, false), (&mut self.deferred, true)] {
-            while let Some(&[middle, key, number]) = queue.first() {
-                let one = self.chains[number].0;
-                let next = self.lines.range([key, middle, number + 1]..[key + 1, 0, 0]).next();
+            while let Some(&[midpoint, key, id]) = queue.first() {
+                let one = self.chains[id].0;
+                let next = self.by_key.range([key, midpoint, id + 1]..[key + 1, 0, 0]).next();
                 let next = next.map(|[.., next]| self.chains[*next].0);
-                if let Some(next) = next.filter(|next| !graph.has_before(one, *next)) {
+                if let Some(next) = next.filter(|next| !graph.precedes(one, *next)) {
                     return Some((one, next, was_deferred));
                 }
                 queue.pop_first();
@@ -93,39 +93,39 @@ impl Lines {
 /// Orders the unordered chains of an acyclic graph, or shows that no valid order exists.
 pub(super) fn order_writes(
     graph: Graph<'_, impl Debug>,
-    may_go_on: &mut dyn FnMut(u64) -> bool,
+    should_continue: &mut dyn FnMut(u64) -> bool,
 ) -> Result<Serialization, Anomaly> {
-    let mut lines = Lines::default();
+    let mut chain_index = ChainIndex::default();
     // For each node, the chains that move with it.
-    let mut bounded = vec![Vec::new(); graph.nodes()];
-    for (key, chains) in graph.open.iter().enumerate() {
+    let mut chains_by_node = vec![Vec::new(); graph.node_count()];
+    for (key, chains) in graph.unordered.iter().enumerate() {
         for &chain in chains {
-            let number = lines.chains.len();
-            lines.chains.push((chain, key, graph.middle(chain)));
-            lines.enter(number);
+            let id = chain_index.chains.len();
+            chain_index.chains.push((chain, key, graph.midpoint(chain)));
+            chain_index.insert(id);
             for node in graph.bounds(chain) {
-                if bounded[node].last() != Some(&number) {
-                    bounded[node].push(number);
+                if chains_by_node[node].last() != Some(&id) {
+                    chains_by_node[node].push(id);
                 }
             }
         }
     }
-    let mut search = Search { graph, choices: Vec::new(), may_go_on };
-    while let Some((one, next, was_deferred)) = lines.overlap(&search.graph) {
+    let mut search = Search { graph, choices: Vec::new(), should_continue };
+    while let Some((one, next, was_deferred)) = chain_index.next_overlap(&search.graph) {
         let inferred = search.infer(next, one).or_else(|| search.infer(one, next));
-        let goes_on = match inferred {
-            Some((chains, guesses)) => search.settle(chains, Some(guesses))?,
-            None if was_deferred => search.settle((one, next), None)?,
+        let running = match inferred {
+            Some((chains, guesses)) => search.decide(chains, Some(guesses))?,
+            None if was_deferred => search.decide((one, next), None)?,
             None => {
-                lines.deferred.extend(lines.waiting.pop_first());
-                (search.may_go_on)(search.graph.steps)
+                chain_index.deferred.extend(chain_index.waiting.pop_first());
+                (search.should_continue)(search.graph.steps)
             }
         };
-        if !goes_on {
-            return Ok(Serialization::Open { keys: search.graph.open.len() });
+        if !running {
+            return Ok(Serialization::Open { keys: search.graph.unordered.len() });
         }
         for node in std::mem::take(&mut search.graph.moved) {
-            bounded[node].iter().for_each(|chain| lines.shift(*chain, &search.graph));
+            chains_by_node[node].iter().for_each(|chain| chain_index.update(*chain, &search.graph));
         }
     }
     Ok(Serialization::Holds { order: search.graph.commits() })
@@ -135,47 +135,48 @@ impl<N: Debug> Search<'_, '_, N> {
     /// Infers that `one` precedes `other` if the opposite order closes a cycle. Also returns the
     /// guesses that the inference depends on.
     fn infer(&mut self, one: Chain, other: Chain) -> Option<((Chain, Chain), Guesses)> {
-        let mut edges = self.graph.between(other, one).into_iter().flatten();
-        let path = edges.find_map(|edge| self.graph.closed_by(edge))?;
-        Some(((one, other), self.guesses_under(&path)))
+        let mut edges = self.graph.ordering_edges(other, one).into_iter().flatten();
+        let path = edges.find_map(|edge| self.graph.cycle_path(edge))?;
+        Some(((one, other), self.supporting_guesses(&path)))
     }
 
-    fn guesses_under(&mut self, edges: &[Edge]) -> Guesses {
+    fn supporting_guesses(&mut self, edges: &[Edge]) -> Guesses {
         let mut guesses = Guesses::new();
         for choice in edges.iter().filter_map(|edge| edge.choice) {
-            guesses.extend(&self.choices[choice].rests_on);
-            self.graph.steps += self.choices[choice].rests_on.len() as u64;
+            guesses.extend(&self.choices[choice].assumptions);
+            self.graph.steps += self.choices[choice].assumptions.len() as u64;
         }
         guesses
     }
 
-    /// Makes a choice, which is inferred from `rests_on` or else is a guess, and reverses guesses
+    /// Makes a choice, which is inferred from `assumptions` or else is a guess, and reverses guesses
     /// until there is no cycle. Returns `false` if it was stopped.
-    fn settle(
+    fn decide(
         &mut self,
         chains: (Chain, Chain),
-        rests_on: Option<Guesses>,
+        assumptions: Option<Guesses>,
     ) -> Result<bool, Anomaly> {
-        let mut due = vec![(chains, rests_on)];
-        while let Some((chains, rests_on)) = due.pop() {
-            if !(self.may_go_on)(self.graph.steps) {
+        let mut pending = vec![(chains, assumptions)];
+        while let Some((chains, assumptions)) = pending.pop() {
+            if !(self.should_continue)(self.graph.steps) {
                 return Ok(false);
             }
-            if rests_on.iter().flatten().any(|guess| self.choices[*guess].dependents.is_empty()) {
+            if assumptions.iter().flatten().any(|guess| self.choices[*guess].dependents.is_empty())
+            {
                 continue;
             }
-            let Err(cycle) = self.choose(chains, rests_on.clone()) else { continue };
-            let mut guesses = self.guesses_under(&cycle);
+            let Err(cycle) = self.choose(chains, assumptions.clone()) else { continue };
+            let mut guesses = self.supporting_guesses(&cycle);
             let Some(latest) = guesses.pop_last() else { return Err(self.graph.anomaly(&cycle)) };
             for choice in std::mem::take(&mut self.choices[latest].dependents) {
-                self.take_back(choice);
+                self.retract(choice);
             }
             // Keep the inference, or the search might not terminate.
-            if rests_on.is_some() {
-                due.push((chains, rests_on));
+            if assumptions.is_some() {
+                pending.push((chains, assumptions));
             }
             let (first, second) = self.choices[latest].chains;
-            due.push(((second, first), Some(guesses)));
+            pending.push(((second, first), Some(guesses)));
         }
         Ok(true)
     }
@@ -184,23 +185,28 @@ impl<N: Debug> Search<'_, '_, N> {
     fn choose(
         &mut self,
         chains: (Chain, Chain),
-        rests_on: Option<Guesses>,
+        assumptions: Option<Guesses>,
     ) -> Result<(), Vec<Edge>> {
         let choice = self.choices.len();
-        let rests_on = rests_on.unwrap_or_else(|| BTreeSet::from([choice]));
-        self.choices.push(Choice { chains, rests_on, dependents: Vec::new(), edges: Vec::new() });
-        for mut edge in self.graph.between(chains.0, chains.1).into_iter().flatten() {
+        let assumptions = assumptions.unwrap_or_else(|| BTreeSet::from([choice]));
+        self.choices.push(Choice {
+            chains,
+            assumptions,
+            dependents: Vec::new(),
+            edges: Vec::new(),
+        });
+        for mut edge in self.graph.ordering_edges(chains.0, chains.1).into_iter().flatten() {
             edge.choice = Some(choice);
-            let added = self.graph.add(edge).inspect_err(|_| self.take_back(choice))?;
+            let added = self.graph.add(edge).inspect_err(|_| self.retract(choice))?;
             self.choices[choice].edges.push(added);
         }
-        for guess in self.choices[choice].rests_on.clone() {
+        for guess in self.choices[choice].assumptions.clone() {
             self.choices[guess].dependents.push(choice);
         }
         Ok(())
     }
 
-    fn take_back(&mut self, choice: usize) {
+    fn retract(&mut self, choice: usize) {
         for edge in std::mem::take(&mut self.choices[choice].edges) {
             self.graph.remove(edge);
         }

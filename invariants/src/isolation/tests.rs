@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Isolation::{ReadCommitted, Serializable, SnapshotIsolation};
 use super::*;
-use definition::{Definition, after};
+use definition::{Definition, apply};
 
-type One = Transaction<usize, char, u32>;
+type Txn = Transaction<usize, char, u32>;
 /// Each key is a list. A read of a register sees its last value.
 type Store = BTreeMap<char, Vec<u32>>;
 
@@ -18,10 +18,10 @@ const LEVELS: [Isolation; 3] = [ReadCommitted, SnapshotIsolation, Serializable];
 
 /// Parses transactions separated by bars and named from 1. `wx1` writes 1 to x, `rx1` reads it,
 /// `ax1` appends, and `lx12` reads the list `[1 2]`. `!` marks an abort, `?` an unknown outcome.
-fn history(text: &str) -> Vec<One> {
+fn history(text: &str) -> Vec<Txn> {
     let access = |word: &str| {
         let key = word.chars().nth(1)?;
-        let values: Vec<u32> = word.chars().filter_map(|sign| sign.to_digit(10)).collect();
+        let values: Vec<u32> = word.chars().filter_map(|ch| ch.to_digit(10)).collect();
         Some(match &word[..1] {
             "w" => Access::Write(key, values[0]),
             "a" => Access::Append(key, values[0]),
@@ -29,18 +29,18 @@ fn history(text: &str) -> Vec<One> {
             _ => Access::ReadList(key, values),
         })
     };
-    let one = |(text, name): (&str, usize)| {
+    let txn = |(text, name): (&str, usize)| {
         let fate = match text.trim().chars().next() {
-            Some('!') => Fate::Aborted,
-            Some('?') => Fate::Unknown,
-            _ => Fate::Committed,
+            Some('!') => TransactionOutcome::Aborted,
+            Some('?') => TransactionOutcome::Unknown,
+            _ => TransactionOutcome::Committed,
         };
         Transaction { name, fate, accesses: text.split_whitespace().filter_map(access).collect() }
     };
-    text.split('|').zip(1..).map(one).collect()
+    text.split('|').zip(1..).map(txn).collect()
 }
 
-fn judged(history: &[One], level: Isolation) -> Serialization {
+fn check(history: &[Txn], level: Isolation) -> Serialization {
     serialize(history, level, &mut |_| true).expect("values of their own")
 }
 
@@ -50,7 +50,7 @@ const NO_ORDER: &str = "wx1 wa1 | wx2 wb1 | wy1 wc1 | wy2 wd1 | rx1 rc1 rd1 | rx
                         | ry1 ra1 rb1 | ry2 ra1 rb1";
 
 #[test]
-fn each_anomaly_is_forbidden_from_its_level_on() {
+fn anomalies_violate_their_level_and_stronger_ones() {
     let (all, snapshots, serial) =
         (Some(ReadCommitted), Some(SnapshotIsolation), Some(Serializable));
     for (text, from, name) in [
@@ -88,7 +88,7 @@ fn each_anomaly_is_forbidden_from_its_level_on() {
         ("rx ry wx1 | ry wy1 | rx ry1", serial, "G2-item"),
     ] {
         for level in LEVELS {
-            let found = match judged(&history(text), level) {
+            let found = match check(&history(text), level) {
                 Serialization::Violated(anomaly) => Some(anomaly.phenomenon.name()),
                 Serialization::Holds { .. } | Serialization::Open { .. } => None,
             };
@@ -118,7 +118,7 @@ fn reasons_name_the_transactions_and_their_values() {
              as 8; 2 read key 'x' as empty, before 1 wrote 7",
         ),
     ] {
-        let Serialization::Violated(anomaly) = judged(&history(text), Serializable) else {
+        let Serialization::Violated(anomaly) = check(&history(text), Serializable) else {
             panic!("{text} holds");
         };
         assert_eq!(anomaly.to_string(), reason);
@@ -126,35 +126,35 @@ fn reasons_name_the_transactions_and_their_values() {
 }
 
 #[test]
-fn a_history_that_does_not_show_who_wrote_what_is_refused() {
+fn ambiguous_history_is_rejected() {
     for (text, reason) in [
         ("wx1 | wy1 | ? wx1", "1 writes 1 to key 'x', and 3 does so again"),
         ("ax1 ax1", "1 writes 1 to key 'x', and 1 does so again"),
         ("wx1 | lx1", "key 'x' is a list to 2, and a register to 1"),
     ] {
-        let unfit = serialize(&history(text), ReadCommitted, &mut |_| true).expect_err(text);
-        assert_eq!(unfit.to_string(), reason);
+        let error = serialize(&history(text), ReadCommitted, &mut |_| true).expect_err(text);
+        assert_eq!(error.to_string(), reason);
     }
 }
 
 #[test]
-fn a_search_that_is_ended_leaves_the_question_open() {
+fn stopped_search_is_inconclusive() {
     let ended = |level| serialize(&history(NO_ORDER), level, &mut |_| false);
     assert_eq!(ended(Serializable), Ok(Serialization::Open { keys: 2 }));
     assert!(matches!(ended(ReadCommitted), Ok(Serialization::Holds { .. })));
 }
 
 #[test]
-fn a_monitor_takes_the_last_word_on_each_transaction_and_forgets_the_order() {
-    let told = |text: &str, order: [usize; 2]| {
+fn monitor_keeps_latest_record_and_ignores_order() {
+    let monitor_after = |text: &str, order: [usize; 2]| {
         let mut monitor = Isolated::new(Serializable);
-        for at in order {
-            monitor.tell(history(text).remove(at)).expect(text);
+        for index in order {
+            monitor.record(history(text).remove(index)).expect(text);
         }
         monitor
     };
-    assert_eq!(told("? ry wx1 | wy1", [0, 1]), told("? ry1 wx1 | wy1", [1, 0]));
-    let aborted = told("? wx1 | rx1", [0, 1]).tell(history("! wx1").remove(0));
+    assert_eq!(monitor_after("? ry wx1 | wy1", [0, 1]), monitor_after("? ry1 wx1 | wy1", [1, 0]));
+    let aborted = monitor_after("? wx1 | rx1", [0, 1]).record(history("! wx1").remove(0));
     assert!(aborted.unwrap_err().reason().starts_with("aborted read"));
 }
 
@@ -170,34 +170,34 @@ impl Rng {
 
 /// The parameters of a simulated, faulty database.
 #[derive(Clone, Copy)]
-struct Trial {
+struct Workload {
     transactions: usize,
     keys: usize,
     /// How many of the keys are lists.
     lists: usize,
     /// The maximum age of a snapshot, in commits.
     lag: usize,
-    /// One read in `slips` uses its own snapshot, and one in `slips` is corrupted.
-    slips: usize,
+    /// One read in `fault_period` uses its own snapshot, and one in `fault_period` is corrupted.
+    fault_period: usize,
     /// The maximum distance between a transaction's position and its commit.
     disorder: usize,
 }
 
-fn recorded(trial: Trial, rng: &mut Rng) -> Vec<One> {
+fn random_history(workload: Workload, rng: &mut Rng) -> Vec<Txn> {
     let (mut states, mut history, mut value) = (vec![Store::new()], Vec::new(), 0);
-    for name in 0..trial.transactions {
-        let old = |rng: &mut Rng| states.len() - 1 - rng.below(states.len().min(trial.lag + 1));
+    for name in 0..workload.transactions {
+        let old = |rng: &mut Rng| states.len() - 1 - rng.below(states.len().min(workload.lag + 1));
         let (snapshot, mut accesses) = (old(rng), Vec::new());
         for _ in 0..=rng.below(4) {
-            let number = rng.below(trial.keys);
-            let (key, is_list) = (char::from(b'a' + number as u8), number < trial.lists);
-            let state = if rng.below(trial.slips) == 0 { old(rng) } else { snapshot };
-            let mut seen = after(&states[state], &accesses).remove(&key).unwrap_or_default();
-            if rng.below(trial.slips) == 0 {
-                let (at, other) = (rng.below(seen.len() + 1), rng.below(value as usize + 2));
+            let number = rng.below(workload.keys);
+            let (key, is_list) = (char::from(b'a' + number as u8), number < workload.lists);
+            let state = if rng.below(workload.fault_period) == 0 { old(rng) } else { snapshot };
+            let mut seen = apply(&states[state], &accesses).remove(&key).unwrap_or_default();
+            if rng.below(workload.fault_period) == 0 {
+                let (index, other) = (rng.below(seen.len() + 1), rng.below(value as usize + 2));
                 match rng.below(2) {
-                    0 => seen.insert(at, other as u32),
-                    _ => seen.truncate(at),
+                    0 => seen.insert(index, other as u32),
+                    _ => seen.truncate(index),
                 }
             }
             value += 1;
@@ -210,18 +210,20 @@ fn recorded(trial: Trial, rng: &mut Rng) -> Vec<One> {
         }
         let takes_effect = rng.below(8) > 0;
         if takes_effect {
-            states.push(after(&states[states.len() - 1], &accesses));
+            states.push(apply(&states[states.len() - 1], &accesses));
         }
-        let known = if takes_effect { Fate::Committed } else { Fate::Aborted };
-        let fate = if rng.below(8) == 0 { Fate::Unknown } else { known };
-        history.push((name + rng.below(trial.disorder + 1), Transaction { name, fate, accesses }));
+        let known =
+            if takes_effect { TransactionOutcome::Committed } else { TransactionOutcome::Aborted };
+        let fate = if rng.below(8) == 0 { TransactionOutcome::Unknown } else { known };
+        history
+            .push((name + rng.below(workload.disorder + 1), Transaction { name, fate, accesses }));
     }
     history.sort();
-    history.into_iter().map(|(_, one)| one).collect()
+    history.into_iter().map(|(_, txn)| txn).collect()
 }
 
 /// Checks the verdict at `level` against the definition, and returns the anomaly.
-fn compare(history: &[One], timings: &[Timing], level: Isolation) -> Option<Phenomenon> {
+fn compare(history: &[Txn], timings: &[Timing], level: Isolation) -> Option<Phenomenon> {
     let definition = Definition { history, timings, level };
     let checker = IsolationChecker::new(history, timings, &mut |_| true).expect("not stopped");
     match checker.check(level, &mut |_| true).expect("unique values").expect("not stopped") {
@@ -232,7 +234,7 @@ fn compare(history: &[One], timings: &[Timing], level: Isolation) -> Option<Phen
         Serialization::Violated(anomaly) => {
             assert!(!definition.holds(), "{level:?}, {anomaly}: {history:?} {timings:?}");
             let next = anomaly.cycle.iter().cycle().skip(1);
-            assert!(anomaly.cycle.iter().zip(next).all(|(one, next)| one.to == next.from));
+            assert!(anomaly.cycle.iter().zip(next).all(|(edge, next)| edge.to == next.from));
             for it in anomaly.cycle.iter().filter(|it| ["process", "realtime"].contains(&it.kind)) {
                 assert!(definition.precedes(it.from, it.to), "{anomaly}: {timings:?}");
             }
@@ -242,53 +244,56 @@ fn compare(history: &[One], timings: &[Timing], level: Isolation) -> Option<Phen
     }
 }
 
-fn compare_classic_levels(history: &[One]) -> [Option<Phenomenon>; 3] {
+fn compare_classic_levels(history: &[Txn]) -> [Option<Phenomenon>; 3] {
     LEVELS.map(|level| compare(history, &[], level))
 }
 
-fn cases(usual: usize) -> usize {
-    if std::env::var_os("THOROUGH").is_some() { 10 * usual } else { usual }
+fn cases(default: usize) -> usize {
+    if std::env::var_os("THOROUGH").is_some() { 10 * default } else { default }
 }
 
 #[test]
-fn verdicts_on_random_histories_are_those_of_the_definition() {
-    let (mut rng, mut found, mut held) = (Rng(1), BTreeSet::new(), [0; 4]);
+fn random_histories_match_the_definition() {
+    let (mut rng, mut found, mut pass_counts) = (Rng(1), BTreeSet::new(), [0; 4]);
     for _ in 0..cases(3_000) {
         let keys = 1 + rng.below(3);
-        let trial = Trial {
+        let workload = Workload {
             transactions: 2 + rng.below(4),
             keys,
             lists: rng.below(keys + 1),
             lag: rng.below(4),
-            slips: 3 + rng.below(40),
+            fault_period: 3 + rng.below(40),
             disorder: 9,
         };
-        let verdicts = compare_classic_levels(&recorded(trial, &mut rng));
+        let verdicts = compare_classic_levels(&random_history(workload, &mut rng));
         // An anomaly that a weaker level forbids, too, has been found there.
-        for (at, found) in verdicts.iter().enumerate() {
+        for (index, found) in verdicts.iter().enumerate() {
             let from = match found {
                 None => continue,
-                Some(Phenomenon::NoOrder | Phenomenon::G2Item) => at.max(1),
+                Some(Phenomenon::NoOrder | Phenomenon::G2Item) => index.max(1),
                 Some(Phenomenon::Internal) => 1,
                 Some(found) => usize::from(*found > Phenomenon::G1c),
             };
             assert!(verdicts[from..].iter().all(Option::is_some), "{verdicts:?}");
         }
-        held[verdicts.iter().filter(|it| it.is_none()).count()] += 1;
+        pass_counts[verdicts.iter().filter(|it| it.is_none()).count()] += 1;
         found.extend(verdicts.into_iter().flatten());
     }
-    assert!(held.iter().all(|histories| *histories >= 10), "levels are told apart: {held:?}");
+    assert!(
+        pass_counts.iter().all(|histories| *histories >= 10),
+        "levels are told apart: {pass_counts:?}"
+    );
     assert!(found.len() >= 12, "most kinds of anomaly are among them: {found:?}");
 }
 
 /// Times near the order of the commits. A session is a sequence of transactions that do not
 /// overlap.
-fn timed(history: &[One], rng: &mut Rng) -> Vec<Timing> {
+fn random_timings(history: &[Txn], rng: &mut Rng) -> Vec<Timing> {
     let (spread, mut free_from) = (1 + rng.below(12), Vec::new());
-    let timing = |one: &One| {
-        let begun = 3 * one.name + rng.below(spread);
+    let timing = |txn: &Txn| {
+        let begun = 3 * txn.name + rng.below(spread);
         let ended = begun + rng.below(spread);
-        let idle = (0..free_from.len()).filter(|at| free_from[*at] < begun);
+        let idle = (0..free_from.len()).filter(|index| free_from[*index] < begun);
         let session = idle.into_iter().find(|_| rng.below(2) == 0).unwrap_or(free_from.len());
         free_from.resize(free_from.len().max(session + 1), 0);
         free_from[session] = ended;
@@ -304,31 +309,35 @@ fn timed(history: &[One], rng: &mut Rng) -> Vec<Timing> {
 
 #[test]
 fn every_level_agrees_with_its_definition_and_with_the_partial_order() {
-    let (mut rng, mut found, mut apart) = (Rng(5), BTreeSet::new(), BTreeSet::new());
+    let (mut rng, mut found, mut separated) = (Rng(5), BTreeSet::new(), BTreeSet::new());
     for _ in 0..cases(3_000) {
         let keys = 1 + rng.below(3);
-        let trial = Trial {
+        let workload = Workload {
             transactions: 2 + rng.below(4),
             keys,
             lists: rng.below(keys + 1),
             lag: rng.below(4),
-            slips: 3 + rng.below(40),
+            fault_period: 3 + rng.below(40),
             disorder: rng.below(6),
         };
-        let history = recorded(trial, &mut rng);
-        let timings = timed(&history, &mut rng);
+        let history = random_history(workload, &mut rng);
+        let timings = random_timings(&history, &mut rng);
         let verdicts = Isolation::ALL.iter().map(|it| (*it, compare(&history, &timings, *it)));
         let verdicts: Vec<_> = verdicts.collect();
         for (holding, _) in verdicts.iter().filter(|(_, anomaly)| anomaly.is_none()) {
             let violated = verdicts.iter().filter(|(_, anomaly)| anomaly.is_some());
-            apart.extend(violated.map(|(level, _)| (*holding, *level)));
+            separated.extend(violated.map(|(level, _)| (*holding, *level)));
         }
         found.extend(verdicts.into_iter().filter_map(|(_, anomaly)| anomaly));
     }
     // A level implies another exactly if no history separates them.
     for one in Isolation::ALL {
         for other in Isolation::ALL {
-            assert_eq!(one.implies(*other), !apart.contains(&(*one, *other)), "{one:?} {other:?}");
+            assert_eq!(
+                one.implies(*other),
+                !separated.contains(&(*one, *other)),
+                "{one:?} {other:?}"
+            );
         }
     }
     assert!(found.len() >= 20, "most kinds of anomaly occur: {found:?}");
@@ -365,7 +374,7 @@ fn a_check_can_be_stopped_at_any_poll_and_then_gives_no_verdict() {
 
 /// Uses `NO_ORDER`, shuffled and with up to two reads removed.
 #[test]
-fn verdicts_that_take_a_search_are_those_of_the_definition() {
+fn search_verdicts_match_the_definition() {
     let (mut rng, mut refuted) = (Rng(2), 0);
     for _ in 0..cases(30) {
         let mut all = history(NO_ORDER);
@@ -373,8 +382,8 @@ fn verdicts_that_take_a_search_are_those_of_the_definition() {
             let reader = &mut all[4 + rng.below(4)].accesses;
             reader.pop();
         }
-        for at in 1..all.len() {
-            all.swap(at, rng.below(at + 1));
+        for index in 1..all.len() {
+            all.swap(index, rng.below(index + 1));
         }
         refuted += usize::from(compare_classic_levels(&all)[2] == Some(Phenomenon::NoOrder));
     }
@@ -383,12 +392,13 @@ fn verdicts_that_take_a_search_are_those_of_the_definition() {
 
 /// A serial history stays one however it is listed, so a search that refutes it has lost an order.
 #[test]
-fn an_order_is_found_however_the_history_is_listed() {
+fn shuffled_serial_history_passes() {
     let mut rng = Rng(3);
     for _ in 0..cases(60) {
-        let (keys, slips) = (2 + rng.below(8), usize::MAX);
-        let trial = Trial { transactions: 40, keys, lists: 0, lag: 0, slips, disorder: 400 };
-        assert_eq!(compare_classic_levels(&recorded(trial, &mut rng)), [None; 3]);
+        let (keys, fault_period) = (2 + rng.below(8), usize::MAX);
+        let workload =
+            Workload { transactions: 40, keys, lists: 0, lag: 0, fault_period, disorder: 400 };
+        assert_eq!(compare_classic_levels(&random_history(workload, &mut rng)), [None; 3]);
     }
 }
 
@@ -397,15 +407,18 @@ fn an_order_is_found_however_the_history_is_listed() {
 fn a_long_history_of_blind_writes_takes_few_steps() {
     let (mut rng, mut store, mut all) = (Rng(4), [None; 8], Vec::new());
     for name in 0..1_000 {
-        let mut access = |at| match (rng.below(2), rng.below(store.len())) {
-            (0, key) => Access::Write(key, *store[key].insert((name, at))),
+        let mut access = |index| match (rng.below(2), rng.below(store.len())) {
+            (0, key) => Access::Write(key, *store[key].insert((name, index))),
             (_, key) => Access::Read(key, store[key]),
         };
         let accesses = (0..4).map(&mut access).collect();
-        all.push((name + rng.below(10), Transaction { name, fate: Fate::Committed, accesses }));
+        all.push((
+            name + rng.below(10),
+            Transaction { name, fate: TransactionOutcome::Committed, accesses },
+        ));
     }
     all.sort();
-    let history: Vec<_> = all.into_iter().map(|(_, one)| one).collect();
+    let history: Vec<_> = all.into_iter().map(|(_, txn)| txn).collect();
     for level in [SnapshotIsolation, Serializable] {
         let found = serialize(&history, level, &mut |steps| steps < 100_000);
         assert!(matches!(found, Ok(Serialization::Holds { .. })), "{level:?}: {found:?}");

@@ -8,22 +8,25 @@ mod weak;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
-use super::{Access, Anomaly, Fate, Halt, Numbered, Phenomenon, Poll, Unfit, poll};
+use super::{
+    Access, Anomaly, Halt, InternedHistory, InvalidHistory, Phenomenon, Poll, TransactionOutcome,
+    poll,
+};
 
-pub(super) use weak::Visible;
+pub(super) use weak::VisibilityOrder;
 
 /// Where a value was written.
 #[derive(Clone, Copy)]
 struct Write {
     transaction: usize,
     /// The transaction's previous write to the key.
-    before: Option<usize>,
+    previous: Option<usize>,
     /// The transaction's last write to the key.
     version: usize,
 }
 
 pub(super) struct Versions<'a, N> {
-    history: &'a Numbered<'a, N>,
+    history: &'a InternedHistory<'a, N>,
     /// By key.
     is_list: Vec<bool>,
     /// By value.
@@ -34,82 +37,90 @@ pub(super) struct Versions<'a, N> {
     pub(super) readers: Vec<Vec<usize>>,
     /// By version: its direct successor, and whether it has a direct predecessor.
     pub(super) next: Vec<Option<usize>>,
-    follows: Vec<bool>,
+    has_predecessor: Vec<bool>,
     /// By version: whether only its writer's read, and no list, puts it right after another.
     pub(super) is_update: Vec<bool>,
     /// Each read-modify-write: the transaction, the version read and the version written.
     updates: Vec<(usize, usize, usize)>,
     /// The first transaction that read two versions of a key, with both versions.
-    unrepeated: Option<(usize, usize, usize)>,
+    non_repeatable: Option<(usize, usize, usize)>,
 }
 
 impl<'a, N: Debug> Versions<'a, N> {
     /// Finds who wrote each value.
-    pub(super) fn written(history: &'a Numbered<'a, N>) -> Result<Self, Unfit> {
+    pub(super) fn new(history: &'a InternedHistory<'a, N>) -> Result<Self, InvalidHistory> {
         let versions = history.values.len() + history.keys.len();
-        let mut all = Versions {
+        let mut this = Versions {
             history,
-            is_list: lists(history)?,
+            is_list: list_keys(history)?,
             writes: vec![None; history.values.len()],
-            committed: history.transactions.iter().map(|it| it.fate == Fate::Committed).collect(),
+            committed: history
+                .transactions
+                .iter()
+                .map(|it| it.fate == TransactionOutcome::Committed)
+                .collect(),
             readers: vec![Vec::new(); versions],
             next: vec![None; versions],
-            follows: vec![false; versions],
+            has_predecessor: vec![false; versions],
             is_update: vec![false; versions],
             updates: Vec::new(),
-            unrepeated: None,
+            non_repeatable: None,
         };
-        for (transaction, one) in history.transactions.iter().enumerate() {
+        for (transaction, txn) in history.transactions.iter().enumerate() {
             let mut own: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
-            for access in &one.accesses {
+            for access in &txn.accesses {
                 if let Access::Write(key, value) | Access::Append(key, value) = access {
                     own.entry(*key).or_default().push(*value);
                 }
             }
             for values in own.values() {
-                let (mut before, version) = (None, values[values.len() - 1]);
+                let (mut previous, version) = (None, values[values.len() - 1]);
                 for &value in values {
-                    all.note(value, Write { transaction, before, version })?;
-                    before = Some(value);
+                    this.record_write(value, Write { transaction, previous, version })?;
+                    previous = Some(value);
                 }
             }
         }
-        Ok(all)
+        Ok(this)
     }
 
     /// Records a write. A client may retry an aborted transaction with the same values.
-    fn note(&mut self, value: usize, write: Write) -> Result<(), Unfit> {
+    fn record_write(&mut self, value: usize, write: Write) -> Result<(), InvalidHistory> {
         match self.writes[value].map(|other| other.transaction) {
             Some(_) if self.has_aborted(write.transaction) => {}
             Some(other) if !self.has_aborted(other) => {
-                let (one, again) = (self.name(other), self.name(write.transaction));
+                let (first, second) = (self.name(other), self.name(write.transaction));
                 let (key, value) = (self.key(value), self.value(value));
-                let reason = format!("{one} writes {value} to {key}, and {again} does so again");
-                return Err(Unfit { transactions: [other, write.transaction], reason });
+                let reason = format!("{first} writes {value} to {key}, and {second} does so again");
+                return Err(InvalidHistory { transactions: [other, write.transaction], reason });
             }
             Some(_) | None => self.writes[value] = Some(write),
         }
         Ok(())
     }
 
-    pub(super) fn fate(&self, transaction: usize) -> Fate {
+    pub(super) fn fate(&self, transaction: usize) -> TransactionOutcome {
         self.history.transactions[transaction].fate
     }
 
     fn has_aborted(&self, transaction: usize) -> bool {
-        self.fate(transaction) == Fate::Aborted
+        self.fate(transaction) == TransactionOutcome::Aborted
     }
 
     /// Finds the version that each read saw, and the order of versions that lists show. Read
     /// committed forbids every anomaly found here, except that a transaction may miss its own
     /// writes unless `reads_own_writes` is set.
-    pub(super) fn read(&mut self, reads_own_writes: bool, may_go_on: Poll<'_>) -> Result<(), Halt> {
+    pub(super) fn read(
+        &mut self,
+        reads_own_writes: bool,
+        should_continue: Poll<'_>,
+    ) -> Result<(), Halt> {
         let history = self.history;
         let mut longest: Vec<(usize, &[usize])> = vec![(0, &[]); history.keys.len()];
         for (reader, transaction) in history.transactions.iter().enumerate() {
-            poll(may_go_on)?;
+            poll(should_continue)?;
             let mut own: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
-            let mut saw: BTreeMap<usize, usize> = BTreeMap::new();
+            let mut first_read: BTreeMap<usize, usize> = BTreeMap::new();
             for access in &transaction.accesses {
                 let (key, seen) = match access {
                     Access::Write(key, value) | Access::Append(key, value) => {
@@ -130,20 +141,20 @@ impl<'a, N: Debug> Versions<'a, N> {
                 if self.readers[version].last() != Some(&reader) {
                     self.readers[version].push(reader);
                 }
-                let first = *saw.entry(key).or_insert(version);
+                let first = *first_read.entry(key).or_insert(version);
                 if first != version {
-                    self.unrepeated.get_or_insert((reader, first, version));
+                    self.non_repeatable.get_or_insert((reader, first, version));
                 }
             }
             for (key, values) in &own {
-                if let Some(&read) = saw.get(key) {
+                if let Some(&read) = first_read.get(key) {
                     self.updates.push((reader, read, values[values.len() - 1]));
                 }
             }
         }
         let mut listed = vec![false; history.values.len()];
         for (key, (reader, list)) in longest.into_iter().enumerate() {
-            self.follow(key, reader, list, &mut listed)?;
+            self.order_by_list(key, reader, list, &mut listed)?;
         }
         Ok(())
     }
@@ -163,23 +174,23 @@ impl<'a, N: Debug> Versions<'a, N> {
         let (name, key, wrote) = (self.name(reader), self.history.keys[key], self.list(own));
         let reason =
             format!("{name} wrote {wrote} to key {key:?}, and then read {} there", self.list(seen));
-        Err(Anomaly::of(Phenomenon::Internal, &[reader], reason))
+        Err(Anomaly::new(Phenomenon::Internal, &[reader], reason))
     }
 
     /// Returns the write of a value that `reader` saw.
     fn write_seen(&self, reader: usize, value: usize) -> Result<Write, Anomaly> {
         self.writes[value].ok_or_else(|| {
-            let reason = format!("{}, which nobody wrote", self.reading(reader, value));
-            Anomaly::of(Phenomenon::GarbageRead, &[reader], reason)
+            let reason = format!("{}, which nobody wrote", self.describe_read(reader, value));
+            Anomaly::new(Phenomenon::GarbageRead, &[reader], reason)
         })
     }
 
     fn duplicate(&self, reader: usize, value: usize) -> Anomaly {
-        let reason = format!("{} twice", self.reading(reader, value));
-        Anomaly::of(Phenomenon::DuplicateAppend, &[reader], reason)
+        let reason = format!("{} twice", self.describe_read(reader, value));
+        Anomaly::new(Phenomenon::DuplicateAppend, &[reader], reason)
     }
 
-    fn reading(&self, reader: usize, value: usize) -> String {
+    fn describe_read(&self, reader: usize, value: usize) -> String {
         format!("{} read {} in {}", self.name(reader), self.value(value), self.key(value))
     }
 
@@ -198,25 +209,25 @@ impl<'a, N: Debug> Versions<'a, N> {
             Some(last) => seen.strip_suffix(&own[..=last]).unwrap_or(seen),
             None => seen,
         };
-        for (at, &value) in others.iter().enumerate() {
-            let wrong = |phenomenon, among: &[usize], which: String| {
-                Err(Anomaly::of(phenomenon, among, self.reading(reader, value) + &which))
+        for (index, &value) in others.iter().enumerate() {
+            let anomaly = |phenomenon, involved: &[usize], detail: String| {
+                Err(Anomaly::new(phenomenon, involved, self.describe_read(reader, value) + &detail))
             };
             let Write { transaction: writer, version, .. } = self.write_seen(reader, value)?;
-            if writer == reader && seen[at + 1..].contains(&value) {
+            if writer == reader && seen[index + 1..].contains(&value) {
                 return Err(self.duplicate(reader, value));
             } else if writer == reader && own.contains(&value) {
-                let which = format!(", out of place among its own appends: {}", self.list(seen));
-                return wrong(Phenomenon::TornAppends, &[reader], which);
+                let detail = format!(", out of place among its own appends: {}", self.list(seen));
+                return anomaly(Phenomenon::TornAppends, &[reader], detail);
             } else if writer == reader {
-                return wrong(Phenomenon::FutureRead, &[reader], ", before it wrote that".into());
+                return anomaly(Phenomenon::FutureRead, &[reader], ", before it wrote that".into());
             } else if self.has_aborted(writer) {
-                let which = format!(", which {} wrote, and that aborted", self.name(writer));
-                return wrong(Phenomenon::G1a, &[reader, writer], which);
-            } else if at + 1 == others.len() && version != value {
+                let detail = format!(", which {} wrote, and that aborted", self.name(writer));
+                return anomaly(Phenomenon::G1a, &[reader, writer], detail);
+            } else if index + 1 == others.len() && version != value {
                 let (name, last) = (self.name(writer), self.value(version));
-                let which = format!(", which {name} wrote before it went on to write {last}");
-                return wrong(Phenomenon::G1b, &[reader, writer], which);
+                let detail = format!(", which {name} wrote before it went on to write {last}");
+                return anomaly(Phenomenon::G1b, &[reader, writer], detail);
             }
             self.committed[writer] = true;
         }
@@ -229,19 +240,20 @@ impl<'a, N: Debug> Versions<'a, N> {
         one: (usize, &'l [usize]),
         other: (usize, &'l [usize]),
     ) -> Result<(usize, &'l [usize]), Anomaly> {
-        let Some(at) = one.1.iter().zip(other.1).position(|(one, other)| one != other) else {
+        let Some(index) = one.1.iter().zip(other.1).position(|(one, other)| one != other) else {
             return Ok(if other.1.len() > one.1.len() { other } else { one });
         };
-        let told = |(reader, list): (usize, &[usize])| {
-            format!("{} read {}", self.name(reader), self.value(list[at]))
+        let describe = |(reader, list): (usize, &[usize])| {
+            format!("{} read {}", self.name(reader), self.value(list[index]))
         };
-        let (key, place) = (self.key(one.1[at]), at + 1);
-        let reason = format!("in place {place} of {key}, {} and {}", told(one), told(other));
-        Err(Anomaly::of(Phenomenon::IncompatibleOrder, &[one.0, other.0], reason))
+        let (key, position) = (self.key(one.1[index]), index + 1);
+        let reason =
+            format!("in place {position} of {key}, {} and {}", describe(one), describe(other));
+        Err(Anomaly::new(Phenomenon::IncompatibleOrder, &[one.0, other.0], reason))
     }
 
     /// Takes the order of the versions of a key from the longest list that was read of it.
-    fn follow(
+    fn order_by_list(
         &mut self,
         key: usize,
         reader: usize,
@@ -255,7 +267,7 @@ impl<'a, N: Debug> Versions<'a, N> {
                 return Err(self.duplicate(reader, value));
             }
             let unfinished = last.filter(|(value, write)| write.version != *value);
-            if write.before != unfinished.map(|(value, _)| value) {
+            if write.previous != unfinished.map(|(value, _)| value) {
                 let torn = unfinished.map_or(write, |(_, write)| write).transaction;
                 let reason = format!(
                     "{} read {} in {}, which does not have the appends of {} whole and in order",
@@ -264,10 +276,10 @@ impl<'a, N: Debug> Versions<'a, N> {
                     self.key(value),
                     self.name(torn)
                 );
-                return Err(Anomaly::of(Phenomenon::TornAppends, &[reader, torn], reason));
+                return Err(Anomaly::new(Phenomenon::TornAppends, &[reader, torn], reason));
             }
-            if write.before.is_none() {
-                self.join(last.map_or(self.empty(key), |(value, _)| value), write.version);
+            if write.previous.is_none() {
+                self.link(last.map_or(self.empty(key), |(value, _)| value), write.version);
             }
             last = Some((value, write));
         }
@@ -276,11 +288,11 @@ impl<'a, N: Debug> Versions<'a, N> {
 
     /// Checks that each transaction saw one version of each key.
     pub(super) fn check_repeated_reads(&self) -> Result<(), Anomaly> {
-        if let Some((reader, first, then)) = self.unrepeated {
+        if let Some((reader, first, second)) = self.non_repeatable {
             let (name, key) = (self.name(reader), self.key(first));
-            let (first, then) = (self.state(first), self.state(then));
-            let reason = format!("{name} read {key} {first}, and then {then}");
-            return Err(Anomaly::of(Phenomenon::NonRepeatableRead, &[reader], reason));
+            let (first, second) = (self.describe_state(first), self.describe_state(second));
+            let reason = format!("{name} read {key} {first}, and then {second}");
+            return Err(Anomaly::new(Phenomenon::NonRepeatableRead, &[reader], reason));
         }
         Ok(())
     }
@@ -289,25 +301,25 @@ impl<'a, N: Debug> Versions<'a, N> {
     /// key, its own version is the next.
     pub(super) fn order_updates(&mut self) -> Result<(), Anomaly> {
         let mut updated = vec![None; self.next.len()];
-        for (updater, read, made) in std::mem::take(&mut self.updates) {
+        for (updater, read, written) in std::mem::take(&mut self.updates) {
             if let Some(other) = updated[read].replace(updater) {
                 let (one, two) = (self.name(other), self.name(updater));
-                let (key, state) = (self.key(read), self.state(read));
+                let (key, state) = (self.key(read), self.describe_state(read));
                 let reason = format!("{one} and {two} both read {key} {state}, and both wrote it");
-                return Err(Anomaly::of(Phenomenon::LostUpdate, &[other, updater], reason));
+                return Err(Anomaly::new(Phenomenon::LostUpdate, &[other, updater], reason));
             }
             // Where a list has shown another order, the dependencies form a cycle.
-            if self.next[read].is_none() && !self.follows[made] {
-                self.join(read, made);
-                self.is_update[made] = true;
+            if self.next[read].is_none() && !self.has_predecessor[written] {
+                self.link(read, written);
+                self.is_update[written] = true;
             }
         }
         Ok(())
     }
 
-    fn join(&mut self, version: usize, next: usize) {
+    fn link(&mut self, version: usize, next: usize) {
         self.next[version] = Some(next);
-        self.follows[next] = true;
+        self.has_predecessor[next] = true;
     }
 
     /// Returns, by key, the committed versions with no known direct predecessor, the empty one
@@ -317,7 +329,7 @@ impl<'a, N: Debug> Versions<'a, N> {
         let mut heads: Vec<Vec<usize>> = keys.map(|key| vec![self.empty(key)]).collect();
         for (value, write) in self.writes.iter().enumerate() {
             let is_version = |it: Write| it.version == value && self.committed[it.transaction];
-            if write.is_some_and(is_version) && !self.follows[value] {
+            if write.is_some_and(is_version) && !self.has_predecessor[value] {
                 heads[self.key_of(value)].push(value);
             }
         }
@@ -353,18 +365,18 @@ impl<'a, N: Debug> Versions<'a, N> {
 
     /// Formats the last few of `values`.
     fn list(&self, values: &[usize]) -> String {
-        const SHOWN: usize = 12;
-        let (left_out, last) = values.split_at(values.len().saturating_sub(SHOWN));
-        let words: Vec<String> = last.iter().map(|value| self.value(*value)).collect();
-        match words.as_slice() {
+        const MAX_SHOWN: usize = 12;
+        let (omitted, last) = values.split_at(values.len().saturating_sub(MAX_SHOWN));
+        let items: Vec<String> = last.iter().map(|value| self.value(*value)).collect();
+        match items.as_slice() {
             [] => "nothing".to_string(),
             [one] => one.clone(),
-            _ => format!("[{}{}]", if left_out.is_empty() { "" } else { "… " }, words.join(" ")),
+            _ => format!("[{}{}]", if omitted.is_empty() { "" } else { "… " }, items.join(" ")),
         }
     }
 
     /// Describes a read of `version`, such as `as 5`.
-    pub(super) fn state(&self, version: usize) -> String {
+    pub(super) fn describe_state(&self, version: usize) -> String {
         match self.writer(version) {
             None => "as empty".to_string(),
             Some(_) if self.is_list[self.key_of(version)] => {
@@ -375,7 +387,7 @@ impl<'a, N: Debug> Versions<'a, N> {
     }
 
     /// Describes the write of `version`, such as `T1 appended 5`.
-    pub(super) fn making(&self, version: usize) -> String {
+    pub(super) fn describe_write(&self, version: usize) -> String {
         let writer = self.name(self.writer(version).expect("it is not the empty one"));
         let verb = if self.is_list[self.key_of(version)] { "appended" } else { "wrote" };
         format!("{writer} {verb} {}", self.value(version))
@@ -383,9 +395,9 @@ impl<'a, N: Debug> Versions<'a, N> {
 }
 
 /// By key: whether it is a list.
-fn lists<N: Debug>(history: &Numbered<'_, N>) -> Result<Vec<bool>, Unfit> {
+fn list_keys<N: Debug>(history: &InternedHistory<'_, N>) -> Result<Vec<bool>, InvalidHistory> {
     let mut used: Vec<Option<(bool, usize)>> = vec![None; history.keys.len()];
-    for (at, transaction) in history.transactions.iter().enumerate() {
+    for (index, transaction) in history.transactions.iter().enumerate() {
         for access in &transaction.accesses {
             let (key, is_list) = match access {
                 Access::Write(key, _) | Access::Read(key, Some(_)) => (*key, false),
@@ -393,17 +405,17 @@ fn lists<N: Debug>(history: &Numbered<'_, N>) -> Result<Vec<bool>, Unfit> {
                 Access::ReadList(key, list) if !list.is_empty() => (*key, true),
                 Access::Read(..) | Access::ReadList(..) => continue,
             };
-            let (was_list, first) = *used[key].get_or_insert((is_list, at));
+            let (was_list, first) = *used[key].get_or_insert((is_list, index));
             if was_list != is_list {
-                let (list, register) = if is_list { (at, first) } else { (first, at) };
-                let name = |at: usize| history.transactions[at].name;
+                let (list, register) = if is_list { (index, first) } else { (first, index) };
+                let name = |index: usize| history.transactions[index].name;
                 let reason = format!(
                     "key {:?} is a list to {:?}, and a register to {:?}",
                     history.keys[key],
                     name(list),
                     name(register)
                 );
-                return Err(Unfit { transactions: [first, at], reason });
+                return Err(InvalidHistory { transactions: [first, index], reason });
             }
         }
     }

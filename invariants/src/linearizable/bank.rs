@@ -71,9 +71,9 @@ impl<A: Value> Specification for Bank<A> {
         let BankOperation::Transfer { from, to, amount } = operation else {
             return BankOutput::Balances(self.balances.clone());
         };
-        for (account, more) in [(from, amount.wrapping_neg()), (to, *amount)] {
+        for (account, delta) in [(from, amount.wrapping_neg()), (to, *amount)] {
             let balance = self.balances.entry(account.clone()).or_default();
-            *balance = balance.wrapping_add(more);
+            *balance = balance.wrapping_add(delta);
         }
         BankOutput::Transferred
     }

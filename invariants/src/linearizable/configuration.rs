@@ -26,31 +26,32 @@ pub(super) struct Configuration<S, O, R> {
 }
 
 /// The configurations of a specification.
-pub(super) type Of<S> = Configuration<S, <S as Searchable>::Operation, <S as Searchable>::Output>;
+pub(super) type ConfigurationOf<S> =
+    Configuration<S, <S as Searchable>::Operation, <S as Searchable>::Output>;
 
 /// The waiting clients' operations and known responses, and the search budget.
-pub(super) struct Known<'a, S: Searchable> {
+pub(super) struct SearchContext<'a, S: Searchable> {
     context: &'a S::Context,
     /// `None` for an operation that is done in every configuration.
     operations: Vec<Option<&'a S::Operation>>,
     /// Responses already known from later events. Contradicting configurations are never built.
     answers: Vec<Option<&'a S::Output>>,
     /// How many configurations may still be built or compared. At zero, results are invalid.
-    left: Cell<u64>,
+    budget: Cell<u64>,
 }
 
-impl<'a, S: Searchable> Known<'a, S> {
+impl<'a, S: Searchable> SearchContext<'a, S> {
     pub(super) fn new(
         context: &'a S::Context,
         operations: Vec<Option<&'a S::Operation>>,
         answers: Vec<Option<&'a S::Output>>,
-        left: u64,
+        budget: u64,
     ) -> Self {
-        Known { context, operations, answers, left: Cell::new(left) }
+        SearchContext { context, operations, answers, budget: Cell::new(budget) }
     }
 
     /// Removes a client that no longer waits.
-    fn forget(&mut self, client: usize) {
+    fn remove_client(&mut self, client: usize) {
         self.operations.remove(client);
         if client < self.answers.len() {
             self.answers.remove(client);
@@ -58,14 +59,14 @@ impl<'a, S: Searchable> Known<'a, S> {
     }
 
     /// How many configurations may still be made or compared.
-    fn left(&self) -> u64 {
-        self.left.get()
+    fn budget(&self) -> u64 {
+        self.budget.get()
     }
 
     /// Spends one unit of budget, and returns whether any is left.
     fn spend(&self) -> bool {
-        self.left.set(self.left.get().saturating_sub(1));
-        self.left.get() > 0
+        self.budget.set(self.budget.get().saturating_sub(1));
+        self.budget.get() > 0
     }
 
     fn operation(&self, client: usize) -> &'a S::Operation {
@@ -92,8 +93,8 @@ impl<S, O, R> Configuration<S, O, R> {
 
 impl<S, O: Ord, R> Configuration<S, O, R> {
     fn add_orphan(&mut self, operation: O) {
-        let at = self.orphans.partition_point(|orphan| *orphan < operation);
-        self.orphans.insert(at, operation);
+        let index = self.orphans.partition_point(|orphan| *orphan < operation);
+        self.orphans.insert(index, operation);
     }
 }
 
@@ -102,24 +103,24 @@ pub(super) enum Failure<R> {
     /// Nothing explains the response. Holds the outputs that were possible.
     Unexplained(Vec<R>),
     /// The search ran out of its budget.
-    TooMany,
+    OverBudget,
 }
 
 /// Returns the configurations, in normal form, after a client stops waiting: it receives `output`,
 /// or abandons its operation if that is `None`.
 pub(super) fn advance<S: Searchable>(
-    configurations: &[Of<S>],
+    configurations: &[ConfigurationOf<S>],
     client: usize,
     output: Option<&S::Output>,
-    mut known: Known<'_, S>,
-) -> Result<Vec<Of<S>>, Failure<S::Output>> {
-    let budget = known.left();
+    mut cx: SearchContext<'_, S>,
+) -> Result<Vec<ConfigurationOf<S>>, Failure<S::Output>> {
+    let budget = cx.budget();
     let mut next = match output {
         Some(output) => {
-            let mut search = Search::new(client, output, &known);
+            let mut search = Search::new(client, output, &cx);
             let explained = search.explain(configurations);
-            if known.left() == 0 {
-                return Err(Failure::TooMany);
+            if cx.budget() == 0 {
+                return Err(Failure::OverBudget);
             }
             if explained.is_empty() {
                 return Err(Failure::Unexplained(search.possible));
@@ -130,27 +131,27 @@ pub(super) fn advance<S: Searchable>(
     };
     for configuration in &mut next {
         if let Entry::Open(_) = configuration.entries.remove(client)
-            && !S::reads_only(known.operation(client), known.context)
+            && !S::reads_only(cx.operation(client), cx.context)
         {
-            configuration.add_orphan(known.operation(client).clone());
+            configuration.add_orphan(cx.operation(client).clone());
         }
     }
-    known.forget(client);
-    known.left.set(budget);
-    normal_form(&mut next, &known);
-    if known.left() == 0 { Err(Failure::TooMany) } else { Ok(next) }
+    cx.remove_client(client);
+    cx.budget.set(budget);
+    normalize(&mut next, &cx);
+    if cx.budget() == 0 { Err(Failure::OverBudget) } else { Ok(next) }
 }
 
-impl<S: Searchable> Of<S> {
+impl<S: Searchable> ConfigurationOf<S> {
     /// Linearizes an operation that changes the state. Records the outputs that open operations
     /// would have had by taking effect just before it without changing the state.
-    fn take(&self, choice: Choice, known: &Known<'_, S>) -> Option<Self> {
+    fn linearize(&self, choice: Choice, cx: &SearchContext<'_, S>) -> Option<Self> {
         let operation = match choice {
-            Choice::Client(client) => known.operation(client),
+            Choice::Client(client) => cx.operation(client),
             Choice::Orphan(orphan) => &self.orphans[orphan],
         };
-        let (after, output) = self.state.applied(operation, known.context);
-        if !known.spend() || self.is_contradicted(choice, operation, &output, known) {
+        let (after, output) = self.state.applied(operation, cx.context);
+        if !cx.spend() || self.is_contradicted(choice, operation, &output, cx) {
             return None;
         }
         let mut next = Configuration {
@@ -164,17 +165,17 @@ impl<S: Searchable> Of<S> {
         }
         for (client, entry) in next.entries.iter_mut().enumerate() {
             let Entry::Open(outputs) = entry else { continue };
-            let operation = known.operation(client);
-            if let (None, before) = self.state.applied(operation, known.context)
-                && known.answer(client).is_none_or(|answer| *answer == before)
-                && let Err(at) = outputs.binary_search(&before)
+            let operation = cx.operation(client);
+            if let (None, before) = self.state.applied(operation, cx.context)
+                && cx.answer(client).is_none_or(|answer| *answer == before)
+                && let Err(index) = outputs.binary_search(&before)
             {
-                outputs.insert(at, before);
+                outputs.insert(index, before);
             }
-            if let (None, now) = next.state.applied(operation, known.context)
-                && let Ok(at) = outputs.binary_search(&now)
+            if let (None, now) = next.state.applied(operation, cx.context)
+                && let Ok(index) = outputs.binary_search(&now)
             {
-                outputs.remove(at);
+                outputs.remove(index);
             }
         }
         Some(next)
@@ -187,39 +188,39 @@ impl<S: Searchable> Of<S> {
         choice: Choice,
         operation: &S::Operation,
         output: &S::Output,
-        known: &Known<'_, S>,
+        cx: &SearchContext<'_, S>,
     ) -> bool {
         if let Choice::Client(client) = choice
-            && let Some(answer) = known.answer(client)
+            && let Some(answer) = cx.answer(client)
         {
             return answer != output;
         }
-        (0..known.answers.len()).any(|other| {
-            known.answer(other) == Some(output)
+        (0..cx.answers.len()).any(|other| {
+            cx.answer(other) == Some(output)
                 && matches!(self.entries[other], Entry::Open(_))
-                && known.operation(other) == operation
+                && cx.operation(other) == operation
         })
     }
 
     /// Returns whether this configuration subsumes `other` without further steps.
     #[inline]
-    fn covers(&self, other: &Self, known: &Known<'_, S>) -> bool {
+    fn covers(&self, other: &Self, cx: &SearchContext<'_, S>) -> bool {
         // Most configurations differ in their states.
-        known.spend() && self.state == other.state && self.allows_all_of(other, known)
+        cx.spend() && self.state == other.state && self.allows_all_of(other, cx)
     }
 
     /// Returns whether every operation status in `other` is also possible here.
     #[inline(never)]
-    fn allows_all_of(&self, other: &Self, known: &Known<'_, S>) -> bool {
+    fn allows_all_of(&self, other: &Self, cx: &SearchContext<'_, S>) -> bool {
         includes(&self.orphans, &other.orphans)
             && (0..self.entries.len()).all(|client| {
                 match (&self.entries[client], &other.entries[client]) {
-                    (Entry::Done(one), Entry::Done(another)) => one == another,
-                    (Entry::Open(more), Entry::Open(fewer)) => includes(more, fewer),
+                    (Entry::Done(left), Entry::Done(right)) => left == right,
+                    (Entry::Open(superset), Entry::Open(subset)) => includes(superset, subset),
                     (Entry::Done(_), Entry::Open(_)) => false,
                     (Entry::Open(outputs), Entry::Done(output)) => {
                         outputs.binary_search(output).is_ok()
-                            || self.state.applied(known.operation(client), known.context)
+                            || self.state.applied(cx.operation(client), cx.context)
                                 == (None, output.clone())
                     }
                 }
@@ -228,29 +229,29 @@ impl<S: Searchable> Of<S> {
 
     /// Returns whether this configuration subsumes `other`, possibly after linearizing operations
     /// that `other` has already linearized.
-    fn subsumes(&self, other: &Self, known: &Known<'_, S>) -> bool {
+    fn subsumes(&self, other: &Self, cx: &SearchContext<'_, S>) -> bool {
         if !includes(&self.orphans, &other.orphans) {
             return false;
         }
-        let may_be_behind = |client: usize| match (&self.entries[client], &other.entries[client]) {
-            (Entry::Done(one), Entry::Done(another)) => one == another,
+        let can_catch_up = |client: usize| match (&self.entries[client], &other.entries[client]) {
+            (Entry::Done(left), Entry::Done(right)) => left == right,
             (Entry::Done(_), Entry::Open(_)) => false,
             (Entry::Open(_), _) => true,
         };
-        if !(0..self.entries.len()).all(may_be_behind) {
+        if !(0..self.entries.len()).all(can_catch_up) {
             return false;
         }
         // A step leaves fewer operations open, so none leads back to `self`.
         let mut reached: Vec<Self> = Vec::new();
         let mut next = 0;
         let mut steps = Vec::new();
-        let mut here = self;
+        let mut current = self;
         loop {
-            if here.covers(other, known) {
+            if current.covers(other, cx) {
                 return true;
             }
-            steps.extend(here.steps_towards(other).filter_map(|choice| {
-                here.take(choice, known).filter(|step| step.agrees_with(other, choice))
+            steps.extend(current.steps_towards(other).filter_map(|choice| {
+                current.linearize(choice, cx).filter(|step| step.agrees_with(other, choice))
             }));
             for step in steps.drain(..) {
                 if !reached.contains(&step) {
@@ -258,7 +259,7 @@ impl<S: Searchable> Of<S> {
                 }
             }
             let Some(step) = reached.get(next) else { return false };
-            (here, next) = (step, next + 1);
+            (current, next) = (step, next + 1);
         }
     }
 
@@ -288,10 +289,10 @@ impl<S: Searchable> Of<S> {
 
     /// Returns whether the representation is unique. It may not be if two open operations with
     /// recorded outputs could have changed the state and changed it back.
-    fn is_cut_in_one_way(&self, known: &Known<'_, S>) -> bool {
+    fn has_unique_form(&self, cx: &SearchContext<'_, S>) -> bool {
         let writes = |&client: &usize| {
             matches!(&self.entries[client], Entry::Open(outputs) if !outputs.is_empty())
-                && !S::reads_only(known.operation(client), known.context)
+                && !S::reads_only(cx.operation(client), cx.context)
         };
         (0..self.entries.len()).filter(writes).count() < 2
     }
@@ -302,9 +303,9 @@ fn count<T: Ord>(sorted: &[T], item: &T) -> usize {
 }
 
 /// Whether the first multiset, in order, contains the second.
-fn includes<T: Ord>(more: &[T], fewer: &[T]) -> bool {
-    let mut rest = more.iter();
-    fewer.len() <= more.len() && fewer.iter().all(|item| rest.any(|other| other == item))
+fn includes<T: Ord>(superset: &[T], subset: &[T]) -> bool {
+    let mut rest = superset.iter();
+    subset.len() <= superset.len() && subset.iter().all(|item| rest.any(|other| other == item))
 }
 
 /// Brings the configurations into a normal form that depends only on their possible futures.
@@ -315,42 +316,48 @@ fn includes<T: Ord>(more: &[T], fewer: &[T]) -> bool {
 ///
 /// Subsumption is a partial order: each linearization step leaves fewer operations open, so two
 /// distinct possibilities never subsume each other, and pruning order does not matter.
-fn normal_form<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Known<'_, S>) {
-    drop_subsumed(configurations, known);
-    if let [one] = configurations.as_slice()
-        && one.is_cut_in_one_way(known)
+fn normalize<S: Searchable>(
+    configurations: &mut Vec<ConfigurationOf<S>>,
+    cx: &SearchContext<'_, S>,
+) {
+    drop_subsumed(configurations, cx);
+    if let [only] = configurations.as_slice()
+        && only.has_unique_form(cx)
     {
         return;
     }
-    let clients = known.operations.len();
+    let clients = cx.operations.len();
     for client in 0..clients {
-        take_apart(configurations, client);
-        if configurations.len() as u64 > known.left() {
-            return known.left.set(0);
+        split_outputs(configurations, client);
+        if configurations.len() as u64 > cx.budget() {
+            return cx.budget.set(0);
         }
     }
-    drop_subsumed(configurations, known);
+    drop_subsumed(configurations, cx);
     for client in 0..clients {
-        put_together(configurations, client);
+        merge_outputs(configurations, client);
     }
     S::sort(configurations);
 }
 
 /// Sorts the configurations and drops those that another subsumes.
-fn drop_subsumed<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Known<'_, S>) {
+fn drop_subsumed<S: Searchable>(
+    configurations: &mut Vec<ConfigurationOf<S>>,
+    cx: &SearchContext<'_, S>,
+) {
     if configurations.len() < 2 {
         return;
     }
     S::sort(configurations);
     configurations.dedup();
-    // Those before `kept` stay, those from `at` on are still to be tested, and the rest are
+    // Those before `kept` stay, those from `index` on are still to be tested, and the rest are
     // dropped.
     let mut kept = 0;
-    for at in 0..configurations.len() {
+    for index in 0..configurations.len() {
         poll();
-        let mut others = configurations[..kept].iter().chain(&configurations[at + 1..]);
-        if !others.any(|other| other.subsumes(&configurations[at], known)) {
-            configurations.swap(kept, at);
+        let mut others = configurations[..kept].iter().chain(&configurations[index + 1..]);
+        if !others.any(|other| other.subsumes(&configurations[index], cx)) {
+            configurations.swap(kept, index);
             kept += 1;
         }
     }
@@ -358,22 +365,22 @@ fn drop_subsumed<S: Searchable>(configurations: &mut Vec<Of<S>>, known: &Known<'
 }
 
 /// Splits off one configuration for each possible output of the client's operation.
-fn take_apart<S: Clone, O: Clone, R: Clone>(
+fn split_outputs<S: Clone, O: Clone, R: Clone>(
     configurations: &mut Vec<Configuration<S, O, R>>,
     client: usize,
 ) {
-    for at in 0..configurations.len() {
-        let Entry::Open(outputs) = &mut configurations[at].entries[client] else { continue };
+    for index in 0..configurations.len() {
+        let Entry::Open(outputs) = &mut configurations[index].entries[client] else { continue };
         for output in std::mem::take(outputs) {
-            let mut one = configurations[at].clone();
-            one.entries[client] = Entry::Done(output);
-            configurations.push(one);
+            let mut split = configurations[index].clone();
+            split.entries[client] = Entry::Done(output);
+            configurations.push(split);
         }
     }
 }
 
 /// Merges configurations that differ only in the client's output into one where it is still open.
-fn put_together<S: Searchable>(configurations: &mut Vec<Of<S>>, client: usize) {
+fn merge_outputs<S: Searchable>(configurations: &mut Vec<ConfigurationOf<S>>, client: usize) {
     let mut parts: Vec<_> = std::mem::take(configurations)
         .into_iter()
         .map(|mut configuration| {
@@ -383,16 +390,16 @@ fn put_together<S: Searchable>(configurations: &mut Vec<Of<S>>, client: usize) {
         .collect();
     // Among otherwise equal configurations, the open entry sorts first, then the outputs.
     S::sort(&mut parts);
-    let mut whole: Vec<(Of<S>, Entry<S::Output>)> = Vec::with_capacity(parts.len());
+    let mut merged: Vec<(ConfigurationOf<S>, Entry<S::Output>)> = Vec::with_capacity(parts.len());
     for (rest, entry) in parts {
-        match (whole.last_mut(), entry) {
+        match (merged.last_mut(), entry) {
             (Some((same, Entry::Open(outputs))), Entry::Done(output)) if *same == rest => {
                 outputs.push(output);
             }
-            (_, entry) => whole.push((rest, entry)),
+            (_, entry) => merged.push((rest, entry)),
         }
     }
-    configurations.extend(whole.into_iter().map(|(mut configuration, entry)| {
+    configurations.extend(merged.into_iter().map(|(mut configuration, entry)| {
         configuration.entries.insert(client, entry);
         configuration
     }));
@@ -402,23 +409,23 @@ fn put_together<S: Searchable>(configurations: &mut Vec<Of<S>>, client: usize) {
 struct Search<'a, S: Searchable> {
     client: usize,
     output: &'a S::Output,
-    known: &'a Known<'a, S>,
+    cx: &'a SearchContext<'a, S>,
     /// The configurations in which the client's operation has not changed the state, except
     /// subsumed ones. The order is breadth first, so earlier ones have more operations open.
-    reached: Vec<Of<S>>,
+    reached: Vec<ConfigurationOf<S>>,
     /// The configurations in which the client's operation returned the output, except subsumed
     /// ones.
-    explained: Vec<Of<S>>,
+    explained: Vec<ConfigurationOf<S>>,
     /// Other outputs that the operation could have had. Complete if nothing explains the response.
     possible: Vec<S::Output>,
 }
 
 impl<'a, S: Searchable> Search<'a, S> {
-    fn new(client: usize, output: &'a S::Output, known: &'a Known<'a, S>) -> Self {
+    fn new(client: usize, output: &'a S::Output, cx: &'a SearchContext<'a, S>) -> Self {
         Search {
             client,
             output,
-            known,
+            cx,
             reached: Vec::new(),
             explained: Vec::new(),
             possible: Vec::new(),
@@ -426,21 +433,21 @@ impl<'a, S: Searchable> Search<'a, S> {
     }
 
     /// Returns the configurations after the response. Empty if its output is impossible.
-    fn explain(&mut self, configurations: &[Of<S>]) -> Vec<Of<S>> {
+    fn explain(&mut self, configurations: &[ConfigurationOf<S>]) -> Vec<ConfigurationOf<S>> {
         for configuration in configurations {
             match &configuration.entries[self.client] {
                 Entry::Open(outputs) => self.begin(configuration, outputs),
                 Entry::Done(output) if output == self.output => {
-                    self.explained_by(configuration.clone());
+                    self.add_explanation(configuration.clone());
                 }
                 Entry::Done(output) => self.possible.push(output.clone()),
             }
         }
         let mut next = 0;
-        while next < self.reached.len() && self.known.left() > 0 {
+        while next < self.reached.len() && self.cx.budget() > 0 {
             poll();
-            if !self.answer(next) {
-                self.go_on(next);
+            if !self.try_respond(next) {
+                self.expand(next);
             }
             next += 1;
         }
@@ -449,50 +456,50 @@ impl<'a, S: Searchable> Search<'a, S> {
 
     /// Starts from a configuration in which the client's operation is open, and may already have
     /// returned one of `outputs`.
-    fn begin(&mut self, configuration: &Of<S>, outputs: &[S::Output]) {
-        let among_them = outputs.binary_search(self.output).is_ok();
-        if among_them {
-            self.explained_by(configuration.clone());
+    fn begin(&mut self, configuration: &ConfigurationOf<S>, outputs: &[S::Output]) {
+        let is_recorded = outputs.binary_search(self.output).is_ok();
+        if is_recorded {
+            self.add_explanation(configuration.clone());
         } else {
             self.possible.extend_from_slice(outputs);
         }
-        let operation = self.known.operation(self.client);
-        if !(among_them && S::reads_only(operation, self.known.context)) {
+        let operation = self.cx.operation(self.client);
+        if !(is_recorded && S::reads_only(operation, self.cx.context)) {
             self.reached.push(configuration.clone());
         }
     }
 
-    fn explained_by(&mut self, mut configuration: Of<S>) {
+    fn add_explanation(&mut self, mut configuration: ConfigurationOf<S>) {
         configuration.entries[self.client] = Entry::Done(self.output.clone());
-        if !self.explained.iter().any(|other| other.covers(&configuration, self.known)) {
+        if !self.explained.iter().any(|other| other.covers(&configuration, self.cx)) {
             self.explained.push(configuration);
         }
     }
 
     /// Linearizes the client's operation at node `next`. Returns `true` if there is no need to try
     /// other operations before it.
-    fn answer(&mut self, next: usize) -> bool {
-        let here = &self.reached[next];
-        let operation = self.known.operation(self.client);
-        let (after, output) = here.state.applied(operation, self.known.context);
-        let fits = output == *self.output;
-        if fits {
+    fn try_respond(&mut self, next: usize) -> bool {
+        let current = &self.reached[next];
+        let operation = self.cx.operation(self.client);
+        let (after, output) = current.state.applied(operation, self.cx.context);
+        let matches = output == *self.output;
+        if matches {
             let step = match after {
-                None => Some(here.clone()),
-                Some(_) => here.take(Choice::Client(self.client), self.known),
+                None => Some(current.clone()),
+                Some(_) => current.linearize(Choice::Client(self.client), self.cx),
             };
-            step.into_iter().for_each(|step| self.explained_by(step));
+            step.into_iter().for_each(|step| self.add_explanation(step));
         } else {
             self.possible.push(output);
         }
-        fits && S::reads_only(operation, self.known.context)
+        matches && S::reads_only(operation, self.cx.context)
     }
 
     /// Tries each other operation that may affect the client's.
-    fn go_on(&mut self, next: usize) {
+    fn expand(&mut self, next: usize) {
         for choice in self.related_to_client(&self.reached[next]) {
-            if let Some(step) = self.reached[next].take(choice, self.known)
-                && !self.reached.iter().any(|other| other.covers(&step, self.known))
+            if let Some(step) = self.reached[next].linearize(choice, self.cx)
+                && !self.reached.iter().any(|other| other.covers(&step, self.cx))
             {
                 self.reached.push(step);
             }
@@ -500,27 +507,27 @@ impl<'a, S: Searchable> Search<'a, S> {
     }
 
     /// Returns the open operations that are transitively related to the client's.
-    fn related_to_client(&self, here: &Of<S>) -> Vec<Choice> {
-        let clients = (0..here.entries.len())
+    fn related_to_client(&self, current: &ConfigurationOf<S>) -> Vec<Choice> {
+        let clients = (0..current.entries.len())
             .filter(|&client| client != self.client)
-            .filter(|&client| matches!(here.entries[client], Entry::Open(_)))
+            .filter(|&client| matches!(current.entries[client], Entry::Open(_)))
             .map(Choice::Client);
-        let orphans = (0..here.orphans.len())
-            .filter(|&at| at == 0 || here.orphans[at - 1] != here.orphans[at])
+        let orphans = (0..current.orphans.len())
+            .filter(|&index| index == 0 || current.orphans[index - 1] != current.orphans[index])
             .map(Choice::Orphan);
         let operation = |choice: Choice| match choice {
-            Choice::Client(client) => self.known.operation(client),
-            Choice::Orphan(orphan) => &here.orphans[orphan],
+            Choice::Client(client) => self.cx.operation(client),
+            Choice::Orphan(orphan) => &current.orphans[orphan],
         };
-        let writes = |choice: &Choice| !S::reads_only(operation(*choice), self.known.context);
+        let writes = |choice: &Choice| !S::reads_only(operation(*choice), self.cx.context);
         let mut choices: Vec<Choice> = clients.chain(orphans).filter(writes).collect();
         // Breadth first. The first `related` choices are the queue.
         let (mut from, mut next, mut related) = (Choice::Client(self.client), 0, 0);
         while related < choices.len() {
             let first = related;
-            for at in first..choices.len() {
-                if S::related(operation(from), operation(choices[at]), self.known.context) {
-                    choices.swap(related, at);
+            for index in first..choices.len() {
+                if S::related(operation(from), operation(choices[index]), self.cx.context) {
+                    choices.swap(related, index);
                     related += 1;
                 }
             }

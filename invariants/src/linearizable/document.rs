@@ -1,12 +1,12 @@
 //! A value that supports appends.
 
-use super::{Does, Origins, Specification, Told};
+use super::{OperationRef, Origins, Specification, ValueAccess};
 use crate::Value;
 
 /// A type whose values can be concatenated.
 pub trait Append: Value {
-    /// Appends `more` to this value.
-    fn append(&mut self, more: &Self);
+    /// Appends `suffix` to this value.
+    fn append(&mut self, suffix: &Self);
 
     /// Returns the rest of this value after the prefix `beginning`, or `None` if that is not a
     /// proper prefix.
@@ -15,29 +15,29 @@ pub trait Append: Value {
     /// ([`Specification::origins`]). Returning `None` is always correct. Override it only if the
     /// type is ordered lexicographically, so that the extensions of a value sort right after it.
     #[doc(alias = "strip_prefix")]
-    fn behind(&self, _beginning: &Self) -> Option<Self> {
+    fn behind(&self, _prefix: &Self) -> Option<Self> {
         None
     }
 }
 
 impl Append for String {
-    fn append(&mut self, more: &Self) {
-        self.push_str(more);
+    fn append(&mut self, suffix: &Self) {
+        self.push_str(suffix);
     }
 
-    fn behind(&self, beginning: &Self) -> Option<Self> {
-        let rest = self.strip_prefix(beginning.as_str())?;
+    fn behind(&self, prefix: &Self) -> Option<Self> {
+        let rest = self.strip_prefix(prefix.as_str())?;
         (!rest.is_empty()).then(|| rest.to_string())
     }
 }
 
 impl<T: Value> Append for Vec<T> {
-    fn append(&mut self, more: &Self) {
-        self.extend_from_slice(more);
+    fn append(&mut self, suffix: &Self) {
+        self.extend_from_slice(suffix);
     }
 
-    fn behind(&self, beginning: &Self) -> Option<Self> {
-        let rest = self.strip_prefix(beginning.as_slice())?;
+    fn behind(&self, prefix: &Self) -> Option<Self> {
+        let rest = self.strip_prefix(prefix.as_slice())?;
         (!rest.is_empty()).then(|| rest.to_vec())
     }
 }
@@ -122,9 +122,9 @@ impl<V: Append> Specification for Document<V> {
         match operation {
             DocumentOperation::Read => return DocumentOutput::Holds(self.value.clone()),
             DocumentOperation::Write(value) => self.value = Some(value.clone()),
-            DocumentOperation::Append(more) => match &mut self.value {
-                Some(value) => value.append(more),
-                None => self.value = Some(more.clone()),
+            DocumentOperation::Append(suffix) => match &mut self.value {
+                Some(value) => value.append(suffix),
+                None => self.value = Some(suffix.clone()),
             },
             DocumentOperation::Delete => self.value = None,
             DocumentOperation::CompareAndSwap { expected, .. } if *expected != self.value => {
@@ -143,31 +143,31 @@ impl<V: Append> Specification for Document<V> {
         !matches!(output, DocumentOutput::Done)
     }
 
-    fn origins(&self, history: &[Told<'_, Self>]) -> Option<Origins> {
+    fn origins(&self, history: &[OperationRef<'_, Self>]) -> Option<Origins> {
         // Not every type implements `Append::behind`.
-        let grown = history.iter().find_map(|one| match one.operation {
+        let appended = history.iter().find_map(|op| match op.operation {
             DocumentOperation::Append(piece) => Some(piece),
             _ => None,
         });
-        if let Some(piece) = grown {
+        if let Some(piece) = appended {
             let mut twice = piece.clone();
             twice.append(piece);
             twice.behind(piece).filter(|rest| rest == piece)?;
         }
-        Origins::of(self.value.as_ref(), history, &V::behind, |asked, answered| {
-            match (asked, answered) {
-                (DocumentOperation::Read, None) => Some(Does::Nothing),
+        Origins::new(self.value.as_ref(), history, &V::behind, |operation, output| {
+            match (operation, output) {
+                (DocumentOperation::Read, None) => Some(ValueAccess::UnknownRead),
                 (DocumentOperation::Read, Some(DocumentOutput::Holds(value))) => {
-                    Some(Does::Shows(value.as_ref()))
+                    Some(ValueAccess::Read(value.as_ref()))
                 }
                 (DocumentOperation::Write(value), None | Some(DocumentOutput::Done)) => {
-                    Some(Does::Writes(Some(value)))
+                    Some(ValueAccess::Write(Some(value)))
                 }
                 (DocumentOperation::Delete, None | Some(DocumentOutput::Done)) => {
-                    Some(Does::Writes(None))
+                    Some(ValueAccess::Write(None))
                 }
-                (DocumentOperation::Append(more), None | Some(DocumentOutput::Done)) => {
-                    Some(Does::Appends(more))
+                (DocumentOperation::Append(suffix), None | Some(DocumentOutput::Done)) => {
+                    Some(ValueAccess::Append(suffix))
                 }
                 _ => None,
             }

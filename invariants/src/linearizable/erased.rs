@@ -14,8 +14,8 @@ use std::marker::PhantomData;
 use std::sync::OnceLock;
 
 use super::Specification;
-use super::configuration::{self, Configuration, Entry, Failure, Known, Of};
-use super::possible::Later;
+use super::configuration::{self, Configuration, ConfigurationOf, Entry, Failure, SearchContext};
+use super::frontier::Lookahead;
 
 /// A configuration of positions in the [`Values`].
 type Positions = Configuration<u32, u32, u32>;
@@ -26,7 +26,7 @@ pub(super) type Solver = fn(&mut dyn Values, Problem) -> Result<Vec<Positions>, 
 static SOLVER: OnceLock<Solver> = OnceLock::new();
 
 /// Up to this many configurations times open operations, converting costs more than searching.
-const SMALL: usize = 4;
+const MAX_DIRECT_SIZE: usize = 4;
 
 /// Compiles the search of [`Linearizable`](super::Linearizable) into the calling crate, and makes
 /// all monitors use that copy. This changes only their speed. `splitbrain` calls it.
@@ -36,9 +36,11 @@ pub fn install_search() {
 }
 
 /// Returns the installed search, if there is one and these configurations are worth converting.
-pub(super) fn solver_for<S: Specification>(configurations: &[Of<S>]) -> Option<Solver> {
+pub(super) fn solver_for<S: Specification>(
+    configurations: &[ConfigurationOf<S>],
+) -> Option<Solver> {
     let open = configurations[0].entries.len() + configurations[0].orphans.len();
-    if configurations.len() * open > SMALL { SOLVER.get().copied() } else { None }
+    if configurations.len() * open > MAX_DIRECT_SIZE { SOLVER.get().copied() } else { None }
 }
 
 /// The arguments of [`configuration::advance`], as positions in the [`Values`].
@@ -83,13 +85,13 @@ fn append<T>(list: &mut Vec<T>, value: T) -> u32 {
 
 impl<S: Specification> Values for Lists<S> {
     fn compare(&self, kind: Kind, one: u32, other: u32) -> Ordering {
-        fn within<T: Ord>(list: &[T], one: u32, other: u32) -> Ordering {
+        fn compare_in<T: Ord>(list: &[T], one: u32, other: u32) -> Ordering {
             list[one as usize].cmp(&list[other as usize])
         }
         match kind {
-            Kind::State => within(&self.states, one, other),
-            Kind::Operation => within(&self.operations, one, other),
-            Kind::Output => within(&self.outputs, one, other),
+            Kind::State => compare_in(&self.states, one, other),
+            Kind::Operation => compare_in(&self.operations, one, other),
+            Kind::Output => compare_in(&self.outputs, one, other),
         }
     }
 
@@ -121,14 +123,14 @@ impl<S, O, R> Configuration<S, O, R> {
         for entry in &self.entries {
             entries.push(match entry {
                 Entry::Done(done) => Entry::Done(output(done)),
-                Entry::Open(open) => Entry::Open(each(open, &mut output)),
+                Entry::Open(open) => Entry::Open(map_vec(open, &mut output)),
             });
         }
-        Configuration { state, entries, orphans: each(&self.orphans, &mut operation) }
+        Configuration { state, entries, orphans: map_vec(&self.orphans, &mut operation) }
     }
 }
 
-fn each<T, U>(values: &[T], mut convert: impl FnMut(&T) -> U) -> Vec<U> {
+fn map_vec<T, U>(values: &[T], mut convert: impl FnMut(&T) -> U) -> Vec<U> {
     if values.is_empty() {
         return Vec::new();
     }
@@ -142,12 +144,12 @@ fn each<T, U>(values: &[T], mut convert: impl FnMut(&T) -> U) -> Vec<U> {
 /// Does what [`configuration::advance`] does, on numbers.
 pub(super) fn advance<S: Specification>(
     solver: Solver,
-    configurations: &[Of<S>],
+    configurations: &[ConfigurationOf<S>],
     client: usize,
     output: Option<&S::Output>,
     waiting: Vec<Option<&S::Operation>>,
-    later: &Later<'_, S::Output>,
-) -> Result<Vec<Of<S>>, Failure<S::Output>> {
+    lookahead: &Lookahead<'_, S::Output>,
+) -> Result<Vec<ConfigurationOf<S>>, Failure<S::Output>> {
     let mut lists = Lists::<S> {
         states: Vec::with_capacity(32),
         operations: Vec::with_capacity(16),
@@ -157,24 +159,30 @@ pub(super) fn advance<S: Specification>(
     let mut add_operation = |operation: &S::Operation| append(operations, operation.clone());
     let mut add_output = |output: &S::Output| append(outputs, output.clone());
     let problem = Problem {
-        configurations: each(configurations, |one| {
-            one.convert(append(states, one.state.clone()), &mut add_operation, &mut add_output)
+        configurations: map_vec(configurations, |config| {
+            config.convert(
+                append(states, config.state.clone()),
+                &mut add_operation,
+                &mut add_output,
+            )
         }),
         client,
         output: output.map(&mut add_output),
-        operations: each(&waiting, |operation| operation.map(&mut add_operation)),
-        answers: each(&later.answers, |answer| answer.map(&mut add_output)),
-        budget: later.most,
+        operations: map_vec(&waiting, |operation| operation.map(&mut add_operation)),
+        answers: map_vec(&lookahead.answers, |answer| answer.map(&mut add_output)),
+        budget: lookahead.budget,
     };
     let solved = solver(&mut lists, problem);
     let operation = |at: &u32| lists.operations[*at as usize].clone();
     let output = |at: &u32| lists.outputs[*at as usize].clone();
     match solved {
-        Ok(next) => Ok(each(&next, |one| {
-            one.convert(lists.states[one.state as usize].clone(), operation, output)
+        Ok(next) => Ok(map_vec(&next, |config| {
+            config.convert(lists.states[config.state as usize].clone(), operation, output)
         })),
-        Err(Failure::Unexplained(possible)) => Err(Failure::Unexplained(each(&possible, output))),
-        Err(Failure::TooMany) => Err(Failure::TooMany),
+        Err(Failure::Unexplained(possible)) => {
+            Err(Failure::Unexplained(map_vec(&possible, output)))
+        }
+        Err(Failure::OverBudget) => Err(Failure::OverBudget),
     }
 }
 
@@ -195,7 +203,7 @@ impl Interner {
 
     /// Returns the number of the value at `position`.
     #[inline]
-    fn number(&mut self, values: &dyn Values, position: u32) -> u32 {
+    fn intern(&mut self, values: &dyn Values, position: u32) -> u32 {
         let (mut low, mut high) = (0, self.sorted.len());
         // Unlike `binary_search_by`, this stops at a match: each comparison is a slow call.
         while low < high {
@@ -252,7 +260,7 @@ impl Numbering<'_> {
         let (after, output) =
             self.values.apply(self.states.position(state), self.operations.position(operation));
         let effect =
-            (self.states.number(self.values, after), self.outputs.number(self.values, output));
+            (self.states.intern(self.values, after), self.outputs.intern(self.values, output));
         self.effects.resize(self.states.positions.len() * self.reads_only.len(), None);
         self.effects[at] = Some(effect);
         effect
@@ -324,11 +332,11 @@ impl<S> Configuration<S, u32, u32> {
 fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Failure<u32>> {
     let [mut states, mut operations, mut outputs] =
         [Kind::State, Kind::Operation, Kind::Output].map(Interner::new);
-    let mut operation = |at| operations.number(values, at);
-    let mut output = |at| outputs.number(values, at);
-    let numbered = problem.configurations.into_iter().map(|one| {
-        let state = |at| State(states.number(values, at), PhantomData);
-        one.renumber(state, &mut operation, &mut output).with_sorted_lists()
+    let mut operation = |at| operations.intern(values, at);
+    let mut output = |at| outputs.intern(values, at);
+    let numbered = problem.configurations.into_iter().map(|config| {
+        let state = |at| State(states.intern(values, at), PhantomData);
+        config.renumber(state, &mut operation, &mut output).with_sorted_lists()
     });
     let numbered: Vec<_> = numbered.collect();
     let response = problem.output.map(&mut output);
@@ -342,27 +350,30 @@ fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Fa
         RefCell::new(Numbering { values, states, operations, outputs, reads_only, effects });
     let waiting = waiting.iter().map(Option::as_ref).collect();
     let answers = answers.iter().map(Option::as_ref).collect();
-    let known = Known::<State<'_>>::new(&context, waiting, answers, problem.budget);
+    let known = SearchContext::<State<'_>>::new(&context, waiting, answers, problem.budget);
     let next = configuration::advance(&numbered, problem.client, response.as_ref(), known);
 
     let Numbering { mut states, mut operations, mut outputs, .. } = context.into_inner();
     let next = next.map_err(|failure| match failure {
-        Failure::Unexplained(all) => Failure::Unexplained(each(&all, |it| outputs.position(*it))),
-        Failure::TooMany => Failure::TooMany,
+        Failure::Unexplained(all) => {
+            Failure::Unexplained(map_vec(&all, |it| outputs.position(*it)))
+        }
+        Failure::OverBudget => Failure::OverBudget,
     })?;
     let ranks = [&mut states, &mut operations, &mut outputs].map(Interner::rank);
     let [state, operation, output] = ranks.each_ref().map(|ranks| |it: u32| ranks[it as usize]);
-    let ranked = next.into_iter().map(|one| one.renumber(|it| state(it.0), operation, output));
+    let ranked =
+        next.into_iter().map(|config| config.renumber(|it| state(it.0), operation, output));
     let mut ranked: Vec<Positions> = ranked.map(Configuration::with_sorted_lists).collect();
     ranked.sort_unstable();
     let [state, operation, output] =
         [&states, &operations, &outputs].map(|list| |it| list.position(it));
-    Ok(ranked.into_iter().map(|one| one.renumber(state, operation, output)).collect())
+    Ok(ranked.into_iter().map(|config| config.renumber(state, operation, output)).collect())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::possible::Possible;
+    use super::super::frontier::Possible;
     use super::super::tests::Rng;
     use super::*;
     use crate::sorted::sort;
@@ -390,32 +401,33 @@ mod tests {
                     break;
                 }
                 let client = rng.below(4);
-                let at = match possible.place(&client) {
+                let at = match possible.position(&client) {
                     Ok(at) => at,
                     Err(at) => {
-                        possible.invoke(at, client, rng.one_of(operations));
+                        possible.invoke(at, client, rng.pick(operations));
                         continue;
                     }
                 };
                 // A plausible output: that of the client's operation, perhaps after another one.
-                let mut state = rng.one_of(&possible.configurations).state;
-                let mut output = state.apply(&rng.one_of(operations));
+                let mut state = rng.pick(&possible.configurations).state;
+                let mut output = state.apply(&rng.pick(operations));
                 if let Some(operation) = &possible.waiting[at].1 {
                     output = state.apply(operation);
                 }
                 let output = Some(&output).filter(|_| rng.below(8) > 0);
-                let mut later = Later { answers: Vec::new(), most: u64::MAX };
+                let mut lookahead = Lookahead { answers: Vec::new(), budget: u64::MAX };
                 let waiting: Vec<_> = possible.waiting.iter().map(|(_, it)| it.as_ref()).collect();
                 let before = &possible.configurations;
-                let known = Known::<S>::new(&(), waiting.clone(), Vec::new(), later.most);
+                let known =
+                    SearchContext::<S>::new(&(), waiting.clone(), Vec::new(), lookahead.budget);
                 let direct = comparable(configuration::advance(before, at, output, known));
-                let erased = comparable(advance(solve, before, at, output, waiting, &later));
+                let erased = comparable(advance(solve, before, at, output, waiting, &lookahead));
                 assert_eq!(erased, direct, "{possible:?}, client {client}, {output:?}");
                 large += usize::from(direct.as_ref().is_ok_and(|next| next.len() > 1));
                 unexplained += usize::from(direct.is_err());
                 match output {
-                    Some(output) => drop(possible.respond(at, output, &mut later)),
-                    None => drop(possible.abandon(at, &mut later)),
+                    Some(output) => drop(possible.respond(at, output, &mut lookahead)),
+                    None => drop(possible.abandon(at, &mut lookahead)),
                 }
             }
         }
@@ -423,7 +435,7 @@ mod tests {
     }
 
     #[test]
-    fn the_search_on_numbers_returns_the_same_configurations() {
+    fn erased_search_matches_direct_search() {
         use CasRegisterOperation::{CompareAndSet, Read, Write};
         let swap = |expected, new| CompareAndSet { expected, new };
         compare(

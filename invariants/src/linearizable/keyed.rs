@@ -1,6 +1,6 @@
 //! An object for each key.
 
-use super::{Origins, Product, Specification, Told};
+use super::{OperationRef, Origins, Product, Specification};
 use crate::Value;
 use crate::table::Table;
 
@@ -58,14 +58,14 @@ impl<K: Value, S: Specification> Specification for Keyed<K, S> {
         one_key == other_key && S::related(one, other)
     }
 
-    fn origins(&self, history: &[Told<'_, Self>]) -> Option<Origins> {
+    fn origins(&self, history: &[OperationRef<'_, Self>]) -> Option<Origins> {
         let key = &history.first()?.operation.0;
-        let own = history.iter().map(|one| {
-            let Told { number, operation: (other, operation), invoked, outcome } = *one;
-            (other == key).then_some(Told { number, operation, invoked, outcome })
+        let projected = history.iter().map(|op| {
+            let OperationRef { number, operation: (other, operation), invoked, outcome } = *op;
+            (other == key).then_some(OperationRef { number, operation, invoked, outcome })
         });
-        let own = own.collect::<Option<Vec<Told<'_, S>>>>()?;
-        self.object(key).origins(&own)
+        let projected = projected.collect::<Option<Vec<OperationRef<'_, S>>>>()?;
+        self.object(key).origins(&projected)
     }
 }
 

@@ -2,20 +2,20 @@
 //! its response.
 
 mod bank;
+mod buffer;
 mod cas_register;
 mod configuration;
 mod document;
 mod erased;
+mod frontier;
 mod keyed;
 mod mutex;
 mod offline;
-mod possible;
 mod queue;
 mod requests;
 mod resumed;
 mod searchable;
 mod set;
-mod since;
 mod specifications;
 mod sum;
 #[cfg(test)]
@@ -23,10 +23,10 @@ mod tests;
 mod unordered_queue;
 mod versioned_register;
 
-use crate::{Held, Value, broken};
-use offline::Does;
-use possible::{Explained, Later, Possible};
-use since::Since;
+use crate::{InvariantResult, Value, violated};
+use buffer::Since;
+use frontier::{Explained, Lookahead, Possible};
+use offline::ValueAccess;
 use std::fmt::Debug;
 
 pub use bank::{Bank, BankOperation, BankOutput};
@@ -36,7 +36,7 @@ pub use erased::install_search;
 pub use keyed::Keyed;
 pub use mutex::{Mutex, MutexOperation};
 pub use offline::{
-    History, Linearization, Origins, Outcome, Part, Placement, Recorded, Told, Unplaceable,
+    History, Linearization, OperationRef, Origins, Outcome, Part, Placement, Recorded, Unplaceable,
     linearize, linearize_parts, linearize_together,
 };
 pub use queue::{Queue, QueueOperation, QueueOutput};
@@ -79,7 +79,7 @@ pub use versioned_register::{
 /// history.invoke(1, 5);
 /// history.respond(1, 7)?; // 7 took effect before 5 did, though its writer has not heard of it
 /// assert!(history.respond(0, 5).is_err());
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 pub trait Specification: Value {
     /// An operation on the object.
@@ -120,7 +120,7 @@ pub trait Specification: Value {
     /// that is unambiguous, as when no value is written twice, [`linearize`] needs no search.
     ///
     /// `None` is always correct. [`Register`], [`KeyValue`] and [`Document`] implement this method.
-    fn origins(&self, _history: &[Told<'_, Self>]) -> Option<Origins> {
+    fn origins(&self, _history: &[OperationRef<'_, Self>]) -> Option<Origins> {
         None
     }
 }
@@ -208,7 +208,7 @@ pub trait Product: Specification {
 ///     r#""c1": Read → Holds(0) cannot be placed: the only answer possible here is Holds(1)"#
 /// );
 /// register.respond("c0", Written)?;
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Linearizable<S: Specification, C = u32> {
@@ -238,7 +238,7 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
 
     /// Returns whether `client` is waiting for a response.
     pub fn waits(&self, client: &C) -> bool {
-        self.since.waits(client).unwrap_or_else(|| self.possible.place(client).is_ok())
+        self.since.waits(client).unwrap_or_else(|| self.possible.position(client).is_ok())
     }
 
     /// Starts a new operation, and abandons the one that the client was still waiting for.
@@ -246,9 +246,9 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
     /// Do not call this for a retry: both calls may take effect. See [`LinearizableRequests`].
     pub fn invoke(&mut self, client: C, operation: S::Operation) {
         self.abandon(&client);
-        match self.possible.place(&client) {
-            Err(at) if self.since.is_empty() => self.possible.invoke(at, client, operation),
-            _ => self.since.push(since::Event::Invoked(client, operation)),
+        match self.possible.position(&client) {
+            Err(index) if self.since.is_empty() => self.possible.invoke(index, client, operation),
+            _ => self.since.push(buffer::Event::Invoked(client, operation)),
         }
     }
 
@@ -258,12 +258,14 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
             return;
         }
         if self.since.is_empty()
-            && let Ok(at) = self.possible.place(client)
-            && self.possible.abandon(at, &mut Later { answers: Vec::new(), most: MANY })
+            && let Ok(index) = self.possible.position(client)
+            && self
+                .possible
+                .abandon(index, &mut Lookahead { answers: Vec::new(), budget: EVENT_BUDGET })
         {
             return;
         }
-        self.since.push(since::Event::Abandoned(client.clone()));
+        self.since.push(buffer::Event::Abandoned(client.clone()));
     }
 
     /// Records that the operation of `client` returned `output`.
@@ -273,39 +275,39 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
     /// Fails if no order of the operations explains the output: "c1: Read → Holds(0) cannot be
     /// placed: the only answer possible here is Holds(1)". Values are formatted with `Debug`. The
     /// monitor is left unchanged.
-    pub fn respond(&mut self, client: C, output: S::Output) -> Held {
+    pub fn respond(&mut self, client: C, output: S::Output) -> InvariantResult {
         if !self.waits(&client) {
             return Ok(());
         }
         if self.since.is_empty()
-            && let Ok(at) = self.possible.place(&client)
+            && let Ok(index) = self.possible.position(&client)
         {
-            let mut later = Later { answers: Vec::new(), most: MANY };
-            match self.possible.respond(at, &output, &mut later) {
+            let mut lookahead = Lookahead { answers: Vec::new(), budget: EVENT_BUDGET };
+            match self.possible.respond(index, &output, &mut lookahead) {
                 Explained::Yes => return Ok(()),
                 Explained::No(possible) => {
-                    let (client, operation) = &self.possible.waiting[at];
-                    return broken(unexplained(client, operation.as_ref(), &output, &possible));
+                    let (client, operation) = &self.possible.waiting[index];
+                    return violated(unexplained(client, operation.as_ref(), &output, &possible));
                 }
-                Explained::TooMany => {}
+                Explained::OverBudget => {}
             }
         }
-        self.since.push(since::Event::Answered(client, output));
-        let held = self.since.holds(&self.possible);
-        match held {
-            Ok(()) => self.since.work_into(&mut self.possible, FEW),
-            Err(_) => self.since.take_back(),
+        self.since.push(buffer::Event::Answered(client, output));
+        let result = self.since.check(&self.possible);
+        match result {
+            Ok(()) => self.since.flush_into(&mut self.possible, RETRY_BUDGET),
+            Err(_) => self.since.pop(),
         }
-        held
+        result
     }
 }
 
 /// The maximum number of configurations built or compared for one event. A few clients stay far
 /// below it, so monitors remain in normal form during exploration.
-const MANY: u64 = 100_000;
+const EVENT_BUDGET: u64 = 100_000;
 
 /// The same limit for a retry, when more responses are known.
-const FEW: u64 = 2_000;
+const RETRY_BUDGET: u64 = 2_000;
 
 /// Describes a response that cannot be linearized, and the outputs that could.
 fn unexplained<C: Debug, O: Debug, R: Debug>(

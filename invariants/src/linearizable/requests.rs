@@ -4,7 +4,7 @@ use std::fmt::{self, Debug};
 
 use super::{Linearizable, Specification};
 use crate::table::Table;
-use crate::{Held, Value, broken};
+use crate::{InvariantResult, Value, violated};
 
 /// Checks [linearizability](Linearizable) of numbered requests. All attempts at a request are one
 /// operation, which takes effect at most once.
@@ -28,7 +28,7 @@ use crate::{Held, Value, broken};
 ///     broken.reason(),
 ///     r#""c0", request 0: Increment → 2 cannot be placed: the only answer possible here is 1"#
 /// );
-/// # Ok::<(), splitbrain_invariants::Broken>(())
+/// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct LinearizableRequests<S: Specification, C = u32> {
@@ -66,13 +66,13 @@ impl<S: Specification, C: Value> LinearizableRequests<S, C> {
     ///
     /// # Errors
     /// The client has already used `number` for a different operation.
-    pub fn invoke(&mut self, client: C, number: u32, operation: S::Operation) -> Held {
+    pub fn invoke(&mut self, client: C, number: u32, operation: S::Operation) -> InvariantResult {
         let id = RequestId(client.clone(), number);
-        if let Some((_, first, again)) = self.invoked.insert_new(id.clone(), operation.clone()) {
-            return match *first == again {
+        if let Some((_, first, retry)) = self.invoked.insert_new(id.clone(), operation.clone()) {
+            return match *first == retry {
                 true => Ok(()),
-                false => broken(format!(
-                    "{id:?}: the number was used for {first:?}, and now for {again:?}; give each \
+                false => violated(format!(
+                    "{id:?}: the number was used for {first:?}, and now for {retry:?}; give each \
                      new request a higher number"
                 )),
             };
@@ -89,11 +89,13 @@ impl<S: Specification, C: Value> LinearizableRequests<S, C> {
     ///
     /// # Errors
     /// The request was never invoked, or no order of the operations explains `output`.
-    pub fn respond(&mut self, client: C, number: u32, output: S::Output) -> Held {
+    pub fn respond(&mut self, client: C, number: u32, output: S::Output) -> InvariantResult {
         let id = RequestId(client, number);
         match self.invoked.get(&id) {
             Some(_) => self.history.respond(id, output),
-            None => broken(format!("{id:?}: the response is {output:?}, but it was never invoked")),
+            None => {
+                violated(format!("{id:?}: the response is {output:?}, but it was never invoked"))
+            }
         }
     }
 }
@@ -109,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_retry_after_the_response_is_no_new_operation() -> Held {
+    fn retry_after_response_is_not_a_new_operation() -> InvariantResult {
         let mut counter = counter();
         counter.invoke(0, 0, Increment)?;
         counter.respond(0, 0, 1)?;
@@ -121,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn an_abandoned_request_takes_effect_at_most_once_in_whatever_order_attempts_arrive() -> Held {
+    fn abandoned_request_takes_effect_at_most_once() -> InvariantResult {
         for attempts in [[0, 1, 0], [1, 0, 0], [0, 0, 1]] {
             let mut counter = counter();
             for number in attempts {
@@ -137,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_request_numbers_are_reported() -> Held {
+    fn wrong_request_numbers_are_reported() -> InvariantResult {
         let mut counter = counter();
         counter.invoke(0, 0, Increment)?;
         let reused = counter.invoke(0, 0, Read).unwrap_err();

@@ -13,7 +13,7 @@ pub(super) struct Object<S> {
 
 /// An operation on a resumed object.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) enum Asked<S: Specification> {
+pub(super) enum ResumedOp<S: Specification> {
     New(S::Operation),
     /// An operation that took effect earlier, with this output.
     Past(S::Output),
@@ -24,21 +24,21 @@ pub(super) enum Asked<S: Specification> {
 }
 
 impl<S: Specification> Specification for Object<S> {
-    type Operation = Asked<S>;
+    type Operation = ResumedOp<S>;
     /// `None` for `WasPast`.
     type Output = Option<S::Output>;
 
-    fn apply(&mut self, asked: &Asked<S>) -> Option<S::Output> {
-        match asked {
-            Asked::New(operation) => Some(self.state.apply(operation)),
-            Asked::Past(output) => Some(output.clone()),
-            Asked::PerhapsPast(client, operation, output) => {
+    fn apply(&mut self, op: &ResumedOp<S>) -> Option<S::Output> {
+        match op {
+            ResumedOp::New(operation) => Some(self.state.apply(operation)),
+            ResumedOp::Past(output) => Some(output.clone()),
+            ResumedOp::PerhapsPast(client, operation, output) => {
                 match self.past.binary_search(client) {
                     Ok(_) => Some(output.clone()),
                     Err(_) => Some(self.state.apply(operation)),
                 }
             }
-            Asked::WasPast(client) => {
+            ResumedOp::WasPast(client) => {
                 if let Err(at) = self.past.binary_search(client) {
                     self.past.insert(at, *client);
                 }
@@ -47,26 +47,28 @@ impl<S: Specification> Specification for Object<S> {
         }
     }
 
-    fn reads_only(asked: &Asked<S>) -> bool {
-        match asked {
-            Asked::New(operation) | Asked::PerhapsPast(_, operation, _) => S::reads_only(operation),
-            Asked::Past(_) => true,
-            Asked::WasPast(_) => false,
+    fn reads_only(op: &ResumedOp<S>) -> bool {
+        match op {
+            ResumedOp::New(operation) | ResumedOp::PerhapsPast(_, operation, _) => {
+                S::reads_only(operation)
+            }
+            ResumedOp::Past(_) => true,
+            ResumedOp::WasPast(_) => false,
         }
     }
 
-    fn observes(asked: &Asked<S>, output: &Option<S::Output>) -> bool {
-        match (asked, output) {
-            (Asked::New(operation) | Asked::PerhapsPast(_, operation, _), Some(output)) => {
+    fn observes(op: &ResumedOp<S>, output: &Option<S::Output>) -> bool {
+        match (op, output) {
+            (ResumedOp::New(operation) | ResumedOp::PerhapsPast(_, operation, _), Some(output)) => {
                 S::observes(operation, output)
             }
-            (Asked::Past(_), _) => true,
-            (_, None) | (Asked::WasPast(_), _) => false,
+            (ResumedOp::Past(_), _) => true,
+            (_, None) | (ResumedOp::WasPast(_), _) => false,
         }
     }
 
-    fn related(one: &Asked<S>, other: &Asked<S>) -> bool {
-        use Asked::{New, Past, PerhapsPast, WasPast};
+    fn related(one: &ResumedOp<S>, other: &ResumedOp<S>) -> bool {
+        use ResumedOp::{New, Past, PerhapsPast, WasPast};
         match (one, other) {
             (New(one) | PerhapsPast(_, one, _), New(other) | PerhapsPast(_, other, _)) => {
                 S::related(one, other)

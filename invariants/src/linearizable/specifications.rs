@@ -1,6 +1,6 @@
 //! The sequential objects that protocols most often implement.
 
-use super::{Does, Origins, Product, Specification, Told};
+use super::{OperationRef, Origins, Product, Specification, ValueAccess};
 use crate::Value;
 use crate::table::Table;
 
@@ -65,18 +65,16 @@ impl<V: Value> Specification for Register<V> {
         matches!(operation, RegisterOperation::Read)
     }
 
-    fn origins(&self, history: &[Told<'_, Self>]) -> Option<Origins> {
-        Origins::of(Some(&self.value), history, &|_, _| None, |asked, answered| {
-            match (asked, answered) {
-                (RegisterOperation::Read, None) => Some(Does::Nothing),
-                (RegisterOperation::Read, Some(RegisterOutput::Holds(value))) => {
-                    Some(Does::Shows(Some(value)))
-                }
-                (RegisterOperation::Write(value), None | Some(RegisterOutput::Written)) => {
-                    Some(Does::Writes(Some(value)))
-                }
-                _ => None,
+    fn origins(&self, history: &[OperationRef<'_, Self>]) -> Option<Origins> {
+        Origins::new(Some(&self.value), history, &|_, _| None, |op, output| match (op, output) {
+            (RegisterOperation::Read, None) => Some(ValueAccess::UnknownRead),
+            (RegisterOperation::Read, Some(RegisterOutput::Holds(value))) => {
+                Some(ValueAccess::Read(Some(value)))
             }
+            (RegisterOperation::Write(value), None | Some(RegisterOutput::Written)) => {
+                Some(ValueAccess::Write(Some(value)))
+            }
+            _ => None,
         })
     }
 }
@@ -163,8 +161,8 @@ pub enum KeyValueOutput<V> {
 
 impl<K: Value, V: Value> KeyValue<K, V> {
     fn put(&mut self, key: &K, value: &V) {
-        if let Some((_, there, value)) = self.values.insert_new(key.clone(), value.clone()) {
-            *there = value;
+        if let Some((_, current, value)) = self.values.insert_new(key.clone(), value.clone()) {
+            *current = value;
         }
     }
 }
@@ -174,16 +172,16 @@ impl<K: Value, V: Value> Specification for KeyValue<K, V> {
     type Output = KeyValueOutput<V>;
 
     fn apply(&mut self, operation: &Self::Operation) -> Self::Output {
-        let there = self.values.get(operation.key());
+        let current = self.values.get(operation.key());
         match operation {
-            KeyValueOperation::Get(_) => KeyValueOutput::Found(there.cloned()),
+            KeyValueOperation::Get(_) => KeyValueOutput::Found(current.cloned()),
             KeyValueOperation::Put(key, value) => {
                 self.put(key, value);
                 KeyValueOutput::Written
             }
             KeyValueOperation::CompareAndSwap { key, expected, new } => {
-                if there != expected.as_ref() {
-                    return KeyValueOutput::Differs(there.cloned());
+                if current != expected.as_ref() {
+                    return KeyValueOutput::Differs(current.cloned());
                 }
                 self.put(key, new);
                 KeyValueOutput::Swapped
@@ -203,20 +201,18 @@ impl<K: Value, V: Value> Specification for KeyValue<K, V> {
         one.key() == other.key()
     }
 
-    fn origins(&self, history: &[Told<'_, Self>]) -> Option<Origins> {
+    fn origins(&self, history: &[OperationRef<'_, Self>]) -> Option<Origins> {
         let key = history.first()?.operation.key();
-        Origins::of(self.values.get(key), history, &|_, _| None, |asked, answered| {
-            match (asked, answered) {
-                _ if asked.key() != key => None,
-                (KeyValueOperation::Get(_), None) => Some(Does::Nothing),
-                (KeyValueOperation::Get(_), Some(KeyValueOutput::Found(value))) => {
-                    Some(Does::Shows(value.as_ref()))
-                }
-                (KeyValueOperation::Put(_, value), None | Some(KeyValueOutput::Written)) => {
-                    Some(Does::Writes(Some(value)))
-                }
-                _ => None,
+        Origins::new(self.values.get(key), history, &|_, _| None, |op, output| match (op, output) {
+            _ if op.key() != key => None,
+            (KeyValueOperation::Get(_), None) => Some(ValueAccess::UnknownRead),
+            (KeyValueOperation::Get(_), Some(KeyValueOutput::Found(value))) => {
+                Some(ValueAccess::Read(value.as_ref()))
             }
+            (KeyValueOperation::Put(_, value), None | Some(KeyValueOutput::Written)) => {
+                Some(ValueAccess::Write(Some(value)))
+            }
+            _ => None,
         })
     }
 }
@@ -290,11 +286,11 @@ impl<H: Value> Specification for Lock<H> {
                 self.holder = Some(holder.clone());
                 LockOutput::Granted
             }
-            (LockOperation::Acquire(holder), Some(inside)) if holder == inside => {
+            (LockOperation::Acquire(holder), Some(current)) if holder == current => {
                 LockOutput::Granted
             }
             (LockOperation::Acquire(_), Some(_)) => LockOutput::Refused,
-            (LockOperation::Release(holder), Some(inside)) if holder == inside => {
+            (LockOperation::Release(holder), Some(current)) if holder == current => {
                 self.holder = None;
                 LockOutput::Released
             }

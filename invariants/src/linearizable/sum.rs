@@ -48,8 +48,8 @@ impl Specification for Sum {
 
     /// The total wraps around on overflow.
     fn apply(&mut self, operation: &SumOperation) -> i64 {
-        if let SumOperation::Add(more) = operation {
-            self.total = self.total.wrapping_add(*more);
+        if let SumOperation::Add(delta) = operation {
+            self.total = self.total.wrapping_add(*delta);
         }
         self.total
     }

@@ -14,7 +14,7 @@ enum Event<S: Specification> {
 }
 use Event::{Abandon, Invoke, Respond};
 
-fn follow<S: Specification>(monitor: &mut Linearizable<S>, event: &Event<S>) -> Held {
+fn observe<S: Specification>(monitor: &mut Linearizable<S>, event: &Event<S>) -> InvariantResult {
     match event.clone() {
         Invoke(client, operation) => monitor.invoke(client, operation),
         Respond(client, output) => monitor.respond(client, output)?,
@@ -23,37 +23,37 @@ fn follow<S: Specification>(monitor: &mut Linearizable<S>, event: &Event<S>) -> 
     Ok(())
 }
 
-fn after<S: Specification>(initial: S, history: &[Event<S>]) -> Linearizable<S> {
+fn monitor_after<S: Specification>(initial: S, history: &[Event<S>]) -> Linearizable<S> {
     let mut monitor = Linearizable::new(initial);
     for event in history {
-        assert_eq!(follow(&mut monitor, event), Ok(()), "{event:?}");
+        assert_eq!(observe(&mut monitor, event), Ok(()), "{event:?}");
     }
     monitor
 }
 
 /// A monitor that buffers events by default, and lists configurations only within a small budget.
-struct Late<S: Specification> {
-    possible: Possible<S, u32>,
-    since: Since<S, u32>,
-    few: u64,
+struct Buffered<S: Specification> {
+    frontier: Possible<S, u32>,
+    buffer: Since<S, u32>,
+    budget: u64,
 }
 
-impl<S: Specification> Late<S> {
-    fn follow(&mut self, event: &Event<S>) -> Held {
+impl<S: Specification> Buffered<S> {
+    fn observe(&mut self, event: &Event<S>) -> InvariantResult {
         let (Invoke(client, _) | Respond(client, _) | Abandon(client)) = event;
-        let waits = self.since.waits(client).unwrap_or(self.possible.place(client).is_ok());
+        let waits = self.buffer.waits(client).unwrap_or(self.frontier.position(client).is_ok());
         match event.clone() {
             Invoke(client, operation) => {
                 if waits {
-                    self.since.push(since::Event::Abandoned(client));
+                    self.buffer.push(buffer::Event::Abandoned(client));
                 }
-                self.since.push(since::Event::Invoked(client, operation));
+                self.buffer.push(buffer::Event::Invoked(client, operation));
             }
-            Abandon(client) if waits => self.since.push(since::Event::Abandoned(client)),
+            Abandon(client) if waits => self.buffer.push(buffer::Event::Abandoned(client)),
             Respond(client, output) if waits => {
-                self.since.push(since::Event::Answered(client, output));
-                self.since.holds(&self.possible)?;
-                self.since.work_into(&mut self.possible, self.few);
+                self.buffer.push(buffer::Event::Answered(client, output));
+                self.buffer.check(&self.frontier)?;
+                self.buffer.flush_into(&mut self.frontier, self.budget);
             }
             Abandon(_) | Respond(..) => {}
         }
@@ -92,16 +92,16 @@ mod definition {
     }
 
     fn can_continue<S: Specification>(state: &S, rest: &[&Interval<S>]) -> bool {
-        let ends = rest.iter().filter_map(|one| one.ended.as_ref().map(|(at, _)| *at));
+        let ends = rest.iter().filter_map(|op| op.ended.as_ref().map(|(at, _)| *at));
         let Some(first_end) = ends.min() else { return true };
         (0..rest.len()).any(|at| {
-            let one = rest[at];
-            if one.invoked > first_end {
+            let op = rest[at];
+            if op.invoked > first_end {
                 return false;
             }
             let mut state = state.clone();
-            let output = state.apply(&one.operation);
-            if one.ended.as_ref().is_some_and(|(_, seen)| *seen != output) {
+            let output = state.apply(&op.operation);
+            if op.ended.as_ref().is_some_and(|(_, seen)| *seen != output) {
                 return false;
             }
             let mut rest = rest.to_vec();
@@ -126,14 +126,14 @@ impl Rng {
         ((self.0 >> 33) as usize) % bound
     }
 
-    pub(super) fn one_of<T: Clone>(&mut self, items: &[T]) -> T {
+    pub(super) fn pick<T: Clone>(&mut self, items: &[T]) -> T {
         items[self.below(items.len())].clone()
     }
 }
 
 enum Client<S: Specification> {
     Idle,
-    Asked(S::Operation),
+    Invoked(S::Operation),
     Answered(S::Output),
 }
 
@@ -157,20 +157,20 @@ fn random_history<S: Specification>(
         }
         let client = rng.below(clients as usize);
         let name = client as u32;
-        let gives_up = rng.below(6) == 0;
+        let abandons = rng.below(6) == 0;
         states[client] = match std::mem::replace(&mut states[client], Client::Idle) {
             Client::Idle => {
-                let operation = rng.one_of(operations);
+                let operation = rng.pick(operations);
                 history.push(Invoke(name, operation.clone()));
-                Client::Asked(operation)
+                Client::Invoked(operation)
             }
-            Client::Asked(operation) if gives_up => {
+            Client::Invoked(operation) if abandons => {
                 history.push(Abandon(name));
                 orphans.push(operation);
                 Client::Idle
             }
-            Client::Asked(operation) => Client::Answered(object.apply(&operation)),
-            Client::Answered(_) if gives_up => {
+            Client::Invoked(operation) => Client::Answered(object.apply(&operation)),
+            Client::Answered(_) if abandons => {
                 history.push(Abandon(name));
                 Client::Idle
             }
@@ -195,7 +195,7 @@ fn mutated<S: Specification>(
         return history;
     }
     if let Respond(_, output) = &mut history[responses[rng.below(responses.len())]] {
-        *output = rng.one_of(outputs);
+        *output = rng.pick(outputs);
     }
     history
 }
@@ -216,16 +216,16 @@ fn compare<S: Specification>(initial: &S, operations: &[S::Operation], outputs: 
             history = mutated(history, outputs, &mut rng);
         }
         let mut monitor = Linearizable::new(initial.clone());
-        let broken_at = history.iter().position(|event| follow(&mut monitor, event).is_err());
+        let violated_at = history.iter().position(|event| observe(&mut monitor, event).is_err());
         let expected = (1..=history.len())
             .find(|&end| !definition::linearizable(initial, &history[..end]))
             .map(|end| end - 1);
-        assert_eq!(broken_at, expected, "{history:?}");
-        for few in [1, 20, 100, 2_000] {
-            let possible = Possible::new(initial.clone());
-            let mut late = Late { possible, since: Since::default(), few };
-            let broken_at = history.iter().position(|event| late.follow(event).is_err());
-            assert_eq!(broken_at, expected, "{few}: {history:?}");
+        assert_eq!(violated_at, expected, "{history:?}");
+        for budget in [1, 20, 100, 2_000] {
+            let frontier = Possible::new(initial.clone());
+            let mut buffered = Buffered { frontier, buffer: Since::default(), budget };
+            let violated_at = history.iter().position(|event| buffered.observe(event).is_err());
+            assert_eq!(violated_at, expected, "{budget}: {history:?}");
         }
         if expected.is_some() { bad += 1 } else { good += 1 }
     }
@@ -404,15 +404,15 @@ fn register_histories() {
             ),
         ),
     ];
-    for (sentence, history, expected) in table {
+    for (description, history, expected) in table {
         let mut monitor = Linearizable::new(Register::new(0));
-        let held = history.iter().try_for_each(|event| follow(&mut monitor, event));
-        assert_eq!(held.as_ref().err().map(|b| b.reason()), *expected, "{sentence}");
+        let result = history.iter().try_for_each(|event| observe(&mut monitor, event));
+        assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
     }
 }
 
 #[test]
-fn histories_that_end_in_the_same_situation_are_equal_monitors() {
+fn equivalent_histories_give_equal_monitors() {
     use RegisterOperation::{Read, Write};
     use RegisterOutput::{Holds, Written};
     let table: &[Pair<'_>] = &[
@@ -452,18 +452,22 @@ fn histories_that_end_in_the_same_situation_are_equal_monitors() {
             &[Invoke(0, Write(3)), Respond(0, Written)],
         ),
     ];
-    for (sentence, one, other) in table {
+    for (description, one, other) in table {
         let initial = Register::new(0);
-        assert_eq!(after(initial.clone(), one), after(initial, other), "{sentence}");
+        assert_eq!(
+            monitor_after(initial.clone(), one),
+            monitor_after(initial, other),
+            "{description}"
+        );
     }
-    let waiting = after(Register::new(0), &[Invoke(0, Write(1))]);
-    assert_ne!(waiting, after(Register::new(0), &[Invoke(0, Write(2))]));
-    assert_ne!(waiting, after(Register::new(0), &[Invoke(1, Write(1))]));
-    assert_ne!(waiting, after(Register::new(0), &[Invoke(0, Write(1)), Abandon(0)]));
+    let waiting = monitor_after(Register::new(0), &[Invoke(0, Write(1))]);
+    assert_ne!(waiting, monitor_after(Register::new(0), &[Invoke(0, Write(2))]));
+    assert_ne!(waiting, monitor_after(Register::new(0), &[Invoke(1, Write(1))]));
+    assert_ne!(waiting, monitor_after(Register::new(0), &[Invoke(0, Write(1)), Abandon(0)]));
 }
 
 #[test]
-fn a_broken_response_leaves_the_monitor_as_it_was() {
+fn rejected_response_leaves_monitor_unchanged() {
     let mut monitor: Linearizable<Counter> = Linearizable::default();
     monitor.invoke(0, CounterOperation::Increment);
     let before = monitor.clone();
@@ -491,7 +495,7 @@ fn counters_of_many_abandoned_increments_stay_small() {
 
 /// Sixteen concurrent operations have too many orders to list until their responses arrive.
 #[test]
-fn sixteen_clients_that_are_answered_in_any_order_are_followed() {
+fn handles_sixteen_concurrent_clients() {
     use CounterOperation::{Increment, Read};
     let mut rng = Rng(1);
     let mut monitor: Linearizable<Counter> = Linearizable::default();
@@ -512,8 +516,8 @@ fn sixteen_clients_that_are_answered_in_any_order_are_followed() {
         monitor.abandon(&answers[0].0);
     }
     monitor.invoke(0, Read);
-    let broken = monitor.clone().respond(0, count + 1).expect_err("nobody counted further");
-    assert!(broken.reason().starts_with("0: Read → 1601 cannot be placed: "), "{broken}");
+    let error = monitor.clone().respond(0, count + 1).expect_err("nobody counted further");
+    assert!(error.reason().starts_with("0: Read → 1601 cannot be placed: "), "{error}");
     assert_eq!(monitor.respond(0, count), Ok(()));
     monitor.invoke(0, Read);
     assert!(monitor.respond(0, count - 1).is_err(), "it has been counted further");

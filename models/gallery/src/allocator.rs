@@ -46,21 +46,22 @@ impl Transitions for Allocator {
     }
 
     fn next(&self, clients: &Vec<Client>, enabled: &mut Enabled<'_, Self>) {
-        for some in subsets(0..self.resources).iter().filter(|some| !some.is_empty()) {
-            let is_free = clients.iter().all(|client| client.holds.is_disjoint(some));
+        for subset in subsets(0..self.resources).iter().filter(|subset| !subset.is_empty()) {
+            let is_free = clients.iter().all(|client| client.holds.is_disjoint(subset));
             for (me, Client { wants, holds }) in clients.iter().enumerate() {
                 if wants.is_empty() && holds.is_empty() {
-                    enabled.add(Action::Request(me, some.clone()), |it| it[me].wants.extend(some));
+                    enabled
+                        .add(Action::Request(me, subset.clone()), |it| it[me].wants.extend(subset));
                 }
-                if is_free && some.is_subset(wants) {
-                    enabled.add(Action::Allocate(me, some.clone()), |clients| {
-                        clients[me].wants.retain(|resource| !some.contains(resource));
-                        clients[me].holds.extend(some);
+                if is_free && subset.is_subset(wants) {
+                    enabled.add(Action::Allocate(me, subset.clone()), |clients| {
+                        clients[me].wants.retain(|resource| !subset.contains(resource));
+                        clients[me].holds.extend(subset);
                     });
                 }
-                if some.is_subset(holds) {
-                    enabled.add(Action::Return(me, some.clone()), |clients| {
-                        clients[me].holds.retain(|resource| !some.contains(resource));
+                if subset.is_subset(holds) {
+                    enabled.add(Action::Return(me, subset.clone()), |clients| {
+                        clients[me].holds.retain(|resource| !subset.contains(resource));
                     });
                 }
             }
@@ -123,10 +124,10 @@ fn infinitely_often_satisfied(allocator: &Allocator) -> Formulas<'_> {
 pub fn scenario(allocator: Allocator) -> Scenario<Allocator> {
     Scenario::of("allocator", allocator)
         .always("resource-mutex", "No two clients hold the same resource.", |_, clients| {
-            let is_alone = |me: usize| {
+            let is_exclusive = |me: usize| {
                 clients[..me].iter().all(|other| other.holds.is_disjoint(&clients[me].holds))
             };
-            (0..clients.len()).all(is_alone)
+            (0..clients.len()).all(is_exclusive)
         })
         .temporal(
             "clients-will-return",

@@ -74,7 +74,7 @@ impl Broadcast {
     }
 
     /// Whether a correct process can go on without help from a faulty one.
-    fn must_go_on(&self, state: &State) -> bool {
+    fn can_progress(&self, state: &State) -> bool {
         state.correct().any(|(_, Process { stage, received })| {
             let echoes =
                 received.len() + state.sent.iter().filter(|it| !received.contains(it)).count();
@@ -91,18 +91,18 @@ impl Transitions for Broadcast {
     /// Any set of processes may be faulty, and any set may have the broadcaster's message.
     fn first(&self) -> Vec<State> {
         let all = 0..self.processes;
-        let mut first = Vec::new();
+        let mut states = Vec::new();
         for faulty in subsets(all.clone()).into_iter().filter(|it| it.len() == self.faulty) {
-            for reached in subsets(all.clone().filter(|_| self.broadcasts)) {
+            for informed in subsets(all.clone().filter(|_| self.broadcasts)) {
                 let process = |me| Process {
-                    stage: if reached.contains(&me) { Stage::Informed } else { Stage::Unaware },
+                    stage: if informed.contains(&me) { Stage::Informed } else { Stage::Unaware },
                     received: SmallSet::new(),
                 };
                 let processes = all.clone().map(process).collect();
-                first.push(State { faulty: faulty.clone(), sent: SmallSet::new(), processes });
+                states.push(State { faulty: faulty.clone(), sent: SmallSet::new(), processes });
             }
         }
-        first
+        states
     }
 
     fn next(&self, state: &State, enabled: &mut Enabled<'_, Self>) {
@@ -134,25 +134,26 @@ impl State {
         self.processes.iter().enumerate().filter(|(it, _)| !self.faulty.contains(it))
     }
 
-    fn accepting(&self) -> usize {
+    fn accepted_count(&self) -> usize {
         self.correct().filter(|(_, process)| process.stage == Stage::Accepted).count()
     }
 }
 
 pub fn scenario(broadcast: Broadcast) -> Scenario<Broadcast> {
     if !broadcast.broadcasts {
-        let sentence = "Nobody accepts what was not broadcast.";
+        let description = "Nobody accepts what was not broadcast.";
         return Scenario::of("no-broadcast", broadcast).always(
             "unforgeability",
-            sentence,
-            |_, state| state.accepting() == 0,
+            description,
+            |_, state| state.accepted_count() == 0,
         );
     }
     Scenario::of("broadcast", broadcast)
         .always("relay", "In the end all correct processes accept, or none.", |it, state| {
-            [0, it.processes - it.faulty].contains(&state.accepting()) || it.must_go_on(state)
+            [0, it.processes - it.faulty].contains(&state.accepted_count())
+                || it.can_progress(state)
         })
         .sometimes("accepted", "All correct processes accept.", |it, state| {
-            state.accepting() == it.processes - it.faulty
+            state.accepted_count() == it.processes - it.faulty
         })
 }

@@ -50,8 +50,9 @@ impl Transitions for ChangRoberts {
             let standing = if initiator { Standing::Candidate } else { Standing::Lost };
             Node { initiator, started: false, standing, inbox: SmallSet::new() }
         };
-        let ring =
-            |some: &SmallSet<_>| (0..self.nodes).map(|it| node(some.contains(&it))).collect();
+        let ring = |initiators: &SmallSet<_>| {
+            (0..self.nodes).map(|it| node(initiators.contains(&it))).collect()
+        };
         subsets(0..self.nodes).iter().map(ring).collect()
     }
 
@@ -109,8 +110,8 @@ pub fn scenario(election: ChangRoberts) -> Scenario<ChangRoberts> {
             },
         )
         .always("liveness", "An election that began ends with a winner.", |election, ring| {
-            let began = ring.iter().any(|node| node.initiator);
-            !began || winner(ring).is_some() || !election.enabled(ring).is_empty()
+            let has_initiator = ring.iter().any(|node| node.initiator);
+            !has_initiator || winner(ring).is_some() || !election.enabled(ring).is_empty()
         })
         .sometimes("elected", "A node wins.", |_, ring| winner(ring).is_some())
 }

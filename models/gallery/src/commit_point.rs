@@ -59,7 +59,7 @@ pub enum Action {
 impl Server {
     /// The term of an entry, counted from 1, and 0 before the first.
     fn term_of(&self, index: usize) -> u8 {
-        index.checked_sub(1).map_or(0, |at| self.log[at])
+        index.checked_sub(1).map_or(0, |offset| self.log[offset])
     }
 
     fn last(&self) -> CommitPoint {
@@ -107,8 +107,8 @@ impl Transitions for Mongo {
 
     fn next(&self, state: &State, enabled: &mut Enabled<'_, Self>) {
         let State { term, servers } = state;
-        let is_majority = |of: &dyn Fn(&Server) -> bool| {
-            2 * servers.iter().filter(|server| of(server)).count() > self.servers
+        let is_majority = |predicate: &dyn Fn(&Server) -> bool| {
+            2 * servers.iter().filter(|server| predicate(server)).count() > self.servers
         };
         for (at, server) in servers.iter().enumerate() {
             for (from, other) in servers.iter().enumerate() {
@@ -126,8 +126,8 @@ impl Transitions for Mongo {
                 }
                 // It takes a later commit point: from anybody, or only from one that it can copy
                 // from.
-                let hears = self.learns == Learns::ByHeartbeat || server.can_append_from(other);
-                if server.committed < other.committed && hears {
+                let can_learn = self.learns == Learns::ByHeartbeat || server.can_append_from(other);
+                if server.committed < other.committed && can_learn {
                     self.add(enabled, Action::LearnCommitPoint { at, from }, |state| {
                         state.servers[at].committed = other.committed;
                     });

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 
 use splitbrain::catalog::{
-    Ask, BugInfo, Catalog, Engine, Listed, ModelInfo, Parameter, ScenarioInfo,
+    BugInfo, Catalog, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
 };
 use splitbrain::engine::Saved;
 
@@ -76,12 +76,12 @@ const fn large(name: Text, settings: Settings, about: Text) -> ScenarioInfo {
     ScenarioInfo { name, about, engine: Engine::ExploreDeep, settings }
 }
 
-fn get<T: TryFrom<u64>>(ask: &Ask<'_>, name: &str) -> T {
-    T::try_from(ask.get(name)).ok().expect("its range fits its type")
+fn get<T: TryFrom<u64>>(request: &ScenarioRequest<'_>, name: &str) -> T {
+    T::try_from(request.get(name)).ok().expect("its range fits its type")
 }
 
-fn is_on(ask: &Ask<'_>, name: &str) -> bool {
-    ask.get(name) == 1
+fn is_on(request: &ScenarioRequest<'_>, name: &str) -> bool {
+    request.get(name) == 1
 }
 
 const SYMMETRY: Parameter =
@@ -98,9 +98,9 @@ impl Published for ChangRoberts {
             small("small", &[], "MCChangRoberts.cfg."),
             small("temporal", &[], "The same, with Liveness under fairness."),
         ],
-        ..ModelInfo::new(|ask| {
-            let election = Self { nodes: get(ask, "nodes") };
-            Ok(match ask.scenario {
+        ..ModelInfo::new(|request| {
+            let election = Self { nodes: get(request, "nodes") };
+            Ok(match request.scenario {
                 "temporal" => chang_roberts::temporal(election),
                 _ => chang_roberts::scenario(election),
             })
@@ -119,9 +119,9 @@ impl Published for Ewd840 {
             small("small", &[], "EWD840.cfg."),
             small("temporal", &[], "The same, with Liveness and the refinement TDSpec."),
         ],
-        ..ModelInfo::new(|ask| {
-            let ring = Self { nodes: get(ask, "nodes") };
-            Ok(match ask.scenario {
+        ..ModelInfo::new(|request| {
+            let ring = Self { nodes: get(request, "nodes") };
+            Ok(match request.scenario {
                 "temporal" => ewd840::temporal(ring),
                 _ => ewd840::scenario(ring),
             })
@@ -142,9 +142,9 @@ impl Published for Ring {
             small("temporal", &[], "Two machines, with Liveness and the refinement TDSpec."),
             large("large-liveness", &[("nodes", 3)], "EWD998Small.cfg with Liveness."),
         ],
-        ..ModelInfo::new(|ask| {
-            let machines = get(ask, "nodes");
-            Ok(match ask.scenario {
+        ..ModelInfo::new(|request| {
+            let machines = get(request, "nodes");
+            Ok(match request.scenario {
                 "temporal" => ewd998::temporal(machines),
                 "large-liveness" => ewd998::liveness(machines),
                 _ => ewd998::scenario(machines),
@@ -166,12 +166,12 @@ impl Published for Allocator {
             constant("returns", 1, 0..=1, "0 is SimpleAllocator2: a waiting client keeps all."),
         ],
         scenarios: &[small("small", &[], "SimpleAllocator.cfg.")],
-        ..ModelInfo::new(|ask| {
+        ..ModelInfo::new(|request| {
             Ok(allocator::scenario(Self {
-                clients: get(ask, "clients"),
-                resources: get(ask, "resources"),
-                is_strongly_fair: is_on(ask, "strong"),
-                returns_while_waiting: is_on(ask, "returns"),
+                clients: get(request, "clients"),
+                resources: get(request, "resources"),
+                is_strongly_fair: is_on(request, "strong"),
+                returns_while_waiting: is_on(request, "returns"),
             }))
         })
     };
@@ -188,7 +188,7 @@ impl Published for Store {
             small("small", &[], "Two transactions."),
             large("large", &[("transactions", 3)], "MCKVSSafetySmall.cfg."),
         ],
-        ..ModelInfo::new(|ask| Ok(snapshot_store::scenario(get(ask, "transactions"))))
+        ..ModelInfo::new(|request| Ok(snapshot_store::scenario(get(request, "transactions"))))
     };
 }
 
@@ -206,8 +206,8 @@ impl Published for Mutex {
         prose: include_str!("lamport_mutex.rs"),
         parameters: &[constant("processes", 3, 1..=5, "N: the processes."), MAX_CLOCK],
         scenarios: CLOCKS,
-        ..ModelInfo::new(|ask| {
-            let (processes, max_clock) = (get(ask, "processes"), get(ask, "max-clock"));
+        ..ModelInfo::new(|request| {
+            let (processes, max_clock) = (get(request, "processes"), get(request, "max-clock"));
             Ok(lamport_mutex::scenario(Self { processes, max_clock }))
         })
     };
@@ -221,7 +221,7 @@ impl Published for Lamport {
         prose: include_str!("lamport_nodes.rs"),
         parameters: &[MAX_CLOCK],
         scenarios: CLOCKS,
-        ..ModelInfo::new(|ask| Ok(lamport_nodes::scenario(get(ask, "max-clock"))))
+        ..ModelInfo::new(|request| Ok(lamport_nodes::scenario(get(request, "max-clock"))))
     };
 }
 
@@ -238,16 +238,16 @@ impl Published for Broadcast {
             constant("broadcasts", 1, 0..=1, "1 for Spec, and 0 for SpecNoBcast."),
         ],
         scenarios: &[small("small", &[], "bcastByz.cfg.")],
-        ..ModelInfo::new(|ask| {
+        ..ModelInfo::new(|request| {
             let [processes, tolerated, faulty] =
-                ["processes", "tolerated", "faulty"].map(|it| get(ask, it));
-            let least = 1 + usize::max(3 * tolerated, faulty);
-            if processes < least {
+                ["processes", "tolerated", "faulty"].map(|it| get(request, it));
+            let min_processes = 1 + usize::max(3 * tolerated, faulty);
+            if processes < min_processes {
                 return Err(format!(
-                    "N must exceed both 3 T and F: take `--processes {least}` or more"
+                    "N must exceed both 3 T and F: take `--processes {min_processes}` or more"
                 ));
             }
-            let broadcasts = is_on(ask, "broadcasts");
+            let broadcasts = is_on(request, "broadcasts");
             Ok(byzantine_broadcast::scenario(Self { processes, tolerated, faulty, broadcasts }))
         })
     };
@@ -281,12 +281,12 @@ impl Published for Mongo {
             explored: ("sync-source", &[("symmetry", 0)]),
             simulated: ("sync-source", &[("symmetry", 0)]),
         }],
-        ..ModelInfo::new(|ask| {
-            let is_fixed = ask.scenario == "sync-source" && ask.bug.is_none();
+        ..ModelInfo::new(|request| {
+            let is_fixed = request.scenario == "sync-source" && request.bug.is_none();
             let learns = if is_fixed { Learns::FromSyncSource } else { Learns::ByHeartbeat };
-            let (servers, last) = (get(ask, "servers"), get(ask, "last"));
-            let mongo = Self { servers, last, learns, symmetry: is_on(ask, "symmetry") };
-            let is_checked = is_fixed || ask.bug.is_some();
+            let (servers, last) = (get(request, "servers"), get(request, "last"));
+            let mongo = Self { servers, last, learns, symmetry: is_on(request, "symmetry") };
+            let is_checked = is_fixed || request.bug.is_some();
             Ok(if is_checked { commit_point::scenario(mongo) } else { commit_point::space(mongo) })
         })
     };
@@ -307,9 +307,9 @@ impl Published for PaxosCommit {
             large("large", &[("ballots", 2)], "PaxosCommit.cfg."),
             small("refinement", &[], "One ballot, with the refinement of TCommit."),
         ],
-        ..ModelInfo::new(|ask| {
-            let (managers, ballots) = (get(ask, "managers"), get(ask, "ballots"));
-            Ok(match ask.scenario {
+        ..ModelInfo::new(|request| {
+            let (managers, ballots) = (get(request, "managers"), get(request, "ballots"));
+            Ok(match request.scenario {
                 "refinement" => paxos_commit::refinement(Self { managers, ballots }),
                 _ => paxos_commit::scenario(Self { managers, ballots }),
             })
@@ -340,11 +340,11 @@ impl Published for AtomicCommit {
             explored: ("small", &[]),
             simulated: ("small", &[]),
         }],
-        ..ModelInfo::new(|ask| {
-            let forwards = ask.scenario != "blocking" && ask.bug.is_none();
-            let commit = Self { participants: get(ask, "participants"), forwards };
-            let must_end = forwards || ask.bug.is_some();
-            Ok(if must_end {
+        ..ModelInfo::new(|request| {
+            let forwards = request.scenario != "blocking" && request.bug.is_none();
+            let commit = Self { participants: get(request, "participants"), forwards };
+            let must_terminate = forwards || request.bug.is_some();
+            Ok(if must_terminate {
                 nonblocking_commit::scenario(commit)
             } else {
                 nonblocking_commit::safe(commit)
@@ -375,13 +375,13 @@ impl Published for Logless {
             small("small", &[], "3Servers-T2-CV2.cfg."),
             small("three-versions", &[("max-version", 3)], "3Servers-T2-CV3.cfg."),
         ],
-        ..ModelInfo::new(|ask| {
+        ..ModelInfo::new(|request| {
             Ok(logless_reconfig::scenario(Self {
-                servers: get(ask, "servers"),
-                max_term: get(ask, "max-term"),
-                max_version: get(ask, "max-version"),
-                symmetry: is_on(ask, "symmetry"),
-                view: is_on(ask, "view"),
+                servers: get(request, "servers"),
+                max_term: get(request, "max-term"),
+                max_version: get(request, "max-version"),
+                symmetry: is_on(request, "symmetry"),
+                view: is_on(request, "view"),
             }))
         })
     };
@@ -399,9 +399,9 @@ impl Published for Percolator {
             constant("pessimistic", 1, 0..=3, "PESSIMISTIC_CLIENT: how many there are."),
         ],
         scenarios: &[small("small", &[], "Test3.cfg.")],
-        ..ModelInfo::new(|ask| {
+        ..ModelInfo::new(|request| {
             let [keys, optimistic, pessimistic] =
-                ["keys", "optimistic", "pessimistic"].map(|it| get(ask, it));
+                ["keys", "optimistic", "pessimistic"].map(|it| get(request, it));
             Ok(percolator::scenario(Self { keys, optimistic, pessimistic }))
         })
     };
@@ -425,9 +425,13 @@ impl Published for EPaxos {
             small("two-commands", &[("commands", 2)], "R2C2B1.cfg."),
             small("four-replicas", &[("replicas", 4)], "R4C1B1.cfg."),
         ],
-        ..ModelInfo::new(|ask| {
-            let (replicas, commands) = (get(ask, "replicas"), get(ask, "commands"));
-            Ok(epaxos::scenario(Self { replicas, commands, max_ballot: get(ask, "max-ballot") }))
+        ..ModelInfo::new(|request| {
+            let (replicas, commands) = (get(request, "replicas"), get(request, "commands"));
+            Ok(epaxos::scenario(Self {
+                replicas,
+                commands,
+                max_ballot: get(request, "max-ballot"),
+            }))
         })
     };
 }
@@ -455,14 +459,14 @@ impl Published for Zab {
             ),
             large("large", &[("servers", 3), ("timeouts", 1)], "Three servers and one timeout."),
         ],
-        ..ModelInfo::new(|ask| {
+        ..ModelInfo::new(|request| {
             Ok(zab::scenario(Self {
-                servers: get(ask, "servers"),
-                transactions: get(ask, "transactions"),
-                timeouts: get(ask, "timeouts"),
-                restarts: get(ask, "restarts"),
-                epochs: get(ask, "epochs"),
-                symmetry: is_on(ask, "symmetry"),
+                servers: get(request, "servers"),
+                transactions: get(request, "transactions"),
+                timeouts: get(request, "timeouts"),
+                restarts: get(request, "restarts"),
+                epochs: get(request, "epochs"),
+                symmetry: is_on(request, "symmetry"),
             }))
         })
     };

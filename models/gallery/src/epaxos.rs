@@ -172,7 +172,7 @@ impl Transitions for EPaxos {
                 }
             }
         }
-        state.messages.iter().for_each(|message| state.answer(message, enabled));
+        state.messages.iter().for_each(|message| state.handle(message, enabled));
     }
 
     fn in_words(&self, Action(name, replica, (owner, number)): &Action) -> String {
@@ -186,7 +186,7 @@ impl State {
     }
 
     /// Adds the actions by which a replica handles a leader's message.
-    fn answer(&self, message: &Message, enabled: &mut Enabled<'_, EPaxos>) {
+    fn handle(&self, message: &Message, enabled: &mut Enabled<'_, EPaxos>) {
         let Message { from, to: me, instance, ballot, ref body } = *message;
         let (round, replica) = (Round { me, instance, ballot }, &self.replicas[me]);
         let old = replica.log.get(&instance);
@@ -217,9 +217,9 @@ impl State {
             }
             // It joins a higher ballot, stops leading, and reports its record.
             Body::Prepare if old.is_none_or(|old| old.ballot.0 < ballot.0) => {
-                let none =
+                let unseen =
                     Record { status: Status::NotSeen, ballot: (0, me), value: Value::default() };
-                let old = old.unwrap_or(&none);
+                let old = old.unwrap_or(&unseen);
                 reply(
                     Name::ReplyPrepare,
                     Some((old.status, &old.value)),
@@ -281,11 +281,11 @@ impl<T> Replies<'_, T> {
         all.all(|&replica| self.0.iter().any(|(message, _)| message.from == replica))
     }
 
-    fn said(&self) -> impl Iterator<Item = &T> + Clone {
-        self.0.iter().map(|(_, said)| said)
+    fn payloads(&self) -> impl Iterator<Item = &T> + Clone {
+        self.0.iter().map(|(_, payload)| payload)
     }
 
-    fn take(&self, state: &mut State) {
+    fn consume(&self, state: &mut State) {
         self.0.iter().for_each(|(message, _)| _ = state.messages.remove(message));
     }
 }
@@ -306,23 +306,23 @@ impl Round {
             _ => None,
         });
         if record.status == Status::PreAccepted && replies.are_from(self.others(quorum)) {
-            let deps = replies.said().flat_map(|it| it.0).copied().collect();
-            let seq = replies.said().map(|it| it.1).max().unwrap_or(0);
+            let deps = replies.payloads().flat_map(|it| it.0).copied().collect();
+            let seq = replies.payloads().map(|it| it.1).max().unwrap_or(0);
             let value = Value { command: record.value.command, deps, seq };
             let mut committed = state.replicas[self.me].committed();
-            committed.extend(replies.said().flat_map(|it| it.2));
+            committed.extend(replies.payloads().flat_map(|it| it.2));
             // In the first ballot it commits at once, if all agree on committed dependencies.
-            let agree = replies.said().all(|it| (it.0, it.1) == (&value.deps, value.seq));
+            let agree = replies.payloads().all(|it| (it.0, it.1) == (&value.deps, value.seq));
             if self.ballot.0 == 0 && agree && value.deps.is_subset(&committed) {
                 enabled.add(self.action(Name::Phase1Fast), |state| {
-                    replies.take(state);
+                    replies.consume(state);
                     self.commit(state, &value);
                 });
             }
             // It may always ask any quorum to accept the union of the dependencies.
             for next in quorums {
                 enabled.add(self.action(Name::Phase1Slow), |state| {
-                    replies.take(state);
+                    replies.consume(state);
                     self.start_phase2(state, &value, next);
                 });
             }
@@ -332,7 +332,7 @@ impl Round {
         let replies = self.replies(state, |from, body| accepts(from, body).then_some(()));
         if record.status == Status::Accepted && replies.are_from(self.others(quorum)) {
             enabled.add(self.action(Name::Phase2Finalize), |state| {
-                replies.take(state);
+                replies.consume(state);
                 self.commit(state, &record.value);
             });
         }
@@ -345,39 +345,41 @@ impl Round {
             Body::PrepareReply(record) => Some((from, record)),
             _ => None,
         });
-        let Some(best) = replies.said().map(|(_, record)| record.status).max() else { return };
+        let Some(best) = replies.payloads().map(|(_, record)| record.status).max() else { return };
         if !replies.are_from(quorum.iter()) {
             return;
         }
-        let mut finish = |go_on: &dyn Fn(&mut State)| {
+        let mut finish = |proceed: &dyn Fn(&mut State)| {
             enabled.add(self.action(Name::PrepareFinalize), |state| {
-                replies.take(state);
+                replies.consume(state);
                 state.replicas[self.me].preparing.remove(&self.instance);
-                go_on(state);
+                proceed(state);
             });
         };
-        let told = replies.said().filter(|(_, record)| record.status == best);
+        let reports = replies.payloads().filter(|(_, record)| record.status == best);
         match best {
             // The commit will reach it by itself.
             Status::Committed => finish(&|_| {}),
             // It asks the quorum to accept the value with the highest ballot.
             Status::Accepted => {
-                let highest = told.clone().map(|(_, record)| record.ballot.0).max();
-                for (_, record) in told.filter(|(_, record)| Some(record.ballot.0) == highest) {
+                let highest = reports.clone().map(|(_, record)| record.ballot.0).max();
+                for (_, record) in reports.filter(|(_, record)| Some(record.ballot.0) == highest) {
                     finish(&|state| self.start_phase2(state, &record.value, quorum));
                 }
             }
             // The first leader may have committed at once, if it is silent and the others agree.
             // With enough of them that value is safe, and with half of them it is worth a try.
             Status::PreAccepted => {
-                let value = told.clone().map(|(_, it)| &it.value).max().expect("one is the best");
-                let agree =
-                    told.clone().all(|(from, it)| *from != self.instance.0 && it.value == *value);
-                match told.count() {
-                    many if agree && many >= quorum.len() - 1 => {
+                let value =
+                    reports.clone().map(|(_, it)| &it.value).max().expect("one is the best");
+                let agree = reports
+                    .clone()
+                    .all(|(from, it)| *from != self.instance.0 && it.value == *value);
+                match reports.count() {
+                    count if agree && count >= quorum.len() - 1 => {
                         finish(&|state| self.start_phase2(state, value, quorum));
                     }
-                    many if agree && many >= quorum.len() / 2 => finish(&|state| {
+                    count if agree && count >= quorum.len() / 2 => finish(&|state| {
                         state.replicas[self.me].leads.insert(self.instance);
                         self.send(state, quorum.iter(), &Body::TryPreAccept(value.clone()));
                     }),
@@ -404,13 +406,13 @@ impl Round {
         if !replies.are_from(quorum.iter()) {
             return;
         }
-        let mut finish = |go_on: &dyn Fn(&mut State)| {
+        let mut finish = |proceed: &dyn Fn(&mut State)| {
             enabled.add(self.action(Name::FinalizeTryPreAccept), |state| {
-                replies.take(state);
-                go_on(state);
+                replies.consume(state);
+                proceed(state);
             });
         };
-        let conflicts: SmallSet<Status> = replies.said().flatten().copied().collect();
+        let conflicts: SmallSet<Status> = replies.payloads().flatten().copied().collect();
         match conflicts[..] {
             // Without a conflict the value is safe.
             [] => finish(&|state| self.start_phase2(state, &record.value, quorum)),
@@ -470,11 +472,11 @@ impl Round {
         state: &'a State,
         read: impl Fn(usize, &'a Body) -> Option<T>,
     ) -> Replies<'a, T> {
-        let is_mine = |it: &&Message| {
+        let is_for_round = |it: &&Message| {
             (it.to, it.instance, it.ballot) == (self.me, self.instance, self.ballot)
         };
-        let mine = state.messages.iter().filter(is_mine);
-        Replies(mine.filter_map(|it| Some((it, read(it.from, &it.body)?))).collect())
+        let matching = state.messages.iter().filter(is_for_round);
+        Replies(matching.filter_map(|it| Some((it, read(it.from, &it.body)?))).collect())
     }
 
     fn others(self, quorum: &Quorum) -> impl Iterator<Item = &usize> {

@@ -60,8 +60,8 @@ impl Transitions for Ring {
         };
         let ring = |bits| (0..self.0).map(|at| machine(bits, at)).collect();
         let token = |at| Token { at, sum: 0, black: true };
-        let places = (0..1 << (2 * self.0)).flat_map(|bits| (0..self.0).map(move |at| (bits, at)));
-        places.map(|(bits, at)| State { machines: ring(bits), token: token(at) }).collect()
+        let choices = (0..1 << (2 * self.0)).flat_map(|bits| (0..self.0).map(move |at| (bits, at)));
+        choices.map(|(bits, at)| State { machines: ring(bits), token: token(at) }).collect()
     }
 
     fn next(&self, state: &State, enabled: &mut Enabled<'_, Self>) {
@@ -127,7 +127,7 @@ impl State {
     }
 
     /// The state constraint of the published model.
-    fn is_small(&self) -> bool {
+    fn is_within_bounds(&self) -> bool {
         self.token.sum <= 9 && self.machines.iter().all(|it| it.counter <= 3 && it.pending <= 3)
     }
 }
@@ -135,7 +135,7 @@ impl State {
 pub fn scenario(machines: usize) -> Scenario<Ring> {
     Scenario::of("ewd998", Ring(machines))
         .node_constraint("counters and messages ≤ 3, token ≤ 9", |_, _, node| {
-            node.state.is_small()
+            node.state.is_within_bounds()
         })
         .always("no-false-alarm", "Termination is detected only if it has happened.", |_, state| {
             !state.is_detected() || state.has_terminated()

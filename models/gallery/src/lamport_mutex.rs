@@ -55,30 +55,30 @@ impl Transitions for Mutex {
         vec![vec![Process { clock: 1, requests, acks: SmallSet::new(), critical: false, inbox }; n]]
     }
 
-    fn next(&self, all: &Vec<Process>, enabled: &mut Enabled<'_, Self>) {
-        for (me, process) in all.iter().enumerate() {
+    fn next(&self, processes: &Vec<Process>, enabled: &mut Enabled<'_, Self>) {
+        for (me, process) in processes.iter().enumerate() {
             // A process without a request stamps one with its clock, and broadcasts it.
             if process.requests[me].is_none() {
-                enabled.add(Action::Request(me), |all| {
-                    all[me].requests[me] = Some(process.clock);
-                    all[me].acks.insert(me);
-                    broadcast(all, me, Message::Request(process.clock));
+                enabled.add(Action::Request(me), |processes| {
+                    processes[me].requests[me] = Some(process.clock);
+                    processes[me].acks.insert(me);
+                    broadcast(processes, me, Message::Request(process.clock));
                 });
             }
             // It enters when all have acknowledged its request, and it knows of no earlier one.
             if !process.critical
-                && process.acks.len() == all.len()
+                && process.acks.len() == processes.len()
                 && process.earliest() == Some(me)
             {
-                enabled.add(Action::Enter(me), |all| all[me].critical = true);
+                enabled.add(Action::Enter(me), |processes| processes[me].critical = true);
             }
             // When it leaves, it withdraws its request everywhere.
             if process.critical {
-                enabled.add(Action::Exit(me), |all| {
-                    all[me].critical = false;
-                    all[me].requests[me] = None;
-                    all[me].acks.clear();
-                    broadcast(all, me, Message::Release);
+                enabled.add(Action::Exit(me), |processes| {
+                    processes[me].critical = false;
+                    processes[me].requests[me] = None;
+                    processes[me].acks.clear();
+                    broadcast(processes, me, Message::Release);
                 });
             }
             for (from, link) in process.inbox.iter().enumerate() {
@@ -94,28 +94,28 @@ impl Transitions for Mutex {
 fn receive(at: usize, from: usize, message: Message, enabled: &mut Enabled<'_, Mutex>) {
     match message {
         // It notes a request, moves its clock past the stamp, and acknowledges.
-        Message::Request(stamp) => enabled.add(Action::ReceiveRequest { at, from }, |all| {
-            all[at].inbox[from].pop_front();
-            all[at].requests[from] = Some(stamp);
-            all[at].clock = all[at].clock.max(stamp) + 1;
-            all[from].inbox[at].push_back(Message::Ack);
+        Message::Request(stamp) => enabled.add(Action::ReceiveRequest { at, from }, |processes| {
+            processes[at].inbox[from].pop_front();
+            processes[at].requests[from] = Some(stamp);
+            processes[at].clock = processes[at].clock.max(stamp) + 1;
+            processes[from].inbox[at].push_back(Message::Ack);
         }),
         // It counts an acknowledgement.
-        Message::Ack => enabled.add(Action::ReceiveAck { at, from }, |all| {
-            all[at].inbox[from].pop_front();
-            all[at].acks.insert(from);
+        Message::Ack => enabled.add(Action::ReceiveAck { at, from }, |processes| {
+            processes[at].inbox[from].pop_front();
+            processes[at].acks.insert(from);
         }),
         // It forgets a request that was served.
-        Message::Release => enabled.add(Action::ReceiveRelease { at, from }, |all| {
-            all[at].inbox[from].pop_front();
-            all[at].requests[from] = None;
+        Message::Release => enabled.add(Action::ReceiveRelease { at, from }, |processes| {
+            processes[at].inbox[from].pop_front();
+            processes[at].requests[from] = None;
         }),
     }
 }
 
-fn broadcast(all: &mut [Process], from: usize, message: Message) {
-    for to in (0..all.len()).filter(|&to| to != from) {
-        all[to].inbox[from].push_back(message);
+fn broadcast(processes: &mut [Process], from: usize, message: Message) {
+    for to in (0..processes.len()).filter(|&to| to != from) {
+        processes[to].inbox[from].push_back(message);
     }
 }
 
@@ -132,11 +132,13 @@ pub fn scenario(mutex: Mutex) -> Scenario<Mutex> {
         .node_constraint("clocks do not pass the highest", |mutex, _, node| {
             node.state.iter().all(|process| process.clock <= mutex.max_clock)
         })
-        .always("mutex", "At most one is in the critical section.", |_, all| {
-            all.iter().filter(|process| process.critical).count() <= 1
+        .always("mutex", "At most one is in the critical section.", |_, processes| {
+            processes.iter().filter(|process| process.critical).count() <= 1
         })
-        .always("bounded-network", "No link holds more than three messages.", |_, all| {
-            all.iter().flat_map(|process| &process.inbox).all(|link| link.len() <= 3)
+        .always("bounded-network", "No link holds more than three messages.", |_, processes| {
+            processes.iter().flat_map(|process| &process.inbox).all(|link| link.len() <= 3)
         })
-        .sometimes("enters", "One enters.", |_, all| all.iter().any(|process| process.critical))
+        .sometimes("enters", "One enters.", |_, processes| {
+            processes.iter().any(|process| process.critical)
+        })
 }

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use splitbrain::{
-    Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Units, broken, data,
+    Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, violated,
 };
 
 #[data(Saved)]
@@ -45,7 +45,8 @@ impl Process {
     /// It has all acknowledgements, and its request comes before all others.
     fn may_enter(&self, me: NodeId) -> bool {
         let own = (self.requests[me.index()], me);
-        let others = self.requests.iter().enumerate().map(|(at, &clock)| (clock, NodeId::at(at)));
+        let others =
+            self.requests.iter().enumerate().map(|(index, &clock)| (clock, NodeId::at(index)));
         self.acks.len() == self.requests.len()
             && others.filter(|it| it.0 != 0).all(|other| own <= other)
     }
@@ -64,39 +65,45 @@ impl Protocol for Lamport {
         Process { clock: 1, requests, acks: BTreeSet::new(), critical: false }
     }
 
-    fn on_timeout(&self, it: &mut Process, action: Action, out: &mut Outbox<Self>) {
+    fn on_timeout(&self, process: &mut Process, action: Action, out: &mut Outbox<Self>) {
         let me = out.me();
         match action {
             Action::Request => {
-                it.requests[me.index()] = it.clock;
-                it.acks = BTreeSet::from([me]);
-                out.broadcast(Message::Request(it.clock));
+                process.requests[me.index()] = process.clock;
+                process.acks = BTreeSet::from([me]);
+                out.broadcast(Message::Request(process.clock));
             }
             Action::Enter => {
-                it.critical = true;
+                process.critical = true;
                 out.set_timer(Action::Exit, 1.ms()..9.ms());
             }
             Action::Exit => {
-                it.critical = false;
-                it.requests[me.index()] = 0;
-                it.acks.clear();
+                process.critical = false;
+                process.requests[me.index()] = 0;
+                process.acks.clear();
                 out.broadcast(Message::Release);
                 out.set_timer(Action::Request, 1.ms()..9.ms());
             }
         }
     }
 
-    fn on_message(&self, it: &mut Process, from: NodeId, message: Message, out: &mut Outbox<Self>) {
+    fn on_message(
+        &self,
+        process: &mut Process,
+        from: NodeId,
+        message: Message,
+        out: &mut Outbox<Self>,
+    ) {
         match message {
             Message::Request(clock) => {
-                it.requests[from.index()] = clock;
-                it.clock = it.clock.max(clock) + 1;
+                process.requests[from.index()] = clock;
+                process.clock = process.clock.max(clock) + 1;
                 out.send(from, Message::Ack);
             }
-            Message::Ack => _ = it.acks.insert(from),
-            Message::Release => it.requests[from.index()] = 0,
+            Message::Ack => _ = process.acks.insert(from),
+            Message::Release => process.requests[from.index()] = 0,
         }
-        if it.may_enter(out.me()) && !it.critical {
+        if process.may_enter(out.me()) && !process.critical {
             out.set_timer(Action::Enter, 1.ms()..9.ms());
         }
     }
@@ -111,9 +118,9 @@ pub fn scenario(max_clock: u8) -> Scenario<Lamport> {
         .invariant(Invariant::nodes(
             "mutex",
             "At most one is in the critical section.",
-            |_, all| match all.iter().filter(|node| node.state.critical).count() {
+            |_, nodes| match nodes.iter().filter(|node| node.state.critical).count() {
                 0 | 1 => Ok(()),
-                _ => broken("two are in the critical section"),
+                _ => violated("two are in the critical section"),
             },
         ))
         .goal(Goal::node("enters", "One enters.", |node| node.state.critical))

@@ -77,7 +77,7 @@ impl Config {
 
 fn quorums(members: &SmallSet<usize>) -> Vec<SmallSet<usize>> {
     let all = subsets(members.iter().copied());
-    all.into_iter().filter(|some| 2 * some.len() > members.len()).collect()
+    all.into_iter().filter(|subset| 2 * subset.len() > members.len()).collect()
 }
 
 impl Transitions for Logless {
@@ -91,7 +91,7 @@ impl Transitions for Logless {
             let servers = vec![Server { term: 0, primary: false, config }; self.servers];
             let logs = vec![Vec::new(); self.servers];
             let history = History { elections: SmallSet::new(), logs, in_view: !self.view };
-            self.least(&State { history, servers, committed: SmallSet::new() })
+            self.canonical(&State { history, servers, committed: SmallSet::new() })
         };
         subsets(0..self.servers).into_iter().filter(|it| !it.is_empty()).map(state).collect()
     }
@@ -100,18 +100,20 @@ impl Transitions for Logless {
         let mut add = |action: Action, change: &dyn Fn(&mut State)| {
             enabled.add(action, |state| {
                 change(state);
-                *state = self.least(state);
+                *state = self.canonical(state);
             });
         };
         let State { servers, history, .. } = state;
         for (at, Server { term, primary, config }) in servers.iter().enumerate() {
-            let all = quorums(&config.members);
+            let current_quorums = quorums(&config.members);
             // A quorum of its configuration elects a server, if none of them has a later term or a
             // newer configuration. It stamps its configuration with the new term.
-            let votes = |&it: &usize| {
+            let would_vote = |&it: &usize| {
                 servers[it].term <= *term && servers[it].config.stamp() <= config.stamp()
             };
-            for voters in all.iter().filter(|it| it.contains(&at) && it.iter().all(votes)) {
+            for voters in
+                current_quorums.iter().filter(|it| it.contains(&at) && it.iter().all(would_vote))
+            {
                 add(Action::BecomeLeader { at, voters: voters.clone() }, &|state| {
                     for &voter in voters {
                         state.servers[voter].term = term + 1;
@@ -132,17 +134,23 @@ impl Transitions for Logless {
                 }
             }
             // A primary's configuration is committed when a quorum has it, in the primary's term.
-            let has = |&it: &usize| {
+            let has_config = |&it: &usize| {
                 servers[it].term == *term && servers[it].config.stamp() == config.stamp()
             };
-            if !(*primary && config.term == *term && all.iter().any(|it| it.iter().all(has))) {
+            if !(*primary
+                && config.term == *term
+                && current_quorums.iter().any(|it| it.iter().all(has_config)))
+            {
                 continue;
             }
             let entry = (history.logs[at].len(), *term);
             add(Action::CommitConfig(at), &|state| _ = state.committed.insert(entry));
             // Then it may change to members whose quorums all overlap the present ones.
             for members in subsets(0..self.servers).iter().filter(|it| it.contains(&at)) {
-                if quorums(members).iter().all(|new| all.iter().all(|old| !old.is_disjoint(new))) {
+                if quorums(members)
+                    .iter()
+                    .all(|new| current_quorums.iter().all(|old| !old.is_disjoint(new)))
+                {
                     add(Action::Reconfig { at, members: members.clone() }, &|state| {
                         state.servers[at].config.version += 1;
                         state.servers[at].config.members = members.clone();
@@ -156,44 +164,46 @@ impl Transitions for Logless {
 
 impl Logless {
     /// `SYMMETRY`: returns the least permutation of `state`.
-    fn least(&self, state: &State) -> State {
+    fn canonical(&self, state: &State) -> State {
         if !self.symmetry {
             return state.clone();
         }
-        let renamed = |names: Vec<usize>| {
+        let permuted = |permutation: Vec<usize>| {
             let mut state = state.clone();
             let State { history: History { elections, logs, .. }, servers, .. } = &mut state;
-            *elections = elections.iter().map(|&(term, leader)| (term, names[leader])).collect();
-            permute(logs, &names);
-            permute(servers, &names);
+            *elections =
+                elections.iter().map(|&(term, leader)| (term, permutation[leader])).collect();
+            permute(logs, &permutation);
+            permute(servers, &permutation);
             for Server { config, .. } in servers {
-                config.members = config.members.iter().map(|&it| names[it]).collect();
+                config.members = config.members.iter().map(|&it| permutation[it]).collect();
             }
             state
         };
-        let order = |a: &State, b: &State| (a.history.whole(), a).cmp(&(b.history.whole(), b));
+        let order =
+            |a: &State, b: &State| (a.history.full_key(), a).cmp(&(b.history.full_key(), b));
         // In the least permutation the first leader is 0, so the others can be skipped.
         let first = state.history.elections.first();
         let mut all = permutations(self.servers);
-        all.retain(|names| first.is_none_or(|&(_, leader)| names[leader] == 0));
-        all.into_iter().map(renamed).min_by(order).expect("it has a name")
+        all.retain(|permutation| first.is_none_or(|&(_, leader)| permutation[leader] == 0));
+        all.into_iter().map(permuted).min_by(order).expect("it has a name")
     }
 }
 
 // `VIEW`: a search compares states through these four traits, so it ignores what they omit.
 impl History {
-    fn whole(&self) -> impl Ord + Hash {
+    fn full_key(&self) -> impl Ord + Hash {
         (&self.elections, &self.logs)
     }
 
-    fn seen(&self) -> impl Ord + Hash {
-        self.in_view.then(|| self.whole())
+    fn view_key(&self) -> impl Ord + Hash {
+        self.in_view.then(|| self.full_key())
     }
 }
 
 impl Ord for History {
     fn cmp(&self, other: &History) -> Ordering {
-        self.seen().cmp(&other.seen())
+        self.view_key().cmp(&other.view_key())
     }
 }
 
@@ -213,16 +223,16 @@ impl Eq for History {}
 
 impl Hash for History {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.seen().hash(hasher);
+        self.view_key().hash(hasher);
     }
 }
 
 pub fn scenario(logless: Logless) -> Scenario<Logless> {
     Scenario::of("logless-reconfig", logless)
-        .node_constraint("terms and versions do not pass the highest", |most, _, node| {
-            let is_small =
-                |it: &Server| it.term <= most.max_term && it.config.version <= most.max_version;
-            node.state.servers.iter().all(is_small)
+        .node_constraint("terms and versions do not pass the highest", |bounds, _, node| {
+            let is_within_bounds =
+                |it: &Server| it.term <= bounds.max_term && it.config.version <= bounds.max_version;
+            node.state.servers.iter().all(is_within_bounds)
         })
         .always("state-machine-safety", "One place in the log has one committed entry.", |_, it| {
             it.committed.windows(2).all(|pair| pair[0].0 != pair[1].0)

@@ -115,27 +115,27 @@ fn decide(me: usize, decision: Option<Decision>) -> impl FnOnce(&mut State) {
 impl State {
     fn coordinate(&self, enabled: &mut Enabled<'_, AtomicCommit>) {
         let Coordinator { asked, votes, told, decision, .. } = &self.coordinator;
-        let collects = decision.is_none() && asked.len() == self.participants.len();
-        for (it, participant) in self.participants.iter().enumerate() {
+        let is_collecting = decision.is_none() && asked.len() == self.participants.len();
+        for (id, participant) in self.participants.iter().enumerate() {
             // It asks each participant for its vote.
-            if !asked.contains(&it) {
-                enabled.add(Action::Request(it), |state| _ = state.coordinator.asked.insert(it));
+            if !asked.contains(&id) {
+                enabled.add(Action::Request(id), |state| _ = state.coordinator.asked.insert(id));
             }
             // When it has asked all, it takes their votes. It aborts if one has died without
             // voting.
-            if collects && participant.vote_sent && !votes.contains(&it) {
-                enabled.add(Action::GetVote(it), |state| _ = state.coordinator.votes.insert(it));
-            } else if collects && !participant.vote_sent && participant.dead {
-                enabled.add(Action::DetectFault(it), |state| state.coordinator.decision = ABORT);
+            if is_collecting && participant.vote_sent && !votes.contains(&id) {
+                enabled.add(Action::GetVote(id), |state| _ = state.coordinator.votes.insert(id));
+            } else if is_collecting && !participant.vote_sent && participant.dead {
+                enabled.add(Action::DetectFault(id), |state| state.coordinator.decision = ABORT);
             }
             // It sends its decision to one after the other.
-            if decision.is_some() && !told.contains(&it) {
-                let tell = |state: &mut State| _ = state.coordinator.told.insert(it);
-                enabled.add(Action::CoordBroadcast(it), tell);
+            if decision.is_some() && !told.contains(&id) {
+                let send = |state: &mut State| _ = state.coordinator.told.insert(id);
+                enabled.add(Action::CoordBroadcast(id), send);
             }
         }
         // With all votes it decides.
-        if collects && votes.len() == self.participants.len() {
+        if is_collecting && votes.len() == self.participants.len() {
             let decision = if self.all_vote_yes() { COMMIT } else { ABORT };
             enabled.add(Action::MakeDecision, |state| state.coordinator.decision = decision);
         }
@@ -160,14 +160,14 @@ impl State {
     /// What ACP_NB adds.
     fn forward(&self, me: usize, enabled: &mut Enabled<'_, AtomicCommit>) {
         let Participant { heard, forwarded, decision, .. } = &self.participants[me];
-        let hear = |heard| move |state: &mut State| state.participants[me].heard = heard;
+        let receive = |heard| move |state: &mut State| state.participants[me].heard = heard;
         // A participant hears the decision from the coordinator, or from another participant.
         if heard.is_none() && self.coordinator.told.contains(&me) {
-            enabled.add(Action::PreDecide(me), hear(self.coordinator.decision));
+            enabled.add(Action::PreDecide(me), receive(self.coordinator.decision));
         }
         for (it, other) in self.participants.iter().enumerate().filter(|(it, _)| *it != me) {
             if heard.is_none() && other.forwarded.contains(&me) {
-                enabled.add(Action::PreDecideOnForward { at: me, from: it }, hear(other.heard));
+                enabled.add(Action::PreDecideOnForward { at: me, from: it }, receive(other.heard));
             }
             // It forwards what it has heard to one after the other.
             if heard.is_some() && !forwarded.contains(&it) {
@@ -183,8 +183,10 @@ impl State {
         // It aborts if the coordinator has crashed, and no crashed process has sent the decision to
         // a live one.
         let dead = self.participants.iter().filter(|it| it.dead);
-        let mut told = dead.flat_map(|it| &it.forwarded).chain(&self.coordinator.told);
-        if decision.is_none() && self.coordinator.dead && told.all(|&it| self.participants[it].dead)
+        let mut recipients = dead.flat_map(|it| &it.forwarded).chain(&self.coordinator.told);
+        if decision.is_none()
+            && self.coordinator.dead
+            && recipients.all(|&it| self.participants[it].dead)
         {
             enabled.add(Action::AbortOnTimeout(me), decide(me, ABORT));
         }
@@ -227,8 +229,8 @@ pub fn safe(commit: AtomicCommit) -> Scenario<AtomicCommit> {
 /// Returns the scenario that adds `AC5`, which only ACP_NB satisfies.
 pub fn scenario(commit: AtomicCommit) -> Scenario<AtomicCommit> {
     safe(commit).always("ac5", "In the end all who live have decided.", |commit, state| {
-        let is_death = |action: &Action| matches!(action, Action::CoordDie | Action::ParDie(_));
+        let is_crash = |action: &Action| matches!(action, Action::CoordDie | Action::ParDie(_));
         state.alive().all(|(_, it)| it.decision.is_some())
-            || !commit.enabled(state).iter().all(is_death)
+            || !commit.enabled(state).iter().all(is_crash)
     })
 }

@@ -133,18 +133,18 @@ impl PaxosCommit {
             enabled.add(Action::Phase1a { of, ballot }, |state| {
                 state.send(Message::Phase1a { of, ballot });
             });
-            let is_begun = [true, false]
+            let is_proposed = [true, false]
                 .map(|prepared| Message::Phase2a { of, vote: (ballot, prepared) })
                 .iter()
                 .any(|message| state.messages.contains(message));
-            if is_begun {
+            if is_proposed {
                 continue;
             }
             // With the promises of a majority it proposes their latest vote, or else "aborted".
-            for [one, other] in MAJORITIES {
+            for [first, second] in MAJORITIES {
                 let promised = |acceptor| state.promise(of, acceptor, ballot);
-                if let (Some(one), Some(other)) = (promised(one), promised(other)) {
-                    let prepared = one.max(other).is_some_and(|(_, prepared)| prepared);
+                if let (Some(first), Some(second)) = (promised(first), promised(second)) {
+                    let prepared = first.max(second).is_some_and(|(_, prepared)| prepared);
                     enabled.add(Action::Phase2a { of, ballot }, |state| {
                         state.send(Message::Phase2a { of, vote: (ballot, prepared) });
                     });
@@ -161,22 +161,22 @@ impl State {
 
     /// What an acceptor does about a message.
     fn accept(&self, acceptor: u8, message: &Message, enabled: &mut Enabled<'_, PaxosCommit>) {
-        let at = usize::from(acceptor);
+        let index = usize::from(acceptor);
         match *message {
             // It promises a higher ballot, and reports its last vote.
             Message::Phase1a { of, ballot } => {
-                let (highest, voted) = self.acceptors[usize::from(of)][at];
+                let (highest, voted) = self.acceptors[usize::from(of)][index];
                 if highest < ballot {
                     enabled.add(Action::Phase1b { of, acceptor, ballot }, |state| {
-                        state.acceptors[usize::from(of)][at].0 = ballot;
+                        state.acceptors[usize::from(of)][index].0 = ballot;
                         state.send(Message::Phase1b { of, acceptor, ballot, voted });
                     });
                 }
             }
             // It votes for a proposal, unless it has promised otherwise.
-            Message::Phase2a { of, vote } if self.acceptors[usize::from(of)][at].0 <= vote.0 => {
+            Message::Phase2a { of, vote } if self.acceptors[usize::from(of)][index].0 <= vote.0 => {
                 enabled.add(Action::Phase2b { of, acceptor, ballot: vote.0 }, |state| {
-                    state.acceptors[usize::from(of)][at] = (vote.0, Some(vote));
+                    state.acceptors[usize::from(of)][index] = (vote.0, Some(vote));
                     state.send(Message::Phase2b { of, acceptor, vote });
                 });
             }

@@ -98,7 +98,7 @@ pub enum Request {
 }
 
 /// `DirectRespMessages`. Each is about one key.
-enum Answer {
+enum Response {
     Value(Ts),
     Locked { for_update: Ts, version: Ts },
     KeyIsLocked(Lock),
@@ -143,10 +143,10 @@ impl Transitions for Percolator {
                     let now = state.tick();
                     state.clients[me].start = now;
                     if me < self.optimistic {
-                        state.ask(me, Stage::Reading, Request::Read);
+                        state.start_stage(me, Stage::Reading, Request::Read);
                     } else {
                         state.clients[me].for_update = now;
-                        state.ask(me, Stage::Locking, |key| Request::LockKey {
+                        state.start_stage(me, Stage::Locking, |key| Request::LockKey {
                             key,
                             for_update: now,
                         });
@@ -154,10 +154,10 @@ impl Transitions for Percolator {
                 }),
                 // With all answers, it prewrites all keys.
                 Stage::Reading => enabled.add(Action::Prewrite(me), |state| {
-                    state.ask(me, Stage::Prewriting, Request::PrewriteOptimistic);
+                    state.start_stage(me, Stage::Prewriting, Request::PrewriteOptimistic);
                 }),
                 Stage::Locking => enabled.add(Action::Prewrite(me), |state| {
-                    state.ask(me, Stage::Prewriting, Request::PrewritePessimistic);
+                    state.start_stage(me, Stage::Prewriting, Request::PrewritePessimistic);
                 }),
                 // With all answers again, it takes a second timestamp and commits its primary key.
                 Stage::Prewriting => enabled.add(Action::Commit(me), |state| {
@@ -173,8 +173,9 @@ impl Transitions for Percolator {
             for key in (0..self.keys).filter(|&key| request.is_for(key)) {
                 for answers in [true, false] {
                     enabled.add(Action::Serve { start, request, key, answers }, |state| {
-                        if let Some(answer) = state.serve(start, request, key).filter(|_| answers) {
-                            state.hear(start, key, answer);
+                        if let Some(response) = state.serve(start, request, key).filter(|_| answers)
+                        {
+                            state.on_response(start, key, response);
                         }
                     });
                 }
@@ -209,7 +210,7 @@ impl State {
     }
 
     /// A client begins a stage with one request for each key.
-    fn ask(&mut self, me: usize, stage: Stage, request: impl Fn(usize) -> Request) {
+    fn start_stage(&mut self, me: usize, stage: Stage, request: impl Fn(usize) -> Request) {
         let client = &mut self.clients[me];
         client.stage = stage;
         client.waits = (0..self.keys.len()).collect();
@@ -217,56 +218,56 @@ impl State {
     }
 
     /// What a client does with an answer.
-    fn hear(&mut self, start: Ts, key: usize, answer: Answer) {
+    fn on_response(&mut self, start: Ts, key: usize, response: Response) {
         let waits = |it: &&mut Client| it.start == start && it.waits.contains(&key);
         let Some(client) = self.clients.iter_mut().find(waits) else { return };
-        match (client.stage, answer) {
+        match (client.stage, response) {
             // It notes the version that it has read or locked.
-            (Stage::Reading, Answer::Value(version)) => client.reads(key, version),
-            (Stage::Locking, Answer::Locked { for_update, version })
+            (Stage::Reading, Response::Value(version)) => client.record_read(key, version),
+            (Stage::Locking, Response::Locked { for_update, version })
                 if for_update == client.for_update =>
             {
-                client.reads(key, version);
+                client.record_read(key, version);
             }
             // It asks for the status of the transaction whose lock blocks it.
-            (Stage::Locking, Answer::KeyIsLocked(lock)) => {
+            (Stage::Locking, Response::KeyIsLocked(lock)) => {
                 let resolving_pessimistic_lock = lock.kind == LockKind::LockKey;
                 self.requests
                     .insert((lock.start, Request::CheckTxnStatus { resolving_pessimistic_lock }));
             }
             // It locks with a later timestamp if somebody has committed since.
-            (Stage::Locking, Answer::WriteConflict(commit)) if commit > client.for_update => {
+            (Stage::Locking, Response::WriteConflict(commit)) if commit > client.for_update => {
                 self.clock += 1;
                 client.for_update = self.clock;
                 self.requests.insert((start, Request::LockKey { key, for_update: self.clock }));
             }
-            (Stage::Prewriting, Answer::Prewritten) => _ = client.waits.remove(&key),
+            (Stage::Prewriting, Response::Prewritten) => _ = client.waits.remove(&key),
             // The answer is to a request of an earlier stage or timestamp.
             _ => {}
         }
     }
 
     /// What the server of a key does with a request of a transaction.
-    fn serve(&mut self, start: Ts, request: Request, at: usize) -> Option<Answer> {
-        let key = &mut self.keys[at];
-        let (own, commit) = (key.lock_of(start), key.commit_of(start));
-        let is_overtaken = key.writes.iter().any(|&(ts, ..)| ts >= start);
+    fn serve(&mut self, start: Ts, request: Request, key_id: usize) -> Option<Response> {
+        let key = &mut self.keys[key_id];
+        let (own_lock, commit) = (key.lock_of(start), key.commit_of(start));
+        let has_newer_write = key.writes.iter().any(|&(ts, ..)| ts >= start);
         let is_key_lock = |lock: Lock| lock.kind == LockKind::LockKey;
-        let mut tell = |outcome| _ = self.outcomes.insert((start, outcome));
+        let mut report = |outcome| _ = self.outcomes.insert((start, outcome));
         match request {
             // Only another's prewrite blocks a read.
-            Request::Read(_) if own.is_none() && !key.lock.is_none_or(is_key_lock) => {}
-            Request::Read(_) => return Some(Answer::Value(key.version_at(start))),
+            Request::Read(_) if own_lock.is_none() && !key.lock.is_none_or(is_key_lock) => {}
+            Request::Read(_) => return Some(Response::Value(key.version_at(start))),
             // A free key is locked, unless the transaction is over or a later version exists.
             Request::LockKey { for_update, .. } => match (key.lock, key.version_at(Ts::MAX)) {
-                (Some(lock), _) if own.is_none() => return Some(Answer::KeyIsLocked(lock)),
-                (None, _) if key.has_rolled_back(start) => tell(Outcome::LockKeyAborted),
+                (Some(lock), _) if own_lock.is_none() => return Some(Response::KeyIsLocked(lock)),
+                (None, _) if key.has_rolled_back(start) => report(Outcome::LockKeyAborted),
                 (None, latest) if latest > for_update => {
-                    return commit.is_none().then_some(Answer::WriteConflict(latest));
+                    return commit.is_none().then_some(Response::WriteConflict(latest));
                 }
                 _ => {
                     key.lock.get_or_insert(Lock { start, kind: LockKind::LockKey, min_commit: 0 });
-                    return Some(Answer::Locked {
+                    return Some(Response::Locked {
                         for_update,
                         version: key.version_at(for_update),
                     });
@@ -274,56 +275,58 @@ impl State {
             },
             // An optimistic prewrite needs a free key that nobody has written since the start.
             Request::PrewriteOptimistic(_) => match key.lock {
-                Some(_) => return own.map(|_| Answer::Prewritten),
+                Some(_) => return own_lock.map(|_| Response::Prewritten),
                 None if commit.is_some() => {}
-                None if is_overtaken => tell(Outcome::PrewriteAborted),
+                None if has_newer_write => report(Outcome::PrewriteAborted),
                 None => return Some(key.prewrite(start, LockKind::PrewriteOptimistic)),
             },
             // A pessimistic one needs the same, or the transaction's own lock.
             Request::PrewritePessimistic(_) => {
-                if own.is_some_and(is_key_lock) || (key.lock.is_none() && !is_overtaken) {
+                if own_lock.is_some_and(is_key_lock) || (key.lock.is_none() && !has_newer_write) {
                     return Some(key.prewrite(start, LockKind::PrewritePessimistic));
                 }
-                tell(Outcome::PrewriteAborted);
+                report(Outcome::PrewriteAborted);
             }
             // A commit succeeds if the prewrite still holds the primary key, or if it has
             // succeeded.
-            Request::Commit(_) if commit.is_some() => tell(Outcome::Committed),
-            Request::Commit(_) if own.is_none_or(is_key_lock) => tell(Outcome::CommitAborted),
+            Request::Commit(_) if commit.is_some() => report(Outcome::Committed),
+            Request::Commit(_) if own_lock.is_none_or(is_key_lock) => {
+                report(Outcome::CommitAborted)
+            }
             Request::Commit(ts) => {
                 key.commit(start, ts);
-                tell(Outcome::Committed);
+                report(Outcome::Committed);
             }
             // The primary key determines a transaction's status. An uncommitted transaction is
             // rolled back, but a pessimistic lock alone is just removed.
             Request::CheckTxnStatus { resolving_pessimistic_lock: resolving } => {
-                match (own, commit) {
+                match (own_lock, commit) {
                     (Some(lock), _) if resolving && is_key_lock(lock) => key.lock = None,
                     (None, Some(ts)) => {
                         _ = self.requests.insert((start, Request::ResolveCommitted(ts)))
                     }
                     (None, None) if resolving => {}
                     _ => {
-                        key.roll_back(start, at);
+                        key.roll_back(start, key_id);
                         self.requests.insert((start, Request::ResolveRollbacked));
                     }
                 }
             }
             // The other keys that it has locked follow the primary.
-            Request::ResolveCommitted(_) | Request::ResolveRollbacked if own.is_none() => {}
+            Request::ResolveCommitted(_) | Request::ResolveRollbacked if own_lock.is_none() => {}
             Request::ResolveCommitted(ts) => key.commit(start, ts),
-            Request::ResolveRollbacked => key.roll_back(start, at),
+            Request::ResolveRollbacked => key.roll_back(start, key_id),
         }
         None
     }
 
-    fn with(&self, outcome: Outcome) -> impl Iterator<Item = Ts> {
+    fn with_outcome(&self, outcome: Outcome) -> impl Iterator<Item = Ts> {
         self.outcomes.iter().filter(move |it| it.1 == outcome).map(|it| it.0)
     }
 }
 
 impl Client {
-    fn reads(&mut self, key: usize, version: Ts) {
+    fn record_read(&mut self, key: usize, version: Ts) {
         self.waits.remove(&key);
         self.read.insert((key, version));
     }
@@ -347,10 +350,10 @@ impl Key {
         self.writes.iter().rfind(|it| it.0 <= ts && it.2 == Write::Commit).map_or(0, |it| it.0)
     }
 
-    fn prewrite(&mut self, start: Ts, kind: LockKind) -> Answer {
+    fn prewrite(&mut self, start: Ts, kind: LockKind) -> Response {
         self.lock = Some(Lock { start, kind, min_commit: 0 });
         self.data.insert(start);
-        Answer::Prewritten
+        Response::Prewritten
     }
 
     fn commit(&mut self, start: Ts, ts: Ts) {
@@ -360,10 +363,10 @@ impl Key {
 
     /// The record replaces older rollbacks, except those on a pessimistic transaction's primary
     /// key.
-    fn roll_back(&mut self, start: Ts, at: usize) {
-        let own = self.lock.take_if(|lock| lock.start == start);
+    fn roll_back(&mut self, start: Ts, key_id: usize) {
+        let own_lock = self.lock.take_if(|lock| lock.start == start);
         let protected =
-            at == PRIMARY && own.is_some_and(|it| it.kind != LockKind::PrewriteOptimistic);
+            key_id == PRIMARY && own_lock.is_some_and(|it| it.kind != LockKind::PrewriteOptimistic);
         self.data.remove(&start);
         if self.writes.iter().all(|it| it.0 != start) {
             self.writes.retain(|it| it.0 > start || it.2 != Write::Rollback { protected: false });
@@ -378,15 +381,16 @@ pub fn scenario(percolator: Percolator) -> Scenario<Percolator> {
             "commit-consistency",
             "Each key of a commit is committed or still locked.",
             |_, it| {
-                it.with(Outcome::Committed).all(|start| {
-                    let follows =
+                it.with_outcome(Outcome::Committed).all(|start| {
+                    let is_consistent =
                         |key: &Key| key.commit_of(start).is_some() != key.lock_of(start).is_some();
-                    it.keys[PRIMARY].commit_of(start).is_some() && it.keys.iter().all(follows)
+                    it.keys[PRIMARY].commit_of(start).is_some() && it.keys.iter().all(is_consistent)
                 })
             },
         )
         .always("abort-consistency", "The primary key of an abort is not committed.", |_, it| {
-            it.with(Outcome::CommitAborted).all(|start| it.keys[PRIMARY].commit_of(start).is_none())
+            it.with_outcome(Outcome::CommitAborted)
+                .all(|start| it.keys[PRIMARY].commit_of(start).is_none())
         })
         .always(
             "write-consistency",
@@ -412,13 +416,14 @@ pub fn scenario(percolator: Percolator) -> Scenario<Percolator> {
         .always("snapshot-isolation", "Clients read the versions of one timestamp.", |_, it| {
             it.clients.iter().all(|Client { start, for_update, read, .. }| {
                 // What a pessimistic client has read counts only once it has committed.
-                let counts =
+                let applies =
                     *for_update == 0 || it.outcomes.contains(&(*start, Outcome::Committed));
                 let ts = *start.max(for_update);
-                !counts || read.iter().all(|&(key, version)| it.keys[key].version_at(ts) == version)
+                !applies
+                    || read.iter().all(|&(key, version)| it.keys[key].version_at(ts) == version)
             })
         })
         .sometimes("commits", "A transaction commits.", |_, it| {
-            it.with(Outcome::Committed).count() > 0
+            it.with_outcome(Outcome::Committed).count() > 0
         })
 }

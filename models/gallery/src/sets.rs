@@ -17,13 +17,14 @@ pub(crate) fn subsets(items: impl IntoIterator<Item = usize>) -> Vec<SmallSet<us
 pub(crate) fn permutations(n: usize) -> Vec<Vec<usize>> {
     let Some(last) = n.checked_sub(1) else { return vec![Vec::new()] };
     let shorter = permutations(last);
-    let put = |at| shorter.iter().map(move |it| [&it[..at], &[last], &it[at..]].concat());
-    (0..n).rev().flat_map(put).collect()
+    let insert_at =
+        |index| shorter.iter().map(move |it| [&it[..index], &[last], &it[index..]].concat());
+    (0..n).rev().flat_map(insert_at).collect()
 }
 
 /// Moves each item to the place that a permutation gives it.
-pub(crate) fn permute<T>(items: &mut Vec<T>, names: &[usize]) {
-    let mut named: Vec<(&usize, T)> = names.iter().zip(items.drain(..)).collect();
-    named.sort_by_key(|(name, _)| **name);
-    items.extend(named.into_iter().map(|(_, item)| item));
+pub(crate) fn permute<T>(items: &mut Vec<T>, permutation: &[usize]) {
+    let mut indexed: Vec<(&usize, T)> = permutation.iter().zip(items.drain(..)).collect();
+    indexed.sort_by_key(|(index, _)| **index);
+    items.extend(indexed.into_iter().map(|(_, item)| item));
 }

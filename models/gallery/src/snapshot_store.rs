@@ -102,16 +102,16 @@ impl Transitions for Store {
 
 pub fn scenario(transactions: usize) -> Scenario<Store> {
     Scenario::of("key-value-store", Store { transactions })
-        .always("tx-lifecycle", "A snapshot differs only in keys written or missed.", |_, all| {
-            all.transactions.iter().flatten().all(|open| {
+        .always("tx-lifecycle", "A snapshot differs only in keys written or missed.", |_, state| {
+            state.transactions.iter().flatten().all(|open| {
                 (0..KEYS).all(|key| {
-                    all.store[key] == open.snapshot[key]
+                    state.store[key] == open.snapshot[key]
                         || open.written.contains(&key)
                         || open.missed.contains(&key)
                 })
             })
         })
-        .sometimes("conflict", "Two wrote the same key.", |_, all| {
-            all.transactions.iter().flatten().any(|open| !open.missed.is_disjoint(&open.written))
+        .sometimes("conflict", "Two wrote the same key.", |_, state| {
+            state.transactions.iter().flatten().any(|open| !open.missed.is_disjoint(&open.written))
         })
 }

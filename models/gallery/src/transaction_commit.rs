@@ -27,17 +27,17 @@ impl Transitions for TransactionCommit {
         vec![vec![Working; usize::from(self.managers)]]
     }
 
-    fn next(&self, all: &Vec<Manager>, enabled: &mut Enabled<'_, Self>) {
-        let can_commit = all.iter().all(|manager| matches!(manager, Prepared | Committed));
-        for (me, manager) in all.iter().enumerate() {
+    fn next(&self, managers: &Vec<Manager>, enabled: &mut Enabled<'_, Self>) {
+        let can_commit = managers.iter().all(|manager| matches!(manager, Prepared | Committed));
+        for (me, manager) in managers.iter().enumerate() {
             if *manager == Working {
-                enabled.add(Action::Prepare(me), |all| all[me] = Prepared);
+                enabled.add(Action::Prepare(me), |managers| managers[me] = Prepared);
             }
             if *manager == Prepared && can_commit {
-                enabled.add(Action::Commit(me), |all| all[me] = Committed);
+                enabled.add(Action::Commit(me), |managers| managers[me] = Committed);
             }
-            if matches!(manager, Working | Prepared) && !all.contains(&Committed) {
-                enabled.add(Action::Abort(me), |all| all[me] = Aborted);
+            if matches!(manager, Working | Prepared) && !managers.contains(&Committed) {
+                enabled.add(Action::Abort(me), |managers| managers[me] = Aborted);
             }
         }
     }

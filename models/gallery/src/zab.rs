@@ -163,9 +163,13 @@ impl Transitions for Zab {
                 change(state);
                 state.last = Some(Action(name, i, j));
                 // `SYMMETRY`: keep the least of the permutations that put these two servers first.
-                let some = renamings.iter().filter(|names| names[i] == 0 && names[j] <= 1);
-                if let Some(least) = some.map(|names| state.renamed(names)).min() {
-                    *state = least;
+                let candidates = renamings
+                    .iter()
+                    .filter(|permutation| permutation[i] == 0 && permutation[j] <= 1);
+                if let Some(canonical) =
+                    candidates.map(|permutation| state.permuted(permutation)).min()
+                {
+                    *state = canonical;
                 }
             });
         };
@@ -176,13 +180,13 @@ impl Transitions for Zab {
             if server.role == Role::Looking && state.oracle != Some(i) {
                 add(Name::UpdateLeader, i, i, &|state| {
                     state.oracle = Some(i);
-                    state.servers[i].lead(i);
+                    state.servers[i].become_leader(i);
                 });
             }
             // A server that is looking does what the oracle says.
-            if let (Role::Looking, Some(named)) = (server.role, state.oracle) {
+            if let (Role::Looking, Some(nominee)) = (server.role, state.oracle) {
                 add(Name::FollowLeader, i, i, &|state| match &mut state.servers[i] {
-                    it if named == i => it.lead(i),
+                    it if nominee == i => it.become_leader(i),
                     it => (it.role, it.phase) = (Role::Following, Phase::Discovery),
                 });
             }
@@ -193,8 +197,8 @@ impl Transitions for Zab {
                 if state.longest_history < self.transactions {
                     add(Name::Request, i, i, &|state| state.request(i));
                 }
-                if let Some(at) = server.position((server.current_epoch, server.proposed + 1)) {
-                    add(Name::BroadcastPropose, i, i, &|state| state.propose(i, at));
+                if let Some(index) = server.position((server.current_epoch, server.proposed + 1)) {
+                    add(Name::BroadcastPropose, i, i, &|state| state.propose(i, index));
                 }
             }
             for (j, (other, peer)) in state.servers.iter().zip(&server.peers).enumerate() {
@@ -212,7 +216,7 @@ impl Transitions for Zab {
                 if may_follow && peer.learner && other.leader == Some(i) && may_time_out {
                     add(Name::Timeout, i, j, &|state| {
                         state.timeouts += 1;
-                        state.lose(i, j);
+                        state.lose_follower(i, j);
                     });
                 }
                 // A server takes the first message on a link.
@@ -237,11 +241,11 @@ impl State {
             // With the epochs of a quorum, a leader takes a higher one.
             Message::CEpoch(epoch) => {
                 me.peers[j].accepted_epoch = epoch;
-                let (completes, to) = me.hear(CEPOCH, j);
+                let (completes, to) = me.record_reply(CEPOCH, j);
                 if completes {
                     self.surprised |= me.phase != Phase::Discovery;
                     me.accepted_epoch =
-                        1 + me.peers.iter().fold(0, |most, it| most.max(it.accepted_epoch));
+                        1 + me.peers.iter().fold(0, |max, it| max.max(it.accepted_epoch));
                 }
                 let message = Message::NewEpoch(me.accepted_epoch);
                 self.send_all(i, to, &message);
@@ -258,7 +262,7 @@ impl State {
             // With the histories of a quorum, the leader takes the newest and sends it out.
             Message::AckEpoch(epoch, history) => {
                 (me.peers[j].current_epoch, me.peers[j].history) = (epoch, history);
-                let (completes, to) = me.hear(ACKEPOCH, j);
+                let (completes, to) = me.record_reply(ACKEPOCH, j);
                 if completes {
                     self.surprised |= me.phase != Phase::Discovery;
                     let newest =
@@ -283,9 +287,9 @@ impl State {
             }
             // When a quorum has that history, the leader commits all of it.
             Message::AckLd(zxid) => {
-                let held = me.history.iter_mut().take_while(|it| it.zxid <= zxid);
-                held.for_each(|it| _ = it.acks.insert(j));
-                let (completes, to) = me.hear(ACKLD, j);
+                let acked = me.history.iter_mut().take_while(|it| it.zxid <= zxid);
+                acked.for_each(|it| _ = it.acks.insert(j));
+                let (completes, to) = me.record_reply(ACKLD, j);
                 let broadcasts = !completes && !to.is_empty();
                 self.surprised |=
                     me.phase != if broadcasts { Phase::Broadcast } else { Phase::Synchronization };
@@ -298,18 +302,18 @@ impl State {
             }
             // So does a follower.
             Message::CommitLd(zxid) => {
-                let many = me.position(zxid).map_or(0, |at| at + 1);
-                self.surprised |= many == 0 && zxid != (0, 0);
-                (me.committed, me.phase) = ((many, zxid), Phase::Broadcast);
+                let count = me.position(zxid).map_or(0, |index| index + 1);
+                self.surprised |= count == 0 && zxid != (0, 0);
+                (me.committed, me.phase) = ((count, zxid), Phase::Broadcast);
             }
             // A follower appends the next transaction. It may have an older one from its
             // synchronization.
-            Message::Propose(zxid, value) if zxid == after(last(&me.history), zxid.0) => {
+            Message::Propose(zxid, value) if zxid == next_zxid(last(&me.history), zxid.0) => {
                 me.history.push(Transaction { zxid, value, acks: SmallSet::new() });
                 self.send(i, j, Message::Ack(zxid));
             }
             Message::Propose(zxid, _) => self.surprised |= me.position(zxid).is_none(),
-            Message::Ack(zxid) => self.acknowledged(i, j, zxid),
+            Message::Ack(zxid) => self.on_ack(i, j, zxid),
             // A follower commits in the order of its history.
             Message::Commit(zxid) => match me.history.get(me.committed.0) {
                 Some(next) if next.zxid == zxid => me.committed = (me.committed.0 + 1, zxid),
@@ -321,34 +325,36 @@ impl State {
     /// A leader appends a client's request to its history. Each has a value of its own.
     fn request(&mut self, i: usize) {
         let Server { history, current_epoch, .. } = &mut self.servers[i];
-        let zxid = after(last(history), *current_epoch);
+        let zxid = next_zxid(last(history), *current_epoch);
         history.push(Transaction { zxid, value: self.requests, acks: [i].into() });
         self.requests += 1;
-        self.longest_history = self.servers.iter().fold(0, |most, it| most.max(it.history.len()));
+        self.longest_history = self.servers.iter().fold(0, |max, it| max.max(it.history.len()));
     }
 
     /// It proposes its transactions in order, to all whom it has sent its history.
-    fn propose(&mut self, i: usize, at: usize) {
+    fn propose(&mut self, i: usize, index: usize) {
         let me = &mut self.servers[i];
-        let Transaction { zxid, value, .. } = me.history[at];
+        let Transaction { zxid, value, .. } = me.history[index];
         me.proposed += 1;
         self.proposals.insert((i, me.current_epoch, zxid, value));
         self.send_all(i, self.servers[i].connected(ACKEPOCH), &Message::Propose(zxid, value));
     }
 
     /// It commits the next transaction when a quorum has acknowledged that.
-    fn acknowledged(&mut self, i: usize, j: usize, zxid: Zxid) {
+    fn on_ack(&mut self, i: usize, j: usize, zxid: Zxid) {
         let me = &mut self.servers[i];
         let before = me.history.iter().rposition(|it| it.acks.contains(&j));
-        let Some(at) = me.position(zxid).filter(|at| before.is_none_or(|it| it + 1 == *at)) else {
+        let Some(index) =
+            me.position(zxid).filter(|index| before.is_none_or(|it| it + 1 == *index))
+        else {
             self.surprised = true;
             return;
         };
-        me.history[at].acks.insert(j);
+        me.history[index].acks.insert(j);
         let is_open = me.committed.0 < me.history.len() && me.committed.1 < zxid;
-        if is_open && me.committed.0 >= at && me.is_quorum(me.history[at].acks.len()) {
-            self.surprised |= me.committed.0 != at;
-            me.committed = (at + 1, zxid);
+        if is_open && me.committed.0 >= index && me.is_quorum(me.history[index].acks.len()) {
+            self.surprised |= me.committed.0 != index;
+            me.committed = (index + 1, zxid);
             self.send_all(i, self.servers[i].connected(ACKLD), &Message::Commit(zxid));
         }
     }
@@ -357,9 +363,9 @@ impl State {
     fn restart(&mut self, i: usize) {
         match (self.servers[i].role, self.servers[i].leader) {
             (Role::Looking, _) => {}
-            (Role::Following, Some(leader)) => self.lose(leader, i),
+            (Role::Following, Some(leader)) => self.lose_follower(leader, i),
             (Role::Following, None) => self.servers[i].shut_down(),
-            (Role::Leading, _) => self.dissolve(i),
+            (Role::Leading, _) => self.shut_down_leader(i),
         }
         self.servers[i].committed = (0, (0, 0));
         self.timeouts += 1;
@@ -367,13 +373,13 @@ impl State {
     }
 
     /// A leader loses a follower, and gives up unless a quorum remains.
-    fn lose(&mut self, leader: usize, follower: usize) {
+    fn lose_follower(&mut self, leader: usize, follower: usize) {
         let me = &self.servers[leader];
-        let remain = me.peers.iter().enumerate().filter(|(j, it)| it.learner && *j != follower);
-        if me.is_quorum(remain.count()) {
+        let remaining = me.peers.iter().enumerate().filter(|(j, it)| it.learner && *j != follower);
+        if me.is_quorum(remaining.count()) {
             self.disconnect(leader, follower)
         } else {
-            self.dissolve(leader)
+            self.shut_down_leader(leader)
         }
     }
 
@@ -384,11 +390,11 @@ impl State {
         peer.learner = false;
         peer.heard = peer.heard.map(|heard| heard.map(|_| false));
         self.servers[follower].peers[leader].inbox.clear();
-        self.servers[follower].look();
+        self.servers[follower].start_looking();
     }
 
     /// `LeaderShutdown`.
-    fn dissolve(&mut self, leader: usize) {
+    fn shut_down_leader(&mut self, leader: usize) {
         for j in 0..self.servers.len() {
             if std::mem::take(&mut self.servers[leader].peers[j].learner) {
                 self.servers[j].shut_down();
@@ -404,16 +410,18 @@ impl State {
         to.into_iter().filter(|&to| to != from).for_each(|to| self.send(from, to, message.clone()));
     }
 
-    fn renamed(&self, names: &[usize]) -> State {
+    fn permuted(&self, permutation: &[usize]) -> State {
         let rename = |history: &mut Vec<Transaction>| {
-            history.iter_mut().for_each(|it| it.acks = it.acks.iter().map(|&j| names[j]).collect());
+            history
+                .iter_mut()
+                .for_each(|it| it.acks = it.acks.iter().map(|&j| permutation[j]).collect());
         };
         let mut state = self.clone();
-        permute(&mut state.servers, names);
+        permute(&mut state.servers, permutation);
         for server in &mut state.servers {
-            server.leader = server.leader.map(|j| names[j]);
+            server.leader = server.leader.map(|j| permutation[j]);
             rename(&mut server.history);
-            permute(&mut server.peers, names);
+            permute(&mut server.peers, permutation);
             for peer in &mut server.peers {
                 rename(&mut peer.history);
                 for message in &mut peer.inbox {
@@ -424,17 +432,19 @@ impl State {
                 }
             }
         }
-        state.oracle = self.oracle.map(|j| names[j]);
-        state.leaders = self.leaders.iter().map(|&(epoch, j)| (epoch, names[j])).collect();
-        state.proposals = self.proposals.iter().map(|it| (names[it.0], it.1, it.2, it.3)).collect();
-        state.last = self.last.map(|Action(name, i, j)| Action(name, names[i], names[j]));
+        state.oracle = self.oracle.map(|j| permutation[j]);
+        state.leaders = self.leaders.iter().map(|&(epoch, j)| (epoch, permutation[j])).collect();
+        state.proposals =
+            self.proposals.iter().map(|it| (permutation[it.0], it.1, it.2, it.3)).collect();
+        state.last =
+            self.last.map(|Action(name, i, j)| Action(name, permutation[i], permutation[j]));
         state
     }
 }
 
 impl Server {
     /// `SwitchToLeader`: it has heard all three answers from itself, and none from others.
-    fn lead(&mut self, i: usize) {
+    fn become_leader(&mut self, i: usize) {
         (self.role, self.phase, self.proposed) = (Role::Leading, Phase::Discovery, 0);
         for peer in &mut self.peers {
             *peer = Peer { inbox: std::mem::take(&mut peer.inbox), ..Peer::default() };
@@ -444,31 +454,31 @@ impl Server {
         (own.accepted_epoch, own.current_epoch) = (self.accepted_epoch, self.current_epoch);
     }
 
-    fn look(&mut self) {
+    fn start_looking(&mut self) {
         (self.role, self.phase, self.leader) = (Role::Looking, Phase::Election, None);
     }
 
     fn shut_down(&mut self) {
-        self.look();
+        self.start_looking();
         self.peers.iter_mut().for_each(|peer| peer.inbox.clear());
     }
 
     /// Records a reply at the leader. Returns whether it completes a quorum, and who gets the next
     /// message: no one before a quorum, then all that have replied, and after that only the sender.
-    fn hear(&mut self, answer: usize, j: usize) -> (bool, Vec<usize>) {
+    fn record_reply(&mut self, kind: usize, j: usize) -> (bool, Vec<usize>) {
         let has_quorum =
-            |me: &Server| me.is_quorum(me.peers.iter().flat_map(|it| it.heard[answer]).count());
+            |me: &Server| me.is_quorum(me.peers.iter().flat_map(|it| it.heard[kind]).count());
         let had_quorum = has_quorum(self);
-        self.peers[j].heard[answer] = Some(true);
+        self.peers[j].heard[kind] = Some(true);
         match (had_quorum, has_quorum(self)) {
             (true, _) => (false, vec![j]),
-            (false, true) => (true, self.connected(answer)),
+            (false, true) => (true, self.connected(kind)),
             (false, false) => (false, Vec::new()),
         }
     }
 
-    fn connected(&self, answer: usize) -> Vec<usize> {
-        let is_connected = |peer: &Peer| peer.learner && peer.heard[answer] == Some(true);
+    fn connected(&self, kind: usize) -> Vec<usize> {
+        let is_connected = |peer: &Peer| peer.learner && peer.heard[kind] == Some(true);
         (0..self.peers.len()).filter(|&j| is_connected(&self.peers[j])).collect()
     }
 
@@ -489,8 +499,8 @@ impl Server {
         }
     }
 
-    fn is_quorum(&self, many: usize) -> bool {
-        2 * many > self.peers.len()
+    fn is_quorum(&self, count: usize) -> bool {
+        2 * count > self.peers.len()
     }
 
     fn position(&self, zxid: Zxid) -> Option<usize> {
@@ -507,8 +517,8 @@ fn last(history: &[Transaction]) -> Zxid {
 }
 
 /// `IncZxid`. In an older epoch nothing comes next.
-fn after((own, count): Zxid, epoch: u8) -> Zxid {
-    if epoch > own { (epoch, 1) } else { (own, count + 1) }
+fn next_zxid((last_epoch, count): Zxid, epoch: u8) -> Zxid {
+    if epoch > last_epoch { (epoch, 1) } else { (last_epoch, count + 1) }
 }
 
 pub fn scenario(zab: Zab) -> Scenario<Zab> {
@@ -530,7 +540,7 @@ pub fn scenario(zab: Zab) -> Scenario<Zab> {
         .always("integrity", "A follower commits only what a leader has sent.", |_, state| {
             let followers = state.servers.iter().filter(|it| it.role == Role::Following);
             let mut committed = followers.flat_map(Server::delivered);
-            committed.all(|one| state.proposals.iter().any(|it| (it.2, it.3) == one))
+            committed.all(|entry| state.proposals.iter().any(|it| (it.2, it.3) == entry))
         })
         .always("primary-order", "Servers commit in the order of epochs and counts.", |_, state| {
             state.servers.iter().all(|server| server.delivered().is_sorted())
@@ -538,11 +548,13 @@ pub fn scenario(zab: Zab) -> Scenario<Zab> {
         .always("primary-integrity", "A leader broadcasts after all earlier commits.", |_, it| {
             let broadcasts = |server: &&Server| server.phase == Phase::Broadcast;
             it.servers.iter().filter(broadcasts).all(|follower| {
-                follower.leader.map(|at| &it.servers[at]).filter(broadcasts).is_none_or(|leader| {
-                    let mut earlier =
-                        follower.delivered().filter(|it| it.0.0 < leader.current_epoch);
-                    earlier.all(|one| leader.delivered().any(|own| own == one))
-                })
+                follower.leader.map(|index| &it.servers[index]).filter(broadcasts).is_none_or(
+                    |leader| {
+                        let mut earlier =
+                            follower.delivered().filter(|it| it.0.0 < leader.current_epoch);
+                        earlier.all(|entry| leader.delivered().any(|own| own == entry))
+                    },
+                )
             })
         })
         .sometimes("commits", "A follower commits a transaction.", |_, state| {

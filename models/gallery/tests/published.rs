@@ -6,7 +6,7 @@
 mod threads;
 
 use splitbrain::catalog::Request;
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 use splitbrain_gallery::catalog;
@@ -15,8 +15,8 @@ use threads::on_any_threads;
 const PAGE: &str = include_str!("../../../docs/gallery.md");
 
 /// Explores `SPECIFICATION SCENARIO [PARAMETER=VALUE…] [BUG]`.
-fn explored(what: &str) -> ExploreReport {
-    let words: Vec<&str> = what.split(' ').collect();
+fn explore(spec: &str) -> ExploreReport {
+    let words: Vec<&str> = spec.split(' ').collect();
     let mut request = Request { scenario: words[1].to_string(), ..Request::default() };
     for word in &words[2..] {
         match word.split_once('=') {
@@ -29,30 +29,30 @@ fn explored(what: &str) -> ExploreReport {
     let catalog = catalog();
     let model = catalog.model(words[0]).expect("a specification");
     let limits = Limits { threads: 2, ..Limits::default() };
-    model.explore(&request, &limits, &mut Undisturbed).expect("a valid scenario")
+    model.explore(&request, &limits, &mut NoObserver).expect("a valid scenario")
 }
 
 /// Checks that each scenario passes with the given state count and depth, and that the docs agree.
-fn count(rows: &[(&str, &str, Option<u32>)]) {
-    for &(what, states, depth) in rows {
-        let all = explored(what);
-        assert!(all.verdict.holds() && all.exhausted, "{what}: {}", all.verdict);
-        assert_eq!(all.states.to_string(), states.replace(',', ""), "{what}");
-        assert_eq!(depth.and(Some(all.depth + 1)), depth, "{what}");
-        let ours = format!("| {states} / {} |", all.depth + 1);
-        assert!(PAGE.contains(&ours), "{what}: docs/gallery.md lacks {ours}");
+fn assert_counts(rows: &[(&str, &str, Option<u32>)]) {
+    for &(spec, states, depth) in rows {
+        let report = explore(spec);
+        assert!(report.verdict.holds() && report.exhausted, "{spec}: {}", report.verdict);
+        assert_eq!(report.states.to_string(), states.replace(',', ""), "{spec}");
+        assert_eq!(depth.and(Some(report.depth + 1)), depth, "{spec}");
+        let row = format!("| {states} / {} |", report.depth + 1);
+        assert!(PAGE.contains(&row), "{spec}: docs/gallery.md lacks {row}");
     }
 }
 
 /// The invariant that breaks, and in how many steps.
-fn broken(what: &str) -> (String, usize) {
-    let found = explored(what).counterexamples.remove(0);
+fn first_violation(spec: &str) -> (String, usize) {
+    let found = explore(spec).counterexamples.remove(0);
     (found.invariant, found.steps)
 }
 
 #[test]
 fn the_rings_have_the_published_counts() {
-    count(&[
+    assert_counts(&[
         ("chang-roberts small", "137", Some(10)),
         // Its manifest says 10. The two recorded runs of TLC with one worker say 9.
         ("ewd840 small", "302", Some(9)),
@@ -62,13 +62,16 @@ fn the_rings_have_the_published_counts() {
 
 #[test]
 fn the_transactions_have_the_published_counts() {
-    count(&[("snapshot-store small", "28,305", Some(17)), ("percolator small", "1,722", Some(22))]);
-    assert_eq!(explored("snapshot-store small").transitions + 1, 314_965, "generated states");
+    assert_counts(&[
+        ("snapshot-store small", "28,305", Some(17)),
+        ("percolator small", "1,722", Some(22)),
+    ]);
+    assert_eq!(explore("snapshot-store small").transitions + 1, 314_965, "generated states");
 }
 
 #[test]
-fn the_mutual_exclusion_has_the_published_counts_in_both_forms() {
-    count(&[
+fn both_mutex_models_have_the_published_counts() {
+    assert_counts(&[
         ("lamport-mutex small", "10,209", Some(31)),
         ("lamport-mutex large", "724,274", Some(61)),
         ("lamport-nodes small", "10,209", Some(31)),
@@ -77,12 +80,12 @@ fn the_mutual_exclusion_has_the_published_counts_in_both_forms() {
 
 #[test]
 fn the_broadcast_has_the_published_counts() {
-    count(&[("byzantine-broadcast small", "14,424", Some(7))]);
+    assert_counts(&[("byzantine-broadcast small", "14,424", Some(7))]);
 }
 
 #[test]
 fn the_commits_have_the_published_counts() {
-    count(&[
+    assert_counts(&[
         ("nonblocking-commit small", "4,284", Some(19)),
         ("nonblocking-commit blocking", "54,944", Some(21)),
         ("paxos-commit small", "545", Some(12)),
@@ -92,7 +95,7 @@ fn the_commits_have_the_published_counts() {
 
 #[test]
 fn mongodb_has_the_published_counts() {
-    count(&[
+    assert_counts(&[
         ("commit-point heartbeat", "9,177", None),
         ("commit-point sync-source", "7,402", None),
         ("logless-reconfig small", "2,644", Some(11)),
@@ -102,7 +105,7 @@ fn mongodb_has_the_published_counts() {
 
 #[test]
 fn epaxos_has_the_published_counts() {
-    count(&[
+    assert_counts(&[
         ("epaxos small", "115", None),
         ("epaxos two-ballots", "1,135", None),
         ("epaxos three-replicas", "2,302", None),
@@ -113,7 +116,7 @@ fn epaxos_has_the_published_counts() {
 
 #[test]
 fn zab_has_the_published_counts() {
-    count(&[
+    assert_counts(&[
         ("zab small", "15,497", Some(38)),
         ("zab restarts", "53,666", Some(38)),
         ("zab large", "251,332", Some(43)),
@@ -123,7 +126,7 @@ fn zab_has_the_published_counts() {
 /// Nobody has published these. They are from TLC 2.18 on the original modules.
 #[test]
 fn other_constants_give_the_counts_of_tlc() {
-    count(&[
+    assert_counts(&[
         ("commit-point heartbeat symmetry=0", "52,591", Some(21)),
         ("logless-reconfig small view=0", "2,844", Some(11)),
         ("logless-reconfig small symmetry=0", "10,015", Some(11)),
@@ -134,8 +137,8 @@ fn other_constants_give_the_counts_of_tlc() {
 /// The first three are published with their specifications. TLC finds the fourth in the same number
 /// of steps. The last two have more than `T` faulty processes.
 #[test]
-fn what_is_known_to_break_breaks() {
-    for (what, invariant, steps) in [
+fn known_violations_are_found() {
+    for (spec, invariant, steps) in [
         ("commit-point sync-source learns-by-heartbeat", "commit-point-stays", 7),
         ("commit-point sync-source servers=5", "commit-point-stays", 9),
         ("nonblocking-commit small simple-broadcast", "ac5", 4),
@@ -143,7 +146,7 @@ fn what_is_known_to_break_breaks() {
         ("byzantine-broadcast small faulty=2", "relay", 2),
         ("byzantine-broadcast small faulty=2 broadcasts=0", "unforgeability", 2),
     ] {
-        assert_eq!(broken(what), (invariant.to_string(), steps), "{what}");
+        assert_eq!(first_violation(spec), (invariant.to_string(), steps), "{spec}");
     }
 }
 
@@ -156,7 +159,7 @@ fn every_scenario_and_bug_has_the_same_report_on_any_number_of_threads() {
             let request = Request { scenario: scenario.to_string(), bug, ..Request::default() };
             let limits = Limits { states: Some(5_000), ..Limits::default() };
             on_any_threads(&format!("{} {request:?}", model.name()), &limits, |limits| {
-                model.explore(&request, limits, &mut Undisturbed).expect("a valid scenario")
+                model.explore(&request, limits, &mut NoObserver).expect("a valid scenario")
             });
         }
     }
@@ -165,21 +168,27 @@ fn every_scenario_and_bug_has_the_same_report_on_any_number_of_threads() {
 /// The exit code of the program, and all that it prints.
 fn gallery(line: &str) -> (Option<i32>, String) {
     let mut program = std::process::Command::new(env!("CARGO_BIN_EXE_gallery"));
-    let ran = program.args(line.split(' ')).arg("--no-progress").output().expect("it runs");
-    (ran.status.code(), String::from_utf8([ran.stdout, ran.stderr].concat()).expect("text"))
+    let output = program.args(line.split(' ')).arg("--no-progress").output().expect("it runs");
+    (
+        output.status.code(),
+        String::from_utf8([output.stdout, output.stderr].concat()).expect("text"),
+    )
 }
 
 #[test]
 fn the_program_takes_constants_as_flags() {
-    for (line, code, told) in [
+    for (line, code, expected) in [
         ("explore zab", 0, "15,497"),
         ("explore epaxos --replicas 3", 0, "2,302"),
         ("explore commit-point --bug learns-by-heartbeat --no-save", 1, "commit-point-stays"),
         ("explore byzantine-broadcast --processes 3", 2, "--processes 4"),
         ("explore zab --servers 9", 2, "from 2 to 5"),
     ] {
-        let (ended, printed) = gallery(line);
-        assert!(ended == Some(code) && printed.contains(told), "{line}: {ended:?}\n{printed}");
+        let (exit_code, printed) = gallery(line);
+        assert!(
+            exit_code == Some(code) && printed.contains(expected),
+            "{line}: {exit_code:?}\n{printed}"
+        );
     }
 }
 

@@ -3,27 +3,27 @@
 //! original modules.
 
 use splitbrain::catalog::Request;
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::report::ExploreReport;
 use splitbrain::{Enabled, Scenario, Transitions, Verdict, data};
 use splitbrain_gallery::catalog;
 use splitbrain_gallery::ewd840::{Action, Ewd840, State};
 
-fn explored(model: &str, scenario: &str, parameters: &[(&str, u64)]) -> ExploreReport {
+fn explore(model: &str, scenario: &str, parameters: &[(&str, u64)]) -> ExploreReport {
     let parameters = parameters.iter().map(|(name, value)| (name.to_string(), *value)).collect();
     let request = Request { scenario: scenario.to_string(), parameters, ..Request::default() };
     let catalog = catalog();
     let model = catalog.model(model).expect("a specification");
-    model.explore(&request, &Limits::default(), &mut Undisturbed).expect("a valid request")
+    model.explore(&request, &Limits::default(), &mut NoObserver).expect("a valid request")
 }
 
-/// Asserts a pass with this many states, whose description of what was covered ends in `ending`.
+/// Asserts a pass with this many states, whose description of what was covered ends in `suffix`.
 #[track_caller]
-fn assert_holds(model: &str, scenario: &str, states: usize, ending: &str) {
-    let report = explored(model, scenario, &[]);
+fn assert_holds(model: &str, scenario: &str, states: usize, suffix: &str) {
+    let report = explore(model, scenario, &[]);
     assert!(report.verdict.holds(), "{}", report.verdict);
-    assert!(report.verdict.to_string().ends_with(ending), "{}", report.verdict);
+    assert!(report.verdict.to_string().ends_with(suffix), "{}", report.verdict);
     assert_eq!(report.states, states);
 }
 
@@ -73,21 +73,21 @@ fn chang_roberts_is_live() {
 
 #[test]
 fn the_allocator_serves_every_client() {
-    let ending = "; `clients-will-return`, `clients-will-obtain`, `inf-often-satisfied` under \
+    let suffix = "; `clients-will-return`, `clients-will-obtain`, `inf-often-satisfied` under \
                   WF(Return(0)), SF(Allocate(0)), WF(Return(1)), SF(Allocate(1)), WF(Return(2)), \
                   SF(Allocate(2))";
-    assert_holds("allocator", "small", 400, ending);
+    assert_holds("allocator", "small", 400, suffix);
 }
 
 #[test]
 fn the_allocator_needs_both_kinds_of_fairness() {
-    for (parameter, how) in [("strong", "repeat forever"), ("returns", "stutters forever")] {
-        let report = explored("allocator", "small", &[(parameter, 0)]);
+    for (parameter, expected) in [("strong", "repeat forever"), ("returns", "stutters forever")] {
+        let report = explore("allocator", "small", &[(parameter, 0)]);
         let Verdict::Violated { invariant, reason } = &report.verdict else {
             panic!("{parameter}: {}", report.verdict);
         };
         assert_eq!((invariant.as_str(), report.states), ("clients-will-obtain", 400));
-        assert!(reason.contains(how), "{reason}");
+        assert!(reason.contains(expected), "{reason}");
     }
 }
 
@@ -98,7 +98,7 @@ fn paxos_commit_refines_transaction_commit() {
 
 #[test]
 fn ewd998_is_live_and_refines_termination_detection_within_its_constraint() {
-    let ending = "; `liveness`, `refinement` under WF(System), only for the behaviours that never \
+    let suffix = "; `liveness`, `refinement` under WF(System), only for the behaviours that never \
                   leave the bounds (some do)";
-    assert_holds("ewd998", "temporal", 6_876, ending);
+    assert_holds("ewd998", "temporal", 6_876, suffix);
 }

@@ -3,7 +3,10 @@
 use std::borrow::Cow;
 
 use splitbrain::invariants::{Agreement, Specification};
-use splitbrain::{Broken, Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, Span, broken};
+use splitbrain::{
+    Goal, Invariant, InvariantError, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig,
+    Span, violated,
+};
 
 pub(super) use super::figure_3::leader_elected;
 use super::figure_3::{self, RaftLike};
@@ -62,7 +65,7 @@ pub fn leader_append_only<S: StateMachine>() -> Invariant<Raft<S>> {
 
 /// Without further faults, the servers elect a leader that can commit, whichever messages were lost
 /// and whichever servers are down (a partial liveness check: see [`Invariant::converges`]).
-pub fn leader_in_the_end<S: StateMachine>() -> Invariant<Raft<S>> {
+pub fn eventual_leader<S: StateMachine>() -> Invariant<Raft<S>> {
     Invariant::converges(
         "leader-in-the-end",
         "Without further faults, the running servers eventually have a leader that can commit.",
@@ -73,16 +76,18 @@ pub fn leader_in_the_end<S: StateMachine>() -> Invariant<Raft<S>> {
 
 /// Every schedule reaches a leader that can commit after faults stop ([`Invariant::recovers`]). For
 /// servers without clocks.
-pub fn leader_once_calm<S: StateMachine>() -> Invariant<Raft<S>> {
-    let Invariant { name, sentence, .. } = leader_in_the_end::<S>();
-    Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| can_commit(nodes))
+pub fn leader_after_recovery<S: StateMachine>() -> Invariant<Raft<S>> {
+    let Invariant { name, sentence: description, .. } = eventual_leader::<S>();
+    Invariant::recovers_despite_loss(name, description, RecoveryConfig::default(), |_, nodes| {
+        can_commit(nodes)
+    })
 }
 
 /// Checks that some server leads a majority.
 ///
 /// # Errors
 /// Fails if no server does.
-pub fn can_commit<S: StateMachine>(nodes: &Nodes<Raft<S>>) -> Held {
+pub fn can_commit<S: StateMachine>(nodes: &Nodes<Raft<S>>) -> InvariantResult {
     leader_of_majority(nodes).map(|_| ())
 }
 
@@ -90,30 +95,30 @@ pub fn can_commit<S: StateMachine>(nodes: &Nodes<Raft<S>>) -> Held {
 /// term does not follow an earlier leader.
 pub(super) fn leader_of_majority<S: StateMachine>(
     nodes: &Nodes<Raft<S>>,
-) -> Result<&State<S>, Broken> {
+) -> Result<&State<S>, InvariantError> {
     let running = || nodes.iter().filter(|node| node.up).map(|node| &node.state);
     let follows = |node: NodeId, term| {
         nodes.get(node.index()).is_some_and(|node| node.up && node.state.term <= term)
     };
     let mut leaders = running().filter(|state| state.leads()).peekable();
-    let wrong = match leaders.peek() {
+    let reason = match leaders.peek() {
         Some(_) => "nobody leads whom a majority would answer",
         None => "nobody leads",
     };
     leaders
         .filter(|leader| leader.members.decided_if(|node| follows(node, leader.term)))
         .max_by_key(|leader| leader.term)
-        .ok_or_else(|| Broken::new(wrong))
+        .ok_or_else(|| InvariantError::new(reason))
 }
 
 /// Checks one observation against leader append-only.
 ///
 /// # Errors
 /// Fails if a leader removes entries.
-pub fn only_followers_remove<S: StateMachine>(observed: &Observed<'_, Raft<S>>) -> Held {
+pub fn only_followers_remove<S: StateMachine>(observed: &Observed<'_, Raft<S>>) -> InvariantResult {
     match observed {
         Observed::Event { node, event: Event::Truncated { from }, state } if state.leads() => {
-            broken(format!("{node} leads term {} and removed entry {from}", state.term))
+            violated(format!("{node} leads term {} and removed entry {from}", state.term))
         }
         _ => Ok(()),
     }
@@ -128,7 +133,7 @@ pub fn log_matching<S: StateMachine>() -> Invariant<Raft<S>> {
         "log-matching",
         "Two logs that have an entry with the same index and term are identical up to that entry.",
         Stored::<S>::new(),
-        is_stored_alike,
+        check_log_matching,
     )
 }
 
@@ -140,10 +145,10 @@ pub type Stored<S> =
 ///
 /// # Errors
 /// Fails if a different entry was stored with the same index and term.
-pub fn is_stored_alike<S: StateMachine>(
+pub fn check_log_matching<S: StateMachine>(
     stored: &mut Stored<S>,
     observed: &Observed<'_, Raft<S>>,
-) -> Held {
+) -> InvariantResult {
     let Observed::Event { node, event: Event::Stored { index }, state } = observed else {
         return Ok(());
     };
@@ -188,15 +193,15 @@ pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
         "durability",
         "Committed entries stay in the logs of a majority.",
         |_, nodes| {
-            for (at, node) in nodes.iter().enumerate() {
-                if at > 0 && knows_the_same(&nodes[at - 1].state, &node.state) {
+            for (index, node) in nodes.iter().enumerate() {
+                if index > 0 && same_commit_state(&nodes[index - 1].state, &node.state) {
                     continue;
                 }
                 if !is_durable(nodes, &node.state) {
-                    let (who, commit) = (NodeId::at(at), node.state.commit);
+                    let (id, commit) = (NodeId::at(index), node.state.commit);
                     let holders = holders(nodes, &node.state);
-                    return broken(format!(
-                        "{who} knows entries up to {commit} to be committed, but only {holders:?} \
+                    return violated(format!(
+                        "{id} knows entries up to {commit} to be committed, but only {holders:?} \
                          of {} servers hold them",
                         nodes.len()
                     ));
@@ -205,26 +210,30 @@ pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
             Ok(())
         },
     )
-    .still(|_, nodes, changed| {
-        let mine = &nodes[changed.index()].state;
-        let others = nodes.iter().enumerate().filter(|(at, _)| *at != changed.index());
+    .incremental(|_, nodes, changed| {
+        let updated = &nodes[changed.index()].state;
+        let others = nodes.iter().enumerate().filter(|(index, _)| *index != changed.index());
         let mut others = others.map(|(_, other)| &other.state);
         // Of the entries that others have committed, this server can only have lost some.
-        others.clone().all(|knows| holds(mine, knows) || is_durable(nodes, knows))
-            && (others.any(|knows| knows_the_same(knows, mine)) || is_durable(nodes, mine))
+        others
+            .clone()
+            .all(|server| has_committed_prefix(updated, server) || is_durable(nodes, server))
+            && (others.any(|server| same_commit_state(server, updated))
+                || is_durable(nodes, updated))
     })
 }
 
 /// Checks that a server's committed entries are in the logs of a majority.
-fn is_durable<S: StateMachine>(nodes: &Nodes<Raft<S>>, knows: &State<S>) -> bool {
-    let holds =
-        |other: NodeId| nodes.get(other.index()).is_some_and(|other| holds(&other.state, knows));
-    knows.commit == Index(0) || knows.members.decided_if(holds)
+fn is_durable<S: StateMachine>(nodes: &Nodes<Raft<S>>, server: &State<S>) -> bool {
+    let has_prefix = |other: NodeId| {
+        nodes.get(other.index()).is_some_and(|other| has_committed_prefix(&other.state, server))
+    };
+    server.commit == Index(0) || server.members.decided_if(has_prefix)
 }
 
 /// Returns whether two servers have the same committed entries and configuration, so that checking
 /// one of them is enough.
-fn knows_the_same<S: StateMachine>(one: &State<S>, other: &State<S>) -> bool {
+fn same_commit_state<S: StateMachine>(one: &State<S>, other: &State<S>) -> bool {
     // Compare configurations last: they are lists, and usually equal.
     let commit = one.commit;
     commit == other.commit
@@ -234,19 +243,22 @@ fn knows_the_same<S: StateMachine>(one: &State<S>, other: &State<S>) -> bool {
 }
 
 /// Returns the servers whose logs start with this server's committed entries.
-pub(super) fn holders<S: StateMachine>(nodes: &Nodes<Raft<S>>, knows: &State<S>) -> Vec<NodeId> {
-    (0..nodes.len()).filter(|&at| holds(&nodes[at].state, knows)).map(NodeId::at).collect()
+pub(super) fn holders<S: StateMachine>(nodes: &Nodes<Raft<S>>, server: &State<S>) -> Vec<NodeId> {
+    (0..nodes.len())
+        .filter(|&index| has_committed_prefix(&nodes[index].state, server))
+        .map(NodeId::at)
+        .collect()
 }
 
 /// Returns whether a server's log starts with another's committed entries. By log matching, which
 /// is checked separately, it is enough to compare the last entry, or its term if it is in a
 /// snapshot.
-fn holds<S: StateMachine>(holder: &State<S>, knows: &State<S>) -> bool {
-    let (commit, log) = (knows.commit, &holder.log);
-    match (log.at(commit), knows.log.at(commit)) {
-        (Some(held), Some(known)) => held == known,
-        (_, known) => {
-            let term = known.map(|entry| entry.term).or_else(|| knows.log.term_at(commit));
+fn has_committed_prefix<S: StateMachine>(holder: &State<S>, server: &State<S>) -> bool {
+    let (commit, log) = (server.commit, &holder.log);
+    match (log.at(commit), server.log.at(commit)) {
+        (Some(stored), Some(committed)) => stored == committed,
+        (_, committed) => {
+            let term = committed.map(|entry| entry.term).or_else(|| server.log.term_at(commit));
             term.is_some() && (log.base().index > commit || log.term_at(commit) == term)
         }
     }
@@ -304,8 +316,8 @@ pub(super) fn suffix_replaced<S: StateMachine>() -> Goal<Raft<S>> {
 pub(super) fn command_twice_in_log<S: StateMachine>() -> Goal<Raft<S>> {
     Goal::node("command-twice-in-log", "A retried command is committed twice.", |node| {
         let committed = node.state.committed();
-        (1..).zip(committed.clone()).any(|(behind, entry)| {
-            let mut later = committed.clone().skip(behind);
+        (1..).zip(committed.clone()).any(|(count, entry)| {
+            let mut later = committed.clone().skip(count);
             entry.payload.request().is_some() && later.any(|later| later.payload == entry.payload)
         })
     })

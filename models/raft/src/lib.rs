@@ -69,7 +69,7 @@ use std::ops::Range;
 use splitbrain::{NodeId, Outbox, Protocol, Span, Summary, data};
 
 use self::extensions::ignores_extension;
-use self::replication::{go_back, send_heartbeats};
+use self::replication::{on_rejected, send_heartbeats};
 use crate::parts::machine::{Applied, Request, Seen, StateMachine};
 
 pub use bugs::Bug;
@@ -78,8 +78,8 @@ pub use extensions::{
     snapshot_matching,
 };
 pub use invariants::{
-    Stored, can_commit, durability, election_safety, is_stored_alike, leader_append_only,
-    leader_completeness, leader_in_the_end, leader_once_calm, linearizability, log_matching,
+    Stored, can_commit, check_log_matching, durability, election_safety, eventual_leader,
+    leader_after_recovery, leader_append_only, leader_completeness, linearizability, log_matching,
     only_followers_remove, state_machine_safety,
 };
 pub use log::{Base, Entry, Index, Log, Payload};
@@ -182,7 +182,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
             term: Term(0),
             voted_for: None,
             log: Log::new(),
-            members: self.first_members(out.cluster()),
+            members: self.initial_members(out.cluster()),
             role: Role::Follower,
             hears_leader: false,
             commit: Index(0),
@@ -190,7 +190,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
             snapshot: None,
             promise: 0,
         };
-        self.wait_for_leader(&state, out);
+        self.reset_election_timer(&state, out);
         state
     }
 
@@ -202,11 +202,12 @@ impl<S: StateMachine> Protocol for Raft<S> {
         message: Self::Message,
         out: &mut Out<S>,
     ) {
-        if self.disregards(state, &message) || self.keeps_promise(state, &message, out) {
+        if self.ignores_candidate(state, &message) || self.blocked_by_promise(state, &message, out)
+        {
             return;
         }
         if message.term() > state.term && !matches!(message, Message::RequestPreVote { .. }) {
-            self.follow(state, message.term(), out);
+            self.become_follower(state, message.term(), out);
         }
         let stale = message.term() < state.term;
         match (&state.role, message) {
@@ -233,7 +234,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
                 Role::Follower | Role::PreCandidate { .. },
                 Message::RequestVote { last_index, last_term, .. },
             ) => {
-                self.consider(state, from, (last_term, last_index), out);
+                self.on_request_vote(state, from, (last_term, last_index), out);
             }
             // It has voted for itself in this term, and a refusal would change nothing.
             (Role::Candidate { .. } | Role::Leader(_), Message::RequestVote { .. }) => {}
@@ -250,20 +251,20 @@ impl<S: StateMachine> Protocol for Raft<S> {
             ) => {
                 // Another server has won this term's election, so a candidate follows it (§5.2).
                 state.role = Role::Follower;
-                self.take_entries(state, from, (prev_term, prev_index), entries, commit, out);
-                self.hear_leader(state, out);
+                self.on_append(state, from, (prev_term, prev_index), entries, commit, out);
+                self.on_leader_contact(state, out);
             }
             (Role::Leader(_), Message::Append { term, .. }) => {
                 unreachable!("{from} leads term {term}, which this server leads");
             }
 
             (Role::Leader(_), Message::Appended { matched, .. }) => {
-                self.note_answer(state, from, out);
-                self.note_matched(state, from, matched, out);
+                self.record_response(state, from, out);
+                self.on_appended(state, from, matched, out);
             }
             (Role::Leader(_), Message::Rejected { hint, .. }) => {
-                self.note_answer(state, from, out);
-                go_back(state, from, hint, out);
+                self.record_response(state, from, out);
+                on_rejected(state, from, hint, out);
             }
             // The server led this term, but has since stepped down or restarted.
             (
@@ -289,13 +290,13 @@ impl<S: StateMachine> Protocol for Raft<S> {
             (
                 Role::Follower | Role::PreCandidate { .. } | Role::Candidate { .. },
                 Timer::Election,
-            ) => self.miss_leader(state, out),
+            ) => self.on_election_timeout(state, out),
             (Role::Leader(leader), Timer::Heartbeat) => {
                 for follower in &mut leader.followers {
                     follower.asked = follower.matched < state.log.last();
                 }
                 send_heartbeats(state, out);
-                self.confirm_again(state, out);
+                self.resend_confirm(state, out);
                 out.set_timer(Timer::Heartbeat, self.options.timing.heartbeat);
             }
             (Role::Follower, Timer::Hearing) => state.hears_leader = false,
@@ -307,7 +308,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
             }
             // The transfer has timed out, so this server stays leader.
             (Role::Leader(leader), Timer::Transfer) => leader.transfer = None,
-            (Role::Leader(_), Timer::Election) => self.miss_majority(state, out),
+            (Role::Leader(_), Timer::Election) => self.on_quorum_timeout(state, out),
             (
                 Role::Follower | Role::PreCandidate { .. } | Role::Candidate { .. },
                 Timer::Heartbeat | Timer::Transfer,
@@ -325,7 +326,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
             // A command would lengthen the log that the transfer target must catch up with.
             Input::Command(_) => leader.transfer.is_none(),
             Input::Change(request) => {
-                leader.transfer.is_none() && self.may_begin(state, &request.command)
+                leader.transfer.is_none() && self.can_begin_change(state, &request.command)
             }
             Input::Read(_) => leader.transfer.is_none() || !self.reads_by_log(leader),
             Input::Transfer(to) => {
@@ -359,9 +360,9 @@ impl<S: StateMachine> Protocol for Raft<S> {
         else {
             return ignores_extension(state, message);
         };
-        let is_now = *term == state.term;
+        let is_current = *term == state.term;
         *term < state.term
-            || is_now
+            || is_current
                 && match (&state.role, message) {
                     (_, Message::Vote { granted: false, .. }) => true,
                     (Role::Candidate { votes }, Message::Vote { .. }) => votes.contains(&from),
@@ -376,10 +377,10 @@ impl<S: StateMachine> Protocol for Raft<S> {
 
     fn on_input(&self, state: &mut State<S>, input: Self::Input, out: &mut Out<S>) {
         match input {
-            Input::Command(request) => self.take_command(state, request, out),
+            Input::Command(request) => self.on_command(state, request, out),
             Input::Change(request) => self.begin_change(state, request, out),
-            Input::Read(request) => self.take_read(state, request, out),
-            Input::Transfer(to) => self.hand_over(state, to, out),
+            Input::Read(request) => self.on_read(state, request, out),
+            Input::Transfer(to) => self.start_transfer(state, to, out),
         }
     }
 
@@ -394,7 +395,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
             out.mark(Bug::AckBeforeDurable.name());
             log.truncate(crashed.commit);
         }
-        let members = self.members_in_force(&log, log.base().index, out.cluster());
+        let members = self.effective_members(&log, log.base().index, out.cluster());
         // The snapshot's entries were committed and applied when it was taken (§7).
         let applied = crashed.snapshot.clone();
         let state = State {
@@ -409,14 +410,14 @@ impl<S: StateMachine> Protocol for Raft<S> {
             snapshot: crashed.snapshot.clone(),
             promise: self.promise_after_restart(out),
         };
-        self.wait_for_leader(&state, out);
+        self.reset_election_timer(&state, out);
         state
     }
 }
 
 impl<S: StateMachine> Raft<S> {
     /// Handles a client's command, which may be a retry (§8).
-    fn take_command(&self, state: &mut State<S>, request: Request<S::Operation>, out: &mut Out<S>) {
+    fn on_command(&self, state: &mut State<S>, request: Request<S::Operation>, out: &mut Out<S>) {
         let (client, serial) = (request.client, request.serial);
         match state.applied.seen(client, serial) {
             // The first answer was lost, so repeat it.
@@ -428,3 +429,10 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 }
+
+// Former names.
+#[doc(hidden)]
+pub use self::{
+    check_log_matching as is_stored_alike, eventual_leader as leader_in_the_end,
+    leader_after_recovery as leader_once_calm,
+};

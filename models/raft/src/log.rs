@@ -103,8 +103,8 @@ impl<C: Clone> Log<C> {
     /// Returns the index of the last entry; 0 in an empty log.
     #[inline]
     pub fn last(&self) -> Index {
-        let kept = u32::try_from(self.entries.len()).expect("a log shorter than 2^32 entries");
-        Index(self.base.index.0 + kept)
+        let retained = u32::try_from(self.entries.len()).expect("a log shorter than 2^32 entries");
+        Index(self.base.index.0 + retained)
     }
 
     /// Returns the term of the last entry; 0 in an empty log.
@@ -125,35 +125,35 @@ impl<C: Clone> Log<C> {
     /// Returns the entry at `index`, if there is one.
     #[inline]
     pub fn at(&self, index: Index) -> Option<&Entry<C>> {
-        let behind_base = index.0.checked_sub(self.base.index.0)? as usize;
-        self.entries.get(behind_base.checked_sub(1)?)
+        let offset = index.0.checked_sub(self.base.index.0)? as usize;
+        self.entries.get(offset.checked_sub(1)?)
     }
 
     /// Returns the number of retained entries up to and including `index`.
     #[inline]
-    fn kept_up_to(&self, index: Index) -> usize {
+    fn retained_up_to(&self, index: Index) -> usize {
         (index.0.saturating_sub(self.base.index.0) as usize).min(self.entries.len())
     }
 
     /// Returns the retained entries up to and including `index`.
     pub fn up_to(&self, index: Index) -> impl DoubleEndedIterator<Item = &Entry<C>> + Clone {
-        self.entries.range(0, self.kept_up_to(index))
+        self.entries.range(0, self.retained_up_to(index))
     }
 
     /// Returns the retained entries after `index`.
-    pub fn behind(&self, index: Index) -> impl DoubleEndedIterator<Item = &Entry<C>> + Clone {
-        self.entries.range(self.kept_up_to(index), self.entries.len())
+    pub fn after(&self, index: Index) -> impl DoubleEndedIterator<Item = &Entry<C>> + Clone {
+        self.entries.range(self.retained_up_to(index), self.entries.len())
     }
 
     /// Returns the retained entries after `index`, for sending.
     pub fn suffix(&self, index: Index) -> Segments<Entry<C>> {
-        self.entries.behind(self.kept_up_to(index))
+        self.entries.skip(self.retained_up_to(index))
     }
 
     /// Returns how many consecutive entries after `index` have the same terms as those of `sent`.
-    pub fn agreeing_behind(&self, index: Index, sent: &Segments<Entry<C>>) -> usize {
-        let same_term = |kept: &Entry<C>, sent: &Entry<C>| kept.term == sent.term;
-        self.entries.agreeing(self.kept_up_to(index), sent, same_term)
+    pub fn matching_after(&self, index: Index, sent: &Segments<Entry<C>>) -> usize {
+        let same_term = |retained: &Entry<C>, sent: &Entry<C>| retained.term == sent.term;
+        self.entries.agreeing(self.retained_up_to(index), sent, same_term)
     }
 
     /// Returns all retained entries.
@@ -163,15 +163,15 @@ impl<C: Clone> Log<C> {
 
     /// Returns the latest configuration up to and including `index`, falling back to the base's.
     pub fn members_at(&self, index: Index) -> Option<&Configuration> {
-        let named = self.up_to(index).rev().find_map(|entry| entry.payload.members());
-        named.or(self.base.members.as_ref())
+        let latest = self.up_to(index).rev().find_map(|entry| entry.payload.members());
+        latest.or(self.base.members.as_ref())
     }
 
     /// Returns the latest configuration and its index, if any. For a discarded entry, the index is
     /// the base's.
     pub fn last_change(&self) -> Option<(Index, &Configuration)> {
-        let changes = |entry: &Entry<C>| entry.payload.members().is_some();
-        match (0..).zip(self.entries.iter().rev()).find(|(_, entry)| changes(entry)) {
+        let is_config = |entry: &Entry<C>| entry.payload.members().is_some();
+        match (0..).zip(self.entries.iter().rev()).find(|(_, entry)| is_config(entry)) {
             Some((from_end, entry)) => {
                 let index = Index(self.last().0 - from_end);
                 Some((index, entry.payload.members()?))
@@ -181,8 +181,8 @@ impl<C: Clone> Log<C> {
     }
 
     /// Returns whether there is a configuration entry after `index`.
-    pub fn members_behind(&self, index: Index) -> bool {
-        self.behind(index).any(|entry| entry.payload.members().is_some())
+    pub fn has_config_after(&self, index: Index) -> bool {
+        self.after(index).any(|entry| entry.payload.members().is_some())
     }
 
     /// Adds an entry at the end.
@@ -192,15 +192,15 @@ impl<C: Clone> Log<C> {
 
     /// Removes all entries after `last`.
     pub fn truncate(&mut self, last: Index) {
-        let kept = self.kept_up_to(last);
-        self.entries.truncate(kept);
+        let retained = self.retained_up_to(last);
+        self.entries.truncate(retained);
     }
 
     /// Returns the base for a snapshot up to `index`, which must be in the log.
     pub fn base_at(&self, index: Index) -> Base {
         let term = self.term_at(index).expect("an index within the log");
-        let named = self.up_to(index).rev().find_map(|entry| entry.payload.members());
-        Base { index, term, members: named.or(self.base.members.as_ref()).cloned() }
+        let latest = self.up_to(index).rev().find_map(|entry| entry.payload.members());
+        Base { index, term, members: latest.or(self.base.members.as_ref()).cloned() }
     }
 
     /// Discards all entries up to `base`. Later entries are kept if the log has the base's last
@@ -208,10 +208,10 @@ impl<C: Clone> Log<C> {
     /// 6 and 7).
     pub fn rebase(&mut self, base: Base) {
         let discarded = match self.term_at(base.index) == Some(base.term) {
-            true => self.kept_up_to(base.index),
+            true => self.retained_up_to(base.index),
             false => self.entries.len(),
         };
-        self.entries = self.entries.behind(discarded);
+        self.entries = self.entries.skip(discarded);
         self.base = base;
     }
 }
@@ -219,5 +219,21 @@ impl<C: Clone> Log<C> {
 impl<C: Clone> Default for Log<C> {
     fn default() -> Self {
         Log::new()
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<C: Clone> Log<C> {
+    pub fn behind(&self, index: Index) -> impl DoubleEndedIterator<Item = &Entry<C>> + Clone {
+        self.after(index)
+    }
+
+    pub fn agreeing_behind(&self, index: Index, sent: &Segments<Entry<C>>) -> usize {
+        self.matching_after(index, sent)
+    }
+
+    pub fn members_behind(&self, index: Index) -> bool {
+        self.has_config_after(index)
     }
 }

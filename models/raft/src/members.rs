@@ -48,24 +48,24 @@ impl Configuration {
 
     /// Returns whether the nodes that satisfy `agrees` contain a quorum. Stops once enough agree.
     pub fn decided_if(&self, agrees: impl Fn(NodeId) -> bool) -> bool {
-        self.electorates().all(|voters| {
-            let mut wanted = majority(voters);
+        self.voter_sets().all(|voters| {
+            let mut needed = majority(voters);
             voters.iter().any(|&voter| {
-                wanted -= usize::from(agrees(voter));
-                wanted == 0
+                needed -= usize::from(agrees(voter));
+                needed == 0
             })
         })
     }
 
     /// Returns the highest index replicated on a quorum, given each voter's match index.
-    pub fn held_by_majority(&self, held: impl Fn(NodeId) -> Index) -> Index {
-        let held_by_most = |voters: &Vec<NodeId>| {
-            let mut held: Vec<Index> = voters.iter().map(|&voter| held(voter)).collect();
-            held.sort_unstable();
-            let by_most = voters.len().checked_sub(majority(voters));
-            held[by_most.expect("a configuration has voters")]
+    pub fn quorum_index(&self, matched: impl Fn(NodeId) -> Index) -> Index {
+        let majority_index = |voters: &Vec<NodeId>| {
+            let mut matched: Vec<Index> = voters.iter().map(|&voter| matched(voter)).collect();
+            matched.sort_unstable();
+            let position = voters.len().checked_sub(majority(voters));
+            matched[position.expect("a configuration has voters")]
         };
-        self.electorates().map(held_by_most).min().expect("a configuration has voters")
+        self.voter_sets().map(majority_index).min().expect("a configuration has voters")
     }
 
     /// Returns whether this is a joint configuration.
@@ -80,12 +80,12 @@ impl Configuration {
 
     /// Returns all old and new voters, sorted and without duplicates.
     pub fn electors(&self) -> Vec<NodeId> {
-        sorted(self.electorates().flatten().copied())
+        sorted(self.voter_sets().flatten().copied())
     }
 
     /// Returns all voters and learners, sorted and without duplicates.
     pub fn all(&self) -> Vec<NodeId> {
-        sorted(self.electorates().flatten().chain(&self.learners).copied())
+        sorted(self.voter_sets().flatten().chain(&self.learners).copied())
     }
 
     /// Returns whether the node is a voter or a learner.
@@ -98,16 +98,18 @@ impl Configuration {
     pub fn meets(&self, other: &Configuration) -> bool {
         let electors = self.electors();
         (0..1_u32 << electors.len()).all(|set| {
-            let is_in = |at: usize| set & (1 << at) != 0;
-            let here: Vec<NodeId> =
-                (0..electors.len()).filter(|&at| is_in(at)).map(|at| electors[at]).collect();
-            let others = other.electors().into_iter().filter(|node| !here.contains(node));
-            !(self.decided_by(&here) && other.decided_by(&others.collect::<Vec<_>>()))
+            let is_in = |index: usize| set & (1 << index) != 0;
+            let subset: Vec<NodeId> = (0..electors.len())
+                .filter(|&index| is_in(index))
+                .map(|index| electors[index])
+                .collect();
+            let others = other.electors().into_iter().filter(|node| !subset.contains(node));
+            !(self.decided_by(&subset) && other.decided_by(&others.collect::<Vec<_>>()))
         })
     }
 
     /// Returns the sets of voters, each of which must agree.
-    fn electorates(&self) -> impl Iterator<Item = &Vec<NodeId>> {
+    fn voter_sets(&self) -> impl Iterator<Item = &Vec<NodeId>> {
         [&self.voters].into_iter().chain(&self.next)
     }
 }
@@ -125,4 +127,12 @@ fn count(voters: &[NodeId], nodes: &[NodeId]) -> usize {
 /// Sorts `nodes` and removes duplicates.
 pub(super) fn sorted(nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
     nodes.into_iter().collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+// Former names.
+#[doc(hidden)]
+impl Configuration {
+    pub fn held_by_majority(&self, held: impl Fn(NodeId) -> Index) -> Index {
+        self.quorum_index(held)
+    }
 }

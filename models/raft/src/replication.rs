@@ -2,7 +2,7 @@
 
 use splitbrain::NodeId;
 
-use super::extensions::{lacks_discarded, send_snapshot};
+use super::extensions::{needs_snapshot, send_snapshot};
 use super::log::{Entry, Index, Payload};
 use super::members::Configuration;
 use super::state::{Event, Message, Role, State, Term, Wait};
@@ -21,11 +21,11 @@ fn followers<'a, S: StateMachine>(
 /// Sends every follower an AppendEntries without entries (§5.2).
 pub(super) fn send_heartbeats<S: StateMachine>(state: &State<S>, out: &mut Out<S>) {
     for peer in followers(&state.members, out) {
-        if lacks_discarded(state, peer) {
+        if needs_snapshot(state, peer) {
             send_snapshot(state, peer, out);
             continue;
         }
-        let (prev_index, prev_term) = next_for(state, peer);
+        let (prev_index, prev_term) = prev_log_for(state, peer);
         let (term, commit) = (state.term, state.commit);
         let entries = Segments::new();
         out.send(peer, Message::Append { term, prev_index, prev_term, entries, commit });
@@ -34,10 +34,10 @@ pub(super) fn send_heartbeats<S: StateMachine>(state: &State<S>, out: &mut Out<S
 
 /// Sends a follower all entries from its `next` on (§5.3).
 pub(super) fn send_entries<S: StateMachine>(state: &State<S>, to: NodeId, out: &mut Out<S>) {
-    if lacks_discarded(state, to) {
+    if needs_snapshot(state, to) {
         return send_snapshot(state, to, out);
     }
-    let (prev_index, prev_term) = next_for(state, to);
+    let (prev_index, prev_term) = prev_log_for(state, to);
     let entries = state.log.suffix(prev_index);
     let (term, commit) = (state.term, state.commit);
     out.send(to, Message::Append { term, prev_index, prev_term, entries, commit });
@@ -45,7 +45,7 @@ pub(super) fn send_entries<S: StateMachine>(state: &State<S>, to: NodeId, out: &
 
 /// Returns `prevLogIndex` and `prevLogTerm` for a follower.
 #[inline]
-fn next_for<S: StateMachine>(state: &State<S>, follower: NodeId) -> (Index, Term) {
+fn prev_log_for<S: StateMachine>(state: &State<S>, follower: NodeId) -> (Index, Term) {
     let Role::Leader(leader) = &state.role else {
         unreachable!("only leaders send entries");
     };
@@ -57,7 +57,7 @@ fn next_for<S: StateMachine>(state: &State<S>, follower: NodeId) -> (Index, Term
 
 /// Handles a failed consistency check: retries at once from an earlier index (§5.3), unless the
 /// rejection is outdated.
-pub(super) fn go_back<S: StateMachine>(
+pub(super) fn on_rejected<S: StateMachine>(
     state: &mut State<S>,
     from: NodeId,
     hint: Index,
@@ -93,9 +93,9 @@ impl<S: StateMachine> Raft<S> {
 
     /// Appends an entry to the log. A configuration takes effect at once (§6).
     fn store(&self, state: &mut State<S>, entry: Entry<S::Operation>, out: &mut Out<S>) {
-        let names_members = entry.payload.members().is_some();
+        let is_config = entry.payload.members().is_some();
         state.log.append(entry);
-        if names_members {
+        if is_config {
             self.change_members(state, out);
         }
         out.emit(Event::Stored { index: state.log.last() });
@@ -103,7 +103,7 @@ impl<S: StateMachine> Raft<S> {
 
     /// Handles a leader's entries (Figure 2, *AppendEntries*, steps 2 to 5). `prev` is the term and
     /// index of the preceding entry.
-    pub(super) fn take_entries(
+    pub(super) fn on_append(
         &self,
         state: &mut State<S>,
         leader: NodeId,
@@ -115,7 +115,7 @@ impl<S: StateMachine> Raft<S> {
         if self.bug == Some(Bug::StepDownSameTerm) && state.voted_for.take().is_some() {
             out.mark(Bug::StepDownSameTerm.name());
         }
-        let (prev, entries) = self.behind_base(state, prev, entries, out);
+        let (prev, entries) = self.skip_compacted(state, prev, entries, out);
         let (prev_term, prev_index) = prev;
         if !self.has_entry(state, prev_term, prev_index, out) {
             let hint = state.log.last().min(prev_index.before());
@@ -126,28 +126,28 @@ impl<S: StateMachine> Raft<S> {
         self.store_entries(state, prev_index, entries, out);
 
         // Entries after the received ones are not known to match the leader's.
-        let mut known = commit.min(matched);
+        let mut new_commit = commit.min(matched);
         let last = state.log.last();
-        if self.bug == Some(Bug::CommitBeyondMatch) && known < commit.min(last) {
+        if self.bug == Some(Bug::CommitBeyondMatch) && new_commit < commit.min(last) {
             out.mark(Bug::CommitBeyondMatch.name());
-            known = commit.min(last);
+            new_commit = commit.min(last);
         }
         if self.bug == Some(Bug::MatchIsLastIndex) && matched < last {
             out.mark(Bug::MatchIsLastIndex.name());
             matched = last;
         }
-        self.commit_up_to(state, known, out);
+        self.commit_up_to(state, new_commit, out);
         out.send(leader, Message::Appended { term: state.term, matched });
     }
 
     /// Returns whether the log has an entry of that term there (§5.3, the consistency check).
     fn has_entry(&self, state: &State<S>, term: Term, index: Index, out: &mut Out<S>) -> bool {
-        let has_it = state.log.term_at(index) == Some(term);
-        if self.bug == Some(Bug::NoPrevCheck) && !has_it && index <= state.log.last() {
+        let found = state.log.term_at(index) == Some(term);
+        if self.bug == Some(Bug::NoPrevCheck) && !found && index <= state.log.last() {
             out.mark(Bug::NoPrevCheck.name());
             return true;
         }
-        has_it
+        found
     }
 
     /// Appends the entries that the log lacks. A conflicting entry is removed with all that follow
@@ -159,28 +159,29 @@ impl<S: StateMachine> Raft<S> {
         entries: Segments<Entry<S::Operation>>,
         out: &mut Out<S>,
     ) {
-        let agreeing = state.log.agreeing_behind(prev_index, &entries);
-        let agreed = Index(prev_index.0 + agreeing as u32);
-        let mut conflicts = agreeing < entries.len() && agreed < state.log.last();
-        if self.bug == Some(Bug::TruncateOnAnyAppend) && !conflicts && agreed < state.log.last() {
+        let matching = state.log.matching_after(prev_index, &entries);
+        let last_match = Index(prev_index.0 + matching as u32);
+        let mut conflicts = matching < entries.len() && last_match < state.log.last();
+        if self.bug == Some(Bug::TruncateOnAnyAppend) && !conflicts && last_match < state.log.last()
+        {
             out.mark(Bug::TruncateOnAnyAppend.name());
             conflicts = true;
         }
         if conflicts {
-            let changed = state.log.members_behind(agreed);
-            state.log.truncate(agreed);
+            let changed = state.log.has_config_after(last_match);
+            state.log.truncate(last_match);
             if changed {
                 self.roll_back_members(state, out);
             }
-            out.emit(Event::Truncated { from: agreed.next() });
+            out.emit(Event::Truncated { from: last_match.next() });
         }
-        for entry in entries.range(agreeing, entries.len()) {
+        for entry in entries.range(matching, entries.len()) {
             self.store(state, entry.clone(), out);
         }
     }
 
     /// Updates a follower's match index, which may advance the commit index.
-    pub(super) fn note_matched(
+    pub(super) fn on_appended(
         &self,
         state: &mut State<S>,
         from: NodeId,
@@ -191,12 +192,12 @@ impl<S: StateMachine> Raft<S> {
             unreachable!("only leaders track match indexes");
         };
         let progress = &mut leader.followers[from.index()];
-        let news = matched > progress.matched;
+        let advanced = matched > progress.matched;
         // Responses may be reordered, so the match index never decreases.
         progress.matched = progress.matched.max(matched);
         progress.next = progress.matched.next();
         let lacks_entries = progress.next <= state.log.last();
-        if news {
+        if advanced {
             self.advance_commit(state, out);
             self.complete_change(state, out);
         } else if lacks_entries && progress.asked && state.members.include(from) {
@@ -204,7 +205,7 @@ impl<S: StateMachine> Raft<S> {
             progress.asked = false;
             send_entries(state, from, out);
         }
-        self.hand_over_if_caught_up(state, out);
+        self.transfer_if_caught_up(state, out);
     }
 
     /// Commits up to the highest index replicated on a majority, if that entry is of the leader's
@@ -214,17 +215,17 @@ impl<S: StateMachine> Raft<S> {
             unreachable!("only leaders decide what is committed");
         };
         let (me, last) = (out.me(), state.log.last());
-        let held = |node: NodeId| {
+        let matched = |node: NodeId| {
             if node == me { last } else { leader.followers[node.index()].matched }
         };
-        let held = self.held_by_enough(&state.members, held, out);
-        let mut is_committed = state.log.term_at(held) == Some(state.term);
-        if self.bug == Some(Bug::CommitOldTerm) && !is_committed && held > state.commit {
+        let matched = self.replicated_index(&state.members, matched, out);
+        let mut is_committed = state.log.term_at(matched) == Some(state.term);
+        if self.bug == Some(Bug::CommitOldTerm) && !is_committed && matched > state.commit {
             out.mark(Bug::CommitOldTerm.name());
             is_committed = true;
         }
         if is_committed {
-            self.commit_up_to(state, held, out);
+            self.commit_up_to(state, matched, out);
         }
     }
 

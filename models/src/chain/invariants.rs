@@ -1,7 +1,10 @@
 //! The invariants and goals of the chain.
 
 use splitbrain::invariants::{Durability, prefix_order};
-use splitbrain::{Calm, Goal, Held, Invariant, Node, NodeId, Nodes, Observed, Units, broken};
+use splitbrain::{
+    Goal, Invariant, InvariantResult, Node, NodeId, Nodes, Observed, RecoveryConfig, Units,
+    violated,
+};
 
 use super::{Chain, Event, Input, Request, Server, Standing, State};
 use crate::parts::counted::{Counted, Seen};
@@ -52,13 +55,13 @@ pub(super) fn clean_is_everywhere() -> Invariant<Chain> {
         "An update that is clean at one member of the chain is present at every member.",
         |_, nodes| {
             let members = members(nodes);
-            for (one, server) in &members {
-                let lacks = members.iter().find(|(_, other)| other.history.last() < server.clean);
-                if let Some((other, lacking)) = lacks {
-                    return broken(format!(
-                        "{one} calls update {} clean, and {other} has only {}",
+            for (id, server) in &members {
+                let lagging = members.iter().find(|(_, other)| other.history.last() < server.clean);
+                if let Some((other, replica)) = lagging {
+                    return violated(format!(
+                        "{id} calls update {} clean, and {other} has only {}",
                         server.clean.0,
-                        lacking.history.last().0
+                        replica.history.last().0
                     ));
                 }
             }
@@ -73,14 +76,14 @@ pub(super) fn durability() -> Invariant<Chain> {
         "durability",
         "Every server that acts in a new layout has every acknowledged update.",
         Durability::<Request>::new(),
-        |answered, observed| match observed {
+        |acknowledged, observed| match observed {
             Observed::Event { event: Event::Updated { request, .. }, .. } => {
-                answered.acknowledge(*request);
+                acknowledged.acknowledge(*request);
                 Ok(())
             }
             Observed::Event {
                 event: Event::Adopted { .. }, state: State::Server(server), ..
-            } => answered.survives(|request| server.history.taken().contains(request)),
+            } => acknowledged.survives(|request| server.history.taken().contains(request)),
             _ => Ok(()),
         },
     )
@@ -105,7 +108,7 @@ impl Counted for Chain {
 
 /// Returns whether every failure is known: each server in the layout is running, in the incarnation
 /// that the layout names.
-fn all_run(nodes: &Nodes<Chain>) -> bool {
+fn all_running(nodes: &Nodes<Chain>) -> bool {
     let layout = layout(nodes);
     layout.chain.iter().chain(&layout.joining).all(|replica| {
         let node = &nodes[replica.server.index()];
@@ -119,17 +122,17 @@ pub(super) fn all_pass_on() -> Invariant<Chain> {
         "all-pass-on",
         "When no messages are in flight and every failure is known, all members have the same \
          updates.",
-        |_, nodes| if all_run(nodes) { have_the_same(nodes) } else { Ok(()) },
+        |_, nodes| if all_running(nodes) { check_same_history(nodes) } else { Ok(()) },
     )
 }
 
-fn have_the_same(nodes: &Nodes<Chain>) -> Held {
+fn check_same_history(nodes: &Nodes<Chain>) -> InvariantResult {
     let members = members(nodes);
     for pair in members.windows(2) {
-        let ((one, before), (other, after)) = (pair[0], pair[1]);
+        let ((id, before), (other, after)) = (pair[0], pair[1]);
         if before.history.taken() != after.history.taken() {
-            return broken(format!(
-                "{one} has {} updates and {other} behind it {}, and nothing is on its way",
+            return violated(format!(
+                "{id} has {} updates and {other} behind it {}, and nothing is on its way",
                 before.history.last().0,
                 after.history.last().0
             ));
@@ -144,17 +147,17 @@ pub(super) fn all_clean() -> Invariant<Chain> {
         "all-clean",
         "When no messages are in flight and every failure is known, all updates are clean and no \
          server is still joining.",
-        |_, nodes| if all_run(nodes) { are_clean(nodes) } else { Ok(()) },
+        |_, nodes| if all_running(nodes) { check_clean(nodes) } else { Ok(()) },
     )
 }
 
-fn are_clean(nodes: &Nodes<Chain>) -> Held {
+fn check_clean(nodes: &Nodes<Chain>) -> InvariantResult {
     if let Some(joining) = layout(nodes).joining {
-        return broken(format!("{joining:?} is about to join, and nothing is on its way"));
+        return violated(format!("{joining:?} is about to join, and nothing is on its way"));
     }
     match members(nodes).into_iter().find(|(_, server)| !server.is_clean()) {
-        Some((one, server)) => broken(format!(
-            "{one} has {} updates, calls {} of them clean, and nothing is on its way",
+        Some((id, server)) => violated(format!(
+            "{id} has {} updates, calls {} of them clean, and nothing is on its way",
             server.history.last().0,
             server.clean.0
         )),
@@ -169,7 +172,7 @@ pub(super) fn recovers() -> Invariant<Chain> {
         "Without further faults, within ten seconds every server is in the chain with the same \
          updates, all clean.",
         10.s(),
-        |_, nodes| is_whole(nodes),
+        |_, nodes| check_recovered(nodes),
     )
 }
 
@@ -179,18 +182,18 @@ pub(super) fn whole_in_the_end() -> Invariant<Chain> {
         "whole-in-the-end",
         "Without further faults, every server is eventually in the chain with the same updates, \
          all clean.",
-        Calm::default(),
-        |_, nodes| is_whole(nodes),
+        RecoveryConfig::default(),
+        |_, nodes| check_recovered(nodes),
     )
 }
 
-fn is_whole(nodes: &Nodes<Chain>) -> Held {
-    let is_out = |at: &usize| !layout(nodes).contains(NodeId::at(*at)) || !nodes[*at].up;
-    if let Some(one) = (1..nodes.len()).find(is_out) {
-        return broken(format!("n{one} is not in the chain"));
+fn check_recovered(nodes: &Nodes<Chain>) -> InvariantResult {
+    let is_out = |index: &usize| !layout(nodes).contains(NodeId::at(*index)) || !nodes[*index].up;
+    if let Some(id) = (1..nodes.len()).find(is_out) {
+        return violated(format!("n{id} is not in the chain"));
     }
-    have_the_same(nodes)?;
-    are_clean(nodes)
+    check_same_history(nodes)?;
+    check_clean(nodes)
 }
 
 /// CRAQ: a server answers without a version query.
@@ -198,7 +201,7 @@ pub(super) fn clean_read() -> Goal<Chain> {
     Goal::seen(
         "clean-read",
         "A server other than the tail answers a query from a clean update.",
-        |_, observed| answers_aside(observed, true),
+        |_, observed| is_non_tail_read(observed, true),
     )
 }
 
@@ -207,13 +210,13 @@ pub(super) fn dirty_read() -> Goal<Chain> {
     Goal::seen(
         "dirty-read",
         "A server with dirty updates answers a query with the tail's version.",
-        |_, observed| answers_aside(observed, false),
+        |_, observed| is_non_tail_read(observed, false),
     )
 }
 
 /// Returns whether a server other than the tail answers a query, while all or not all of its
 /// updates are `clean`.
-fn answers_aside(observed: &Observed<'_, Chain>, clean: bool) -> bool {
+fn is_non_tail_read(observed: &Observed<'_, Chain>, clean: bool) -> bool {
     match observed {
         Observed::Event {
             node,
@@ -226,12 +229,12 @@ fn answers_aside(observed: &Observed<'_, Chain>, clean: bool) -> bool {
 
 /// A goal's predicate on a server that adopts a new layout: the initial layout, its id and its
 /// state.
-type OfAdopted = fn(&Layout, NodeId, &Server) -> bool;
+type AdoptionPredicate = fn(&Layout, NodeId, &Server) -> bool;
 
-fn adopted(protocol: &Chain, observed: &Observed<'_, Chain>, is: OfAdopted) -> bool {
+fn adopted(protocol: &Chain, observed: &Observed<'_, Chain>, predicate: AdoptionPredicate) -> bool {
     match observed {
         Observed::Event { node, event: Event::Adopted { .. }, state: State::Server(server) } => {
-            is(&protocol.first_layout(), *node, server)
+            predicate(&protocol.initial_layout(), *node, server)
         }
         _ => false,
     }
@@ -243,8 +246,8 @@ pub(super) fn head_replaced() -> Goal<Chain> {
         "head-replaced",
         "The head fails, and its successor takes over with some updates.",
         |protocol, observed| {
-            adopted(protocol, observed, |first, me, server| {
-                server.is_head(me) && first.head() != Some(me) && server.history.last().0 > 0
+            adopted(protocol, observed, |initial, me, server| {
+                server.is_head(me) && initial.head() != Some(me) && server.history.last().0 > 0
             })
         },
     )
@@ -256,10 +259,11 @@ pub(super) fn tail_replaced() -> Goal<Chain> {
         "tail-replaced",
         "The tail fails, and its predecessor takes over with some updates.",
         |protocol, observed| {
-            adopted(protocol, observed, |first, me, server| {
-                let shorter = server.layout.chain.len() < first.chain.len();
-                let was = first.last().and_then(|last| first.predecessor(last)) == Some(me);
-                server.is_tail(me) && shorter && was && server.history.last().0 > 0
+            adopted(protocol, observed, |initial, me, server| {
+                let shorter = server.layout.chain.len() < initial.chain.len();
+                let preceded_tail =
+                    initial.last().and_then(|last| initial.predecessor(last)) == Some(me);
+                server.is_tail(me) && shorter && preceded_tail && server.history.last().0 > 0
             })
         },
     )
@@ -271,10 +275,11 @@ pub(super) fn middle_bridged() -> Goal<Chain> {
         "middle-bridged",
         "A middle server fails, and its predecessor has updates to resend.",
         |protocol, observed| {
-            adopted(protocol, observed, |first, me, server| {
-                let then = first.successor(me);
-                let ends = first.tail() == server.layout.tail() && then != first.tail();
-                ends && server.layout.successor(me) != then && !server.is_clean()
+            adopted(protocol, observed, |initial, me, server| {
+                let old_successor = initial.successor(me);
+                let same_tail =
+                    initial.tail() == server.layout.tail() && old_successor != initial.tail();
+                same_tail && server.layout.successor(me) != old_successor && !server.is_clean()
             })
         },
     )
@@ -286,9 +291,9 @@ pub(super) fn joined() -> Goal<Chain> {
         "joined",
         "A server joins after the tail, receives the updates, and becomes the tail.",
         |protocol, observed| {
-            adopted(protocol, observed, |first, me, server| {
-                let new = first.tail() != Some(me) && server.layout.chain.len() > 1;
-                let failed = server.layout.chain.len() < first.chain.len();
+            adopted(protocol, observed, |initial, me, server| {
+                let new = initial.tail() != Some(me) && server.layout.chain.len() > 1;
+                let failed = server.layout.chain.len() < initial.chain.len();
                 let last = server.layout.last() == Some(me);
                 last && new && !failed && server.history.last().0 > 0
             })

@@ -92,11 +92,11 @@ impl Protocol for Chain {
     type Event = Event;
 
     fn start(&self, out: &mut Outbox<Self>) -> State {
-        repeat_later(out);
-        let layout = self.first_layout();
+        set_resend_timer(out);
+        let layout = self.initial_layout();
         if out.me() == MASTER {
-            let life = |server: NodeId| Life(u16::from(layout.contains(server)));
-            let admitted = out.nodes().map(life).collect();
+            let incarnation = |server: NodeId| Life(u16::from(layout.contains(server)));
+            let admitted = out.nodes().map(incarnation).collect();
             return State::Master(Master { layout, admitted });
         }
         let member = layout.contains(out.me());
@@ -121,14 +121,14 @@ impl Protocol for Chain {
         out: &mut Outbox<Self>,
     ) {
         match (&mut *state, message) {
-            (State::Master(master), Message::Join(life)) => {
-                self.admit(master, from, life, out);
+            (State::Master(master), Message::Join(incarnation)) => {
+                self.admit(master, from, incarnation, out);
             }
             (State::Master(master), Message::CaughtUp(epoch)) => {
                 // A report for an outdated layout is ignored: the new layout's last member may have
                 // been the tail, and have more updates.
                 if master.layout.epoch == epoch && master.layout.joins(from) {
-                    master.change(master.layout.joined(), out);
+                    master.set_layout(master.layout.joined(), out);
                 }
             }
             // A server that has restarted since its query ignores the answer.
@@ -142,8 +142,8 @@ impl Protocol for Chain {
                     message.layout().expect("all other messages to servers carry a layout");
                 // Messages of an older layout are resent under the new one if necessary.
                 if layout.epoch >= server.layout.epoch {
-                    self.hear_of(server, layout, out);
-                    self.hear(server, from, message, out);
+                    self.on_layout(server, layout, out);
+                    self.on_chain_message(server, from, message, out);
                 }
             }
             (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
@@ -152,14 +152,14 @@ impl Protocol for Chain {
 
     fn on_timeout(&self, state: &mut State, timer: Timer, out: &mut Outbox<Self>) {
         match (&mut *state, timer) {
-            (State::Master(master), Timer::Repeat) => master.tell(out),
+            (State::Master(master), Timer::Repeat) => master.broadcast_layout(out),
             (State::Server(server), Timer::Repeat) => match server.standing {
                 Standing::Outside => out.send(MASTER, Message::Join(server.life)),
                 Standing::Joining => out.send(MASTER, Message::CaughtUp(server.layout.epoch)),
                 Standing::Member => self.resend(server, out),
             },
         }
-        repeat_later(out);
+        set_resend_timer(out);
     }
 
     fn accepts(&self, me: NodeId, state: &State, input: &Input) -> bool {
@@ -183,7 +183,7 @@ impl Protocol for Chain {
             (State::Server(server), Input::Update(update)) => self.update(server, update, out),
             (State::Server(server), Input::Query(query)) => self.query(server, query, out),
             (State::Master(master), Input::Report(suspect)) => {
-                master.change(master.layout.without(suspect.0), out);
+                master.set_layout(master.layout.without(suspect.0), out);
             }
             (state, input) => unreachable!("unexpected {input:?} at {state:?}"),
         }
@@ -193,8 +193,8 @@ impl Protocol for Chain {
     fn ignores(&self, _me: NodeId, state: &State, from: NodeId, message: &Message) -> bool {
         match (state, message) {
             (State::Master(master), Message::CaughtUp(epoch)) => *epoch < master.layout.epoch,
-            (State::Master(master), Message::Join(life)) => {
-                *life <= master.admitted[from.index()] && self.bug != Some(Bug::NoLives)
+            (State::Master(master), Message::Join(incarnation)) => {
+                *incarnation <= master.admitted[from.index()] && self.bug != Some(Bug::NoLives)
             }
             (State::Server(server), message) => {
                 message.layout().is_some_and(|layout| layout.epoch < server.layout.epoch)
@@ -207,7 +207,7 @@ impl Protocol for Chain {
     /// is no longer a member, because the chain may have moved on without it. The master never
     /// crashes.
     fn restart(&self, crashed: &State, out: &mut Outbox<Self>) -> State {
-        repeat_later(out);
+        set_resend_timer(out);
         let State::Server(server) = crashed else { unreachable!("the master is replicated") };
         let mut server = Server { life: server.life.next(), ..server.clone() };
         server.history.forget_early();
@@ -225,8 +225,14 @@ impl Protocol for Chain {
 impl Chain {
     /// Admits one joining server at a time; the others retry. A member that asks to join in a new
     /// incarnation has restarted before its crash was reported.
-    fn admit(&self, master: &mut Master, server: NodeId, life: Life, out: &mut Outbox<Self>) {
-        if life <= master.admitted[server.index()] {
+    fn admit(
+        &self,
+        master: &mut Master,
+        server: NodeId,
+        incarnation: Life,
+        out: &mut Outbox<Self>,
+    ) {
+        if incarnation <= master.admitted[server.index()] {
             // This request was already handled. If the server was removed since, it has a new
             // incarnation; otherwise it is serving, and only it may report that it stopped.
             if self.bug != Some(Bug::NoLives) {
@@ -234,18 +240,18 @@ impl Chain {
             }
             out.mark(Bug::NoLives.name());
         }
-        let (layout, replica) = (&master.layout, Replica { server, life });
+        let (layout, replica) = (&master.layout, Replica { server, life: incarnation });
         let contained = layout.contains(server);
         let rest = if contained { layout.without(server) } else { layout.clone() };
         if rest.chain.is_empty() {
             // It has all acknowledged updates, and no other server can give it more.
-            master.admitted[server.index()] = life;
-            master.change(Layout { chain: vec![replica], ..rest }, out);
+            master.admitted[server.index()] = incarnation;
+            master.set_layout(Layout { chain: vec![replica], ..rest }, out);
         } else if rest.joining.is_none() || rest.joins(server) {
-            master.admitted[server.index()] = life;
-            master.change(rest.with_joining(replica), out);
+            master.admitted[server.index()] = incarnation;
+            master.set_layout(rest.with_joining(replica), out);
         } else if contained {
-            master.change(rest, out);
+            master.set_layout(rest, out);
         }
     }
 }
@@ -262,11 +268,11 @@ impl Chain {
             out.mark(Bug::AckNotTail.name());
             out.emit(Event::Updated { request: update, total: sequence.0 });
         }
-        self.pass_on(server, 1, out);
+        self.forward(server, 1, out);
     }
 
     /// Forwards newly accepted updates, or answers them at the tail.
-    fn pass_on(&self, server: &mut Server, new: usize, out: &mut Outbox<Self>) {
+    fn forward(&self, server: &mut Server, new: usize, out: &mut Outbox<Self>) {
         let last = server.history.last().0;
         if let Some(successor) = server.layout.successor(out.me()) {
             for number in (last + 1 - new as u32)..=last {
@@ -280,12 +286,12 @@ impl Chain {
             }
         }
         if self.acts_as_tail(server, out.me()) {
-            self.settle(server, out);
+            self.commit_at_tail(server, out);
         }
     }
 
     /// Answers, as the tail, all updates that are still unanswered.
-    fn settle(&self, server: &mut Server, out: &mut Outbox<Self>) {
+    fn commit_at_tail(&self, server: &mut Server, out: &mut Outbox<Self>) {
         for (number, request) in (server.clean.0 + 1..).zip(server.history.after(server.clean)) {
             out.emit(Event::Updated { request: *request, total: number });
         }
@@ -299,7 +305,7 @@ impl Chain {
     }
 
     /// Records that the tail has all updates up to `clean`.
-    fn learn_clean(&self, server: &mut Server, clean: Sequence, out: &mut Outbox<Self>) {
+    fn mark_clean(&self, server: &mut Server, clean: Sequence, out: &mut Outbox<Self>) {
         if clean <= server.clean {
             return;
         }
@@ -329,13 +335,13 @@ impl Chain {
     /// Returns whether this server is the tail according to its own layout.
     fn acts_as_tail(&self, server: &Server, me: NodeId) -> bool {
         let last = server.layout.last() == Some(me);
-        let clings =
+        let stale_tail =
             self.bug == Some(Bug::StaleLayout) && server.standing == Standing::Member && last;
-        clings || server.is_tail(me)
+        stale_tail || server.is_tail(me)
     }
 
     /// Returns the initial layout.
-    fn first_layout(&self) -> Layout {
+    fn initial_layout(&self) -> Layout {
         Layout::of((1..=self.members).map(NodeId))
     }
 }
@@ -355,13 +361,13 @@ fn answer(request: Request, version: Sequence, out: &mut Outbox<Chain>) {
 
 impl Master {
     /// Installs a new layout and sends it to all servers in it.
-    fn change(&mut self, to: Layout, out: &mut Outbox<Chain>) {
-        self.layout = to;
-        self.tell(out);
+    fn set_layout(&mut self, layout: Layout, out: &mut Outbox<Chain>) {
+        self.layout = layout;
+        self.broadcast_layout(out);
     }
 
     /// Sends the layout.
-    fn tell(&self, out: &mut Outbox<Chain>) {
+    fn broadcast_layout(&self, out: &mut Outbox<Chain>) {
         for member in self.layout.chain.iter().chain(&self.layout.joining) {
             out.send(member.server, Message::Layout(self.layout.clone()));
         }
@@ -369,6 +375,6 @@ impl Master {
 }
 
 /// Sets the retransmission timer.
-fn repeat_later(out: &mut Outbox<Chain>) {
+fn set_resend_timer(out: &mut Outbox<Chain>) {
     out.set_timer(Timer::Repeat, 400.ms()..600.ms());
 }

@@ -10,25 +10,27 @@ impl Chain {
     /// Handles a layout that names this server's current incarnation. A member adopts it, and so
     /// does a joining server that has caught up. An outside server adopts it only if it is the sole
     /// member, restarting after a crash.
-    pub(super) fn hear_of(&self, server: &mut Server, layout: &Layout, out: &mut Outbox<Self>) {
+    pub(super) fn on_layout(&self, server: &mut Server, layout: &Layout, out: &mut Outbox<Self>) {
         let me = out.me();
         if layout.epoch <= server.layout.epoch {
             return;
         }
-        if self.bug == Some(Bug::EarlyTail) && self.names(layout.joining.as_slice(), server, me) {
+        if self.bug == Some(Bug::EarlyTail)
+            && self.includes_self(layout.joining.as_slice(), server, me)
+        {
             out.mark(Bug::EarlyTail.name());
             let epoch = layout.epoch;
             return self.adopt(server, &Layout { epoch, ..layout.joined() }, out);
         }
-        let may = server.standing != Standing::Outside || layout.chain.len() == 1;
-        if may && self.names(&layout.chain, server, me) {
+        let may_adopt = server.standing != Standing::Outside || layout.chain.len() == 1;
+        if may_adopt && self.includes_self(&layout.chain, server, me) {
             self.adopt(server, layout, out);
         }
     }
 
     /// Returns whether `replicas` includes this server's current incarnation.
-    pub(super) fn names(&self, replicas: &[Replica], server: &Server, me: NodeId) -> bool {
-        let same = |life| life == server.life || self.bug == Some(Bug::NoLives);
+    pub(super) fn includes_self(&self, replicas: &[Replica], server: &Server, me: NodeId) -> bool {
+        let same = |incarnation| incarnation == server.life || self.bug == Some(Bug::NoLives);
         replicas.iter().any(|replica| replica.server == me && same(replica.life))
     }
 
@@ -41,7 +43,7 @@ impl Chain {
         out.emit(Event::Adopted { resumes });
         self.resend(server, out);
         if self.acts_as_tail(server, out.me()) {
-            self.settle(server, out);
+            self.commit_at_tail(server, out);
         }
     }
 
@@ -62,7 +64,7 @@ impl Chain {
     }
 
     /// Handles a message sent under the server's current layout, or the one in which it is joining.
-    pub(super) fn hear(
+    pub(super) fn on_chain_message(
         &self,
         server: &mut Server,
         from: NodeId,
@@ -70,25 +72,25 @@ impl Chain {
         out: &mut Outbox<Self>,
     ) {
         let layout = message.layout().expect("messages between servers carry a layout");
-        let (current, standing) = (*layout == server.layout, server.standing);
-        match (standing, message) {
+        let (current, status) = (*layout == server.layout, server.standing);
+        match (status, message) {
             (_, Message::Resend { layout, updates, .. })
-                if self.names(layout.joining.as_slice(), server, out.me()) =>
+                if self.includes_self(layout.joining.as_slice(), server, out.me()) =>
             {
                 join(server, layout, updates, out);
             }
             (Standing::Member, Message::Resend { after, updates, .. }) if current => {
-                self.take_again(server, after, updates, out);
+                self.on_resend(server, after, updates, out);
             }
             (Standing::Member, Message::Forward { sequence, update, .. }) if current => {
-                let new = self.take(server, sequence, update, out);
-                self.pass_on(server, new, out);
+                let new = self.accept_update(server, sequence, update, out);
+                self.forward(server, new, out);
             }
             (Standing::Joining, Message::Forward { sequence, update, .. }) if current => {
-                self.take(server, sequence, update, out);
+                self.accept_update(server, sequence, update, out);
             }
             (Standing::Member, Message::Acknowledge { clean, .. }) if current => {
-                self.learn_clean(server, clean, out);
+                self.mark_clean(server, clean, out);
             }
             (_, Message::AskVersion { query, .. }) if current && server.is_tail(out.me()) => {
                 out.send(from, Message::Version { query, version: server.clean });
@@ -105,7 +107,7 @@ impl Chain {
     }
 
     /// Accepts an update in sequence. Returns how many updates were accepted.
-    fn take(
+    fn accept_update(
         &self,
         server: &mut Server,
         sequence: Sequence,
@@ -123,7 +125,7 @@ impl Chain {
 
     /// Accepts the missing updates of a resend. If none was missing, the acknowledgement may have
     /// been lost, and is repeated.
-    fn take_again(
+    fn on_resend(
         &self,
         server: &mut Server,
         after: Sequence,
@@ -139,7 +141,7 @@ impl Chain {
                 false => acknowledge(server, out),
             }
         }
-        self.pass_on(server, new, out);
+        self.forward(server, new, out);
     }
 }
 

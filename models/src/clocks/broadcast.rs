@@ -46,23 +46,24 @@ impl Member {
     }
 
     /// Delivers a received broadcast and those waiting for it, or buffers it.
-    pub(super) fn hear(&mut self, protocol: &Clocks, arrived: Held, out: &mut Out) {
-        if self.has_had(&arrived) && protocol.bug != Some(Bug::DeliversAgain) {
+    pub(super) fn receive(&mut self, protocol: &Clocks, broadcast: Held, out: &mut Out) {
+        if self.is_delivered(&broadcast) && protocol.bug != Some(Bug::DeliversAgain) {
             return;
         }
-        if !self.may_deliver(protocol, &arrived, out) {
-            if let Err(at) = self.held.binary_search(&arrived) {
-                out.emit(Event::Holds(arrived.event()));
-                self.held.insert(at, arrived);
+        if !self.may_deliver(protocol, &broadcast, out) {
+            if let Err(index) = self.held.binary_search(&broadcast) {
+                out.emit(Event::Holds(broadcast.event()));
+                self.held.insert(index, broadcast);
             }
             return;
         }
-        self.deliver(&arrived, out);
-        while let Some(at) = self.held.iter().position(|held| self.is_due(held)) {
+        self.deliver(&broadcast, out);
+        while let Some(index) = self.held.iter().position(|buffered| self.is_deliverable(buffered))
+        {
             if protocol.bug == Some(Bug::NoRecheck) {
                 return out.mark(Bug::NoRecheck.name());
             }
-            let next = self.held.remove(at);
+            let next = self.held.remove(index);
             self.deliver(&next, out);
         }
     }
@@ -73,39 +74,39 @@ impl Member {
     }
 
     /// Returns whether the broadcast was already delivered.
-    fn has_had(&self, broadcast: &Held) -> bool {
+    fn is_delivered(&self, broadcast: &Held) -> bool {
         broadcast.stamp.get(broadcast.from) <= self.delivered.get(broadcast.from)
     }
 
     /// Returns whether the broadcast is its sender's next one, and all of its causes were
     /// delivered.
-    fn is_due(&self, broadcast: &Held) -> bool {
-        let follows = |(node, sent): (NodeId, u32)| match node == broadcast.from {
+    fn is_deliverable(&self, broadcast: &Held) -> bool {
+        let is_ready = |(node, sent): (NodeId, u32)| match node == broadcast.from {
             true => sent == self.delivered.get(node) + 1,
             false => sent <= self.delivered.get(node),
         };
-        broadcast.stamp.iter().all(follows)
+        broadcast.stamp.iter().all(is_ready)
     }
 
-    /// Like `is_due`, but with the enabled bug applied.
+    /// Like `is_deliverable`, but with the enabled bug applied.
     fn may_deliver(&self, protocol: &Clocks, broadcast: &Held, out: &mut Out) -> bool {
-        if self.is_due(broadcast) {
+        if self.is_deliverable(broadcast) {
             return true;
         }
         let mut stamp = broadcast.stamp.iter();
-        let had = |(node, sent)| node == broadcast.from || sent <= self.delivered.get(node);
+        let is_seen = |(node, sent)| node == broadcast.from || sent <= self.delivered.get(node);
         let is_next_of_sender =
             broadcast.stamp.get(broadcast.from) == self.delivered.get(broadcast.from) + 1;
-        let wrongly = match protocol.bug {
-            Some(Bug::VectorGap) => stamp.all(had) && !self.has_had(broadcast),
+        let buggy = match protocol.bug {
+            Some(Bug::VectorGap) => stamp.all(is_seen) && !self.is_delivered(broadcast),
             Some(Bug::FifoOnly) => is_next_of_sender,
-            Some(Bug::DeliversAgain) => self.has_had(broadcast),
+            Some(Bug::DeliversAgain) => self.is_delivered(broadcast),
             _ => false,
         };
-        if let Some(bug) = protocol.bug.filter(|_| wrongly) {
+        if let Some(bug) = protocol.bug.filter(|_| buggy) {
             out.mark(bug.name());
         }
-        wrongly
+        buggy
     }
 }
 

@@ -1,7 +1,9 @@
 //! The invariants and goals of clocks and broadcasts.
 
-use splitbrain::invariants::{CausalOrder, HappenedBefore, Held, Monotonic};
-use splitbrain::{Broken, Calm, Goal, Invariant, Node, NodeId, Observed, broken};
+use splitbrain::invariants::{CausalOrder, HappenedBefore, InvariantResult, Monotonic};
+use splitbrain::{
+    Goal, Invariant, InvariantError, Node, NodeId, Observed, RecoveryConfig, violated,
+};
 
 use super::{Clock, Clocks, Event, EventId, Kind, Stamp, State};
 use crate::parts::clocks::HybridStamp;
@@ -11,7 +13,7 @@ use crate::parts::version_vector::Causality;
 type History = HappenedBefore<NodeId, EventId, Stamp>;
 
 /// Records an observation in the history, and returns its event, if any.
-fn note(history: &mut History, observed: &Observed<'_, Clocks>) -> Option<EventId> {
+fn record(history: &mut History, observed: &Observed<'_, Clocks>) -> Option<EventId> {
     match observed {
         Observed::Event { node, event: Event::Happens { event, received, stamp }, .. } => {
             history.happens(*node, *event, received.as_ref(), stamp.clone());
@@ -28,7 +30,7 @@ pub(super) fn clock_condition(processes: usize) -> Invariant<Clocks> {
         "If one event happened before another, it has a smaller timestamp.",
         History::among(processes),
         |history, observed| {
-            let Some(event) = note(history, observed) else { return Ok(()) };
+            let Some(event) = record(history, observed) else { return Ok(()) };
             history.consistent(&event, Stamp::is_before)
         },
     )
@@ -41,27 +43,27 @@ pub(super) fn total_order(processes: usize) -> Invariant<Clocks> {
         "No two events have the same timestamp, so the order is total.",
         History::among(processes),
         |history, observed| {
-            let Some(event) = note(history, observed) else { return Ok(()) };
+            let Some(event) = record(history, observed) else { return Ok(()) };
             history.unique(&event)
         },
     )
 }
 
 /// Vector order is exactly the happened-before relation.
-pub(super) fn vectors_tell_causality(processes: usize) -> Invariant<Clocks> {
+pub(super) fn vectors_capture_causality(processes: usize) -> Invariant<Clocks> {
     Invariant::history(
         "vectors-tell-causality",
         "An event has an earlier vector than another if, and only if, it happened before.",
         History::among(processes),
         |history, observed| {
-            let Some(event) = note(history, observed) else { return Ok(()) };
+            let Some(event) = record(history, observed) else { return Ok(()) };
             history.characterized(&event, Stamp::is_before)
         },
     )
 }
 
 /// Processes compare vectors correctly.
-pub(super) fn judgements_are_right(processes: usize) -> Invariant<Clocks> {
+pub(super) fn comparisons_are_correct(processes: usize) -> Invariant<Clocks> {
     Invariant::history(
         "judgements-are-right",
         "A process that uses vectors to compare a message's send event with its own last event \
@@ -69,24 +71,29 @@ pub(super) fn judgements_are_right(processes: usize) -> Invariant<Clocks> {
         History::among(processes),
         |history, observed| {
             if let Observed::Event { event: Event::Judges { sent, own, found }, .. } = observed {
-                judged(history, sent, own, *found)
+                check_comparison(history, sent, own, *found)
             } else {
-                note(history, observed);
+                record(history, observed);
                 Ok(())
             }
         },
     )
 }
 
-fn judged(history: &History, sent: &EventId, own: &EventId, found: Causality) -> Held {
-    let is = match (history.before(sent, own), history.before(own, sent)) {
+fn check_comparison(
+    history: &History,
+    sent: &EventId,
+    own: &EventId,
+    found: Causality,
+) -> InvariantResult {
+    let actual = match (history.before(sent, own), history.before(own, sent)) {
         (true, _) => Causality::Before,
         (_, true) => Causality::After,
         (false, false) => Causality::Concurrent,
     };
-    match is == found {
+    match actual == found {
         true => Ok(()),
-        false => broken(format!("{sent} is judged {found:?} {own}, and is {is:?}")),
+        false => violated(format!("{sent} is judged {found:?} {own}, and is {actual:?}")),
     }
 }
 
@@ -96,7 +103,7 @@ pub(super) fn near_physical_time() -> Invariant<Clocks> {
         "near-physical-time",
         "No clock is ahead of its process's physical clock by more than the allowed bound.",
         |clocks, me, node| match hybrid(node) {
-            Some((physical, now)) if physical > now + clocks.ahead => broken(format!(
+            Some((physical, now)) if physical > now + clocks.ahead => violated(format!(
                 "the clock of {me} is at {physical}, which is {} ahead of physical time, and not \
                  {} at most",
                 physical - now,
@@ -117,7 +124,7 @@ pub(super) fn not_behind_physical_time() -> Invariant<Clocks> {
             Observed::Event { event: Event::Dates { event, time, physical }, .. }
                 if time.physical < *physical =>
             {
-                broken(format!(
+                violated(format!(
                     "{event} has the time {time}, and the physical clock there shows {physical}"
                 ))
             }
@@ -151,12 +158,12 @@ pub(super) fn counter_counts_causes(processes: usize) -> Invariant<Clocks> {
             let same = hybrids
                 .chain([HybridStamp::default()])
                 .filter(|stamp| stamp.physical == time.physical);
-            let most = same.map(|stamp| stamp.counter + 1).max().unwrap_or(0);
-            note(history, observed);
-            match time.counter <= most {
+            let max_counter = same.map(|stamp| stamp.counter + 1).max().unwrap_or(0);
+            record(history, observed);
+            match time.counter <= max_counter {
                 true => Ok(()),
-                false => broken(format!(
-                    "{event} has the time {time}, where a counter of {most} is enough"
+                false => violated(format!(
+                    "{event} has the time {time}, where a counter of {max_counter} is enough"
                 )),
             }
         },
@@ -204,7 +211,7 @@ pub(super) fn delivered_once() -> Invariant<Clocks> {
             Observed::Event { node, event: Event::Delivers(sent), .. } => {
                 let last = numbers.last(&(*node, sent.node)).copied();
                 numbers.observe_strictly((*node, sent.node), sent.number).map_err(|_| {
-                    Broken::new(format!(
+                    InvariantError::new(format!(
                         "{node} is delivered {sent} after {}#{}",
                         sent.node,
                         last.unwrap_or_default()
@@ -221,20 +228,23 @@ pub(super) fn all_delivered() -> Invariant<Clocks> {
     Invariant::recovers_despite_loss(
         "all-delivered",
         "Eventually no member has buffered broadcasts, and all have delivered the same ones.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| {
-            let members = nodes.iter().enumerate().filter_map(|(at, node)| match &node.state {
-                State::Member(member) => Some((NodeId::at(at), member)),
+            let members = nodes.iter().enumerate().filter_map(|(index, node)| match &node.state {
+                State::Member(member) => Some((NodeId::at(index), member)),
                 State::Process(_) => None,
             });
             let mut first = None;
             for (me, member) in members {
-                if let Some(held) = member.held.first() {
-                    return broken(format!("{me} still holds {}#{}", held.from, held.number));
+                if let Some(buffered) = member.held.first() {
+                    return violated(format!(
+                        "{me} still holds {}#{}",
+                        buffered.from, buffered.number
+                    ));
                 }
                 let (other, delivered) = *first.get_or_insert((me, &member.delivered));
                 if *delivered != member.delivered {
-                    return broken(format!(
+                    return violated(format!(
                         "{other} was delivered {delivered}, and {me} {}",
                         member.delivered
                     ));
@@ -253,7 +263,7 @@ pub(super) fn received() -> Goal<Clocks> {
 }
 
 /// A clock advances beyond its own event count.
-pub(super) fn taken_along() -> Goal<Clocks> {
+pub(super) fn advanced_by_message() -> Goal<Clocks> {
     Goal::seen(
         "taken-along",
         "A received message advances a clock beyond its own event count.",
@@ -272,7 +282,7 @@ pub(super) fn taken_along() -> Goal<Clocks> {
 }
 
 /// A clock survives its process's crash.
-pub(super) fn goes_on() -> Goal<Clocks> {
+pub(super) fn survives_restart() -> Goal<Clocks> {
     Goal::seen("goes-on", "A process restarts, and its clock continues.", |_, observed| {
         matches!(
             observed,
@@ -282,7 +292,7 @@ pub(super) fn goes_on() -> Goal<Clocks> {
 }
 
 /// A process finds that a sender knew of its last event.
-pub(super) fn judged_known() -> Goal<Clocks> {
+pub(super) fn found_ordered() -> Goal<Clocks> {
     Goal::event(
         "judged-known",
         "A process finds that the sender of a message knew of its last event.",
@@ -291,7 +301,7 @@ pub(super) fn judged_known() -> Goal<Clocks> {
 }
 
 /// A process finds that a sender did not know of its last event.
-pub(super) fn judged_concurrent() -> Goal<Clocks> {
+pub(super) fn found_concurrent() -> Goal<Clocks> {
     Goal::event(
         "judged-concurrent",
         "A process finds that a message and its own last event are concurrent.",
@@ -300,7 +310,7 @@ pub(super) fn judged_concurrent() -> Goal<Clocks> {
 }
 
 /// A hybrid clock is as far ahead of physical time as allowed.
-pub(super) fn ahead() -> Goal<Clocks> {
+pub(super) fn maximally_ahead() -> Goal<Clocks> {
     Goal::nodes(
         "as-far-ahead-as-may-be",
         "A clock is ahead of its process's physical clock by the maximum allowed.",
@@ -347,20 +357,21 @@ pub(super) fn delivered_after_wait() -> Goal<Clocks> {
         "A broadcast that arrives before its cause is buffered.",
         |node| match &node.state {
             // It is its sender's next broadcast, so it waits for one from another sender.
-            State::Member(member) => member
-                .held
-                .iter()
-                .any(|held| held.stamp.get(held.from) == member.delivered.get(held.from) + 1),
+            State::Member(member) => member.held.iter().any(|buffered| {
+                buffered.stamp.get(buffered.from) == member.delivered.get(buffered.from) + 1
+            }),
             State::Process(_) => false,
         },
     )
 }
 
 /// Returns the invariants of a kind of clock.
-pub(super) fn of(kind: Kind, processes: usize) -> Vec<Invariant<Clocks>> {
+pub(super) fn for_kind(kind: Kind, processes: usize) -> Vec<Invariant<Clocks>> {
     match kind {
         Kind::Lamport => vec![clock_condition(processes), total_order(processes)],
-        Kind::Vector => vec![vectors_tell_causality(processes), judgements_are_right(processes)],
+        Kind::Vector => {
+            vec![vectors_capture_causality(processes), comparisons_are_correct(processes)]
+        }
         Kind::Hybrid | Kind::Guarded => {
             vec![
                 clock_condition(processes),

@@ -127,7 +127,7 @@ impl Protocol for Clocks {
                 self.receive(process, event, stamp, out);
             }
             (State::Member(member), Message::Broadcast { number, stamp }) => {
-                member.hear(self, broadcast::Held { from, number, stamp }, out);
+                member.receive(self, broadcast::Held { from, number, stamp }, out);
             }
             (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
         }
@@ -137,11 +137,11 @@ impl Protocol for Clocks {
         match (state, input) {
             (State::Process(process), Input::Work) => {
                 let stamp = self.tick(&mut process.clock, out);
-                self.happens(process, None, stamp, out);
+                self.emit_event(process, None, stamp, out);
             }
             (State::Process(process), Input::Send(to)) => {
                 let stamp = self.tick(&mut process.clock, out);
-                let event = self.happens(process, None, stamp.clone(), out);
+                let event = self.emit_event(process, None, stamp.clone(), out);
                 out.send(to, Message::Stamped { event, stamp });
             }
             (State::Member(member), Input::Broadcast) => member.broadcast(out),
@@ -174,11 +174,11 @@ impl Clocks {
         match clock {
             Clock::Lamport(clock) => {
                 clock.tick();
-                self.lamport(clock, out)
+                self.finish_lamport_tick(clock, out)
             }
             Clock::Vector(clock) => {
                 clock.tick();
-                Stamp::Vector(self.count_on(clock))
+                Stamp::Vector(self.finish_vector_tick(clock))
             }
             Clock::Hybrid(clock) => {
                 let (now, before) = (out.now(), clock.stamp());
@@ -188,8 +188,8 @@ impl Clocks {
                     stamp = before;
                     *clock = clock.showing(stamp);
                 }
-                let goes_on = stamp.physical > before.physical && before != HybridStamp::default();
-                if self.bug == Some(Bug::CounterGoesOn) && goes_on {
+                let advanced = stamp.physical > before.physical && before != HybridStamp::default();
+                if self.bug == Some(Bug::CounterGoesOn) && advanced {
                     out.mark(Bug::CounterGoesOn.name());
                     stamp.counter = before.counter + 1;
                     *clock = clock.showing(stamp);
@@ -204,18 +204,18 @@ impl Clocks {
         let own = EventId { node: out.me(), number: process.events };
         let received = match (&mut process.clock, stamp) {
             (Clock::Lamport(clock), Stamp::Lamport(stamp)) => {
-                let behind = clock.time() < stamp.time;
-                if self.bug == Some(Bug::NoMax) && behind {
+                let lags = clock.time() < stamp.time;
+                if self.bug == Some(Bug::NoMax) && lags {
                     out.mark(Bug::NoMax.name());
                     clock.tick();
                 } else {
                     clock.receive(stamp.time);
                 }
-                self.lamport(clock, out)
+                self.finish_lamport_tick(clock, out)
             }
             (Clock::Vector(clock), Stamp::Vector(stamp)) => {
                 if process.events > 0 {
-                    let found = self.judge(&stamp, clock.vector(), out);
+                    let found = self.compare(&stamp, clock.vector(), out);
                     out.emit(Event::Judges { sent, own, found });
                 }
                 if self.bug == Some(Bug::NoMerge) && !clock.vector().includes(&stamp) {
@@ -224,19 +224,21 @@ impl Clocks {
                 } else {
                     clock.receive(&stamp);
                 }
-                Stamp::Vector(self.count_on(clock))
+                Stamp::Vector(self.finish_vector_tick(clock))
             }
-            (Clock::Hybrid(clock), Stamp::Hybrid(stamp)) => match self.hear(clock, stamp, out) {
-                Some(stamp) => Stamp::Hybrid(stamp),
-                None => return out.emit(Event::Refuses(sent)),
-            },
+            (Clock::Hybrid(clock), Stamp::Hybrid(stamp)) => {
+                match self.receive_hybrid(clock, stamp, out) {
+                    Some(stamp) => Stamp::Hybrid(stamp),
+                    None => return out.emit(Event::Refuses(sent)),
+                }
+            }
             (clock, stamp) => unreachable!("mixed kinds of clock: {stamp:?} at {clock:?}"),
         };
-        self.happens(process, Some(sent), received, out);
+        self.emit_event(process, Some(sent), received, out);
     }
 
     /// Emits a process's next event, and returns its id.
-    fn happens(
+    fn emit_event(
         &self,
         process: &mut Process,
         received: Option<EventId>,
@@ -255,7 +257,7 @@ impl Clocks {
 
     /// Merges a received timestamp into a hybrid clock. Returns the receive time, unless it is
     /// rejected.
-    fn hear(
+    fn receive_hybrid(
         &self,
         clock: &mut HybridLogicalClock,
         sent: HybridStamp,
@@ -274,14 +276,15 @@ impl Clocks {
             Ok(stamp) => stamp,
             Err(_) if self.bug == Some(Bug::NoDriftGuard) => {
                 out.mark(Bug::NoDriftGuard.name());
-                let believed = HybridLogicalClock::unguarded().showing(before).receive(now, sent);
-                *clock = clock.showing(believed.ok()?);
+                let accepted = HybridLogicalClock::unguarded().showing(before).receive(now, sent);
+                *clock = clock.showing(accepted.ok()?);
                 clock.stamp()
             }
             Err(_) => return None,
         };
-        let heard_of = stamp.physical == sent.physical && stamp.physical > before.physical.max(now);
-        if self.bug == Some(Bug::CounterReset) && heard_of {
+        let from_message =
+            stamp.physical == sent.physical && stamp.physical > before.physical.max(now);
+        if self.bug == Some(Bug::CounterReset) && from_message {
             out.mark(Bug::CounterReset.name());
             stamp.counter = 0;
             *clock = clock.showing(stamp);
@@ -290,7 +293,7 @@ impl Clocks {
     }
 
     /// Advances a vector clock by the rest of the configured increment, and returns its vector.
-    fn count_on(&self, clock: &mut VectorClock) -> VersionVector {
+    fn finish_vector_tick(&self, clock: &mut VectorClock) -> VersionVector {
         for _ in 1..self.increment {
             clock.tick();
         }
@@ -298,7 +301,7 @@ impl Clocks {
     }
 
     /// Advances a Lamport clock by the rest of the configured increment, and returns its time.
-    fn lamport(&self, clock: &mut LamportClock, out: &mut Outbox<Self>) -> Stamp {
+    fn finish_lamport_tick(&self, clock: &mut LamportClock, out: &mut Outbox<Self>) -> Stamp {
         for _ in 1..self.increment {
             clock.tick();
         }
@@ -311,7 +314,7 @@ impl Clocks {
     }
 
     /// Compares a message's send event with this process's last event by their vectors.
-    fn judge(
+    fn compare(
         &self,
         sent: &VersionVector,
         own: &VersionVector,
@@ -320,14 +323,14 @@ impl Clocks {
         let lacks_one_of = |one: &VersionVector, other: &VersionVector| {
             other.iter().any(|(node, _)| one.get(node) == 0)
         };
-        let related = sent.compare(own);
+        let relation = sent.compare(own);
         if self.bug == Some(Bug::MissingEntry)
-            && related != Causality::Concurrent
+            && relation != Causality::Concurrent
             && (lacks_one_of(sent, own) || lacks_one_of(own, sent))
         {
             out.mark(Bug::MissingEntry.name());
             return Causality::Concurrent;
         }
-        related
+        relation
     }
 }

@@ -1,4 +1,4 @@
-//! The known bugs. `mistakes.rs` implements their effect on values.
+//! The known bugs. `bug_effects.rs` implements their effect on values.
 
 use splitbrain::catalog::BugInfo;
 use splitbrain::data;

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use splitbrain::invariants::Held;
-use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, Units, broken};
+use splitbrain::invariants::InvariantResult;
+use splitbrain::{Goal, Invariant, NodeId, Nodes, Observed, RecoveryConfig, Units, violated};
 
-use super::{Bug, Copy, Event, Exchange, Replication, mistakes};
+use super::{Bug, Copy, Event, Exchange, Replication, bug_effects};
 use crate::parts::crdt::{AnyCrdt, Change, Due, Reading};
 use crate::parts::dots::{DotContext, ReplicaId};
 
@@ -17,15 +17,15 @@ pub(super) fn explained() -> Invariant<Replication> {
          seen.",
         |protocol: &Replication, me, node| {
             let copy = &node.state.copy;
-            let (says, means) = (copy.value.value(), copy.past.meaning(protocol.kind));
-            if says == means {
+            let (actual, expected) = (copy.value.value(), copy.past.meaning(protocol.kind));
+            if actual == expected {
                 return Ok(());
             }
-            broken(format!("{me} says {says}, and its past {:?} means {means}", copy.past))
+            violated(format!("{me} says {actual}, and its past {:?} means {expected}", copy.past))
         },
     )
     // Most steps are gossip that changes no copy.
-    .still_noting(|checked: &mut BTreeMap<NodeId, Copy>, _, nodes, me| {
+    .incremental_with(|checked: &mut BTreeMap<NodeId, Copy>, _, nodes, me| {
         let copy = &nodes[me.index()].state.copy;
         let is_same = checked.get(&me) == Some(copy);
         if !is_same {
@@ -54,7 +54,7 @@ pub(super) fn remembers() -> Invariant<Replication> {
             if now.includes(&before) {
                 return Ok(());
             }
-            broken(format!("{node} had seen {before}, and has seen {now} now"))
+            violated(format!("{node} had seen {before}, and has seen {now} now"))
         },
     )
 }
@@ -69,7 +69,7 @@ pub(super) fn converged() -> Invariant<Replication> {
                 for (one, first) in nodes[..other].iter().enumerate() {
                     let (first, second) = (&first.state.copy, &second.state.copy);
                     if first.past == second.past && !first.value.is_equal_to(&second.value) {
-                        return broken(format!(
+                        return violated(format!(
                             "{} and {} have seen the same, and one has {:?}, the other {:?}",
                             NodeId::at(one),
                             NodeId::at(other),
@@ -91,20 +91,20 @@ pub(super) fn merge_laws() -> Invariant<Replication> {
         "Merging replica states is idempotent, commutative, associative and monotone.",
         |protocol: &Replication, nodes| {
             // Give all states the same replica id, which does not affect their content.
-            let nobody = ReplicaId::new(0);
-            let known: Vec<AnyCrdt> =
-                nodes.iter().map(|node| node.state.copy.value.fork(nobody)).collect();
-            let with_each = |one| known.iter().map(|two| merged(protocol.bug, one, two)).collect();
-            let pairs: Vec<Vec<AnyCrdt>> = known.iter().map(with_each).collect();
-            for (i, one) in known.iter().enumerate() {
-                law("idempotent", one, &pairs[i][i])?;
-                for (j, two) in known.iter().enumerate() {
+            let common_id = ReplicaId::new(0);
+            let states: Vec<AnyCrdt> =
+                nodes.iter().map(|node| node.state.copy.value.fork(common_id)).collect();
+            let with_each = |a| states.iter().map(|b| merged(protocol.bug, a, b)).collect();
+            let pairs: Vec<Vec<AnyCrdt>> = states.iter().map(with_each).collect();
+            for (i, a) in states.iter().enumerate() {
+                check_law("idempotent", a, &pairs[i][i])?;
+                for (j, b) in states.iter().enumerate() {
                     let both = &pairs[i][j];
-                    law("commutative", both, &pairs[j][i])?;
-                    law("monotone", both, &merged(protocol.bug, both, two))?;
-                    for (three, right) in known.iter().zip(&pairs[j]) {
-                        let left = merged(protocol.bug, both, three);
-                        law("associative", &left, &merged(protocol.bug, one, right))?;
+                    check_law("commutative", both, &pairs[j][i])?;
+                    check_law("monotone", both, &merged(protocol.bug, both, b))?;
+                    for (c, right) in states.iter().zip(&pairs[j]) {
+                        let left = merged(protocol.bug, both, c);
+                        check_law("associative", &left, &merged(protocol.bug, a, right))?;
                     }
                 }
             }
@@ -112,7 +112,7 @@ pub(super) fn merge_laws() -> Invariant<Replication> {
         },
     )
     // The check takes dozens of merges, and most steps change no value.
-    .still_noting(|checked: &mut Vec<AnyCrdt>, _, nodes, _| {
+    .incremental_with(|checked: &mut Vec<AnyCrdt>, _, nodes, _| {
         let values = nodes.iter().map(|node| &node.state.copy.value);
         let are_same = values.clone().eq(checked.iter());
         if !are_same {
@@ -122,17 +122,17 @@ pub(super) fn merge_laws() -> Invariant<Replication> {
     })
 }
 
-fn merged(bug: Option<Bug>, one: &AnyCrdt, two: &AnyCrdt) -> AnyCrdt {
-    let mut both = one.clone();
-    mistakes::merge(bug, &mut both, two);
+fn merged(bug: Option<Bug>, a: &AnyCrdt, b: &AnyCrdt) -> AnyCrdt {
+    let mut both = a.clone();
+    bug_effects::merge(bug, &mut both, b);
     both
 }
 
-fn law(law: &str, one: &AnyCrdt, other: &AnyCrdt) -> Held {
+fn check_law(name: &str, one: &AnyCrdt, other: &AnyCrdt) -> InvariantResult {
     if one == other {
         return Ok(());
     }
-    broken(format!("merging is not {law}: it makes {one:?}, or {other:?}"))
+    violated(format!("merging is not {name}: it makes {one:?}, or {other:?}"))
 }
 
 /// No delta is discarded too early.
@@ -145,22 +145,24 @@ pub(super) fn still_owed() -> Invariant<Replication> {
             if protocol.exchange == Exchange::States {
                 return Ok(());
             }
-            for (at, maker) in nodes.iter().enumerate() {
-                for (to, other) in nodes.iter().enumerate().filter(|(to, _)| *to != at) {
-                    let due = match maker.state.deltas.due(NodeId::at(to)) {
+            for (from, origin) in nodes.iter().enumerate() {
+                for (to, other) in nodes.iter().enumerate().filter(|(to, _)| *to != from) {
+                    let due = match origin.state.deltas.due(NodeId::at(to)) {
                         Due::Everything => continue,
                         Due::Deltas(due) => due,
                         Due::Nothing => Vec::new(),
                     };
-                    let made = maker.state.copy.past.updates().map(|(dot, _)| *dot);
-                    let made = made.filter(|dot| dot.by.node().index() == at);
-                    let mut forgotten = made.filter(|dot| {
+                    let own_dots = origin.state.copy.past.updates().map(|(dot, _)| *dot);
+                    let own_dots = own_dots.filter(|dot| dot.by.node().index() == from);
+                    let mut forgotten = own_dots.filter(|dot| {
                         let sends = |delta: &&Copy| delta.past.contains(*dot);
                         !other.state.copy.past.contains(*dot) && !due.iter().any(sends)
                     });
                     if let Some(dot) = forgotten.next() {
-                        let (at, to) = (NodeId::at(at), NodeId::at(to));
-                        return broken(format!("{at} will not send {dot} to {to}, which lacks it"));
+                        let (from, to) = (NodeId::at(from), NodeId::at(to));
+                        return violated(format!(
+                            "{from} will not send {dot} to {to}, which lacks it"
+                        ));
                     }
                 }
             }
@@ -172,21 +174,24 @@ pub(super) fn still_owed() -> Invariant<Replication> {
 /// Without further faults, replicas converge. Checked on every schedule for two; one of three might
 /// always gossip to the same peer.
 pub(super) fn heals(replicas: u8) -> Invariant<Replication> {
-    let (name, sentence) = (
+    let (name, description) = (
         "heals",
         "Without further faults, all live replicas eventually have all updates of all of them, and \
          are equal.",
     );
     match replicas {
-        2 => Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| {
-            are_in_step(nodes)
-        }),
-        _ => Invariant::converges(name, sentence, 10.s(), |_, nodes| are_in_step(nodes)),
+        2 => Invariant::recovers_despite_loss(
+            name,
+            description,
+            RecoveryConfig::default(),
+            |_, nodes| check_in_sync(nodes),
+        ),
+        _ => Invariant::converges(name, description, 10.s(), |_, nodes| check_in_sync(nodes)),
     }
 }
 
 /// Checks that all live replicas have seen the same updates and are equal.
-fn are_in_step(nodes: &Nodes<Replication>) -> Held {
+fn check_in_sync(nodes: &Nodes<Replication>) -> InvariantResult {
     let mut live = nodes.iter().enumerate().filter(|(_, node)| node.up);
     let Some((one, first)) = live.next() else { return Ok(()) };
     let first = &first.state.copy;
@@ -196,7 +201,7 @@ fn are_in_step(nodes: &Nodes<Replication>) -> Held {
             return Ok(());
         }
         let (one, other) = (NodeId::at(one), NodeId::at(other));
-        broken(format!("{one} has {:?}, and {other} {:?}", first.past, second.past))
+        violated(format!("{one} has {:?}, and {other} {:?}", first.past, second.past))
     })
 }
 
@@ -234,12 +239,12 @@ pub(super) fn add_wins() -> Goal<Replication> {
             let mut concurrent = past.concurrent().map(|(one, other)| (one.change, other.change));
             let both = concurrent
                 .any(|(one, other)| added(one) && removed(other) || removed(one) && added(other));
-            let there = match nodes[0].state.copy.value.value() {
+            let present = match nodes[0].state.copy.value.value() {
                 Reading::Values(elements) => !elements.is_empty(),
                 Reading::Flag(enabled) => enabled,
                 Reading::Number(_) | Reading::Map(_) | Reading::Text(_) => false,
             };
-            both && there && are_equal(nodes)
+            both && present && are_equal(nodes)
         },
     )
 }
@@ -252,17 +257,18 @@ pub(super) fn interleaved() -> Goal<Replication> {
         |_, nodes| {
             let copy = &nodes[0].state.copy;
             let mut updates = copy.past.updates();
-            let apart = updates.all(|(dot, update)| update.saw.dots().all(|saw| saw.by == dot.by));
+            let independent =
+                updates.all(|(dot, update)| update.saw.dots().all(|seen| seen.by == dot.by));
             let Reading::Text(text) = copy.value.value() else { return false };
-            let writer = |letter| {
-                let inserts = |change| matches!(change, Change::Insert(_, it) if it == letter);
+            let writer = |ch| {
+                let inserts = |change| matches!(change, Change::Insert(_, it) if it == ch);
                 let mut updates = copy.past.updates();
                 updates.find(|(_, update)| inserts(update.change)).map(|(dot, _)| dot.by)
             };
             let mut words: Vec<_> = text.chars().map(writer).collect();
             words.dedup();
             let writers: BTreeSet<_> = words.iter().collect();
-            apart && words.len() > writers.len() && are_equal(nodes)
+            independent && words.len() > writers.len() && are_equal(nodes)
         },
     )
 }
@@ -284,8 +290,8 @@ pub(super) fn relayed() -> Goal<Replication> {
                 return false;
             };
             // The sender made none of the updates that the replica has seen.
-            let mut makers = state.copy.past.updates().map(|(dot, _)| dot.by.node());
-            makers.all(|maker| maker != *from)
+            let mut origins = state.copy.past.updates().map(|(dot, _)| dot.by.node());
+            origins.all(|origin| origin != *from)
         },
     )
 }
@@ -296,10 +302,10 @@ pub(super) fn acknowledged() -> Goal<Replication> {
         "acknowledged",
         "All of a replica's deltas are acknowledged, and its buffer is empty.",
         |_, nodes| {
-            nodes.iter().enumerate().any(|(at, node)| {
+            nodes.iter().enumerate().any(|(index, node)| {
                 let deltas = &node.state.deltas;
-                let mut others = (0..nodes.len()).filter(|other| *other != at).map(NodeId::at);
-                deltas.end() > 0 && others.all(|to| deltas.has_told(to))
+                let mut others = (0..nodes.len()).filter(|other| *other != index).map(NodeId::at);
+                deltas.end() > 0 && others.all(|to| deltas.is_acknowledged_by(to))
             })
         },
     )
@@ -312,8 +318,8 @@ pub(super) fn reborn() -> Goal<Replication> {
         "A replica has seen updates that another made before and after losing its state.",
         |node| {
             let past = &node.state.copy.past;
-            let makers = || past.updates().map(|(dot, _)| dot.by);
-            makers().any(|one| makers().any(|two| one.node() == two.node() && one != two))
+            let origins = || past.updates().map(|(dot, _)| dot.by);
+            origins().any(|one| origins().any(|two| one.node() == two.node() && one != two))
         },
     )
 }

@@ -15,8 +15,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use splitbrain::invariants::{Held, ListOrder};
-use splitbrain::{Invariant, NodeId, Observed, broken, data};
+use splitbrain::invariants::{InvariantResult, ListOrder};
+use splitbrain::{Invariant, NodeId, Observed, data, violated};
 
 use super::{Replication, State};
 use crate::parts::crdt::{Change, Reading};
@@ -45,7 +45,7 @@ pub(super) fn strong_list() -> Invariant<Replication> {
         |lists, observed| match observed {
             Observed::Input { node, input, state, .. } => lists.update(*node, **input, state),
             Observed::Event { node, state, .. } | Observed::Restart { node, state, .. } => {
-                lists.show(*node, state)
+                lists.check_list(*node, state)
             }
             // A crashed replica shows nothing.
             Observed::Crash { .. } => Ok(()),
@@ -55,44 +55,44 @@ pub(super) fn strong_list() -> Invariant<Replication> {
 
 impl Lists {
     /// Records an update at a replica, and checks the resulting list.
-    fn update(&mut self, node: NodeId, change: Change, state: &State) -> Held {
-        if let Change::Erase(at) = change {
-            let me = ReplicaId::in_life(node, state.life);
-            let mut mine = state.copy.past.updates().filter(|(dot, _)| dot.by == me);
-            let letter = self.shown.get(&node).and_then(|shown| shown.get(usize::from(at)));
-            if let (Some((dot, _)), Some(letter)) = (mine.next_back(), letter) {
-                self.erased.insert(*dot, *letter);
+    fn update(&mut self, node: NodeId, change: Change, state: &State) -> InvariantResult {
+        if let Change::Erase(index) = change {
+            let me = ReplicaId::with_incarnation(node, state.life);
+            let mut own_updates = state.copy.past.updates().filter(|(dot, _)| dot.by == me);
+            let ch = self.shown.get(&node).and_then(|shown| shown.get(usize::from(index)));
+            if let (Some((dot, _)), Some(ch)) = (own_updates.next_back(), ch) {
+                self.erased.insert(*dot, *ch);
             }
         }
-        self.show(node, state)?;
+        self.check_list(node, state)?;
         match change {
-            Change::Insert(at, letter)
-                if self.shown[&node].get(usize::from(at)) != Some(&letter) =>
-            {
+            Change::Insert(index, ch) if self.shown[&node].get(usize::from(index)) != Some(&ch) => {
                 let shown = state.copy.value.value();
-                broken(format!("{letter:?} was inserted at {at} of {node}, which shows {shown}"))
+                violated(format!("{ch:?} was inserted at {index} of {node}, which shows {shown}"))
             }
             _ => Ok(()),
         }
     }
 
     /// Checks the list that a replica shows.
-    fn show(&mut self, node: NodeId, state: &State) -> Held {
+    fn check_list(&mut self, node: NodeId, state: &State) -> InvariantResult {
         let Reading::Text(text) = state.copy.value.value() else {
             unreachable!("this invariant is only for sequences")
         };
         let shown: Vec<char> = text.chars().collect();
         let seen = || state.copy.past.updates();
-        let gone: BTreeSet<char> =
+        let erased: BTreeSet<char> =
             seen().filter_map(|(dot, _)| self.erased.get(dot).copied()).collect();
         let inserted = seen().filter_map(|(_, update)| match update.change {
-            Change::Insert(_, letter) => Some(letter),
+            Change::Insert(_, ch) => Some(ch),
             _ => None,
         });
-        let there: BTreeSet<char> = inserted.filter(|letter| !gone.contains(letter)).collect();
-        if there != shown.iter().copied().collect() {
-            let there: String = there.into_iter().collect();
-            return broken(format!("{node} shows {text:?}, and there are the letters {there:?}"));
+        let expected: BTreeSet<char> = inserted.filter(|ch| !erased.contains(ch)).collect();
+        if expected != shown.iter().copied().collect() {
+            let expected: String = expected.into_iter().collect();
+            return violated(format!(
+                "{node} shows {text:?}, and there are the letters {expected:?}"
+            ));
         }
         self.order.show(&shown)?;
         self.shown.insert(node, shown);

@@ -75,10 +75,10 @@
 //! Collaborative Text Editing* (PODC 2016), as quoted by M. Kleppmann, V. Gomes, D. Mulligan, A.
 //! Beresford, *Interleaving Anomalies in Collaborative Text Editors* (PaPoC 2019).
 
+mod bug_effects;
 mod bugs;
 mod invariants;
 mod lists;
-mod mistakes;
 mod model;
 mod scenarios;
 mod state;
@@ -186,7 +186,7 @@ impl Protocol for Replication {
 
     fn on_input(&self, state: &mut State, change: Change, out: &mut Outbox<Self>) {
         let delta = self.update(&mut state.copy.value, change, out);
-        let dot = state.copy.past.record(ReplicaId::in_life(out.me(), state.life), change);
+        let dot = state.copy.past.record(ReplicaId::with_incarnation(out.me(), state.life), change);
         if self.exchange == Exchange::Deltas {
             state.deltas.push(Copy { value: delta, past: state.copy.past.only(dot) });
         }
@@ -200,7 +200,7 @@ impl Protocol for Replication {
             Exchange::States => {
                 out.send(to, Message::State(state.copy.clone()));
                 if self.bug == Some(Bug::EarlyCollection) {
-                    self.collect(&mut state.copy.value, out);
+                    self.collect_tombstones(&mut state.copy.value, out);
                 }
             }
             Exchange::Deltas => {
@@ -227,9 +227,9 @@ impl Protocol for Replication {
         out: &mut Outbox<Self>,
     ) {
         match message {
-            Message::State(theirs) => drop(self.learn(state, from, &theirs, out)),
+            Message::State(theirs) => drop(self.merge_remote(state, from, &theirs, out)),
             Message::Delta(theirs, upto) => {
-                if self.learn(state, from, &theirs, out) {
+                if self.merge_remote(state, from, &theirs, out) {
                     if self.bug == Some(Bug::DeltaResetOnMerge) {
                         self.forget_deltas(state, out);
                     }
@@ -251,7 +251,7 @@ impl Protocol for Replication {
             Message::State(theirs) => {
                 self.bug.is_none()
                     && self.memory == Memory::Disk
-                    && state.copy.value.knows_as_much_as(&theirs.value)
+                    && state.copy.value.includes(&theirs.value)
                     && state.copy.past.includes(&theirs.past)
             }
             // A delta is acknowledged even if it is already known.
@@ -279,7 +279,7 @@ impl Protocol for Replication {
 
 impl Replication {
     /// Merges a peer's state. Returns whether it contained anything new.
-    fn learn(
+    fn merge_remote(
         &self,
         state: &mut State,
         from: NodeId,
@@ -290,16 +290,16 @@ impl Replication {
         if self.bug == Some(Bug::CopyReplaced) && !theirs.past.includes(&state.copy.past) {
             out.mark(Bug::CopyReplaced.name());
             state.copy = theirs.clone();
-            state.copy.value = theirs.value.fork(ReplicaId::in_life(out.me(), state.life));
+            state.copy.value = theirs.value.fork(ReplicaId::with_incarnation(out.me(), state.life));
         } else {
             self.merge(&mut state.copy.value, &theirs.value, out);
             state.copy.past.merge(&theirs.past);
         }
-        let news = state.copy.value != before;
-        if news {
+        let changed = state.copy.value != before;
+        if changed {
             out.emit(Event::Learned(from));
         }
-        news
+        changed
     }
 }
 

@@ -1,8 +1,8 @@
 //! The scenarios in which replicated types are checked.
 
-use splitbrain::catalog::Ask;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
 
 use super::{Bug, Exchange, Memory, Replication, Timer, invariants, lists};
@@ -12,17 +12,17 @@ use crate::parts::crdt::{Change, Kind};
 const INTERLEAVING: &str = "interleaving";
 
 /// Builds the requested scenario.
-pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Replication>, String> {
-    let protocol = protocol(ask)?;
-    let replicas = ask.get("replicas") as u8;
-    let mut scenario = Scenario::new(ask.scenario, protocol.clone(), usize::from(replicas))
+pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replication>, String> {
+    let protocol = protocol(request)?;
+    let replicas = request.get("replicas") as u8;
+    let mut scenario = Scenario::new(request.scenario, protocol.clone(), usize::from(replicas))
         .shrinks_to(2)
         // Merging tolerates any loss, duplication and reordering.
         .links(Links::Set)
-        .timer("gossip", |Timer::Gossip| true, Firing::Times(ask.count("gossips")))
+        .timer("gossip", |Timer::Gossip| true, TimerBound::Times(request.count("gossips")))
         .faults(Faults {
-            crashes: ask.count("crashes"),
-            restarts: ask.count("crashes"),
+            crashes: request.count("crashes"),
+            restarts: request.count("crashes"),
             ..Faults::NONE
         })
         .may_crash([NodeId(0)])
@@ -32,13 +32,13 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Replication>, String> {
         .invariant(invariants::still_owed())
         .invariant(invariants::heals(replicas));
     for client in 0..replicas {
-        let updates = 0..ask.get("updates") as u32;
-        let change = |k| match ask.scenario {
+        let updates = 0..request.get("updates") as u32;
+        let change = |k| match request.scenario {
             INTERLEAVING => typed_backwards(client, k),
             _ => change(protocol.kind, client, k),
         };
-        let asked = updates.map(|k| (To::Node(NodeId(client)), change(k)));
-        scenario = scenario.client(asked);
+        let script = updates.map(|k| (To::Node(NodeId(client)), change(k)));
+        scenario = scenario.client(script);
     }
     if protocol.kind == Kind::Sequence {
         scenario = scenario.invariant(lists::strong_list());
@@ -46,28 +46,28 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Replication>, String> {
     if protocol.memory == Memory::Disk {
         scenario = scenario.invariant(invariants::remembers());
     }
-    if is_storm(ask) || ask.scenario == "any-amnesia" {
+    if is_simulation(request) || request.scenario == "any-amnesia" {
         scenario.may_crash = None;
     }
-    if is_storm(ask) {
-        scenario = scenario.storm(storm(replicas));
+    if is_simulation(request) {
+        scenario = scenario.simulation(simulation(replicas));
     }
-    Ok(goals(ask, &protocol).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request, &protocol).into_iter().fold(scenario, Scenario::goal))
 }
 
-fn is_storm(ask: &Ask<'_>) -> bool {
-    ask.scenario.starts_with("storm-")
+fn is_simulation(request: &ScenarioRequest<'_>) -> bool {
+    request.scenario.starts_with("storm-")
 }
 
-fn protocol(ask: &Ask<'_>) -> Result<Replication, String> {
-    let name = ask.scenario.trim_start_matches("storm-");
+fn protocol(request: &ScenarioRequest<'_>) -> Result<Replication, String> {
+    let name = request.scenario.trim_start_matches("storm-");
     let kind = Kind::ALL.into_iter().find(|kind| kind.name() == name).unwrap_or(match name {
         "amnesia" | "any-amnesia" => Kind::GCounter,
         INTERLEAVING => Kind::Sequence,
         _ => Kind::OrSet,
     });
-    let exchange = if ask.get("deltas") == 1 { Exchange::Deltas } else { Exchange::States };
-    let memory = if ask.get("disk") == 1 { Memory::Disk } else { Memory::Nothing };
+    let exchange = if request.get("deltas") == 1 { Exchange::Deltas } else { Exchange::States };
+    let memory = if request.get("disk") == 1 { Memory::Disk } else { Memory::Nothing };
     if exchange == Exchange::Deltas && memory == Memory::Nothing {
         return Err(
             "a replica that acknowledged deltas must not forget them, because they are never \
@@ -75,7 +75,7 @@ fn protocol(ask: &Ask<'_>) -> Result<Replication, String> {
                 .to_string(),
         );
     }
-    Ok(Replication { kind, exchange, memory, bug: ask.bug.and_then(Bug::named) })
+    Ok(Replication { kind, exchange, memory, bug: request.bug.and_then(Bug::named) })
 }
 
 /// Returns a client's k-th update. It alternates between two operations if the type has two.
@@ -106,33 +106,33 @@ fn typed_backwards(client: u8, k: u32) -> Change {
 
 /// Simulation settings: every fault except disk loss and clock faults. Clients use any replica that
 /// accepts their request, and stop after a while.
-fn storm(replicas: u8) -> Storm<Replication> {
-    Storm::default()
+fn simulation(replicas: u8) -> SimulationConfig<Replication> {
+    SimulationConfig::default()
         .lasts(6.s(), 20.s())
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-        .clients(replicas, request)
+        .clients(replicas, client_request)
         .progress(invariants::equal())
 }
 
 /// Returns a simulated client's k-th request.
-fn request(protocol: &Replication, client: ClientId, k: u32) -> Option<(To, Change)> {
+fn client_request(protocol: &Replication, client: ClientId, k: u32) -> Option<(To, Change)> {
     (k < 5).then(|| (To::Any, change(protocol.kind, client.0, k)))
 }
 
 /// Returns the goals of each scenario.
-fn goals(ask: &Ask<'_>, protocol: &Replication) -> Vec<Goal<Replication>> {
+fn goals(request: &ScenarioRequest<'_>, protocol: &Replication) -> Vec<Goal<Replication>> {
     let deltas = protocol.exchange == Exchange::Deltas;
-    let forgets = protocol.memory == Memory::Nothing;
-    let crashes = is_storm(ask) || ask.get("crashes") > 0;
-    let adds_win = matches!(protocol.kind, Kind::OrSet | Kind::Flag) && ask.get("updates") > 1;
+    let volatile = protocol.memory == Memory::Nothing;
+    let crashes = is_simulation(request) || request.get("crashes") > 0;
+    let adds_win = matches!(protocol.kind, Kind::OrSet | Kind::Flag) && request.get("updates") > 1;
     let reachable = [
         (true, invariants::merged_concurrent()),
         (true, invariants::in_step()),
-        (ask.get("replicas") > 2, invariants::relayed()),
+        (request.get("replicas") > 2, invariants::relayed()),
         (deltas, invariants::acknowledged()),
         (adds_win, invariants::add_wins()),
-        (ask.scenario == INTERLEAVING && ask.get("updates") > 1, invariants::interleaved()),
-        (forgets && crashes && ask.get("updates") > 1, invariants::reborn()),
+        (request.scenario == INTERLEAVING && request.get("updates") > 1, invariants::interleaved()),
+        (volatile && crashes && request.get("updates") > 1, invariants::reborn()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
 }

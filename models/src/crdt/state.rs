@@ -27,9 +27,13 @@ pub struct Copy {
 
 impl State {
     /// Creates a replica without any updates.
-    pub(super) fn fresh(kind: Kind, me: NodeId, life: u8) -> State {
-        let value = AnyCrdt::new(kind, ReplicaId::in_life(me, life));
-        State { life, copy: Copy { value, past: Past::default() }, deltas: DeltaBuffer::new() }
+    pub(super) fn fresh(kind: Kind, me: NodeId, incarnation: u8) -> State {
+        let value = AnyCrdt::new(kind, ReplicaId::with_incarnation(me, incarnation));
+        State {
+            life: incarnation,
+            copy: Copy { value, past: Past::default() },
+            deltas: DeltaBuffer::new(),
+        }
     }
 }
 

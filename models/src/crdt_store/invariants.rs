@@ -3,20 +3,22 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, Units, broken};
+use splitbrain::{
+    Goal, Invariant, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig, Units, violated,
+};
 
-use super::looked::Looked;
+use super::check_cache::Looked;
 use super::{Entry, Event, Replica, Store};
 use crate::parts::crdt::{Change, Reading};
 use crate::parts::dots::{Dot, DotContext};
 
 /// Returns all invariants. A durable store must also never lose updates.
 pub fn all(durable: bool) -> Vec<Invariant<Replica>> {
-    among(3, durable)
+    for_replicas(3, durable)
 }
 
 /// Like `all`, for the given number of replicas.
-pub(super) fn among(replicas: u8, durable: bool) -> Vec<Invariant<Replica>> {
+pub(super) fn for_replicas(replicas: u8, durable: bool) -> Vec<Invariant<Replica>> {
     let always = [explained(), converged(), digest_true(), heals(replicas)];
     always.into_iter().chain(durable.then(remembers)).collect()
 }
@@ -29,18 +31,19 @@ pub(super) fn explained() -> Invariant<Replica> {
          seen there: none is lost or counted twice.",
         |_, me, node| {
             node.state.entries.iter().try_for_each(|(key, entry)| {
-                let (says, means) = (entry.value.value(), entry.past.meaning(entry.value.kind()));
-                if says == means {
+                let (actual, expected) =
+                    (entry.value.value(), entry.past.meaning(entry.value.kind()));
+                if actual == expected {
                     return Ok(());
                 }
                 let past = &entry.past;
-                broken(format!("{me} says {says} under {key:?}, and {past:?} means {means}"))
+                violated(format!("{me} says {actual} under {key:?}, and {past:?} means {expected}"))
             })
         },
     )
-    .still_noting(|looked: &mut BTreeMap<NodeId, Looked<Entry>>, _, nodes, changed| {
-        let looked = looked.entry(changed).or_default();
-        looked.look(&nodes[changed.index()].state.entries, |_, _, entry| {
+    .incremental_with(|cache: &mut BTreeMap<NodeId, Looked<Entry>>, _, nodes, changed| {
+        let cache = cache.entry(changed).or_default();
+        cache.check_changed(&nodes[changed.index()].state.entries, |_, _, entry| {
             entry.value.value() == entry.past.meaning(entry.value.kind())
         })
     })
@@ -61,16 +64,16 @@ pub(super) fn remembers() -> Invariant<Replica> {
                 Observed::Crash { .. } => return Ok(()),
             };
             let known = known.entry(node).or_default();
-            if known.are_in(&store.entries) {
-                known.look_at(&store.entries, |entry| &entry.version, |_, _, _| true);
+            if known.is_included_in(&store.entries) {
+                known.check_changed_by(&store.entries, |entry| &entry.version, |_, _, _| true);
                 return Ok(());
             }
-            let of = |versions: &mut dyn Iterator<Item = &Arc<DotContext>>| -> DotContext {
+            let union = |versions: &mut dyn Iterator<Item = &Arc<DotContext>>| -> DotContext {
                 versions.flat_map(|version| version.dots()).collect()
             };
-            let before = of(&mut known.versions());
-            let now = of(&mut store.entries.values().map(|entry| &entry.version));
-            broken(format!("{node} had seen {before}, and has seen {now} now"))
+            let before = union(&mut known.versions());
+            let now = union(&mut store.entries.values().map(|entry| &entry.version));
+            violated(format!("{node} had seen {before}, and has seen {now} now"))
         },
     )
 }
@@ -85,9 +88,9 @@ pub(super) fn converged() -> Invariant<Replica> {
                 for (one, first) in nodes[..other].iter().enumerate() {
                     for (key, mine) in &first.state.entries {
                         let Some(theirs) = second.state.entries.get(key) else { continue };
-                        if is_apart(mine, theirs) {
+                        if diverges(mine, theirs) {
                             let (one, other) = (NodeId::at(one), NodeId::at(other));
-                            return broken(format!(
+                            return violated(format!(
                                 "{one} and {other} have seen the same of {key:?}, and one has \
                                  {:?}, the other {:?}",
                                 mine.value, theirs.value
@@ -99,18 +102,18 @@ pub(super) fn converged() -> Invariant<Replica> {
             Ok(())
         },
     )
-    .still_noting(|looked: &mut BTreeMap<NodeId, Looked<Entry>>, _, nodes, changed| {
+    .incremental_with(|cache: &mut BTreeMap<NodeId, Looked<Entry>>, _, nodes, changed| {
         let others = || nodes.iter().enumerate().filter(|(other, _)| *other != changed.index());
-        let looked = looked.entry(changed).or_default();
-        looked.look(&nodes[changed.index()].state.entries, |key, _, mine| {
+        let cache = cache.entry(changed).or_default();
+        cache.check_changed(&nodes[changed.index()].state.entries, |key, _, mine| {
             let mut theirs = others().filter_map(|(_, other)| other.state.entries.get(&key));
-            !theirs.any(|theirs| is_apart(mine, theirs))
+            !theirs.any(|theirs| diverges(mine, theirs))
         })
     })
 }
 
 /// Returns whether two entries differ although they have seen the same updates.
-fn is_apart(mine: &Entry, theirs: &Entry) -> bool {
+fn diverges(mine: &Entry, theirs: &Entry) -> bool {
     mine.past == theirs.past && !mine.value.is_equal_to(&theirs.value)
 }
 
@@ -122,33 +125,33 @@ pub(super) fn digest_true() -> Invariant<Replica> {
         |_, me, node| {
             let store = &node.state;
             let pasts = store.entries.values().map(|entry| &entry.past);
-            let mut there: Vec<Dot> =
+            let mut present: Vec<Dot> =
                 pasts.flat_map(|past| past.updates().map(|(dot, _)| *dot)).collect();
-            there.sort_unstable();
-            match store.seen.dots().find(|dot| there.binary_search(dot).is_err()) {
+            present.sort_unstable();
+            match store.seen.dots().find(|dot| present.binary_search(dot).is_err()) {
                 None => Ok(()),
-                Some(dot) => broken(format!("{me} says that it has seen {dot}, and has not")),
+                Some(dot) => violated(format!("{me} says that it has seen {dot}, and has not")),
             }
         },
     )
-    .still_noting(
-        |noted: &mut BTreeMap<NodeId, (DotContext, Looked<Entry>)>, _, nodes, changed| {
+    .incremental_with(
+        |caches: &mut BTreeMap<NodeId, (DotContext, Looked<Entry>)>, _, nodes, changed| {
             let store = &nodes[changed.index()].state;
-            let (seen, looked) = noted.entry(changed).or_default();
+            let (seen, cache) = caches.entry(changed).or_default();
             // No entry may lose an update, and every update that is new in the digest must be in a
             // changed entry.
-            let mut news = Vec::new();
-            let kept = looked.look(&store.entries, |_, before, entry| {
-                news.push(Arc::clone(entry));
+            let mut updated = Vec::new();
+            let kept = cache.check_changed(&store.entries, |_, before, entry| {
+                updated.push(Arc::clone(entry));
                 before.is_none_or(|before| entry.past.includes(&before.past))
             });
             if *seen == store.seen {
                 return kept;
             }
-            let is_there = |dot| news.iter().any(|entry| entry.past.contains(dot));
-            let there = store.seen.dots_beyond(seen).all(is_there);
+            let is_present = |dot| updated.iter().any(|entry| entry.past.contains(dot));
+            let present = store.seen.dots_beyond(seen).all(is_present);
             seen.clone_from(&store.seen);
-            kept && there
+            kept && present
         },
     )
 }
@@ -156,29 +159,32 @@ pub(super) fn digest_true() -> Invariant<Replica> {
 /// Without further faults, stores converge. Checked on every schedule for two; one of three might
 /// always pick the same peer.
 pub(super) fn heals(replicas: u8) -> Invariant<Replica> {
-    let (name, sentence) = (
+    let (name, description) = (
         "heals",
         "Without further faults, all live replicas eventually have all updates of all of them.",
     );
     match replicas {
-        2 => Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| {
-            are_in_step(nodes)
-        }),
-        _ => Invariant::converges(name, sentence, 10.s(), |_, nodes| are_in_step(nodes)),
+        2 => Invariant::recovers_despite_loss(
+            name,
+            description,
+            RecoveryConfig::default(),
+            |_, nodes| check_in_sync(nodes),
+        ),
+        _ => Invariant::converges(name, description, 10.s(), |_, nodes| check_in_sync(nodes)),
     }
 }
 
 /// Checks that all live replicas have seen the same updates.
-fn are_in_step(nodes: &Nodes<Replica>) -> Held {
+fn check_in_sync(nodes: &Nodes<Replica>) -> InvariantResult {
     let mut live = nodes.iter().enumerate().filter(|(_, node)| node.up);
     let Some((one, first)) = live.next() else { return Ok(()) };
     live.try_for_each(|(other, second)| {
-        if first.state.has_seen_the_same_as(&second.state) {
+        if first.state.has_same_updates(&second.state) {
             return Ok(());
         }
         let (one, other) = (NodeId::at(one), NodeId::at(other));
         let (first, second) = (&first.state.seen, &second.state.seen);
-        broken(format!("{one} has seen {first}, and {other} {second}"))
+        violated(format!("{one} has seen {first}, and {other} {second}"))
     })
 }
 
@@ -205,7 +211,7 @@ pub(super) fn equal() -> Goal<Replica> {
 
 fn are_equal(nodes: &Nodes<Replica>) -> bool {
     let first = &nodes[0].state;
-    nodes.iter().all(|node| node.up && node.state.has_seen_the_same_as(first))
+    nodes.iter().all(|node| node.up && node.state.has_same_updates(first))
 }
 
 /// An added element is removed at every replica.
@@ -216,9 +222,9 @@ pub(super) fn removed() -> Goal<Replica> {
         |_, nodes| {
             let is_empty = |entry: &Entry| {
                 let mut changes = entry.past.updates().map(|(_, update)| update.change);
-                let nothing = Reading::Values(Vec::new());
-                changes.any(|one| matches!(one, Change::Remove(_)))
-                    && entry.value.value() == nothing
+                let empty = Reading::Values(Vec::new());
+                changes.any(|change| matches!(change, Change::Remove(_)))
+                    && entry.value.value() == empty
             };
             nodes[0].state.entries.values().any(|entry| is_empty(entry)) && are_equal(nodes)
         },
@@ -259,9 +265,9 @@ pub(super) fn reborn() -> Goal<Replica> {
         "A replica that lost its state has an update from before the loss again, and one from \
          after it.",
         |_, nodes| {
-            nodes.iter().enumerate().any(|(at, node)| {
-                let mine = || node.state.seen.dots().filter(|dot| dot.by.node().index() == at);
-                mine().any(|one| mine().any(|two| one.by != two.by))
+            nodes.iter().enumerate().any(|(index, node)| {
+                let mine = || node.state.seen.dots().filter(|dot| dot.by.node().index() == index);
+                mine().any(|a| mine().any(|b| a.by != b.by))
             })
         },
     )

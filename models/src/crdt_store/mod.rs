@@ -53,8 +53,8 @@
 //! Almeida, A. Shoker, C. Baquero, *Delta State Replicated Data Types* (2018), arXiv 1603.01529.
 
 mod bugs;
+mod check_cache;
 mod invariants;
-mod looked;
 mod model;
 mod scenarios;
 mod state;
@@ -117,10 +117,10 @@ impl fmt::Debug for Message {
         match self {
             Message::Digest(seen) => write!(f, "Digest({seen})"),
             Message::Entries(entries, seen) => {
-                let one = |(key, entry): (&Key, &Arc<Entry>)| {
+                let describe = |(key, entry): (&Key, &Arc<Entry>)| {
                     format!("{key:?} is {} of {:?}", entry.value.value(), entry.past)
                 };
-                let all: Vec<String> = entries.iter().map(one).collect();
+                let all: Vec<String> = entries.iter().map(describe).collect();
                 let seen = seen.as_ref().map_or(String::new(), |seen| format!(", seen {seen}"));
                 write!(f, "Entries({}{seen})", all.join("; "))
             }
@@ -162,21 +162,24 @@ impl Protocol for Replica {
     fn accepts(&self, me: NodeId, store: &Store, Update(key, change): &Update) -> bool {
         match store.entries.get(key) {
             Some(entry) => entry.value.admits(*change),
-            None => self.fresh(*key, ReplicaId::in_life(me, store.life)).value.admits(*change),
+            None => self
+                .empty_entry(*key, ReplicaId::with_incarnation(me, store.life))
+                .value
+                .admits(*change),
         }
     }
 
     fn on_input(&self, store: &mut Store, Update(key, change): Update, out: &mut Outbox<Self>) {
-        let me = ReplicaId::in_life(out.me(), store.life);
+        let me = ReplicaId::with_incarnation(out.me(), store.life);
         let dot = store.seen.next(me);
         store.seen.insert(dot);
-        let entry = store.entries.get_or_insert_with(key, || Arc::new(self.fresh(key, me)));
+        let entry = store.entries.get_or_insert_with(key, || Arc::new(self.empty_entry(key, me)));
         let updated = Arc::make_mut(entry);
         drop(updated.value.apply(change));
         updated.note(dot, change);
         if self.mail {
-            let mailed = [(key, Arc::clone(entry))].into_iter().collect();
-            out.broadcast(Message::Entries(mailed, None));
+            let entries = [(key, Arc::clone(entry))].into_iter().collect();
+            out.broadcast(Message::Entries(entries, None));
         }
     }
 
@@ -205,14 +208,14 @@ impl Protocol for Replica {
         match message {
             Message::Digest(seen) => {
                 let missing = store.unseen_by(&seen);
-                let asks = self.gossip == Gossip::PushPull && !store.seen.includes(&seen);
-                if asks || !missing.is_empty() {
-                    let mine = asks.then(|| store.seen.clone());
+                let needs_pull = self.gossip == Gossip::PushPull && !store.seen.includes(&seen);
+                if needs_pull || !missing.is_empty() {
+                    let mine = needs_pull.then(|| store.seen.clone());
                     out.send(from, Message::Entries(missing, mine));
                 }
             }
             Message::Entries(entries, seen) => {
-                self.take_in(store, from, entries, out);
+                self.merge_entries(store, from, entries, out);
                 let missing = seen.map(|seen| store.unseen_by(&seen)).unwrap_or_default();
                 if !missing.is_empty() {
                     out.send(from, Message::Entries(missing, None));
@@ -229,7 +232,7 @@ impl Protocol for Replica {
                 self.bug.is_none()
                     && self.durable
                     && entries.iter().all(|(key, theirs)| {
-                        store.entries.get(key).is_some_and(|mine| mine.knows(theirs))
+                        store.entries.get(key).is_some_and(|mine| mine.includes(theirs))
                     })
             }
             Message::Entries(_, Some(_)) | Message::Digest(_) => false,
@@ -252,48 +255,54 @@ impl Protocol for Replica {
 
 impl Replica {
     /// Returns the entry of a key that has no updates.
-    fn fresh(&self, key: Key, me: ReplicaId) -> Entry {
+    fn empty_entry(&self, key: Key, me: ReplicaId) -> Entry {
         Entry::fresh(self.kinds[usize::from(key.0)], me)
     }
 
     /// Merges a peer's entries, key by key.
-    fn take_in(&self, store: &mut Store, from: NodeId, entries: Entries, out: &mut Outbox<Self>) {
-        let me = ReplicaId::in_life(out.me(), store.life);
+    fn merge_entries(
+        &self,
+        store: &mut Store,
+        from: NodeId,
+        entries: Entries,
+        out: &mut Outbox<Self>,
+    ) {
+        let me = ReplicaId::with_incarnation(out.me(), store.life);
         let before = store.seen.clone();
         if self.bug == Some(Bug::StoreReplaced) {
             self.replace(store, &entries, out);
         }
         // The bug treats the store as one last-writer-wins register, where more updates win.
-        let theirs_stands = self.bug == Some(Bug::WholeMapLww) && {
+        let theirs_wins = self.bug == Some(Bug::WholeMapLww) && {
             let seen: DotContext =
                 entries.values().flat_map(|theirs| theirs.version.dots()).collect();
             out.mark(Bug::WholeMapLww.name());
             seen.dots().count() >= before.dots().count()
         };
         for (key, theirs) in entries {
-            self.see(&mut store.seen, &theirs.version, out);
+            self.mark_seen(&mut store.seen, &theirs.version, out);
             let Some(mine) = store.entries.get_mut(&key) else {
                 let mut entry = theirs;
                 if self.bug == Some(Bug::MergeKeepsRemoteId) {
                     out.mark(Bug::MergeKeepsRemoteId.name());
                 } else {
-                    let taken_over = Arc::make_mut(&mut entry);
-                    taken_over.value = taken_over.value.fork(me);
+                    let adopted = Arc::make_mut(&mut entry);
+                    adopted.value = adopted.value.fork(me);
                 }
                 store.entries.insert(key, entry);
                 continue;
             };
             // A buggy merge may change the value even if the updates are already known.
-            if self.bug.is_none() && mine.knows(&theirs) {
+            if self.bug.is_none() && mine.includes(&theirs) {
                 continue;
             }
             let mine = Arc::make_mut(mine);
             if self.bug != Some(Bug::WholeMapLww) {
                 self.merge(&mut mine.value, &theirs.value, out);
-            } else if theirs_stands {
+            } else if theirs_wins {
                 mine.value = theirs.value.fork(me);
             }
-            mine.note_all(&theirs);
+            mine.record_all(&theirs);
         }
         if store.seen != before {
             out.emit(Event::Learned(from));
@@ -302,9 +311,9 @@ impl Replica {
 
     /// Merges the values of one key.
     fn merge(&self, mine: &mut AnyCrdt, theirs: &AnyCrdt, out: &mut Outbox<Self>) {
-        if let (AnyCrdt::LwwRegister(here), AnyCrdt::LwwRegister(there)) = (&*mine, theirs) {
-            let time = |of: &LwwRegister<u8>| of.written.map(|(stamp, _)| stamp.at);
-            let tie = here.written != there.written && time(here) == time(there);
+        if let (AnyCrdt::LwwRegister(local), AnyCrdt::LwwRegister(remote)) = (&*mine, theirs) {
+            let time = |register: &LwwRegister<u8>| register.written.map(|(stamp, _)| stamp.at);
+            let tie = local.written != remote.written && time(local) == time(remote);
             if tie && self.bug == Some(Bug::LwwTie) {
                 return out.mark(Bug::LwwTie.name());
             }
@@ -323,15 +332,15 @@ impl Replica {
     }
 
     /// Records that these updates were seen.
-    fn see(&self, seen: &mut DotContext, version: &DotContext, out: &mut Outbox<Self>) {
+    fn mark_seen(&self, seen: &mut DotContext, version: &DotContext, out: &mut Outbox<Self>) {
         seen.merge(version);
         if self.bug == Some(Bug::VersionVectorGap) {
             for dot in version.dots() {
                 let earlier = (1..dot.number).map(|number| Dot { number, ..dot });
-                let gap: Vec<Dot> = earlier.filter(|one| !seen.contains(*one)).collect();
-                gap.into_iter().for_each(|one| {
+                let gap: Vec<Dot> = earlier.filter(|missing| !seen.contains(*missing)).collect();
+                gap.into_iter().for_each(|missing| {
                     out.mark(Bug::VersionVectorGap.name());
-                    seen.insert(one);
+                    seen.insert(missing);
                 });
             }
         }

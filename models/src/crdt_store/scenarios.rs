@@ -1,8 +1,8 @@
 //! The scenarios in which stores are checked.
 
-use splitbrain::catalog::Ask;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
 
 use super::{Bug, Gossip, Key, Replica, Timer, Update, invariants};
@@ -21,52 +21,52 @@ const KINDS: [Kind; 8] = [
 ];
 
 /// Builds the requested scenario.
-pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Replica>, String> {
-    let protocol = protocol(ask);
-    let replicas = ask.get("replicas") as u8;
-    let crashes = ask.count("crashes");
-    let times = Firing::Times(ask.count("gossips"));
-    let mut scenario = Scenario::new(ask.scenario, protocol.clone(), usize::from(replicas))
+pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replica>, String> {
+    let protocol = protocol(request);
+    let replicas = request.get("replicas") as u8;
+    let crashes = request.count("crashes");
+    let times = TimerBound::Times(request.count("gossips"));
+    let mut scenario = Scenario::new(request.scenario, protocol.clone(), usize::from(replicas))
         .shrinks_to(2)
         // Merging tolerates any loss, duplication and reordering.
         .links(Links::Set)
         .timer("anti-entropy", |Timer::AntiEntropy| true, times)
         .faults(Faults { crashes, restarts: crashes, ..Faults::NONE });
-    let invariants = invariants::among(replicas, protocol.durable);
+    let invariants = invariants::for_replicas(replicas, protocol.durable);
     scenario = invariants.into_iter().fold(scenario, Scenario::invariant);
     for client in 0..replicas {
-        let updates = 0..ask.get("updates") as u32;
-        let asked = updates.map(|k| (To::Node(NodeId(client)), update(&protocol, client, k)));
-        scenario = scenario.client(asked);
+        let updates = 0..request.get("updates") as u32;
+        let script = updates.map(|k| (To::Node(NodeId(client)), update(&protocol, client, k)));
+        scenario = scenario.client(script);
     }
-    scenario = match is_storm(ask) {
-        true if ask.scenario == "storm-busy" => {
-            scenario.storm(busy(replicas, ask.get("keys") as u32))
+    scenario = match is_simulation(request) {
+        true if request.scenario == "storm-busy" => {
+            scenario.simulation(busy_simulation(replicas, request.get("keys") as u32))
         }
-        true => scenario.storm(storm(replicas)),
-        false if ask.scenario == "any-amnesia" => scenario,
+        true => scenario.simulation(simulation(replicas)),
+        false if request.scenario == "any-amnesia" => scenario,
         false => scenario.may_crash([NodeId(0)]),
     };
-    Ok(goals(ask, &protocol).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request, &protocol).into_iter().fold(scenario, Scenario::goal))
 }
 
-fn is_storm(ask: &Ask<'_>) -> bool {
-    ask.scenario.starts_with("storm-")
+fn is_simulation(request: &ScenarioRequest<'_>) -> bool {
+    request.scenario.starts_with("storm-")
 }
 
-fn protocol(ask: &Ask<'_>) -> Replica {
-    let gossip = match ask.scenario.trim_start_matches("storm-") {
+fn protocol(request: &ScenarioRequest<'_>) -> Replica {
+    let gossip = match request.scenario.trim_start_matches("storm-") {
         "push" | "three" | "removes" => Gossip::Push,
         "pull" | "mail" | "amnesia" | "any-amnesia" => Gossip::Pull,
         _ => Gossip::PushPull,
     };
-    let (first, keys) = (ask.get("first") as usize, ask.get("keys") as usize);
+    let (first, keys) = (request.get("first") as usize, request.get("keys") as usize);
     Replica {
         kinds: KINDS.into_iter().cycle().skip(first).take(keys).collect(),
         gossip,
-        mail: ask.get("mail") == 1,
-        durable: ask.get("disk") == 1,
-        bug: ask.bug.and_then(Bug::named),
+        mail: request.get("mail") == 1,
+        durable: request.get("disk") == 1,
+        bug: request.bug.and_then(Bug::named),
     }
 }
 
@@ -100,49 +100,49 @@ fn change(protocol: &Replica, key: usize, first: bool, client: u8, value: u8) ->
 
 /// Simulation settings: every fault except disk loss and clock faults. Clients use any replica that
 /// accepts their request, and stop after a while.
-fn storm(replicas: u8) -> Storm<Replica> {
-    Storm::default()
+fn simulation(replicas: u8) -> SimulationConfig<Replica> {
+    SimulationConfig::default()
         .lasts(6.s(), 20.s())
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-        .clients(replicas, request)
+        .clients(replicas, client_request)
         .progress(invariants::equal())
 }
 
 /// Returns a simulated client's k-th request. With many keys, it updates each of them twice.
-fn request(protocol: &Replica, client: ClientId, k: u32) -> Option<(To, Update)> {
-    let most = if protocol.kinds.len() > 4 { 2 * protocol.kinds.len() as u32 } else { 6 };
-    (k < most).then(|| (To::Any, update(protocol, client.0, k)))
+fn client_request(protocol: &Replica, client: ClientId, k: u32) -> Option<(To, Update)> {
+    let limit = if protocol.kinds.len() > 4 { 2 * protocol.kinds.len() as u32 } else { 6 };
+    (k < limit).then(|| (To::Any, update(protocol, client.0, k)))
 }
 
-/// Like `storm`, with varied clients that favor some keys, use them in any order, and do not wait.
-fn busy(replicas: u8, keys: u32) -> Storm<Replica> {
-    storm(replicas).operations(replicas, &["first", "second"], keys, |store, asked| {
-        let (client, number) = (asked.client.0, asked.number as u8);
-        let (key, first) = (asked.key as usize, asked.operation == "first");
+/// Like `simulation`, with varied clients that favor some keys, use them in any order, and do not wait.
+fn busy_simulation(replicas: u8, keys: u32) -> SimulationConfig<Replica> {
+    simulation(replicas).operations(replicas, &["first", "second"], keys, |store, op| {
+        let (client, number) = (op.client.0, op.number as u8);
+        let (key, first) = (op.key as usize, op.operation == "first");
         let update = || change(store, key, first, client, 1 + client + 5 * number);
         (number < 10).then(|| (To::Any, update()))
     })
 }
 
 /// Returns the goals of each scenario.
-fn goals(ask: &Ask<'_>, protocol: &Replica) -> Vec<Goal<Replica>> {
-    let storm = is_storm(ask);
-    let crashes = storm || ask.get("crashes") > 0;
-    let several = storm || ask.get("updates") > 1;
+fn goals(request: &ScenarioRequest<'_>, protocol: &Replica) -> Vec<Goal<Replica>> {
+    let simulated = is_simulation(request);
+    let crashes = simulated || request.get("crashes") > 0;
+    let several = simulated || request.get("updates") > 1;
     // Updates of one key are mailed together.
     let gaps = protocol.mail && several && protocol.kinds.len() > 1;
     // The second update of a set removes what the first has added.
     let set = protocol.kinds.iter().position(|kind| *kind == Kind::OrSet);
-    let again = |at| ask.get("updates") as usize > protocol.kinds.len() + at;
+    let updated_twice = |index| request.get("updates") as usize > protocol.kinds.len() + index;
     // With random requests, few runs remove everything.
-    let drawn = ask.scenario == "storm-busy";
-    let removes = !drawn && set.is_some_and(|at| storm || again(at));
+    let randomized = request.scenario == "storm-busy";
+    let removes = !randomized && set.is_some_and(|index| simulated || updated_twice(index));
     let reachable = [
         (removes, invariants::removed()),
-        (storm || ask.get("updates") >= ask.get("keys"), invariants::in_step()),
-        (ask.get("replicas") > 2, invariants::relayed()),
+        (simulated || request.get("updates") >= request.get("keys"), invariants::in_step()),
+        (request.get("replicas") > 2, invariants::relayed()),
         (gaps, invariants::gap()),
         (!protocol.durable && crashes && several, invariants::reborn()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
 }

@@ -60,7 +60,7 @@ impl Entry {
     }
 
     /// Records the updates that `other` reflects.
-    pub(super) fn note_all(&mut self, other: &Entry) {
+    pub(super) fn record_all(&mut self, other: &Entry) {
         if other.version.includes(&self.version) {
             self.version.clone_from(&other.version);
         } else {
@@ -70,9 +70,9 @@ impl Entry {
     }
 
     /// Returns whether merging `other` would change nothing.
-    pub(super) fn knows(&self, other: &Entry) -> bool {
+    pub(super) fn includes(&self, other: &Entry) -> bool {
         (self.version == other.version || self.version.includes(&other.version))
-            && self.value.knows_as_much_as(&other.value)
+            && self.value.includes(&other.value)
             && self.past.includes(&other.past)
     }
 }
@@ -80,14 +80,14 @@ impl Entry {
 impl Store {
     /// Returns the keys with updates that a peer with that digest has not seen.
     pub fn unseen_by(&self, seen: &DotContext) -> Entries {
-        let behind = self.entries.iter().filter(|(_, entry)| !seen.includes(&entry.version));
-        behind.map(|(key, entry)| (*key, Arc::clone(entry))).collect()
+        let unseen = self.entries.iter().filter(|(_, entry)| !seen.includes(&entry.version));
+        unseen.map(|(key, entry)| (*key, Arc::clone(entry))).collect()
     }
 
     /// Returns whether both have seen the same updates of every key.
-    pub(super) fn has_seen_the_same_as(&self, other: &Store) -> bool {
-        let mut both = self.entries.iter().zip(&other.entries);
+    pub(super) fn has_same_updates(&self, other: &Store) -> bool {
+        let mut pairs = self.entries.iter().zip(&other.entries);
         self.entries.len() == other.entries.len()
-            && both.all(|((one, mine), (other, theirs))| one == other && mine.past == theirs.past)
+            && pairs.all(|((key, mine), (other, theirs))| key == other && mine.past == theirs.past)
     }
 }

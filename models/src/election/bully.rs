@@ -41,7 +41,7 @@ use splitbrain::{NodeId, Outbox, Units, data};
 use super::{Bug, Election, Epoch, Event, Standing};
 
 /// The bully algorithm does not number its elections, so there is only one epoch.
-const ONLY: Epoch = Epoch(0);
+const ONLY_EPOCH: Epoch = Epoch(0);
 
 /// The state of a node. None of it survives a crash.
 #[data(Copy)]
@@ -110,7 +110,7 @@ impl Member {
         }
     }
 
-    pub(super) fn hear(
+    pub(super) fn on_message(
         &mut self,
         protocol: &Election,
         from: NodeId,
@@ -119,8 +119,8 @@ impl Member {
     ) {
         match (&*self, message) {
             // A higher node has already halted this one, and is expected to lead.
-            (Member::Waiting { stopped_by: Some(by) }, Message::Election)
-                if out.me() < from && from < *by => {}
+            (Member::Waiting { stopped_by: Some(halter) }, Message::Election)
+                if out.me() < from && from < *halter => {}
             // Halt, even if this node is the leader.
             (_, Message::Election) if out.me() < from => self.wait(Some(from), out),
             (Member::Normal { coordinator }, Message::Election) => {
@@ -144,24 +144,26 @@ impl Member {
             }
             // A second answer, or an answer to an abandoned election.
             (Member::Normal { .. } | Member::Waiting { .. }, Message::Answer) => {}
-            (_, Message::Coordinator) if self.takes(from, out.me()) => self.obey(from, out),
+            (_, Message::Coordinator) if self.accepts_leader(from, out.me()) => {
+                self.accept_leader(from, out)
+            }
             // The message is outdated: a higher node has taken over, or is about to.
             (_, Message::Coordinator) => {
                 if protocol.bug == Some(Bug::BullyStaleCoordinator) {
                     out.mark(Bug::BullyStaleCoordinator.name());
-                    self.obey(from, out);
+                    self.accept_leader(from, out);
                 }
             }
         }
     }
 
-    pub(super) fn time_out(&mut self, protocol: &Election, timer: Timer, out: &mut Out) {
+    pub(super) fn on_timeout(&mut self, protocol: &Election, timer: Timer, out: &mut Out) {
         match (&*self, timer) {
             // No answer means that all higher nodes are down and all lower ones have halted.
-            (Member::Electing, Timer::Answer) => self.lead(out),
+            (Member::Electing, Timer::Answer) => self.become_leader(out),
             (Member::Electing, Timer::Guess) => {
                 out.mark(Bug::BullyFalseTimeout.name());
-                self.lead(out);
+                self.become_leader(out);
             }
             // The expected leader has crashed or is slow.
             (Member::Waiting { .. }, Timer::Coordinator) => self.elect(protocol, out),
@@ -169,30 +171,30 @@ impl Member {
         }
     }
 
-    fn lead(&mut self, out: &mut Out) {
+    fn become_leader(&mut self, out: &mut Out) {
         *self = Member::Normal { coordinator: out.me() };
         out.broadcast(Message::Coordinator.into());
-        out.emit(Event::Leads(ONLY));
+        out.emit(Event::Leads(ONLY_EPOCH));
     }
 
-    fn obey(&mut self, coordinator: NodeId, out: &mut Out) {
+    fn accept_leader(&mut self, coordinator: NodeId, out: &mut Out) {
         *self = Member::Normal { coordinator };
-        still(out);
+        cancel_timers(out);
     }
 
     /// Waits for the expected leader with a timeout, because it may crash first.
     fn wait(&mut self, stopped_by: Option<NodeId>, out: &mut Out) {
         *self = Member::Waiting { stopped_by };
-        still(out);
+        cancel_timers(out);
         out.set_timer(Timer::Coordinator, 2.s()..4.s());
     }
 
     /// Returns whether the node accepts `from` as leader: only if `from` is at least as high as its
     /// leader or the node that halted it. A node that holds an election accepts none.
-    fn takes(&self, from: NodeId, me: NodeId) -> bool {
+    fn accepts_leader(&self, from: NodeId, me: NodeId) -> bool {
         match self {
             Member::Normal { coordinator } => *coordinator <= from,
-            Member::Waiting { stopped_by: Some(by) } => *by <= from,
+            Member::Waiting { stopped_by: Some(halter) } => *halter <= from,
             Member::Waiting { stopped_by: None } => me < from,
             Member::Electing => false,
         }
@@ -204,22 +206,22 @@ impl Member {
     }
 
     /// Returns whether that node is its leader.
-    pub(super) fn obeys(&self, node: NodeId) -> bool {
+    pub(super) fn follows(&self, node: NodeId) -> bool {
         *self == Member::Normal { coordinator: node }
     }
 
     /// Returns the leadership status of node `me`.
-    pub(super) fn standing(&self, me: NodeId) -> Standing {
+    pub(super) fn status(&self, me: NodeId) -> Standing {
         match self {
-            Member::Normal { coordinator } if *coordinator == me => Standing::Leads(ONLY),
-            Member::Normal { coordinator } => Standing::Follows(ONLY, Some(*coordinator)),
+            Member::Normal { coordinator } if *coordinator == me => Standing::Leads(ONLY_EPOCH),
+            Member::Normal { coordinator } => Standing::Follows(ONLY_EPOCH, Some(*coordinator)),
             Member::Electing | Member::Waiting { .. } => Standing::Open,
         }
     }
 }
 
 /// Cancels all timers.
-fn still(out: &mut Out) {
+fn cancel_timers(out: &mut Out) {
     for timer in [Timer::Answer, Timer::Coordinator, Timer::Guess] {
         out.cancel_timer(timer);
     }

@@ -1,9 +1,9 @@
 //! The invariants and goals of an election.
 
-use splitbrain::invariants::Held;
-use splitbrain::{Calm, Goal, Invariant, Node, NodeId, Nodes, Observed, broken, data};
+use splitbrain::invariants::InvariantResult;
+use splitbrain::{Goal, Invariant, Node, NodeId, Nodes, Observed, RecoveryConfig, data, violated};
 
-use super::{Election, Epoch, Event, Standing, State, live_standing};
+use super::{Election, Epoch, Event, Standing, State, live_status};
 
 /// At most one leader in an epoch.
 pub(super) fn one_leader() -> Invariant<Election> {
@@ -13,10 +13,12 @@ pub(super) fn one_leader() -> Invariant<Election> {
          epoch.)",
         |_, nodes| {
             let mut leaders: Vec<(Epoch, NodeId)> = Vec::new();
-            for (at, node) in nodes.iter().enumerate() {
-                let Some((me, Standing::Leads(epoch))) = live_standing(at, node) else { continue };
-                if let Some((_, other)) = leaders.iter().find(|(led, _)| *led == epoch) {
-                    return broken(format!("{other} and {me} both lead in epoch {epoch}"));
+            for (index, node) in nodes.iter().enumerate() {
+                let Some((me, Standing::Leads(epoch))) = live_status(index, node) else { continue };
+                if let Some((_, other)) =
+                    leaders.iter().find(|(other_epoch, _)| *other_epoch == epoch)
+                {
+                    return violated(format!("{other} and {me} both lead in epoch {epoch}"));
                 }
                 leaders.push((epoch, me));
             }
@@ -31,16 +33,16 @@ pub(super) fn leaders_agree() -> Invariant<Election> {
         "leaders-agree",
         "When no messages are in flight, live nodes that know a live leader know the same one.",
         |_, nodes| {
-            let mut known: Option<(NodeId, Belief)> = None;
-            for (at, node) in nodes.iter().enumerate() {
-                let Some((me, standing)) = live_standing(at, node) else { continue };
-                let Some(belief) = Belief::of(me, node, standing) else { continue };
-                if belief.is_about_someone_down(nodes) {
+            let mut known: Option<(NodeId, KnownLeader)> = None;
+            for (index, node) in nodes.iter().enumerate() {
+                let Some((me, status)) = live_status(index, node) else { continue };
+                let Some(belief) = KnownLeader::of(me, node, status) else { continue };
+                if belief.is_down(nodes) {
                     continue;
                 }
                 match &known {
                     Some((other, believed)) if *believed != belief => {
-                        return broken(format!(
+                        return violated(format!(
                             "{other} knows {believed} to lead, and {me} knows {belief}"
                         ));
                     }
@@ -55,39 +57,39 @@ pub(super) fn leaders_agree() -> Invariant<Election> {
 
 /// The leader that a node knows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Belief {
+enum KnownLeader {
     /// A node with an id.
     Named(NodeId),
     /// The leader of an epoch, which is all that anonymous nodes can know.
-    WhoeverLeads(Epoch),
+    Anonymous(Epoch),
 }
 
-impl Belief {
-    fn of(me: NodeId, node: &Node<Election>, standing: Standing) -> Option<Belief> {
-        let nameless = matches!(node.state, State::Randomized(_));
-        match standing {
+impl KnownLeader {
+    fn of(me: NodeId, node: &Node<Election>, status: Standing) -> Option<KnownLeader> {
+        let anonymous = matches!(node.state, State::Randomized(_));
+        match status {
             Standing::Outside | Standing::Open => None,
-            Standing::Leads(epoch) | Standing::Follows(epoch, _) if nameless => {
-                Some(Belief::WhoeverLeads(epoch))
+            Standing::Leads(epoch) | Standing::Follows(epoch, _) if anonymous => {
+                Some(KnownLeader::Anonymous(epoch))
             }
-            Standing::Leads(_) => Some(Belief::Named(me)),
-            Standing::Follows(_, leader) => leader.map(Belief::Named),
+            Standing::Leads(_) => Some(KnownLeader::Named(me)),
+            Standing::Follows(_, leader) => leader.map(KnownLeader::Named),
         }
     }
 
-    fn is_about_someone_down(self, nodes: &Nodes<Election>) -> bool {
+    fn is_down(self, nodes: &Nodes<Election>) -> bool {
         match self {
-            Belief::Named(leader) => !nodes[leader.index()].up,
-            Belief::WhoeverLeads(_) => false,
+            KnownLeader::Named(leader) => !nodes[leader.index()].up,
+            KnownLeader::Anonymous(_) => false,
         }
     }
 }
 
-impl std::fmt::Display for Belief {
+impl std::fmt::Display for KnownLeader {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Belief::Named(leader) => write!(f, "{leader}"),
-            Belief::WhoeverLeads(epoch) => write!(f, "the leader of epoch {epoch}"),
+            KnownLeader::Named(leader) => write!(f, "{leader}"),
+            KnownLeader::Anonymous(epoch) => write!(f, "the leader of epoch {epoch}"),
         }
     }
 }
@@ -101,35 +103,35 @@ pub(super) fn leader_known() -> Invariant<Election> {
         |_, nodes| {
             let down = || {
                 let all = nodes.iter().enumerate();
-                all.filter(|(_, node)| !node.up).map(|(at, _)| NodeId::at(at))
+                all.filter(|(_, node)| !node.up).map(|(index, _)| NodeId::at(index))
             };
             let live = || nodes.iter().enumerate().filter(|(_, node)| node.up);
-            let due = live().any(|(_, node)| {
+            let pending = live().any(|(_, node)| {
                 !node.timers.is_empty()
                     || match &node.state {
-                        State::Bully(member) => down().any(|gone| member.obeys(gone)),
+                        State::Bully(member) => down().any(|crashed| member.follows(crashed)),
                         State::Ring(member) => member.suspects.lacks(down()),
                         State::Randomized(_) => false,
                     }
             });
-            let standings = || live().filter_map(|(at, node)| live_standing(at, node));
-            let called = standings().any(|(_, standing)| standing != Standing::Outside);
-            if due || !called {
+            let statuses = || live().filter_map(|(index, node)| live_status(index, node));
+            let called = statuses().any(|(_, status)| status != Standing::Outside);
+            if pending || !called {
                 return Ok(());
             }
-            let leads = |epoch| standings().any(|(_, other)| other == Standing::Leads(epoch));
-            standings().try_for_each(|(me, standing)| match standing {
+            let leads = |epoch| statuses().any(|(_, other)| other == Standing::Leads(epoch));
+            statuses().try_for_each(|(me, status)| match status {
                 Standing::Leads(_) => Ok(()),
                 Standing::Follows(epoch, None) if leads(epoch) => Ok(()),
-                Standing::Follows(epoch, None) => broken(format!(
+                Standing::Follows(epoch, None) => violated(format!(
                     "{me} follows whoever leads in epoch {epoch}, and no live node does"
                 )),
                 Standing::Follows(_, Some(leader)) if nodes[leader.index()].up => Ok(()),
-                Standing::Follows(_, Some(leader)) => {
-                    broken(format!("{me} obeys {leader}, which is down, and will learn no better"))
-                }
+                Standing::Follows(_, Some(leader)) => violated(format!(
+                    "{me} obeys {leader}, which is down, and will learn no better"
+                )),
                 Standing::Outside | Standing::Open => {
-                    broken(format!("{me} knows no leader, and nothing will tell it of one"))
+                    violated(format!("{me} knows no leader, and nothing will tell it of one"))
                 }
             })
         },
@@ -137,25 +139,27 @@ pub(super) fn leader_known() -> Invariant<Election> {
 }
 
 /// Elections eventually stop, with a leader.
-pub(super) fn leader_in_the_end() -> Invariant<Election> {
+pub(super) fn eventual_leader() -> Invariant<Election> {
     Invariant::recovers_despite_loss(
         "leader-in-the-end",
         "After crashes stop, all live nodes eventually know the same live leader.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| {
-            let mut known: Option<Belief> = None;
-            let live = nodes.iter().enumerate().filter_map(|(at, node)| {
-                let (me, standing) = live_standing(at, node)?;
-                Some((me, Belief::of(me, node, standing)))
+            let mut known: Option<KnownLeader> = None;
+            let live = nodes.iter().enumerate().filter_map(|(index, node)| {
+                let (me, status) = live_status(index, node)?;
+                Some((me, KnownLeader::of(me, node, status)))
             });
             for (me, belief) in live {
                 match belief {
-                    Some(belief) if belief.is_about_someone_down(nodes) => {
-                        return broken(format!("{me} knows {belief} to lead, which is down"));
+                    Some(belief) if belief.is_down(nodes) => {
+                        return violated(format!("{me} knows {belief} to lead, which is down"));
                     }
                     Some(belief) if *known.get_or_insert(belief) == belief => {}
-                    Some(belief) => return broken(format!("{me} knows another leader: {belief}")),
-                    None => return broken(format!("{me} knows no leader")),
+                    Some(belief) => {
+                        return violated(format!("{me} knows another leader: {belief}"));
+                    }
+                    None => return violated(format!("{me} knows no leader")),
                 }
             }
             Ok(())
@@ -176,14 +180,14 @@ impl Passed {
     ///
     /// # Errors
     /// Fails if it has already done so in that epoch.
-    pub fn pass(&mut self, node: NodeId, epoch: Epoch, candidate: NodeId) -> Held {
+    pub fn pass(&mut self, node: NodeId, epoch: Epoch, candidate: NodeId) -> InvariantResult {
         self.by.retain(|(by, in_epoch, _)| *by != node || *in_epoch == epoch);
         match self.by.binary_search(&(node, epoch, candidate)) {
-            Ok(_) => broken(format!(
+            Ok(_) => violated(format!(
                 "{node} passes the message of {candidate} in epoch {epoch} on a second time"
             )),
-            Err(at) => {
-                self.by.insert(at, (node, epoch, candidate));
+            Err(index) => {
+                self.by.insert(index, (node, epoch, candidate));
                 Ok(())
             }
         }
@@ -221,7 +225,7 @@ pub(super) fn elected_again() -> Goal<Election> {
 }
 
 /// An id is discarded in favor of a higher one.
-pub(super) fn swallowed() -> Goal<Election> {
+pub(super) fn id_discarded() -> Goal<Election> {
     Goal::event(
         "name-swallowed",
         "A node discards a lower id that another node forwarded.",
@@ -236,7 +240,7 @@ pub(super) fn replaced() -> Goal<Election> {
         "The highest node is down, and all others know the same live leader.",
         |_, nodes| {
             let (last, others) = nodes.split_last().expect("a cluster has nodes");
-            !last.up && others.iter().all(|node| node.up) && knows_one(nodes, others)
+            !last.up && others.iter().all(|node| node.up) && agree_on_leader(nodes, others)
         },
     )
 }
@@ -264,18 +268,18 @@ pub(super) fn reinstated() -> Goal<Election> {
 }
 
 /// Two random ids tie.
-pub(super) fn draws_again() -> Goal<Election> {
+pub(super) fn ids_tie() -> Goal<Election> {
     Goal::event("draws-again", "Two nodes choose the same random id and choose again.", |event| {
         matches!(event, Event::DrawsAgain(_))
     })
 }
 
-/// Returns whether `these`, a prefix of `nodes`, all know the same live leader.
-fn knows_one(nodes: &Nodes<Election>, these: &Nodes<Election>) -> bool {
-    let mut beliefs = these.iter().enumerate().map(|(at, node)| {
-        let me = NodeId::at(at);
-        Belief::of(me, node, node.state.standing(me))
+/// Returns whether `prefix`, a prefix of `nodes`, all know the same live leader.
+fn agree_on_leader(nodes: &Nodes<Election>, prefix: &Nodes<Election>) -> bool {
+    let mut beliefs = prefix.iter().enumerate().map(|(index, node)| {
+        let me = NodeId::at(index);
+        KnownLeader::of(me, node, node.state.standing(me))
     });
     let Some(Some(first)) = beliefs.next() else { return false };
-    !first.is_about_someone_down(nodes) && beliefs.all(|belief| belief == Some(first))
+    !first.is_down(nodes) && beliefs.all(|belief| belief == Some(first))
 }

@@ -148,9 +148,9 @@ pub enum Message {
 impl fmt::Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Message::Bully(said) => said.fmt(f),
-            Message::Ring(said) => said.fmt(f),
-            Message::Randomized(said) => said.fmt(f),
+            Message::Bully(message) => message.fmt(f),
+            Message::Ring(message) => message.fmt(f),
+            Message::Randomized(message) => message.fmt(f),
         }
     }
 }
@@ -204,9 +204,9 @@ impl State {
     /// Returns the leadership status of node `me`.
     pub fn standing(&self, me: NodeId) -> Standing {
         match self {
-            State::Bully(member) => member.standing(me),
-            State::Ring(member) => member.standing(me),
-            State::Randomized(member) => member.standing(),
+            State::Bully(member) => member.status(me),
+            State::Ring(member) => member.status(me),
+            State::Randomized(member) => member.status(),
         }
     }
 }
@@ -234,16 +234,22 @@ impl Protocol for Election {
         out: &mut Outbox<Self>,
     ) {
         match (state, message) {
-            (State::Bully(member), Message::Bully(said)) => member.hear(self, from, said, out),
-            (State::Ring(member), Message::Ring(said)) => member.hear(self, from, said, out),
-            (State::Randomized(member), Message::Randomized(said)) => member.hear(self, said, out),
+            (State::Bully(member), Message::Bully(inner)) => {
+                member.on_message(self, from, inner, out)
+            }
+            (State::Ring(member), Message::Ring(inner)) => {
+                member.on_message(self, from, inner, out)
+            }
+            (State::Randomized(member), Message::Randomized(inner)) => {
+                member.on_message(self, inner, out)
+            }
             (state, message) => unreachable!("mixed algorithms: {message:?} at {state:?}"),
         }
     }
 
     fn on_timeout(&self, state: &mut State, timer: bully::Timer, out: &mut Outbox<Self>) {
         match state {
-            State::Bully(member) => member.time_out(self, timer, out),
+            State::Bully(member) => member.on_timeout(self, timer, out),
             State::Ring(_) | State::Randomized(_) => unreachable!("rings set no {timer:?}"),
         }
     }
@@ -252,12 +258,12 @@ impl Protocol for Election {
         match (state, input) {
             (State::Bully(member), Input::Elect) => member.is_normal(),
             // Only the leader's crash matters. An election reveals which other nodes are up.
-            (State::Bully(member), Input::Report(Suspect(node))) => member.obeys(*node),
+            (State::Bully(member), Input::Report(Suspect(node))) => member.follows(*node),
             (State::Ring(member), Input::Elect) => !member.participant,
             (State::Ring(member), Input::Report(Suspect(node))) => {
                 me != *node && !member.suspects.contains(*node)
             }
-            (State::Randomized(member), Input::Elect) => member.is_at_rest(),
+            (State::Randomized(member), Input::Elect) => member.is_idle(),
             // Anonymous nodes cannot receive crash reports.
             (State::Randomized(_), Input::Report(_)) => false,
         }
@@ -267,7 +273,7 @@ impl Protocol for Election {
         match (state, input) {
             (State::Bully(member), Input::Elect | Input::Report(_)) => member.elect(self, out),
             (State::Ring(member), Input::Elect) => member.elect(self, member.epoch.next(), out),
-            (State::Ring(member), Input::Report(report)) => member.learn(self, report, out),
+            (State::Ring(member), Input::Report(report)) => member.on_suspect(self, report, out),
             (State::Randomized(member), Input::Elect) => member.elect(self, out),
             (State::Randomized(_), Input::Report(_)) => {
                 unreachable!("anonymous nodes accept no reports")
@@ -285,7 +291,7 @@ impl Protocol for Election {
 }
 
 /// Returns the leadership status of a live node.
-fn live_standing(at: usize, node: &Node<Election>) -> Option<(NodeId, Standing)> {
-    let me = NodeId::at(at);
+fn live_status(index: usize, node: &Node<Election>) -> Option<(NodeId, Standing)> {
+    let me = NodeId::at(index);
     node.up.then(|| (me, node.state.standing(me)))
 }

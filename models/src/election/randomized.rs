@@ -104,10 +104,10 @@ impl Member {
     /// Calls the next election, and takes part.
     pub(super) fn elect(&mut self, protocol: &Election, out: &mut Out) {
         self.epoch = self.epoch.next();
-        self.draw(protocol, 1, out);
+        self.choose_id(protocol, 1, out);
     }
 
-    pub(super) fn hear(&mut self, protocol: &Election, message: Message, out: &mut Out) {
+    pub(super) fn on_message(&mut self, protocol: &Election, message: Message, out: &mut Out) {
         match message {
             Message::Token { epoch, lot, hop, unique } => {
                 if epoch > self.epoch {
@@ -118,7 +118,7 @@ impl Member {
                 match self.stance {
                     Stance::Active { lot: own } => self.compare(protocol, own, token, out),
                     Stance::Passive if usize::from(hop) < out.cluster() => {
-                        self.pass_on(token, out);
+                        self.forward(token, out);
                     }
                     // The node's own token from before it became passive. A higher node would have
                     // stopped it, so this happens only without hop counts and rounds.
@@ -139,29 +139,29 @@ impl Member {
 
     /// Handles a token at an active node, by the four cases of the paper.
     fn compare(&mut self, protocol: &Election, own: Lot, token: Token, out: &mut Out) {
-        let home = usize::from(token.hop) == out.cluster();
+        let is_own = usize::from(token.hop) == out.cluster();
         if protocol.bug == Some(Bug::RandNoRound)
             && token.lot.id == own.id
-            && !(home && token.unique)
+            && !(is_own && token.unique)
         {
             out.mark(Bug::RandNoRound.name());
-            self.lead(out);
-        } else if home && token.unique {
-            self.lead(out);
-        } else if home {
+            self.become_leader(out);
+        } else if is_own && token.unique {
+            self.become_leader(out);
+        } else if is_own {
             let round = own.round + 1;
             out.emit(Event::DrawsAgain(round));
-            self.draw(protocol, round, out);
+            self.choose_id(protocol, round, out);
         } else if token.lot == own {
-            self.pass_on(Token { unique: false, ..token }, out);
+            self.forward(Token { unique: false, ..token }, out);
         } else if token.lot > own {
             self.stance = Stance::Passive;
-            self.pass_on(token, out);
+            self.forward(token, out);
         }
         // Otherwise the token is lower, and is discarded.
     }
 
-    fn draw(&mut self, protocol: &Election, round: u8, out: &mut Out) {
+    fn choose_id(&mut self, protocol: &Election, round: u8, out: &mut Out) {
         let Algorithm::Randomized { ids } = protocol.algorithm else {
             unreachable!("only the randomized ring chooses ids")
         };
@@ -172,19 +172,19 @@ impl Member {
         send_next(Message::Token { epoch, lot, hop: 1, unique: true }, out);
     }
 
-    fn lead(&mut self, out: &mut Out) {
+    fn become_leader(&mut self, out: &mut Out) {
         self.stance = Stance::Leader;
         out.emit(Event::Leads(self.epoch));
         send_next(Message::Elected { epoch: self.epoch, hop: 1 }, out);
     }
 
-    fn pass_on(&self, token: Token, out: &mut Out) {
+    fn forward(&self, token: Token, out: &mut Out) {
         let Token { lot, hop, unique } = token;
         send_next(Message::Token { epoch: self.epoch, lot, hop: hop + 1, unique }, out);
     }
 
     /// Returns whether the node has no election in progress.
-    pub(super) fn is_at_rest(&self) -> bool {
+    pub(super) fn is_idle(&self) -> bool {
         match self.stance {
             Stance::Asleep | Stance::Leader | Stance::Follower => true,
             Stance::Active { .. } | Stance::Passive => false,
@@ -192,7 +192,7 @@ impl Member {
     }
 
     /// Returns the node's leadership status.
-    pub(super) fn standing(&self) -> Standing {
+    pub(super) fn status(&self) -> Standing {
         match self.stance {
             Stance::Asleep => Standing::Outside,
             Stance::Active { .. } | Stance::Passive => Standing::Open,

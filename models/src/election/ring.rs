@@ -96,21 +96,21 @@ impl Member {
 
     /// Starts the election of `epoch`.
     pub(super) fn elect(&mut self, protocol: &Election, epoch: Epoch, out: &mut Out) {
-        self.follow(epoch);
-        self.stand(protocol, out);
+        self.advance_epoch(epoch);
+        self.send_own_id(protocol, out);
     }
 
     /// Handles a report of the failure detector.
-    pub(super) fn learn(&mut self, protocol: &Election, report: Suspect, out: &mut Out) {
+    pub(super) fn on_suspect(&mut self, protocol: &Election, report: Suspect, out: &mut Out) {
         let Suspect(node) = report;
-        let concerned = self.concerns(protocol, node, out);
+        let affected = self.is_leader_or_successor(protocol, node, out);
         self.suspects.suspect(report);
-        if concerned {
+        if affected {
             self.elect(protocol, self.epoch.next(), out);
         }
     }
 
-    pub(super) fn hear(
+    pub(super) fn on_message(
         &mut self,
         protocol: &Election,
         from: NodeId,
@@ -119,24 +119,24 @@ impl Member {
     ) {
         match message {
             Message::Election { epoch, candidate } => {
-                self.follow(epoch);
+                self.advance_epoch(epoch);
                 if epoch == self.epoch && self.leader.is_none() {
-                    self.consider(protocol, from, candidate, out);
+                    self.on_election(protocol, from, candidate, out);
                 } else if self.is_idle() {
                     // The message is of an older election, so this restarted node calls one in its
                     // own epoch.
-                    self.stand(protocol, out);
+                    self.send_own_id(protocol, out);
                 }
             }
             Message::Elected { epoch, leader } => {
-                self.follow(epoch);
+                self.advance_epoch(epoch);
                 if epoch == self.epoch && self.leader.is_none() {
-                    self.settle(protocol, leader, out);
+                    self.on_elected(protocol, leader, out);
                 }
             }
             Message::Join(epoch) => {
                 self.suspects.trust(from);
-                if self.concerns(protocol, from, out) {
+                if self.is_leader_or_successor(protocol, from, out) {
                     self.elect(protocol, self.epoch.max(epoch).next(), out);
                 }
             }
@@ -144,31 +144,31 @@ impl Member {
     }
 
     /// Handles a candidate's id in the current election.
-    fn consider(&mut self, protocol: &Election, from: NodeId, candidate: NodeId, out: &mut Out) {
+    fn on_election(&mut self, protocol: &Election, from: NodeId, candidate: NodeId, out: &mut Out) {
         let me = out.me();
-        let mut nobodys = self.skips(protocol, candidate, out);
-        if nobodys && protocol.bug == Some(Bug::RingInitiatorCrash) {
+        let mut orphaned = self.skips(protocol, candidate, out);
+        if orphaned && protocol.bug == Some(Bug::RingInitiatorCrash) {
             out.mark(Bug::RingInitiatorCrash.name());
-            nobodys = false;
+            orphaned = false;
         }
-        if candidate > me && !nobodys {
+        if candidate > me && !orphaned {
             self.participant = true;
-            self.pass_on(protocol, candidate, out);
+            self.forward(protocol, candidate, out);
         } else if candidate == me && self.participant {
             self.participant = false;
             self.leader = Some(me);
             out.emit(Event::Leads(self.epoch));
-            self.send_on(protocol, Message::Elected { epoch: self.epoch, leader: me }, out);
-        } else if nobodys && self.is_awaited_above(candidate, out) {
+            self.send_next(protocol, Message::Elected { epoch: self.epoch, leader: me }, out);
+        } else if orphaned && self.is_awaited_above(candidate, out) {
             self.elect(protocol, self.epoch.next(), out);
         } else if !self.participant {
-            self.stand(protocol, out);
+            self.send_own_id(protocol, out);
         } else if protocol.bug == Some(Bug::RingNoParticipant) {
             out.mark(Bug::RingNoParticipant.name());
-            self.stand(protocol, out);
-        } else if protocol.bug == Some(Bug::RingPassesLower) && !nobodys {
+            self.send_own_id(protocol, out);
+        } else if protocol.bug == Some(Bug::RingPassesLower) && !orphaned {
             out.mark(Bug::RingPassesLower.name());
-            self.pass_on(protocol, candidate, out);
+            self.forward(protocol, candidate, out);
         } else {
             // Discard the id, because a higher one is in flight.
             out.emit(Event::Swallows { candidate, from });
@@ -176,17 +176,17 @@ impl Member {
     }
 
     /// Handles the announcement of the current election's winner.
-    fn settle(&mut self, protocol: &Election, leader: NodeId, out: &mut Out) {
+    fn on_elected(&mut self, protocol: &Election, leader: NodeId, out: &mut Out) {
         if self.skips(protocol, leader, out) {
             return self.elect(protocol, self.epoch.next(), out);
         }
         self.participant = false;
         self.leader = Some(leader);
-        self.send_on(protocol, Message::Elected { epoch: self.epoch, leader }, out);
+        self.send_next(protocol, Message::Elected { epoch: self.epoch, leader }, out);
     }
 
     /// Adopts `epoch` if it is later, and forgets the previous election.
-    fn follow(&mut self, epoch: Epoch) {
+    fn advance_epoch(&mut self, epoch: Epoch) {
         if epoch > self.epoch {
             self.epoch = epoch;
             self.participant = false;
@@ -195,26 +195,26 @@ impl Member {
     }
 
     /// Becomes a participant and sends its own id.
-    fn stand(&mut self, protocol: &Election, out: &mut Out) {
+    fn send_own_id(&mut self, protocol: &Election, out: &mut Out) {
         self.participant = true;
         let (epoch, candidate) = (self.epoch, out.me());
-        self.send_on(protocol, Message::Election { epoch, candidate }, out);
+        self.send_next(protocol, Message::Election { epoch, candidate }, out);
     }
 
-    fn pass_on(&mut self, protocol: &Election, candidate: NodeId, out: &mut Out) {
+    fn forward(&mut self, protocol: &Election, candidate: NodeId, out: &mut Out) {
         let epoch = self.epoch;
         out.emit(Event::Passes { epoch, candidate });
-        self.send_on(protocol, Message::Election { epoch, candidate }, out);
+        self.send_next(protocol, Message::Election { epoch, candidate }, out);
     }
 
     /// Sends to the next node that is not suspected.
-    fn send_on(&self, protocol: &Election, message: Message, out: &mut Out) {
+    fn send_next(&self, protocol: &Election, message: Message, out: &mut Out) {
         out.send(self.successor(protocol, out), message.into());
     }
 
     /// Returns the next node that is not suspected, or this one if all others are.
     fn successor(&self, protocol: &Election, out: &Out) -> NodeId {
-        let mut others = protocol.after(out.me(), out.cluster());
+        let mut others = protocol.successors(out.me(), out.cluster());
         others.find(|&node| !self.suspects.contains(node)).unwrap_or(out.me())
     }
 
@@ -232,18 +232,18 @@ impl Member {
 
     /// Returns whether `node` lies between this node and its successor.
     fn skips(&self, protocol: &Election, node: NodeId, out: &Out) -> bool {
-        let others = protocol.after(out.me(), out.cluster());
+        let others = protocol.successors(out.me(), out.cluster());
         others.take_while(|&other| self.suspects.contains(other)).any(|skipped| skipped == node)
     }
 
     /// Returns whether `node` is this node's leader or successor, so that its crash or restart
     /// requires an election.
-    fn concerns(&self, protocol: &Election, node: NodeId, out: &Out) -> bool {
+    fn is_leader_or_successor(&self, protocol: &Election, node: NodeId, out: &Out) -> bool {
         self.leader == Some(node) || self.successor(protocol, out) == node
     }
 
     /// Returns the leadership status of node `me`.
-    pub(super) fn standing(&self, me: NodeId) -> Standing {
+    pub(super) fn status(&self, me: NodeId) -> Standing {
         match self.leader {
             Some(leader) if leader == me => Standing::Leads(self.epoch),
             Some(leader) => Standing::Follows(self.epoch, Some(leader)),
@@ -255,23 +255,25 @@ impl Member {
 
 impl Election {
     /// Returns the other nodes in ring order, starting after `me`.
-    pub(super) fn after(&self, me: NodeId, nodes: usize) -> impl Iterator<Item = NodeId> {
-        let at = self.place(me, nodes);
-        (1..nodes).map(move |step| self.node_at((at + step) % nodes, nodes))
+    pub(super) fn successors(&self, me: NodeId, nodes: usize) -> impl Iterator<Item = NodeId> {
+        let index = self.position(me, nodes);
+        (1..nodes).map(move |step| self.node_at((index + step) % nodes, nodes))
     }
 
-    fn place(&self, node: NodeId, nodes: usize) -> usize {
-        let place = (0..nodes).find(|&place| self.node_at(place, nodes) == node);
-        place.expect("every node is on the ring")
+    fn position(&self, node: NodeId, nodes: usize) -> usize {
+        let position = (0..nodes).find(|&position| self.node_at(position, nodes) == node);
+        position.expect("every node is on the ring")
     }
 
-    fn node_at(&self, place: usize, nodes: usize) -> NodeId {
+    fn node_at(&self, position: usize, nodes: usize) -> NodeId {
         match self.algorithm {
             Algorithm::RingInOrder { order } => {
-                let digits_after = (nodes - 1 - place) as u32;
+                let digits_after = (nodes - 1 - position) as u32;
                 NodeId((order / 10_u32.pow(digits_after) % 10) as u8 - 1)
             }
-            Algorithm::Ring | Algorithm::Bully | Algorithm::Randomized { .. } => NodeId::at(place),
+            Algorithm::Ring | Algorithm::Bully | Algorithm::Randomized { .. } => {
+                NodeId::at(position)
+            }
         }
     }
 }

@@ -1,9 +1,9 @@
 //! The invariants and goals of the lock.
 
 use splitbrain::invariants::Agreement;
-use splitbrain::{Goal, Invariant, NodeId, Observed, Units, broken};
+use splitbrain::{Goal, Invariant, NodeId, Observed, Units, violated};
 
-use super::uses::believers;
+use super::store_invariants::lease_holders;
 use super::{Client, Event, Lock, Stance, State, Token};
 
 /// A token is issued to one client only.
@@ -22,7 +22,7 @@ pub(super) fn one_holder_per_token() -> Invariant<Lock> {
 }
 
 /// No client waits forever.
-pub(super) fn served_in_the_end() -> Invariant<Lock> {
+pub(super) fn eventually_served() -> Invariant<Lock> {
     Invariant::converges(
         "served-in-the-end",
         "Without further faults no client waits for the lock forever.",
@@ -32,7 +32,7 @@ pub(super) fn served_in_the_end() -> Invariant<Lock> {
                 matches!(state, State::Client(Client { stance: Stance::Waiting, .. }))
             };
             match nodes.iter().position(|node| node.up && waits(&node.state)) {
-                Some(at) => broken(format!("{} waits for the lock", NodeId::at(at))),
+                Some(index) => violated(format!("{} waits for the lock", NodeId::at(index))),
                 None => Ok(()),
             }
         },
@@ -59,16 +59,16 @@ pub(super) fn passed_on_after_crash() -> Goal<Lock> {
         "lock-passed-on-after-crash",
         "A holder crashes, and another client acquires the lock.",
         |_, nodes| {
-            let crashed_holder = |taken_by: &Client| {
+            let crashed_holder = |successor: &Client| {
                 nodes.iter().any(|node| match &node.state {
                     State::Client(client) => {
-                        let held = matches!(client.stance, Stance::Holding { .. });
-                        !node.up && held && client.token < taken_by.token
+                        let was_holding = matches!(client.stance, Stance::Holding { .. });
+                        !node.up && was_holding && client.token < successor.token
                     }
                     State::Service(_) | State::Store(_) => false,
                 })
             };
-            believers(nodes).any(|(_, client)| crashed_holder(&client))
+            lease_holders(nodes).any(|(_, client)| crashed_holder(&client))
         },
     )
 }

@@ -48,7 +48,7 @@ mod invariants;
 mod scenarios;
 mod state;
 pub(crate) mod store;
-pub(crate) mod uses;
+pub(crate) mod store_invariants;
 
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 
@@ -58,7 +58,7 @@ pub use state::{
     Client, Event, Fence, Input, Lease, Message, Request, Service, Stance, State, Store, Timer,
     Token,
 };
-pub use uses::{FencedOperation, FencedOutput, FencedRegister};
+pub use store_invariants::{FencedOperation, FencedOutput, FencedRegister};
 
 /// The lock service, its clients and the store.
 #[data(Saved)]
@@ -104,7 +104,7 @@ impl Protocol for Lock {
                 if !service.waiting.contains(&from) {
                     service.waiting.push(from);
                 }
-                self.pass_on(service, Some(from), out);
+                self.grant_next(service, Some(from), out);
             }
             (State::Service(service), Message::Renew(token)) => {
                 self.renew(service, from, token, out);
@@ -113,12 +113,12 @@ impl Protocol for Lock {
                 self.release(service, token, out);
             }
             (State::Client(client), Message::Granted { token, until }) => {
-                self.take_up(client, token, until, out);
+                self.on_granted(client, token, until, out);
             }
             // A renewal only ever extends the lease, because renewals may be reordered. One for an
             // abandoned lease is ignored.
             (State::Client(client), Message::Renewed { token, until }) => {
-                let renewed = self.belief_ends(until, out);
+                let renewed = self.local_expiry(until, out);
                 if let Stance::Holding { ends, .. } = &mut client.stance
                     && client.token == token
                     && *ends < renewed
@@ -128,23 +128,23 @@ impl Protocol for Lock {
                 }
             }
             (State::Client(client), Message::Written(fence)) => {
-                client.answered(fence, Event::Wrote, out);
+                client.on_response(fence, Event::Wrote, out);
             }
             // A rejection means that another client was granted the lock. An earlier copy of the
             // write may still have been accepted, so its outcome stays unknown.
             (State::Client(client), Message::Refused(fence)) => {
-                client.answered(fence, Event::Abandons, out);
+                client.on_response(fence, Event::Abandons, out);
             }
             (State::Client(client), Message::Value { of, newest }) => {
-                client.answered(of, Event::Found(newest), out);
+                client.on_response(of, Event::Found(newest), out);
             }
             (State::Store(store), Message::Write(fence)) => {
-                let answer = store.write(fence, self.bug, out);
-                out.send(from, answer);
+                let response = store.write(fence, self.bug, out);
+                out.send(from, response);
             }
             (State::Store(store), Message::Read(fence)) => {
-                let answer = store.read(fence, self.bug, out);
-                out.send(from, answer);
+                let response = store.read(fence, self.bug, out);
+                out.send(from, response);
             }
             (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
         }
@@ -152,7 +152,7 @@ impl Protocol for Lock {
 
     fn on_timeout(&self, state: &mut State, timer: Timer, out: &mut Outbox<Self>) {
         match (&mut *state, timer) {
-            (State::Service(service), Timer::Expire) => self.pass_on(service, None, out),
+            (State::Service(service), Timer::Expire) => self.grant_next(service, None, out),
             (State::Client(client), Timer::Retry) => client.retry(out),
             (state, timer) => unreachable!("unexpected {timer:?} at {state:?}"),
         }
@@ -176,7 +176,7 @@ impl Protocol for Lock {
         match (client.stance, input) {
             (Stance::Idle, Input::Acquire) => {
                 client.stance = Stance::Waiting;
-                ask(out);
+                send_acquire(out);
             }
             // The client has lost the lock, so the request is dropped.
             (Stance::Idle, Input::Renew | Input::Write | Input::Read | Input::Release) => {}
@@ -252,17 +252,17 @@ impl store::UsesStore for Lock {
 
 /// The service.
 impl Lock {
-    /// Grants the lock to the first waiting client, if it is free or its lease has expired. `asker`
+    /// Grants the lock to the first waiting client, if it is free or its lease has expired. `requester`
     /// is the client whose request is being handled.
-    fn pass_on(&self, service: &mut Service, asker: Option<NodeId>, out: &mut Outbox<Self>) {
+    fn grant_next(&self, service: &mut Service, requester: Option<NodeId>, out: &mut Outbox<Self>) {
         let Some(&holder) = service.waiting.first() else { return };
         let now = out.now();
         if let Some(lease) = service.lease {
-            let is_over = !lease.lasts(now);
-            if is_over && self.bug == Some(Bug::NeverExpires) {
+            let expired = !lease.lasts(now);
+            if expired && self.bug == Some(Bug::NeverExpires) {
                 out.mark(Bug::NeverExpires.name());
             }
-            if !is_over || self.bug == Some(Bug::NeverExpires) {
+            if !expired || self.bug == Some(Bug::NeverExpires) {
                 return out.set_timer(Timer::Expire, 100.ms()..200.ms());
             }
             out.emit(Event::Expired(lease.token));
@@ -272,7 +272,7 @@ impl Lock {
         let (token, until) = (service.issued, now + self.lease);
         service.lease = Some(Lease { holder, token, until });
         out.send(holder, Message::Granted { token, until });
-        out.emit(Event::Issued { token, holder, waited: asker != Some(holder) });
+        out.emit(Event::Issued { token, holder, waited: requester != Some(holder) });
         match service.waiting.is_empty() {
             true => out.cancel_timer(Timer::Expire),
             false => out.set_timer(Timer::Expire, 100.ms()..200.ms()),
@@ -307,7 +307,7 @@ impl Lock {
             out.mark(Bug::ReleaseNotOwner.name());
         }
         service.lease = None;
-        self.pass_on(service, None, out);
+        self.grant_next(service, None, out);
     }
 }
 
@@ -315,11 +315,11 @@ impl Lock {
 impl Lock {
     /// Accepts a grant, unless it is a delayed duplicate or its lease, less the margin, expired in
     /// transit. In that case the application requests the lock again.
-    fn take_up(&self, client: &mut Client, token: Token, until: u64, out: &mut Outbox<Self>) {
+    fn on_granted(&self, client: &mut Client, token: Token, until: u64, out: &mut Outbox<Self>) {
         if client.stance != Stance::Waiting || token <= client.token {
             return;
         }
-        let mut ends = self.belief_ends(until, out);
+        let mut ends = self.local_expiry(until, out);
         let now = out.now();
         if now >= ends && self.bug == Some(Bug::ReturnAfterExpiry) {
             out.mark(Bug::ReturnAfterExpiry.name());
@@ -336,7 +336,7 @@ impl Lock {
 
     /// Returns the local tick at which a client stops relying on a lease that lasts `until` a tick
     /// of the service's clock, allowing for the maximum skew.
-    fn belief_ends(&self, until: u64, out: &mut Outbox<Self>) -> u64 {
+    fn local_expiry(&self, until: u64, out: &mut Outbox<Self>) -> u64 {
         if self.bug == Some(Bug::ClockSkew) && self.skew > 0 {
             out.mark(Bug::ClockSkew.name());
             return until;
@@ -363,7 +363,7 @@ impl Client {
     /// queue in a crash.
     fn retry(&mut self, out: &mut Outbox<Lock>) {
         match self.stance {
-            Stance::Waiting => ask(out),
+            Stance::Waiting => send_acquire(out),
             Stance::Holding { ends, .. } if out.now() >= ends => self.give_up(out),
             Stance::Holding { asked, open: Some(request), .. } => {
                 store::send(request, Fence { token: self.token, number: asked }, out);
@@ -382,7 +382,7 @@ impl Client {
     }
 
     /// Handles the store's response to the pending request, and ignores duplicates of earlier ones.
-    fn answered(&mut self, fence: Fence, learned: Event, out: &mut Outbox<Lock>) {
+    fn on_response(&mut self, fence: Fence, event: Event, out: &mut Outbox<Lock>) {
         if let Stance::Holding { asked, open, value, .. } = &mut self.stance
             && open.is_some()
             && fence == (Fence { token: self.token, number: *asked })
@@ -390,15 +390,15 @@ impl Client {
             *open = None;
             // After a rejection the value does not matter, because all further writes are rejected
             // too.
-            *value = Some(if let Event::Found(newest) = learned { newest } else { fence });
+            *value = Some(if let Event::Found(newest) = event { newest } else { fence });
             out.cancel_timer(Timer::Retry);
-            out.emit(learned);
+            out.emit(event);
         }
     }
 }
 
 /// Requests the lock and sets the retry timer.
-fn ask(out: &mut Outbox<Lock>) {
+fn send_acquire(out: &mut Outbox<Lock>) {
     out.send(SERVICE, Message::Acquire);
     store::set_retry(out);
 }

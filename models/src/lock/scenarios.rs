@@ -1,14 +1,16 @@
 //! The scenarios: clusters, workloads, faults and bounds under which the lock is checked.
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
 use splitbrain::play::Highlights;
-use splitbrain::settings::{Clocks, Firing};
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::settings::{Clocks, TimerBound};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::state::Event;
-use super::{Bug, Input, Lock, SERVICE, Timer, invariants, uses};
+use super::{Bug, Input, Lock, SERVICE, Timer, invariants, store_invariants};
 
 /// The lock service in the catalog.
 #[derive(Clone, Copy, Debug)]
@@ -42,34 +44,38 @@ impl Listed for LockModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<Lock>, String> {
-    let (lease, skew) = (ask.get("lease"), ask.get("skew"));
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
+    let (lease, skew) = (request.get("lease"), request.get("skew"));
     if lease <= skew {
         return Err(format!(
             "a lease of {lease} ticks expires at once if clocks may be {skew} apart: make `lease` \
              greater than `skew`"
         ));
     }
-    let bug = ask.bug.and_then(Bug::named);
-    let clients = ask.get("clients") as u8;
+    let bug = request.bug.and_then(Bug::named);
+    let clients = request.get("clients") as u8;
     let nodes = usize::from(clients) + 2;
     let mut scenario = Scenario::new("lock", Lock { lease, skew, bug }, nodes)
         .names(&names(usize::from(clients)))
-        .clocks(clocks(ask, nodes))
-        .faults(faults(ask))
-        .timer("retries", |timer| *timer == Timer::Retry, Firing::Times(ask.count("retries")))
-        .storm(storm(clients));
+        .clocks(clocks(request, nodes))
+        .faults(faults(request))
+        .timer(
+            "retries",
+            |timer| *timer == Timer::Retry,
+            TimerBound::Times(request.count("retries")),
+        )
+        .simulation(simulation(clients));
     for client in 1..=clients {
         let to = To::Node(NodeId(client));
-        scenario = scenario.client(workload(ask).into_iter().map(|input| (to, input)));
+        scenario = scenario.client(workload(request).into_iter().map(|input| (to, input)));
     }
-    scenario = match ask.scenario {
+    scenario = match request.scenario {
         "restart" => scenario.may_crash([SERVICE]),
         "crash" => scenario.may_crash((1..=clients).map(NodeId)),
         _ => scenario,
     };
-    let scenario = invariants_of(ask).into_iter().fold(scenario, Scenario::invariant);
-    Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
+    let scenario = invariants_of(request).into_iter().fold(scenario, Scenario::invariant);
+    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
 const PARAMETERS: &[Parameter] = &[
@@ -195,27 +201,27 @@ fn names(clients: usize) -> Vec<&'static str> {
 }
 
 /// Every node except the store has a clock.
-fn clocks(ask: &Ask<'_>, nodes: usize) -> Clocks {
+fn clocks(request: &ScenarioRequest<'_>, nodes: usize) -> Clocks {
     Clocks {
         of: (0..nodes - 1).map(NodeId::at).collect(),
-        until: ask.get("ticks"),
-        apart: ask.get("skew"),
+        until: request.get("ticks"),
+        apart: request.get("skew"),
         tick: 250.ms(),
     }
 }
 
-fn faults(ask: &Ask<'_>) -> Faults {
+fn faults(request: &ScenarioRequest<'_>) -> Faults {
     Faults {
-        crashes: ask.count("crashes"),
-        restarts: ask.count("restarts"),
-        duplicates: ask.count("duplicates"),
+        crashes: request.count("crashes"),
+        restarts: request.count("restarts"),
+        duplicates: request.count("duplicates"),
         ..Faults::NONE
     }
 }
 
 /// Returns one client's inputs, in order.
-fn workload(ask: &Ask<'_>) -> Vec<Input> {
-    let times = |parameter: &str, input| vec![input; usize::from(ask.count(parameter))];
+fn workload(request: &ScenarioRequest<'_>) -> Vec<Input> {
+    let times = |parameter: &str, input| vec![input; usize::from(request.count(parameter))];
     let round = [
         vec![Input::Acquire],
         times("renews", Input::Renew),
@@ -225,62 +231,62 @@ fn workload(ask: &Ask<'_>) -> Vec<Input> {
         times("releases", Input::Release),
     ]
     .concat();
-    round.repeat(usize::from(ask.count("acquires")))
+    round.repeat(usize::from(request.count("acquires")))
 }
 
 /// The store's responses are checked only where clients read. Responses to writes add nothing to
 /// the order of writes, and a client that reads nothing cannot lose an update.
-fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<Lock>> {
+fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Lock>> {
     let mut all = vec![
         invariants::one_holder_per_token(),
-        uses::tokens_never_decrease(),
-        uses::mutual_exclusion(),
+        store_invariants::tokens_never_decrease(),
+        store_invariants::mutual_exclusion(),
     ];
     // A service that stays down serves nobody.
-    if ask.get("crashes") == 0 || ask.get("restarts") > 0 || ask.scenario == "crash" {
-        all.push(invariants::served_in_the_end());
+    if request.get("crashes") == 0 || request.get("restarts") > 0 || request.scenario == "crash" {
+        all.push(invariants::eventually_served());
     }
-    if ask.get("reads") > 0 {
-        all.extend([uses::store_linearizable(), uses::updates_add_up()]);
+    if request.get("reads") > 0 {
+        all.extend([store_invariants::store_linearizable(), store_invariants::updates_add_up()]);
     }
     all
 }
 
 /// Returns the goals that are reachable with these parameters.
-fn goals(ask: &Ask<'_>) -> Vec<Goal<Lock>> {
-    let some = |parameter| ask.get(parameter) > 0;
-    let contested = ask.get("clients") > 1;
+fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Lock>> {
+    let nonzero = |parameter| request.get(parameter) > 0;
+    let contested = request.get("clients") > 1;
     // In simulation, clocks advance for the whole run.
-    let run_out = ask.scenario == "storm" || ask.get("ticks") >= ask.get("lease");
-    let passed_on = contested && (run_out || some("releases"));
-    let doubled = some("duplicates") && ask.get("writes") > 1;
-    let crashes = |at: &str| ask.scenario == at && some("crashes");
+    let expires = request.scenario == "storm" || request.get("ticks") >= request.get("lease");
+    let passed_on = contested && (expires || nonzero("releases"));
+    let duplicated = nonzero("duplicates") && request.get("writes") > 1;
+    let crashes = |name: &str| request.scenario == name && nonzero("crashes");
     let reachable = [
-        (true, uses::acquired()),
-        (contested && run_out, invariants::lease_expired()),
+        (true, store_invariants::acquired()),
+        (contested && expires, invariants::lease_expired()),
         (passed_on, invariants::waiter_served()),
-        (some("writes") && passed_on || doubled, uses::write_fenced()),
-        (some("renews") && (run_out || some("ticks")), uses::renewed()),
-        (some("reads") && some("writes") && passed_on, uses::handed_over()),
-        (crashes("crash") && contested && run_out, invariants::passed_on_after_crash()),
-        (crashes("restart") && some("restarts"), invariants::lease_survives_restart()),
+        (nonzero("writes") && passed_on || duplicated, store_invariants::write_fenced()),
+        (nonzero("renews") && (expires || nonzero("ticks")), store_invariants::renewed()),
+        (nonzero("reads") && nonzero("writes") && passed_on, store_invariants::handed_over()),
+        (crashes("crash") && contested && expires, invariants::passed_on_after_crash()),
+        (crashes("restart") && nonzero("restarts"), invariants::lease_survives_restart()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
 }
 
 /// The simulation settings. A tick is a quarter of a second, so a lease lasts two seconds.
-fn storm(clients: u8) -> Storm<Lock> {
-    Storm::default()
+fn simulation(clients: u8) -> SimulationConfig<Lock> {
+    SimulationConfig::default()
         .lasts(60.s(), 60.s())
         .fault_kinds(FaultKinds::ALL)
-        .clients(clients, request)
+        .clients(clients, client_request)
         .counts("tokens issued", |event| matches!(event, Event::Issued { .. }))
         .counts("leases run out", |event| matches!(event, Event::Expired(_)))
-        .progress(uses::acquired())
+        .progress(store_invariants::acquired())
 }
 
 /// Returns a simulated client's k-th request, from a repeating cycle.
-fn request(_: &Lock, client: ClientId, k: u32) -> Option<(To, Input)> {
+fn client_request(_: &Lock, client: ClientId, k: u32) -> Option<(To, Input)> {
     let round =
         [Input::Acquire, Input::Read, Input::Write, Input::Renew, Input::Write, Input::Release];
     let input = round[k as usize % round.len()];

@@ -1,7 +1,7 @@
 //! The invariants and goals of multi-leader replication.
 
-use splitbrain::invariants::{CausalOrder, Held};
-use splitbrain::{Calm, Goal, Invariant, NodeId, Observed, broken, data};
+use splitbrain::invariants::{CausalOrder, InvariantResult};
+use splitbrain::{Goal, Invariant, NodeId, Observed, RecoveryConfig, data, violated};
 
 use super::{Event, Leader, MultiLeader, Version, is_in, union};
 use crate::parts::dots::Dot;
@@ -12,16 +12,16 @@ pub(super) fn same_writes_same_values() -> Invariant<MultiLeader> {
         "same-writes-same-values",
         "Leaders that have seen the same writes have the same values.",
         |_, nodes| {
-            for (at, one) in nodes.iter().enumerate() {
-                for (further, other) in nodes.iter().enumerate().skip(at + 1) {
+            for (i, one) in nodes.iter().enumerate() {
+                for (j, other) in nodes.iter().enumerate().skip(i + 1) {
                     let (one, other) = (&one.state, &other.state);
                     if one.seen == other.seen && one.values != other.values {
-                        return broken(format!(
-                            "n{at} and n{further} have both seen {}, and n{at} has {}, and \
-                             n{further} {}",
+                        return violated(format!(
+                            "n{i} and n{j} have both seen {}, and n{i} has {}, and \
+                             n{j} {}",
                             one.seen,
-                            in_words(one),
-                            in_words(other)
+                            describe_versions(one),
+                            describe_versions(other)
                         ));
                     }
                 }
@@ -36,16 +36,17 @@ pub(super) fn converges() -> Invariant<MultiLeader> {
     Invariant::recovers_despite_loss(
         "converges",
         "Without further faults all leaders eventually have the same values.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| {
             let live = || nodes.iter().enumerate().filter(|(_, node)| node.up);
-            let Some((first, one)) = live().next() else { return Ok(()) };
-            let same =
-                |seen: &Leader| seen.seen == one.state.seen && seen.values == one.state.values;
+            let Some((first, reference)) = live().next() else { return Ok(()) };
+            let same = |leader: &Leader| {
+                leader.seen == reference.state.seen && leader.values == reference.state.values
+            };
             match live().find(|(_, node)| !same(&node.state)) {
-                Some((other, node)) => broken(format!(
+                Some((other, node)) => violated(format!(
                     "n{first} has seen {}, and n{other} {}",
-                    one.state.seen, node.state.seen
+                    reference.state.seen, node.state.seen
                 )),
                 None => Ok(()),
             }
@@ -54,24 +55,25 @@ pub(super) fn converges() -> Invariant<MultiLeader> {
 }
 
 /// Formats a leader's versions, such as "n0.1 of time 1, n1.1 of time 1".
-fn in_words(leader: &Leader) -> String {
+fn describe_versions(leader: &Leader) -> String {
     let versions = leader.values.iter().flatten();
-    let told: Vec<String> =
-        versions.map(|one| format!("{} of time {}", one.dot, one.time)).collect();
-    if told.is_empty() { "nothing".to_string() } else { told.join(", ") }
+    let parts: Vec<String> =
+        versions.map(|version| format!("{} of time {}", version.dot, version.time)).collect();
+    if parts.is_empty() { "nothing".to_string() } else { parts.join(", ") }
 }
 
 /// Returns the writes whose content a leader still has.
 fn live(leader: &Leader) -> Vec<Dot> {
-    let all: Vec<Dot> = leader.values.iter().flatten().map(|one| one.dot).collect();
-    words(leader, &all)
+    let all: Vec<Dot> = leader.values.iter().flatten().map(|version| version.dot).collect();
+    contents(leader, &all)
 }
 
 /// Returns the writes whose content is in these versions.
-fn words(leader: &Leader, versions: &[Dot]) -> Vec<Dot> {
+fn contents(leader: &Leader, versions: &[Dot]) -> Vec<Dot> {
     let all = leader.values.iter().flatten();
-    let these: Vec<Version> = all.filter(|one| versions.contains(&one.dot)).cloned().collect();
-    union(&these)
+    let selected: Vec<Version> =
+        all.filter(|version| versions.contains(&version.dot)).cloned().collect();
+    union(&selected)
 }
 
 /// The fate of every write, derived from what users were shown and from loss reports, not from
@@ -98,49 +100,51 @@ pub struct Shown {
 
 impl Accounts {
     /// Records that a user has opened these versions.
-    pub fn shows(&mut self, user: (NodeId, u8), shown: Shown) {
+    pub fn record_open(&mut self, user: (NodeId, u8), shown: Shown) {
         self.shown.retain(|(other, _)| *other != user);
-        let at = self.shown.partition_point(|(other, _)| *other < user);
-        self.shown.insert(at, (user, shown));
+        let index = self.shown.partition_point(|(other, _)| *other < user);
+        self.shown.insert(index, (user, shown));
     }
 
     /// Records a write that kept some of the content that its user was shown.
     pub fn writes(&mut self, user: (NodeId, u8), dot: Dot, kept: &[Dot]) {
-        let at = self.shown.iter().position(|(other, _)| *other == user);
-        let mut replaced = at.map(|at| self.shown.remove(at).1).unwrap_or_default();
-        replaced.words.retain(|one| !kept.contains(one));
-        let at = self.writes.partition_point(|(other, _)| *other < dot);
-        self.writes.insert(at, (dot, replaced));
+        let index = self.shown.iter().position(|(other, _)| *other == user);
+        let mut replaced = index.map(|index| self.shown.remove(index).1).unwrap_or_default();
+        replaced.words.retain(|write| !kept.contains(write));
+        let index = self.writes.partition_point(|(other, _)| *other < dot);
+        self.writes.insert(index, (dot, replaced));
     }
 
     /// Records that a write was reported lost.
-    pub fn tells(&mut self, dot: Dot) {
-        if let Err(at) = self.told.binary_search(&dot) {
-            self.told.insert(at, dot);
+    pub fn record_loss(&mut self, dot: Dot) {
+        if let Err(index) = self.told.binary_search(&dot) {
+            self.told.insert(index, dot);
         }
     }
 
     /// Records a leader's crash, which discards its users' drafts.
-    fn crashes(&mut self, leader: NodeId) {
-        self.shown.retain(|((at, _), _)| *at != leader);
+    fn record_crash(&mut self, leader: NodeId) {
+        self.shown.retain(|((node, _), _)| *node != leader);
     }
 
     /// Checks that the content of every write that this leader has seen is present, was dropped by
     /// a user who saw it, or was reported lost, and that no replaced version is present. Its
     /// content may be, in a version by a user who had not seen the replacement.
-    pub fn balance(&self, me: NodeId, leader: &Leader) -> Held {
+    pub fn balance(&self, me: NodeId, leader: &Leader) -> InvariantResult {
         let live = live(leader);
-        let versions = || leader.values.iter().flatten().map(|one| one.dot);
+        let versions = || leader.values.iter().flatten().map(|version| version.dot);
         let seen = || self.writes.iter().filter(|(dot, _)| is_in(*dot, &leader.seen));
         for (dot, _) in seen() {
-            let by = |(_, replaced): &&(Dot, Shown)| replaced.versions.contains(dot);
-            if let Some((by, _)) = seen().find(by).filter(|_| versions().any(|one| one == *dot)) {
-                return broken(format!("{me} has {dot} again, which {by} has replaced"));
+            let replacer = |(_, replaced): &&(Dot, Shown)| replaced.versions.contains(dot);
+            if let Some((replacer, _)) =
+                seen().find(replacer).filter(|_| versions().any(|version| version == *dot))
+            {
+                return violated(format!("{me} has {dot} again, which {replacer} has replaced"));
             }
-            let left_out = || seen().any(|(_, replaced)| replaced.words.contains(dot));
-            let is_told = || self.told.binary_search(dot).is_ok();
-            if live.binary_search(dot).is_err() && !left_out() && !is_told() {
-                return broken(format!(
+            let discarded = || seen().any(|(_, replaced)| replaced.words.contains(dot));
+            let is_reported = || self.told.binary_search(dot).is_ok();
+            if live.binary_search(dot).is_err() && !discarded() && !is_reported() {
+                return violated(format!(
                     "{dot} is gone from {me}, nobody who was shown it has replaced it, and nobody \
                      was told"
                 ));
@@ -160,8 +164,9 @@ pub(super) fn no_silent_loss() -> Invariant<MultiLeader> {
         |accounts, observed| match observed {
             Observed::Event { node, event, state } => match event {
                 Event::Opens { editor, shown } => {
-                    let words = words(state, shown);
-                    accounts.shows((*node, *editor), Shown { versions: shown.clone(), words });
+                    let words = contents(state, shown);
+                    accounts
+                        .record_open((*node, *editor), Shown { versions: shown.clone(), words });
                     Ok(())
                 }
                 Event::Writes { editor, dot, kept } => {
@@ -170,13 +175,13 @@ pub(super) fn no_silent_loss() -> Invariant<MultiLeader> {
                 }
                 Event::Sees { .. } => accounts.balance(*node, state),
                 Event::Loses(dot) => {
-                    accounts.tells(*dot);
+                    accounts.record_loss(*dot);
                     Ok(())
                 }
                 Event::Misses(_) => Ok(()),
             },
             Observed::Crash { node, .. } => {
-                accounts.crashes(*node);
+                accounts.record_crash(*node);
                 Ok(())
             }
             Observed::Input { .. } | Observed::Restart { .. } => Ok(()),
@@ -218,7 +223,7 @@ pub(super) fn conflict() -> Goal<MultiLeader> {
 }
 
 /// A user sees a conflict.
-pub(super) fn settled_by_user() -> Goal<MultiLeader> {
+pub(super) fn conflict_shown() -> Goal<MultiLeader> {
     Goal::seen("conflict-shown", "A user is shown two writes that conflict.", |_, observed| {
         match observed {
             Observed::Event { event: Event::Opens { shown, .. }, .. } => shown.len() > 1,
@@ -228,11 +233,11 @@ pub(super) fn settled_by_user() -> Goal<MultiLeader> {
 }
 
 /// A user builds on another's write.
-pub(super) fn goes_on() -> Goal<MultiLeader> {
+pub(super) fn builds_on_remote_write() -> Goal<MultiLeader> {
     Goal::seen("goes-on", "A user builds on a write made at another leader.", |_, observed| {
         match observed {
             Observed::Event { event: Event::Writes { dot, kept, .. }, .. } => {
-                kept.iter().any(|one| one.by != dot.by)
+                kept.iter().any(|write| write.by != dot.by)
             }
             _ => false,
         }
@@ -240,7 +245,7 @@ pub(super) fn goes_on() -> Goal<MultiLeader> {
 }
 
 /// Last-writer-wins resolves a conflict.
-pub(super) fn loss_told() -> Goal<MultiLeader> {
+pub(super) fn loss_reported() -> Goal<MultiLeader> {
     Goal::event("loss-told", "A lost write is reported.", |event| matches!(event, Event::Loses(_)))
 }
 
@@ -256,4 +261,16 @@ pub(super) fn repaired() -> Goal<MultiLeader> {
     Goal::event("repaired", "A leader catches up by anti-entropy.", |event| {
         matches!(event, Event::Sees { repaired: true, .. })
     })
+}
+
+// Former names.
+#[doc(hidden)]
+impl Accounts {
+    pub fn shows(&mut self, user: (NodeId, u8), shown: Shown) {
+        self.record_open(user, shown)
+    }
+
+    pub fn tells(&mut self, dot: Dot) {
+        self.record_loss(dot)
+    }
 }

@@ -108,10 +108,10 @@ impl Protocol for MultiLeader {
 
     fn on_message(&self, leader: &mut Leader, from: NodeId, message: Message, out: &mut Out) {
         match message {
-            Message::Update(update) => self.take(leader, from, &update, out),
+            Message::Update(update) => self.apply_update(leader, from, &update, out),
             Message::Digest(theirs) => {
                 if !theirs.includes(&leader.seen) {
-                    send_all(leader, from, out);
+                    send_store(leader, from, out);
                 }
                 if !leader.seen.includes(&theirs) {
                     out.send(from, Message::Pull(leader.seen.clone()));
@@ -119,7 +119,7 @@ impl Protocol for MultiLeader {
             }
             Message::Pull(theirs) => {
                 if !theirs.includes(&leader.seen) {
-                    send_all(leader, from, out);
+                    send_store(leader, from, out);
                 }
             }
             Message::Store { seen, values } => self.merge(leader, &seen, &values, out),
@@ -140,18 +140,18 @@ impl Protocol for MultiLeader {
         match input {
             Input::Open { editor, key } => {
                 let versions = &leader.values[usize::from(key)];
-                let (shown, items) = (shown(versions), self.begun(versions));
+                let (shown, items) = (shown(versions), self.initial_items(versions));
                 let draft = Draft { editor, context: leader.seen.clone(), items };
-                leader.drafts.retain(|one| one.editor != editor);
+                leader.drafts.retain(|other| other.editor != editor);
                 leader.drafts.push(draft);
                 leader.drafts.sort_unstable();
                 out.emit(Event::Opens { editor, shown });
             }
             Input::Save { editor, key } => {
                 // A draft that was lost in a crash is never saved.
-                let at = leader.drafts.iter().position(|draft| draft.editor == editor);
-                let Some(at) = at else { return };
-                let draft = leader.drafts.remove(at);
+                let index = leader.drafts.iter().position(|draft| draft.editor == editor);
+                let Some(index) = index else { return };
+                let draft = leader.drafts.remove(index);
                 self.save(leader, key, draft, out);
             }
         }
@@ -186,7 +186,7 @@ impl MultiLeader {
         }
         let versions = &leader.values[usize::from(key)];
         if self.bug == Some(Bug::ContextAtSave)
-            && versions.iter().any(|one| !is_in(one.dot, &context))
+            && versions.iter().any(|version| !is_in(version.dot, &context))
         {
             out.mark(Bug::ContextAtSave.name());
             context = leader.seen.clone();
@@ -198,14 +198,14 @@ impl MultiLeader {
         let update = Update { key, dot, after: leader.seen.clone(), context, items };
         leader.seen.raise(me, number);
         leader.put(key, self.version(&update, out), &update.context);
-        self.settle(leader, key, out);
+        self.resolve(leader, key, out);
         out.emit(Event::Writes { editor, dot, kept });
         out.broadcast(Message::Update(update));
     }
 
     /// Applies another leader's write if all of its dependencies were seen, and requests them
     /// otherwise.
-    fn take(&self, leader: &mut Leader, from: NodeId, update: &Update, out: &mut Out) {
+    fn apply_update(&self, leader: &mut Leader, from: NodeId, update: &Update, out: &mut Out) {
         if is_in(update.dot, &leader.seen) {
             return;
         }
@@ -218,7 +218,7 @@ impl MultiLeader {
         }
         leader.seen.raise(update.dot.by.node(), update.dot.number);
         leader.put(update.key, self.version(update, out), &update.context);
-        self.settle(leader, update.key, out);
+        self.resolve(leader, update.key, out);
         out.emit(Event::Sees { dots: vec![update.dot], repaired: false });
     }
 
@@ -250,29 +250,29 @@ impl MultiLeader {
         } else {
             leader.merge(seen, values);
         }
-        (0..self.keys).for_each(|key| self.settle(leader, key, out));
+        (0..self.keys).for_each(|key| self.resolve(leader, key, out));
         out.emit(Event::Sees { dots, repaired: true });
     }
 
     /// Under last-writer-wins, keeps one version and reports the lost writes. Otherwise keeps all.
-    fn settle(&self, leader: &mut Leader, key: u8, out: &mut Out) {
+    fn resolve(&self, leader: &mut Leader, key: u8, out: &mut Out) {
         let versions = &mut leader.values[usize::from(key)];
         if versions.len() < 2 {
             return;
         }
-        let last = |one: &&Version| (one.time, one.dot.by);
+        let timestamp = |version: &&Version| (version.time, version.dot.by);
         let winner = match self.resolution {
             Resolution::LastWriter if self.bug == Some(Bug::LwwTie) => {
-                let time = versions.iter().map(|one| one.time).max();
-                let mut latest = versions.iter().filter(|one| Some(one.time) == time);
+                let time = versions.iter().map(|version| version.time).max();
+                let mut latest = versions.iter().filter(|version| Some(version.time) == time);
                 // On a tie, the bug prefers the leader's own version.
-                let own = latest.clone().find(|one| one.dot.by.node() == out.me());
+                let own = latest.clone().find(|version| version.dot.by.node() == out.me());
                 if latest.clone().count() > 1 {
                     out.mark(Bug::LwwTie.name());
                 }
                 own.or(latest.next())
             }
-            Resolution::LastWriter => versions.iter().max_by_key(last),
+            Resolution::LastWriter => versions.iter().max_by_key(timestamp),
             Resolution::Custom if self.bug == Some(Bug::RuleDrops) => {
                 out.mark(Bug::RuleDrops.name());
                 versions.first()
@@ -280,7 +280,7 @@ impl MultiLeader {
             Resolution::Custom | Resolution::Siblings | Resolution::Merge => return,
         };
         let Some(winner) = winner.cloned() else { return };
-        let lost = versions.iter().filter(|one| **one != winner).map(|one| one.dot);
+        let lost = versions.iter().filter(|version| **version != winner).map(|version| version.dot);
         match self.bug == Some(Bug::LwwLostUpdate) {
             true => out.mark(Bug::LwwLostUpdate.name()),
             false => lost.for_each(|dot| out.emit(Event::Loses(dot))),
@@ -290,17 +290,19 @@ impl MultiLeader {
 
     /// Returns the content that a write starts from: the union under merging, the winner under a
     /// custom rule, and otherwise nothing.
-    fn begun(&self, versions: &[Version]) -> Vec<Dot> {
+    fn initial_items(&self, versions: &[Version]) -> Vec<Dot> {
         match self.resolution {
             Resolution::Merge => union(versions),
-            Resolution::Custom => versions.first().map_or(Vec::new(), |one| one.items.clone()),
+            Resolution::Custom => {
+                versions.first().map_or(Vec::new(), |version| version.items.clone())
+            }
             Resolution::Siblings | Resolution::LastWriter => Vec::new(),
         }
     }
 }
 
 /// Sends the full state to another leader.
-fn send_all(leader: &Leader, to: NodeId, out: &mut Out) {
+fn send_store(leader: &Leader, to: NodeId, out: &mut Out) {
     let Leader { seen, values, .. } = leader;
     out.send(to, Message::Store { seen: seen.clone(), values: values.clone() });
 }

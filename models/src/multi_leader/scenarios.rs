@@ -1,8 +1,8 @@
 //! The scenarios for multi-leader replication.
 
-use splitbrain::catalog::Ask;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
 
 use super::{Bug, Input, MultiLeader, Resolution, Timer, invariants};
@@ -13,50 +13,50 @@ const SIMULATED_NODES: u64 = 3;
 const SAVES: u32 = 12;
 
 /// Builds the scenario, with the resolution that its name implies.
-pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<MultiLeader>, String> {
-    let storm = ask.scenario.starts_with("storm-");
-    if storm && ask.get("leaders") != SIMULATED_NODES {
+pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<MultiLeader>, String> {
+    let simulated = request.scenario.starts_with("storm-");
+    if simulated && request.get("leaders") != SIMULATED_NODES {
         return Err(format!(
             "simulations have {SIMULATED_NODES} leaders: set `leaders` to {SIMULATED_NODES}"
         ));
     }
-    let resolution = resolution(ask);
-    let bug = ask.bug.and_then(Bug::named);
-    let keys = ask.get("keys") as u8;
-    let leaders = usize::from(ask.count("leaders"));
+    let resolution = resolution(request);
+    let bug = request.bug.and_then(Bug::named);
+    let keys = request.get("keys") as u8;
+    let leaders = usize::from(request.count("leaders"));
     let mut scenario =
         Scenario::new("multi_leader", MultiLeader { resolution, keys, bug }, leaders)
             .timer(
                 "exchanges",
                 |timer| *timer == Timer::Exchange,
-                Firing::Times(ask.count("exchanges")),
+                TimerBound::Times(request.count("exchanges")),
             )
             .faults(Faults {
-                crashes: ask.count("crashes"),
-                restarts: ask.count("restarts"),
+                crashes: request.count("crashes"),
+                restarts: request.count("restarts"),
                 ..Faults::NONE
             })
-            .storm(
-                Storm::default()
+            .simulation(
+                SimulationConfig::default()
                     .lasts(20.s(), 20.s())
                     .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-                    .clients(SIMULATED_NODES as u8, request),
+                    .clients(SIMULATED_NODES as u8, client_request),
             );
-    for lane in lanes(ask) {
-        scenario = scenario.client(lane);
+    for script in scripts(request) {
+        scenario = scenario.client(script);
     }
-    let scenario = invariants_of(ask).into_iter().fold(scenario, Scenario::invariant);
-    Ok(goals(ask, resolution).into_iter().fold(scenario, Scenario::goal))
+    let scenario = invariants_of(request).into_iter().fold(scenario, Scenario::invariant);
+    Ok(goals(request, resolution).into_iter().fold(scenario, Scenario::goal))
 }
 
 /// Returns the resolution that a scenario's name selects.
-fn resolution(ask: &Ask<'_>) -> Resolution {
-    let is_of = |name: &str| ask.scenario.trim_start_matches("storm-").starts_with(name);
-    if is_of("last-writer") {
+fn resolution(request: &ScenarioRequest<'_>) -> Resolution {
+    let has_prefix = |name: &str| request.scenario.trim_start_matches("storm-").starts_with(name);
+    if has_prefix("last-writer") {
         Resolution::LastWriter
-    } else if is_of("merge") {
+    } else if has_prefix("merge") {
         Resolution::Merge
-    } else if is_of("custom") {
+    } else if has_prefix("custom") {
         Resolution::Custom
     } else {
         Resolution::Siblings
@@ -65,23 +65,23 @@ fn resolution(ask: &Ask<'_>) -> Resolution {
 
 /// Returns the client scripts. Each user opens and saves one key after another, and each leader's
 /// users start with a different key.
-fn lanes(ask: &Ask<'_>) -> Vec<Vec<(To, Input)>> {
-    let writers = ask.get("writers").min(ask.get("leaders")) as u8;
-    let (editors, keys) = (ask.get("editors") as u8, ask.get("keys"));
+fn scripts(request: &ScenarioRequest<'_>) -> Vec<Vec<(To, Input)>> {
+    let writers = request.get("writers").min(request.get("leaders")) as u8;
+    let (editors, keys) = (request.get("editors") as u8, request.get("keys"));
     let users = (0..writers).flat_map(|leader| (0..editors).map(move |editor| (leader, editor)));
-    let lane = |(leader, editor): (u8, u8)| {
-        let saves = (0..ask.get("saves")).flat_map(move |save| {
+    let script = |(leader, editor): (u8, u8)| {
+        let saves = (0..request.get("saves")).flat_map(move |save| {
             let key = ((u64::from(leader) + save) % keys) as u8;
             [Input::Open { editor, key }, Input::Save { editor, key }]
         });
         saves.map(|input| (To::Node(NodeId(leader)), input)).collect()
     };
-    users.map(lane).collect()
+    users.map(script).collect()
 }
 
 /// Returns a simulated user's k-th request. Users open and save keys at one leader after another,
 /// so that some of them share a leader.
-fn request(protocol: &MultiLeader, client: ClientId, k: u32) -> Option<(To, Input)> {
+fn client_request(protocol: &MultiLeader, client: ClientId, k: u32) -> Option<(To, Input)> {
     let save = k / 2;
     if save >= SAVES {
         return None;
@@ -96,40 +96,40 @@ fn request(protocol: &MultiLeader, client: ClientId, k: u32) -> Option<(To, Inpu
 }
 
 /// Convergence is checked only where leaders run anti-entropy.
-fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<MultiLeader>> {
+fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<MultiLeader>> {
     let mut all = vec![
         invariants::same_writes_same_values(),
         invariants::no_silent_loss(),
-        invariants::causal_order(usize::from(ask.count("leaders"))),
+        invariants::causal_order(usize::from(request.count("leaders"))),
     ];
-    if ask.scenario.starts_with("storm-") || ask.scenario == "repair" {
+    if request.scenario.starts_with("storm-") || request.scenario == "repair" {
         all.push(invariants::converges());
     }
     all
 }
 
 /// Returns the goals of each scenario.
-fn goals(ask: &Ask<'_>, resolution: Resolution) -> Vec<Goal<MultiLeader>> {
-    let storm = ask.scenario.starts_with("storm-");
-    let several = |parameter| storm || ask.get(parameter) > 1;
-    let same_key = ask.get("keys") == 1 || several("saves");
-    let contested = storm || several("writers") && same_key;
+fn goals(request: &ScenarioRequest<'_>, resolution: Resolution) -> Vec<Goal<MultiLeader>> {
+    let simulated = request.scenario.starts_with("storm-");
+    let several = |parameter| simulated || request.get(parameter) > 1;
+    let same_key = request.get("keys") == 1 || several("saves");
+    let contested = simulated || several("writers") && same_key;
     // Showing a conflict takes two conflicting writes and a third user.
-    let writers = ask.get("writers").min(ask.get("leaders"));
-    let writes = writers * ask.get("editors") * ask.get("saves");
-    let again = storm || writes > 2 * ask.get("keys");
-    let depends = storm || ask.get("leaders") > 2 && several("writers");
+    let writers = request.get("writers").min(request.get("leaders"));
+    let writes = writers * request.get("editors") * request.get("saves");
+    let enough_writes = simulated || writes > 2 * request.get("keys");
+    let depends = simulated || request.get("leaders") > 2 && several("writers");
     let mut goals = vec![invariants::replicated()];
     if resolution == Resolution::LastWriter {
-        goals.extend(contested.then(invariants::loss_told));
+        goals.extend(contested.then(invariants::loss_reported));
     } else {
         goals.extend(contested.then(invariants::conflict));
-        goals.extend((contested && again).then(invariants::settled_by_user));
+        goals.extend((contested && enough_writes).then(invariants::conflict_shown));
     }
     if matches!(resolution, Resolution::Merge | Resolution::Custom) {
-        goals.extend(contested.then(invariants::goes_on));
+        goals.extend(contested.then(invariants::builds_on_remote_write));
     }
     goals.extend(depends.then(invariants::cause_missing));
-    goals.extend((storm || ask.get("exchanges") > 0).then(invariants::repaired));
+    goals.extend((simulated || request.get("exchanges") > 0).then(invariants::repaired));
     goals
 }

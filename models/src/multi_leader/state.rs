@@ -159,17 +159,17 @@ impl Leader {
     /// Inserts a version, replacing those that its user had seen.
     pub fn put(&mut self, key: u8, version: Version, context: &VersionVector) {
         let versions = &mut self.values[usize::from(key)];
-        versions.retain(|one| !is_in(one.dot, context));
-        let at = versions.partition_point(|one| *one < version);
-        versions.insert(at, version);
+        versions.retain(|v| !is_in(v.dot, context));
+        let index = versions.partition_point(|v| *v < version);
+        versions.insert(index, version);
     }
 
     /// Merges another leader's state. A version that only one side has was overwritten or lost if
     /// the other has seen its write, and is new otherwise.
     pub fn merge(&mut self, seen: &VersionVector, values: &Values) {
         for (ours, theirs) in self.values.iter_mut().zip(values) {
-            ours.retain(|one| theirs.contains(one) || !is_in(one.dot, seen));
-            ours.extend(theirs.iter().filter(|one| !is_in(one.dot, &self.seen)).cloned());
+            ours.retain(|version| theirs.contains(version) || !is_in(version.dot, seen));
+            ours.extend(theirs.iter().filter(|version| !is_in(version.dot, &self.seen)).cloned());
             ours.sort_unstable();
         }
         self.seen.merge(seen);
@@ -178,22 +178,23 @@ impl Leader {
     /// Returns the writes in `seen` that this leader lacks, in order.
     pub fn lacks(&self, seen: &VersionVector) -> Vec<Dot> {
         let ours = &self.seen;
-        let of = |(leader, last): (NodeId, u32)| {
+        let missing = |(leader, last): (NodeId, u32)| {
             (ours.get(leader) + 1..=last).map(move |number| Dot { by: leader.into(), number })
         };
-        seen.iter().flat_map(of).collect()
+        seen.iter().flat_map(missing).collect()
     }
 }
 
 /// Returns a key's versions as a user sees them, with the winner of the application's rule first.
 /// That rule gives priority to lower leaders, which is the order in which versions are kept.
 pub fn shown(versions: &[Version]) -> Vec<Dot> {
-    versions.iter().map(|one| one.dot).collect()
+    versions.iter().map(|version| version.dot).collect()
 }
 
 /// Returns the union of the versions' contents.
 pub fn union(versions: &[Version]) -> Vec<Dot> {
-    let mut items: Vec<Dot> = versions.iter().flat_map(|one| one.items.iter().copied()).collect();
+    let mut items: Vec<Dot> =
+        versions.iter().flat_map(|version| version.items.iter().copied()).collect();
     items.sort_unstable();
     items.dedup();
     items

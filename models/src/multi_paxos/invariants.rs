@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 
 use splitbrain::engine::Data;
 use splitbrain::invariants::Agreement;
-use splitbrain::{Broken, Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, broken, data};
+use splitbrain::{
+    Goal, Invariant, InvariantError, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig,
+    data, violated,
+};
 
 use super::MultiPaxos;
 use super::state::{Event, Proposal, Slot, Value};
@@ -48,37 +51,52 @@ impl<C: Data> Votes<C> {
     ///
     /// # Errors
     /// Fails if that chooses a second value for the slot.
-    pub fn accept(&mut self, acceptor: NodeId, slot: Slot, proposal: &Proposal<C>) -> Held {
+    pub fn accept(
+        &mut self,
+        acceptor: NodeId,
+        slot: Slot,
+        proposal: &Proposal<C>,
+    ) -> InvariantResult {
         if self.chosen.get(&slot) == Some(&proposal.value) {
             return Ok(());
         }
-        let place = self.cast.binary_search_by(|(of, cast, _)| (of, cast).cmp(&(&slot, proposal)));
-        let at = place.unwrap_or_else(|at| {
-            self.cast.insert(at, (slot, proposal.clone(), Vec::new()));
-            at
+        let position = self
+            .cast
+            .binary_search_by(|(vote_slot, cast, _)| (vote_slot, cast).cmp(&(&slot, proposal)));
+        let index = position.unwrap_or_else(|index| {
+            self.cast.insert(index, (slot, proposal.clone(), Vec::new()));
+            index
         });
-        let by = &mut self.cast[at].2;
-        if let Err(place) = by.binary_search(&acceptor) {
-            by.insert(place, acceptor);
+        let acceptors = &mut self.cast[index].2;
+        if let Err(position) = acceptors.binary_search(&acceptor) {
+            acceptors.insert(position, acceptor);
         }
-        if !self.quorums.is_quorum(by) {
+        if !self.quorums.is_quorum(acceptors) {
             return Ok(());
         }
-        let by = by.clone();
+        let acceptors = acceptors.clone();
         self.choose(slot, &proposal.value, || {
-            format!("{by:?} accepted it in ballot {}", proposal.ballot)
+            format!("{acceptors:?} accepted it in ballot {}", proposal.ballot)
         })
     }
 
-    /// Records that `value` is chosen in `slot`. `why` describes the evidence.
+    /// Records that `value` is chosen in `slot`. `evidence` describes the evidence.
     ///
     /// # Errors
     /// Fails if a different value was chosen before.
-    pub fn choose(&mut self, slot: Slot, value: &Value<C>, why: impl Fn() -> String) -> Held {
+    pub fn choose(
+        &mut self,
+        slot: Slot,
+        value: &Value<C>,
+        evidence: impl Fn() -> String,
+    ) -> InvariantResult {
         self.chosen.agree_or(slot, value.clone(), |slot, first, second| {
-            format!("{second:?} is chosen in slot {slot} ({}), where {first:?} was before", why())
+            format!(
+                "{second:?} is chosen in slot {slot} ({}), where {first:?} was before",
+                evidence()
+            )
         })?;
-        self.cast.retain(|(of, cast, _)| *of != slot || cast.value != *value);
+        self.cast.retain(|(vote_slot, cast, _)| *vote_slot != slot || cast.value != *value);
         Ok(())
     }
 }
@@ -120,16 +138,18 @@ pub fn one_leader_per_ballot<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
 ///
 /// # Errors
 /// Fails if the ballot belongs to another replica.
-pub fn is_led_by(ballot: Ballot, leader: NodeId) -> Held {
+pub fn is_led_by(ballot: Ballot, leader: NodeId) -> InvariantResult {
     match ballot.proposer == leader {
         true => Ok(()),
-        false => broken(format!("{leader} leads ballot {ballot}, which is {}'s", ballot.proposer)),
+        false => {
+            violated(format!("{leader} leads ballot {ballot}, which is {}'s", ballot.proposer))
+        }
     }
 }
 
 /// The number of most recently executed slots that durability checks. Checking all slots at every
 /// step would be too slow in long runs.
-const RECENT: u32 = 8;
+const RECENT_SLOTS: u32 = 8;
 
 /// *Durability*: every executed slot is held by enough acceptors that every later leader learns of
 /// it. Crashed acceptors count with their persistent state. A slot that all replicas have executed
@@ -141,11 +161,13 @@ pub fn durability<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
          quorum.",
         |protocol, nodes| {
             let executed = nodes.iter().map(|node| node.state.executed);
-            let by_all = executed.min().expect("a cluster has nodes");
-            for (at, node) in nodes.iter().enumerate() {
+            let min_executed = executed.min().expect("a cluster has nodes");
+            for (index, node) in nodes.iter().enumerate() {
                 let last = node.state.executed.0;
-                for slot in (by_all.0.max(last.saturating_sub(RECENT)) + 1..=last).map(Slot) {
-                    is_durable(protocol, nodes, NodeId::at(at), slot)?;
+                for slot in
+                    (min_executed.0.max(last.saturating_sub(RECENT_SLOTS)) + 1..=last).map(Slot)
+                {
+                    is_durable(protocol, nodes, NodeId::at(index), slot)?;
                 }
             }
             Ok(())
@@ -159,7 +181,7 @@ fn is_durable<S: StateMachine>(
     nodes: &Nodes<MultiPaxos<S>>,
     executor: NodeId,
     slot: Slot,
-) -> Held {
+) -> InvariantResult {
     let Some(value) = nodes[executor.index()].state.chosen.get(slot) else {
         return Ok(()); // The slot was skipped, which prefix order reports.
     };
@@ -173,7 +195,7 @@ fn is_durable<S: StateMachine>(
         return Ok(());
     }
     let holders: Vec<NodeId> = all().filter(holds).collect();
-    broken(format!(
+    violated(format!(
         "{executor} has executed slot {slot}, but only {holders:?} hold {value:?}: a leader may be \
          promised by {others:?}"
     ))
@@ -196,21 +218,22 @@ impl<C: Data> Executions<C> {
     ///
     /// # Errors
     /// Fails if it skips a slot, or another replica executed a different value there.
-    pub fn execute(&mut self, node: NodeId, slot: Slot, value: &Value<C>) -> Held {
-        let at = self.done.binary_search_by_key(&node, |(done, _)| *done).unwrap_or_else(|at| {
-            self.done.insert(at, (node, Slot(0)));
-            at
-        });
-        let due = self.done[at].1.next();
-        if slot != due {
-            return broken(format!("{node} executes slot {slot} when slot {due} is next"));
+    pub fn execute(&mut self, node: NodeId, slot: Slot, value: &Value<C>) -> InvariantResult {
+        let index =
+            self.done.binary_search_by_key(&node, |(done, _)| *done).unwrap_or_else(|index| {
+                self.done.insert(index, (node, Slot(0)));
+                index
+            });
+        let expected = self.done[index].1.next();
+        if slot != expected {
+            return violated(format!("{node} executes slot {slot} when slot {expected} is next"));
         }
-        self.done[at].1 = slot;
+        self.done[index].1 = slot;
         match self.order.get(slot.0 as usize - 1) {
             None => self.order.push(value.clone()),
             Some(first) if first == value => {}
             Some(first) => {
-                return Err(Broken::new(format!(
+                return Err(InvariantError::new(format!(
                     "{node} executes {value:?} in slot {slot}, where another executed {first:?}"
                 )));
             }
@@ -260,23 +283,23 @@ pub fn linearizability<S: StateMachine>(machine: S) -> Invariant<MultiPaxos<S>> 
 }
 
 /// A leader emerges, and every command that it knows of is executed.
-pub(crate) fn executed_in_the_end<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
+pub(crate) fn eventually_executed<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
     Invariant::recovers_despite_loss(
         "executed-in-the-end",
         "Without further faults, a leader eventually emerges and all running replicas execute \
          every command that it knows of.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| {
             let running = || nodes.iter().enumerate().filter(|(_, node)| node.up);
             let leaders = running().map(|(_, node)| &node.state).filter(|state| state.leads());
             let Some(leader) = leaders.max_by_key(|state| state.promised) else {
-                return broken("nobody leads");
+                return violated("nobody leads");
             };
             let last = leader.accepted.last().max(leader.chosen.last());
             match running().find(|(_, node)| node.state.executed < last) {
-                Some((at, node)) => broken(format!(
+                Some((index, node)) => violated(format!(
                     "{} has executed slots up to {}, and there are {last}",
-                    NodeId::at(at),
+                    NodeId::at(index),
                     node.state.executed
                 )),
                 None => Ok(()),
@@ -334,7 +357,7 @@ pub(crate) fn gap_filled<S: StateMachine>() -> Goal<MultiPaxos<S>> {
                 observed,
                 Observed::Event { event: Event::Executed { slot, .. }, state, .. }
                     if *slot > Slot(1)
-                        && (1..slot.0).any(|of| state.chosen.get(Slot(of)) == Some(&Value::NoOp))
+                        && (1..slot.0).any(|earlier| state.chosen.get(Slot(earlier)) == Some(&Value::NoOp))
             )
         },
     )
@@ -366,7 +389,7 @@ pub(crate) fn chosen_twice<S: StateMachine>() -> Goal<MultiPaxos<S>> {
             .filter(|(slot, value)| *slot <= node.state.executed && **value != Value::NoOp)
             .map(|(_, value)| value)
             .collect();
-        executed.iter().enumerate().any(|(at, value)| executed[at + 1..].contains(value))
+        executed.iter().enumerate().any(|(index, value)| executed[index + 1..].contains(value))
     })
 }
 

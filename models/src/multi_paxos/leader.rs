@@ -3,29 +3,29 @@
 use splitbrain::NodeId;
 
 use super::state::{Event, Message, Pending, Proposal, Role, Slot, Slots, State, Timer, Value};
-use super::{Bug, HEARTBEAT, MultiPaxos, Out, wait_for_leader};
+use super::{Bug, HEARTBEAT, MultiPaxos, Out, reset_election_timer};
 use crate::parts::machine::{Request, Seen, StateMachine};
 use crate::parts::quorum::QuorumSystem;
 
 impl<S: StateMachine> MultiPaxos<S> {
     /// Starts phase 1 with a ballot above all those seen, and promises it.
-    pub(super) fn stand_for_election(&self, state: &mut State<S>, out: &mut Out<S>) {
-        let led_before = |proposal: &Proposal<_>| proposal.ballot.proposer == out.me();
-        let has_led = state.accepted.iter().any(|(_, proposal)| led_before(proposal));
+    pub(super) fn start_election(&self, state: &mut State<S>, out: &mut Out<S>) {
+        let is_own = |proposal: &Proposal<_>| proposal.ballot.proposer == out.me();
+        let has_led = state.accepted.iter().any(|(_, proposal)| is_own(proposal));
         let first = state.executed.next();
         state.promised = state.promised.next_for(out.me());
         state.role = Role::Candidate { promises: Vec::new(), reported: Slots::new() };
         if self.bug == Some(Bug::StaleLeaderBallot) && has_led {
             out.mark(Bug::StaleLeaderBallot.name());
-            return self.take_over(state, state.accepted.from(first), out);
+            return self.become_leader(state, state.accepted.from(first), out);
         }
-        wait_for_leader(out);
+        reset_election_timer(out);
         out.broadcast(Message::Prepare { ballot: state.promised, first });
-        self.note_promise(state, out.me(), state.accepted.from(first), out);
+        self.on_promise(state, out.me(), state.accepted.from(first), out);
     }
 
     /// Records a promise and its accepted values. With a quorum, the candidate becomes leader.
-    pub(super) fn note_promise(
+    pub(super) fn on_promise(
         &self,
         state: &mut State<S>,
         from: NodeId,
@@ -35,10 +35,10 @@ impl<S: StateMachine> MultiPaxos<S> {
         let Role::Candidate { promises, reported } = &mut state.role else {
             unreachable!("only candidates wait for promises");
         };
-        let Err(at) = promises.binary_search(&from) else {
+        let Err(index) = promises.binary_search(&from) else {
             return; // A duplicate promise.
         };
-        promises.insert(at, from);
+        promises.insert(index, from);
         for (slot, proposal) in accepted {
             if reported.get(slot).is_some_and(|known| known.ballot >= proposal.ballot) {
                 continue;
@@ -51,13 +51,13 @@ impl<S: StateMachine> MultiPaxos<S> {
         }
         let (promises, reported) = (promises.clone(), reported.clone());
         if self.is_prepared(&promises, out) {
-            self.take_over(state, reported, out);
+            self.become_leader(state, reported, out);
         }
     }
 
     /// Becomes leader and completes earlier leaders' work: proposes the highest-ballot value
     /// reported for each slot, and no-ops for the gaps (PMS §3).
-    fn take_over(
+    fn become_leader(
         &self,
         state: &mut State<S>,
         reported: Slots<Proposal<S::Operation>>,
@@ -123,11 +123,11 @@ impl<S: StateMachine> MultiPaxos<S> {
         pending.set(slot, Pending { value: value.clone(), accepted_by: Vec::new() });
         out.broadcast(Message::Accept { ballot: state.promised, slot, value: value.clone() });
         self.accept(state, slot, value, out);
-        self.note_accepted(state, out.me(), slot, out);
+        self.on_accepted(state, out.me(), slot, out);
     }
 
     /// Records an acceptor's acknowledgement. With a quorum, the value is chosen.
-    pub(super) fn note_accepted(
+    pub(super) fn on_accepted(
         &self,
         state: &mut State<S>,
         from: NodeId,
@@ -140,8 +140,8 @@ impl<S: StateMachine> MultiPaxos<S> {
         let Some(Pending { value, accepted_by }) = pending.get_mut(slot) else {
             return; // The slot is already chosen.
         };
-        if let Err(at) = accepted_by.binary_search(&from) {
-            accepted_by.insert(at, from);
+        if let Err(index) = accepted_by.binary_search(&from) {
+            accepted_by.insert(index, from);
         }
         if self.phases.accept.is_quorum(accepted_by) {
             let value = value.clone();
@@ -153,18 +153,18 @@ impl<S: StateMachine> MultiPaxos<S> {
     /// Returns whether these promises let a candidate lead.
     fn is_prepared(&self, promises: &[NodeId], out: &mut Out<S>) -> bool {
         let is_prepared = self.phases.prepare.is_quorum(promises);
-        let of = self.phases.prepare.size();
-        let (bug, mistaken) = match self.bug {
-            Some(bug @ Bug::CountsTooSmall) => (bug, promises.len() >= usize::from(of / 2)),
+        let size = self.phases.prepare.size();
+        let (bug, buggy) = match self.bug {
+            Some(bug @ Bug::CountsTooSmall) => (bug, promises.len() >= usize::from(size / 2)),
             Some(bug @ Bug::MajorityRecovery) => {
-                (bug, QuorumSystem::majority(of).is_quorum(promises))
+                (bug, QuorumSystem::majority(size).is_quorum(promises))
             }
             Some(bug @ Bug::GridRowRow) => (bug, self.phases.accept.is_quorum(promises)),
             _ => return is_prepared,
         };
-        if mistaken && !is_prepared {
+        if buggy && !is_prepared {
             out.mark(bug.name());
         }
-        mistaken
+        buggy
     }
 }

@@ -71,9 +71,9 @@ pub use model::MultiPaxosModel;
 pub use state::{Event, Message, Pending, Proposal, Role, Slot, Slots, State, Timer, Value};
 
 /// The minimum election timeout: several round trips to all replicas on a slow network.
-const ELECTION_LEAST: Span = Span::millis(600);
+const ELECTION_MIN: Span = Span::millis(600);
 /// The maximum election timeout. Randomizing keeps candidates from preempting each other.
-const ELECTION_MOST: Span = Span::millis(1_200);
+const ELECTION_MAX: Span = Span::millis(1_200);
 /// The heartbeat interval, well below the minimum election timeout.
 const HEARTBEAT: Span = Span::millis(150);
 
@@ -99,7 +99,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
     type Event = Event<S>;
 
     fn start(&self, out: &mut Out<S>) -> State<S> {
-        wait_for_leader(out);
+        reset_election_timer(out);
         State {
             promised: Ballot::NONE,
             accepted: Slots::new(),
@@ -118,18 +118,18 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
         message: Self::Message,
         out: &mut Out<S>,
     ) {
-        match message.asks_under() {
+        match message.request_ballot() {
             // The ballot is below the promised one, so notify the sender that it was preempted.
             Some(ballot) if ballot < state.promised => {
                 return out.send(from, Message::Preempted { by: state.promised });
             }
             Some(ballot) if ballot > state.promised => {
-                let asks_to_promise = matches!(message, Message::Prepare { .. });
-                if self.bug == Some(Bug::OnlyAsPromised) && !asks_to_promise {
+                let is_prepare = matches!(message, Message::Prepare { .. });
+                if self.bug == Some(Bug::OnlyAsPromised) && !is_prepare {
                     out.mark(Bug::OnlyAsPromised.name());
-                    return hear_of_leader(state, out);
+                    return on_leader_contact(state, out);
                 }
-                follow(state, ballot, out);
+                become_follower(state, ballot, out);
             }
             Some(_) | None => {}
         }
@@ -142,20 +142,20 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
             (Role::Candidate { .. }, Message::Promise { ballot, accepted })
                 if ballot.round == state.promised.round =>
             {
-                self.note_promise(state, from, accepted, out);
+                self.on_promise(state, from, accepted, out);
             }
             // The candidate already has a quorum, or has abandoned that ballot.
             (_, Message::Promise { .. }) => {}
 
             (_, Message::Accept { slot, value, .. }) => {
-                hear_of_leader(state, out);
+                on_leader_contact(state, out);
                 self.accept(state, slot, value, out);
                 self.acknowledge(state, from, slot, out);
             }
             (Role::Leader { .. }, Message::Accepted { ballot, slot })
                 if ballot == state.promised =>
             {
-                self.note_accepted(state, from, slot, out);
+                self.on_accepted(state, from, slot, out);
             }
             // Another replica leads now, and collects its own acknowledgements.
             (_, Message::Accepted { .. }) => {}
@@ -170,13 +170,13 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
                     state.promised = by;
                 } else {
                     // Promising a ballot unasked is harmless, and makes the next own ballot higher.
-                    follow(state, by, out);
+                    become_follower(state, by, out);
                 }
             }
 
             (_, Message::Chosen { slot, value }) => self.learn(state, slot, value, out),
             (_, Message::Heartbeat { executed, .. }) => {
-                hear_of_leader(state, out);
+                on_leader_contact(state, out);
                 if state.executed < executed {
                     out.send(from, Message::Learn { first: state.executed.next() });
                 }
@@ -204,7 +204,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
     fn on_timeout(&self, state: &mut State<S>, timer: Timer, out: &mut Out<S>) {
         match (&state.role, timer) {
             (Role::Follower | Role::Candidate { .. }, Timer::Election) => {
-                self.stand_for_election(state, out);
+                self.start_election(state, out);
             }
             (Role::Leader { pending }, Timer::Heartbeat) => {
                 let (ballot, executed) = (state.promised, state.executed);
@@ -249,20 +249,23 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
     /// Ignores responses to outdated requests, and what is already known: a proposer uses a ballot
     /// once, and promises and chosen values survive crashes.
     fn ignores(&self, _: NodeId, state: &State<S>, from: NodeId, message: &Self::Message) -> bool {
-        let now = state.promised;
+        let promised = state.promised;
         match (&state.role, message) {
             (Role::Candidate { promises, .. }, Message::Promise { ballot, .. }) => {
-                ballot.round < now.round || ballot.round == now.round && promises.contains(&from)
+                ballot.round < promised.round
+                    || ballot.round == promised.round && promises.contains(&from)
             }
-            (_, Message::Promise { ballot, .. }) => *ballot <= now,
-            (Role::Leader { pending }, Message::Accepted { ballot, slot }) if *ballot == now => {
+            (_, Message::Promise { ballot, .. }) => *ballot <= promised,
+            (Role::Leader { pending }, Message::Accepted { ballot, slot })
+                if *ballot == promised =>
+            {
                 let waiting = pending.get(*slot);
                 state.chosen.has(*slot)
                     || waiting.is_some_and(|value| value.accepted_by.contains(&from))
             }
-            (Role::Follower, Message::Accepted { ballot, .. }) => *ballot <= now,
-            (_, Message::Accepted { ballot, .. }) => *ballot < now,
-            (_, Message::Preempted { by }) => *by <= now,
+            (Role::Follower, Message::Accepted { ballot, .. }) => *ballot <= promised,
+            (_, Message::Accepted { ballot, .. }) => *ballot < promised,
+            (_, Message::Preempted { by }) => *by <= promised,
             (_, Message::Chosen { slot, .. }) => state.chosen.has(*slot),
             (_, Message::Learned { values }) => {
                 values.iter().all(|(slot, _)| state.chosen.has(slot))
@@ -280,31 +283,31 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
 
     /// Everything but the role is durable. If this replica was the leader, a new one is elected.
     fn restart(&self, crashed: &State<S>, out: &mut Out<S>) -> State<S> {
-        wait_for_leader(out);
+        reset_election_timer(out);
         State { role: Role::Follower, ..crashed.clone() }
     }
 }
 
 /// Resets the election timer.
-fn wait_for_leader<S: StateMachine>(out: &mut Out<S>) {
-    out.set_timer(Timer::Election, ELECTION_LEAST..ELECTION_MOST);
+fn reset_election_timer<S: StateMachine>(out: &mut Out<S>) {
+    out.set_timer(Timer::Election, ELECTION_MIN..ELECTION_MAX);
 }
 
 /// Handles contact from the leader.
-fn hear_of_leader<S: StateMachine>(state: &State<S>, out: &mut Out<S>) {
+fn on_leader_contact<S: StateMachine>(state: &State<S>, out: &mut Out<S>) {
     if !state.leads() {
-        wait_for_leader(out);
+        reset_election_timer(out);
     }
 }
 
 /// Promises a higher ballot, and abandons its own if it has one.
-fn follow<S: StateMachine>(state: &mut State<S>, ballot: Ballot, out: &mut Out<S>) {
+fn become_follower<S: StateMachine>(state: &mut State<S>, ballot: Ballot, out: &mut Out<S>) {
     if state.leads() {
         out.cancel_timer(Timer::Heartbeat);
     }
     state.promised = ballot;
     state.role = Role::Follower;
-    wait_for_leader(out);
+    reset_election_timer(out);
 }
 
 /// The acceptor.
@@ -371,10 +374,10 @@ impl<S: StateMachine> MultiPaxos<S> {
         if state.chosen.has(next) {
             return Some(next);
         }
-        let beyond = state.chosen.last();
-        if self.bug == Some(Bug::ExecuteGap) && beyond > next {
+        let last_chosen = state.chosen.last();
+        if self.bug == Some(Bug::ExecuteGap) && last_chosen > next {
             out.mark(Bug::ExecuteGap.name());
-            return Some(beyond);
+            return Some(last_chosen);
         }
         None
     }

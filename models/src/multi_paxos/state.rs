@@ -39,30 +39,30 @@ impl<T> Slots<T> {
 
     /// Returns the value of `slot`.
     pub fn get(&self, slot: Slot) -> Option<&T> {
-        self.place(slot).ok().map(|at| &self.0[at].1)
+        self.search(slot).ok().map(|index| &self.0[index].1)
     }
 
     /// Returns the value of `slot` mutably.
     pub fn get_mut(&mut self, slot: Slot) -> Option<&mut T> {
-        self.place(slot).ok().map(|at| &mut self.0[at].1)
+        self.search(slot).ok().map(|index| &mut self.0[index].1)
     }
 
     /// Returns whether `slot` has a value.
     pub fn has(&self, slot: Slot) -> bool {
-        self.place(slot).is_ok()
+        self.search(slot).is_ok()
     }
 
     /// Sets the value of `slot`.
     pub fn set(&mut self, slot: Slot, value: T) {
-        match self.place(slot) {
-            Ok(at) => self.0[at].1 = value,
-            Err(at) => self.0.insert(at, (slot, value)),
+        match self.search(slot) {
+            Ok(index) => self.0[index].1 = value,
+            Err(index) => self.0.insert(index, (slot, value)),
         }
     }
 
     /// Removes and returns the value of `slot`.
     pub fn take(&mut self, slot: Slot) -> Option<T> {
-        self.place(slot).ok().map(|at| self.0.remove(at).1)
+        self.search(slot).ok().map(|index| self.0.remove(index).1)
     }
 
     /// Returns the last occupied slot, or 0.
@@ -80,16 +80,16 @@ impl<T> Slots<T> {
     where
         T: Clone,
     {
-        Slots(self.behind(first).to_vec())
+        Slots(self.slice_from(first).to_vec())
     }
 
     /// Returns the entries from `first` on, as a slice.
-    fn behind(&self, first: Slot) -> &[(Slot, T)] {
+    fn slice_from(&self, first: Slot) -> &[(Slot, T)] {
         &self.0[self.0.partition_point(|(slot, _)| *slot < first)..]
     }
 
-    fn place(&self, slot: Slot) -> Result<usize, usize> {
-        self.0.binary_search_by_key(&slot, |(taken, _)| *taken)
+    fn search(&self, slot: Slot) -> Result<usize, usize> {
+        self.0.binary_search_by_key(&slot, |(key, _)| *key)
     }
 }
 
@@ -184,8 +184,8 @@ impl<S: StateMachine> State<S> {
 
     /// Returns whether it has proposed that command in its ballot, and not executed it.
     pub fn proposes(&self, request: &Request<S::Operation>) -> bool {
-        let open = self.accepted.behind(self.executed.next());
-        open.iter().any(|(_, proposal)| {
+        let unexecuted = self.accepted.slice_from(self.executed.next());
+        unexecuted.iter().any(|(_, proposal)| {
             proposal.ballot == self.promised
                 && matches!(&proposal.value, Value::Command(command) if command == request)
         })
@@ -267,7 +267,7 @@ pub enum Message<C> {
 
 impl<C> Message<C> {
     /// Returns the ballot, if this is a request to an acceptor.
-    pub fn asks_under(&self) -> Option<Ballot> {
+    pub fn request_ballot(&self) -> Option<Ballot> {
         match self {
             Message::Prepare { ballot, .. }
             | Message::Accept { ballot, .. }
@@ -334,4 +334,12 @@ pub enum Event<S: StateMachine> {
         /// The response.
         output: S::Output,
     },
+}
+
+// Former names.
+#[doc(hidden)]
+impl<C> Message<C> {
+    pub fn asks_under(&self) -> Option<Ballot> {
+        self.request_ballot()
+    }
 }

@@ -274,11 +274,11 @@ impl HybridLogicalClock {
     /// Implements the paper's Figure 5: *l* becomes the maximum of the physical times, and *c*
     /// exceeds every counter at that time.
     fn advance(&mut self, now: u64, sent: Option<HybridStamp>) -> HybridStamp {
-        let heard = sent.map_or(0, |sent| sent.physical);
-        let physical = now.max(self.stamp.physical).max(heard);
-        let counted = [Some(self.stamp), sent];
-        let counted = counted.into_iter().flatten().filter(|stamp| stamp.physical == physical);
-        let counter = counted.map(|stamp| stamp.counter + 1).max().unwrap_or(0);
+        let remote = sent.map_or(0, |sent| sent.physical);
+        let physical = now.max(self.stamp.physical).max(remote);
+        let stamps = [Some(self.stamp), sent];
+        let stamps = stamps.into_iter().flatten().filter(|stamp| stamp.physical == physical);
+        let counter = stamps.map(|stamp| stamp.counter + 1).max().unwrap_or(0);
         self.stamp = HybridStamp { physical, counter };
         self.stamp
     }

@@ -3,7 +3,7 @@
 //!
 //! Each update returns the total, so a lost, duplicated or reordered update shows in the responses.
 
-use splitbrain::{ClientId, Goal, Held, Invariant, Observed, Protocol, data};
+use splitbrain::{ClientId, Goal, Invariant, InvariantResult, Observed, Protocol, data};
 
 use super::machine::{Add, Replies, Serial, Total};
 
@@ -66,7 +66,7 @@ pub fn queried<P: Counted>() -> Goal<P> {
 ///
 /// # Errors
 /// Fails if the history is not linearizable.
-pub fn enter(replies: &mut Replies<Total>, seen: Seen) -> Held {
+pub fn enter(replies: &mut Replies<Total>, seen: Seen) -> InvariantResult {
     match seen {
         Seen::Update(Request { client, serial }) => {
             replies.ask(client, serial, Add { add: 1 });

@@ -54,8 +54,8 @@ impl Suspects {
     pub fn suspect(&mut self, Suspect(node): Suspect) -> bool {
         match self.nodes.binary_search(&node) {
             Ok(_) => false,
-            Err(at) => {
-                self.nodes.insert(at, node);
+            Err(index) => {
+                self.nodes.insert(index, node);
                 true
             }
         }
@@ -64,8 +64,8 @@ impl Suspects {
     /// Stops suspecting `node`. Returns whether it was suspected.
     pub fn trust(&mut self, node: NodeId) -> bool {
         match self.nodes.binary_search(&node) {
-            Ok(at) => {
-                self.nodes.remove(at);
+            Ok(index) => {
+                self.nodes.remove(index);
                 true
             }
             Err(_) => false,

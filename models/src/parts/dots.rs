@@ -41,18 +41,18 @@ use splitbrain::NodeId;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReplicaId {
     node: NodeId,
-    life: u8,
+    incarnation: u8,
 }
 
 impl ReplicaId {
     /// Returns the id of the first incarnation of `node`.
     pub const fn new(node: u8) -> ReplicaId {
-        ReplicaId { node: NodeId(node), life: 0 }
+        ReplicaId { node: NodeId(node), incarnation: 0 }
     }
 
-    /// Returns the id of `node` after it has lost its state `life` times.
-    pub const fn in_life(node: NodeId, life: u8) -> ReplicaId {
-        ReplicaId { node, life }
+    /// Returns the id of `node` after it has lost its state `incarnation` times.
+    pub const fn with_incarnation(node: NodeId, incarnation: u8) -> ReplicaId {
+        ReplicaId { node, incarnation }
     }
 
     /// Returns the node.
@@ -61,22 +61,22 @@ impl ReplicaId {
     }
 
     /// Returns a single number as the sort key, because ids are compared very often.
-    const fn place(self) -> u16 {
-        u16::from_be_bytes([self.node.0, self.life])
+    const fn sort_key(self) -> u16 {
+        u16::from_be_bytes([self.node.0, self.incarnation])
     }
 }
 
 impl From<NodeId> for ReplicaId {
     fn from(node: NodeId) -> ReplicaId {
-        ReplicaId { node, life: 0 }
+        ReplicaId { node, incarnation: 0 }
     }
 }
 
 impl fmt::Display for ReplicaId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.life {
+        match self.incarnation {
             0 => write!(f, "{}", self.node),
-            life => write!(f, "{}'{life}", self.node),
+            incarnation => write!(f, "{}'{incarnation}", self.node),
         }
     }
 }
@@ -85,12 +85,12 @@ impl FromStr for ReplicaId {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (node, life) = match text.split_once('\'') {
+        let (node, incarnation) = match text.split_once('\'') {
             None => (text, Ok(0)),
-            Some((node, life)) => (node, life.parse()),
+            Some((node, incarnation)) => (node, incarnation.parse()),
         };
-        match (node.parse(), life) {
-            (Ok(node), Ok(life)) => Ok(ReplicaId { node, life }),
+        match (node.parse(), incarnation) {
+            (Ok(node), Ok(incarnation)) => Ok(ReplicaId { node, incarnation }),
             _ => Err(format!("`{text}` is no replica: write n0, or n0'1 for its second life")),
         }
     }
@@ -107,8 +107,8 @@ pub struct Dot {
 
 impl Dot {
     /// Returns a single number as the sort key.
-    pub(crate) const fn place(self) -> u64 {
-        (self.by.place() as u64) << 32 | self.number as u64
+    pub(crate) const fn sort_key(self) -> u64 {
+        (self.by.sort_key() as u64) << 32 | self.number as u64
     }
 }
 
@@ -145,32 +145,32 @@ impl fmt::Debug for Dot {
 
 /// Serializes as a string, so that maps keyed by replica or dot are JSON objects.
 impl Serialize for ReplicaId {
-    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_str(self)
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
     }
 }
 
 impl<'de> Deserialize<'de> for ReplicaId {
-    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        String::deserialize(from)?.parse().map_err(serde::de::Error::custom)
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
     }
 }
 
 impl Serialize for Dot {
-    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_str(self)
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
     }
 }
 
 impl<'de> Deserialize<'de> for Dot {
-    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        String::deserialize(from)?.parse().map_err(serde::de::Error::custom)
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
     }
 }
 
 /// A set of dots in canonical compact form, so that equal sets are equal values.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
-#[serde(from = "Written", into = "Written")]
+#[serde(from = "DotContextRepr", into = "DotContextRepr")]
 pub struct DotContext {
     /// For each replica, the number up to which all of its dots are in the set. Sorted, and never
     /// 0.
@@ -184,21 +184,21 @@ pub struct DotContext {
 
 /// The serialized form of a set of dots.
 #[derive(Serialize, Deserialize)]
-struct Written {
+struct DotContextRepr {
     upto: BTreeMap<ReplicaId, u32>,
     beyond: BTreeSet<Dot>,
 }
 
-impl From<DotContext> for Written {
-    fn from(DotContext { upto, beyond, last: _ }: DotContext) -> Written {
-        Written { upto: upto.into_iter().collect(), beyond: beyond.into_iter().collect() }
+impl From<DotContext> for DotContextRepr {
+    fn from(DotContext { upto, beyond, last: _ }: DotContext) -> DotContextRepr {
+        DotContextRepr { upto: upto.into_iter().collect(), beyond: beyond.into_iter().collect() }
     }
 }
 
-impl From<Written> for DotContext {
-    fn from(Written { upto, beyond }: Written) -> DotContext {
+impl From<DotContextRepr> for DotContext {
+    fn from(DotContextRepr { upto, beyond }: DotContextRepr) -> DotContext {
         let (upto, beyond) = (upto.into_iter().collect(), beyond.into_iter().collect());
-        DotContext::of(upto, beyond)
+        DotContext::from_parts(upto, beyond)
     }
 }
 
@@ -209,9 +209,9 @@ impl DotContext {
     }
 
     /// Creates a set from sorted parts without duplicates.
-    fn of(upto: Vec<(ReplicaId, u32)>, beyond: Vec<Dot>) -> DotContext {
+    fn from_parts(upto: Vec<(ReplicaId, u32)>, beyond: Vec<Dot>) -> DotContext {
         let mut context = DotContext { upto, beyond, last: Vec::new() };
-        context.close_gaps();
+        context.compact();
         context
     }
 
@@ -222,7 +222,7 @@ impl DotContext {
 
     /// Returns whether the set contains `dot`.
     pub fn contains(&self, dot: Dot) -> bool {
-        let beyond = || self.beyond.binary_search_by_key(&dot.place(), |one| one.place());
+        let beyond = || self.beyond.binary_search_by_key(&dot.sort_key(), |entry| entry.sort_key());
         dot.number <= self.upto(dot.by) || beyond().is_ok()
     }
 
@@ -230,19 +230,19 @@ impl DotContext {
     pub fn includes(&self, other: &DotContext) -> bool {
         let mut mine = self.upto.iter().peekable();
         let upto = other.upto.iter().all(|&(by, upto)| {
-            while mine.next_if(|(one, _)| one.place() < by.place()).is_some() {}
-            let reached = mine.peek().is_some_and(|(one, mine)| *one == by && *mine >= upto);
+            while mine.next_if(|(entry, _)| entry.sort_key() < by.sort_key()).is_some() {}
+            let reached = mine.peek().is_some_and(|(entry, mine)| *entry == by && *mine >= upto);
             reached || (self.upto(by) + 1..=upto).all(|number| self.contains(Dot { by, number }))
         });
-        upto && (self.reaches(&other.last) || self.includes_beyond(&other.beyond))
+        upto && (self.is_contiguous_to(&other.last) || self.includes_beyond(&other.beyond))
     }
 
     /// Returns whether the set has no gap up to each of `dots`, which must be sorted and of
     /// distinct replicas.
-    fn reaches(&self, dots: &[Dot]) -> bool {
+    fn is_contiguous_to(&self, dots: &[Dot]) -> bool {
         let mut mine = self.upto.iter();
         dots.iter().all(|dot| {
-            let upto = mine.find(|(by, _)| by.place() >= dot.by.place());
+            let upto = mine.find(|(by, _)| by.sort_key() >= dot.by.sort_key());
             upto.is_some_and(|(by, upto)| *by == dot.by && *upto >= dot.number)
         })
     }
@@ -251,17 +251,17 @@ impl DotContext {
     fn includes_beyond(&self, dots: &[Dot]) -> bool {
         let mut mine = self.beyond.iter().peekable();
         dots.iter().all(|dot| {
-            while mine.next_if(|one| one.place() < dot.place()).is_some() {}
+            while mine.next_if(|entry| entry.sort_key() < dot.sort_key()).is_some() {}
             mine.peek() == Some(&dot) || dot.number <= self.upto(dot.by)
         })
     }
 
     /// Returns the number up to which the set has all dots of replica `by`.
     pub fn upto(&self, by: ReplicaId) -> u32 {
-        self.place(by).map_or(0, |at| self.upto[at].1)
+        self.search(by).map_or(0, |index| self.upto[index].1)
     }
 
-    fn place(&self, by: ReplicaId) -> Result<usize, usize> {
+    fn search(&self, by: ReplicaId) -> Result<usize, usize> {
         self.upto.binary_search_by_key(&by, |(by, _)| *by)
     }
 
@@ -274,11 +274,11 @@ impl DotContext {
 
     /// Inserts a dot.
     pub fn insert(&mut self, dot: Dot) {
-        if let Err(at) = self.beyond.binary_search(&dot)
+        if let Err(index) = self.beyond.binary_search(&dot)
             && dot.number > self.upto(dot.by)
         {
-            self.beyond.insert(at, dot);
-            self.close_gaps();
+            self.beyond.insert(index, dot);
+            self.compact();
         }
     }
 
@@ -287,20 +287,20 @@ impl DotContext {
         if !self.contains(dot) {
             return;
         }
-        if let Ok(at) = self.place(dot.by)
-            && dot.number <= self.upto[at].1
+        if let Ok(index) = self.search(dot.by)
+            && dot.number <= self.upto[index].1
         {
-            let later = (dot.number + 1..=self.upto[at].1).map(|number| Dot { number, ..dot });
-            let behind = self.beyond.partition_point(|other| *other < dot);
-            self.beyond.splice(behind..behind, later);
+            let later = (dot.number + 1..=self.upto[index].1).map(|number| Dot { number, ..dot });
+            let position = self.beyond.partition_point(|other| *other < dot);
+            self.beyond.splice(position..position, later);
             match dot.number {
-                1 => drop(self.upto.remove(at)),
-                number => self.upto[at].1 = number - 1,
+                1 => drop(self.upto.remove(index)),
+                number => self.upto[index].1 = number - 1,
             }
         } else {
             self.beyond.retain(|other| *other != dot);
         }
-        self.close_gaps();
+        self.compact();
     }
 
     /// Inserts all dots of `other`.
@@ -309,16 +309,16 @@ impl DotContext {
             return;
         }
         for &(by, upto) in &other.upto {
-            match self.place(by) {
-                Ok(at) => self.upto[at].1 = upto.max(self.upto[at].1),
-                Err(at) => self.upto.insert(at, (by, upto)),
+            match self.search(by) {
+                Ok(index) => self.upto[index].1 = upto.max(self.upto[index].1),
+                Err(index) => self.upto.insert(index, (by, upto)),
             }
         }
         let mut upto = self.upto.as_slice();
         let new =
             other.beyond.iter().copied().filter(|dot| dot.number > number_of(&mut upto, dot.by));
-        self.beyond = in_either(&self.beyond, new);
-        self.close_gaps();
+        self.beyond = sorted_union(&self.beyond, new);
+        self.compact();
     }
 
     /// Returns all dots: the contiguous ones first, then the rest, each sorted by replica and
@@ -341,20 +341,20 @@ impl DotContext {
     }
 
     /// Compacts the set: contiguous dots are absorbed into the per-replica number.
-    fn close_gaps(&mut self) {
+    fn compact(&mut self) {
         let DotContext { upto, beyond, last } = self;
         if beyond.is_empty() {
             return last.clear();
         }
-        let mut at = 0;
+        let mut index = 0;
         beyond.retain(|dot| {
-            while upto.get(at).is_some_and(|(by, _)| by.place() < dot.by.place()) {
-                at += 1;
+            while upto.get(index).is_some_and(|(by, _)| by.sort_key() < dot.by.sort_key()) {
+                index += 1;
             }
-            let mine = upto.get_mut(at).filter(|(by, _)| *by == dot.by);
+            let mine = upto.get_mut(index).filter(|(by, _)| *by == dot.by);
             match mine {
                 Some((_, mine)) if dot.number == *mine + 1 => *mine = dot.number,
-                None if dot.number == 1 => upto.insert(at, (dot.by, 1)),
+                None if dot.number == 1 => upto.insert(index, (dot.by, 1)),
                 Some((_, mine)) => return dot.number > *mine,
                 None => return true,
             }
@@ -373,26 +373,26 @@ impl DotContext {
 /// Looks up a replica's number and advances `upto` to it. Calls must come in ascending order of
 /// replicas.
 fn number_of(upto: &mut &[(ReplicaId, u32)], by: ReplicaId) -> u32 {
-    while let [(one, _), rest @ ..] = *upto
-        && one.place() < by.place()
+    while let [(entry, _), rest @ ..] = *upto
+        && entry.sort_key() < by.sort_key()
     {
         *upto = rest;
     }
-    upto.first().filter(|(one, _)| *one == by).map_or(0, |(_, number)| *number)
+    upto.first().filter(|(entry, _)| *entry == by).map_or(0, |(_, number)| *number)
 }
 
 /// Returns the union of two sorted lists of dots.
-fn in_either(one: &[Dot], other: impl Iterator<Item = Dot>) -> Vec<Dot> {
-    let mut one = one.iter().copied().peekable();
-    let mut all = Vec::with_capacity(one.len() + 1);
+fn sorted_union(left: &[Dot], other: impl Iterator<Item = Dot>) -> Vec<Dot> {
+    let mut left = left.iter().copied().peekable();
+    let mut all = Vec::with_capacity(left.len() + 1);
     for dot in other {
-        while let Some(earlier) = one.next_if(|one| one.place() < dot.place()) {
+        while let Some(earlier) = left.next_if(|left| left.sort_key() < dot.sort_key()) {
             all.push(earlier);
         }
-        one.next_if_eq(&dot);
+        left.next_if_eq(&dot);
         all.push(dot);
     }
-    all.extend(one);
+    all.extend(left);
     all
 }
 
@@ -401,7 +401,7 @@ impl FromIterator<Dot> for DotContext {
         let mut beyond: Vec<Dot> = dots.into_iter().collect();
         beyond.sort_unstable();
         beyond.dedup();
-        DotContext::of(Vec::new(), beyond)
+        DotContext::from_parts(Vec::new(), beyond)
     }
 }
 
@@ -417,5 +417,13 @@ impl fmt::Display for DotContext {
 impl fmt::Debug for DotContext {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{{{self}}}")
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl ReplicaId {
+    pub const fn in_life(node: NodeId, life: u8) -> ReplicaId {
+        Self::with_incarnation(node, life)
     }
 }

@@ -53,20 +53,20 @@ impl<T> InOrder<T> {
     }
 
     /// Appends an item and returns its number.
-    pub fn append(&mut self, thing: T) -> Sequence {
-        self.taken.push(thing);
+    pub fn append(&mut self, item: T) -> Sequence {
+        self.taken.push(item);
         self.last()
     }
 
     /// Offers an item, which is buffered until its turn. Returns how many items were accepted,
     /// including buffered ones.
-    pub fn offer(&mut self, number: Sequence, thing: T) -> usize {
+    pub fn offer(&mut self, number: Sequence, item: T) -> usize {
         if number <= self.last() {
             return 0;
         }
         match self.early.binary_search_by_key(&number, |(number, _)| *number) {
             Ok(_) => return 0,
-            Err(at) => self.early.insert(at, (number, thing)),
+            Err(index) => self.early.insert(index, (number, item)),
         }
         let before = self.taken.len();
         while self.early.first().is_some_and(|(number, _)| *number == self.last().next()) {

@@ -108,21 +108,21 @@ impl Layout {
 
     /// Returns whether any incarnation of `server` is a member.
     pub fn contains(&self, server: NodeId) -> bool {
-        self.place(server).is_some()
+        self.position(server).is_some()
     }
 
-    /// Returns the server that `of` forwards updates to: the next member, or the joining server.
-    pub fn successor(&self, of: NodeId) -> Option<NodeId> {
-        let next = self.place(of)? + 1;
+    /// Returns the server that `server` forwards updates to: the next member, or the joining server.
+    pub fn successor(&self, server: NodeId) -> Option<NodeId> {
+        let next = self.position(server)? + 1;
         self.chain.get(next).or(self.joining.as_ref()).map(|next| next.server)
     }
 
-    /// Returns the server that forwards updates to `of`.
-    pub fn predecessor(&self, of: NodeId) -> Option<NodeId> {
-        if self.joins(of) {
+    /// Returns the server that forwards updates to `server`.
+    pub fn predecessor(&self, server: NodeId) -> Option<NodeId> {
+        if self.joins(server) {
             return self.last();
         }
-        let before = self.place(of)?.checked_sub(1)?;
+        let before = self.position(server)?.checked_sub(1)?;
         Some(self.chain[before].server)
     }
 
@@ -156,7 +156,7 @@ impl Layout {
         Layout { epoch: self.epoch.next(), ..self.clone() }
     }
 
-    fn place(&self, of: NodeId) -> Option<usize> {
-        self.chain.iter().position(|member| member.server == of)
+    fn position(&self, server: NodeId) -> Option<usize> {
+        self.chain.iter().position(|member| member.server == server)
     }
 }

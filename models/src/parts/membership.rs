@@ -79,7 +79,7 @@ impl Record {
     }
 
     /// Returns a record of the same incarnation with another status.
-    pub fn but(self, status: Status) -> Record {
+    pub fn with_status(self, status: Status) -> Record {
         Record { status, ..self }
     }
 
@@ -90,11 +90,11 @@ impl Record {
 
     /// Keeps the newer record. Returns whether that was `other`.
     pub fn merge(&mut self, other: Record) -> bool {
-        let news = other.supersedes(*self);
-        if news {
+        let is_newer = other.supersedes(*self);
+        if is_newer {
             *self = other;
         }
-        news
+        is_newer
     }
 
     /// Returns whether the member is dead or has left.
@@ -119,5 +119,13 @@ impl fmt::Display for Record {
 impl fmt::Debug for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl Record {
+    pub fn but(self, status: Status) -> Record {
+        self.with_status(status)
     }
 }

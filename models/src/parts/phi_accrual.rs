@@ -144,21 +144,22 @@ impl Settings {
     }
 
     fn first_suspected(&self, mean: u64, deviation: u64) -> u64 {
-        let late = |silence: u64| (silence.saturating_sub(mean + self.acceptable_pause), deviation);
-        let suspected = |silence: &u64| level(late(*silence)) >= self.threshold;
+        let lateness =
+            |silence: u64| (silence.saturating_sub(mean + self.acceptable_pause), deviation);
+        let suspected = |silence: &u64| level(lateness(*silence)) >= self.threshold;
         // The level is monotone in the silence, so use binary search.
-        let (mut below, mut above) = (0, 1);
-        while !suspected(&above) {
-            (below, above) = (above, above * 2);
+        let (mut low, mut high) = (0, 1);
+        while !suspected(&high) {
+            (low, high) = (high, high * 2);
         }
-        while above - below > 1 {
-            let middle = below + (above - below) / 2;
-            if suspected(&middle) { above = middle } else { below = middle }
+        while high - low > 1 {
+            let middle = low + (high - low) / 2;
+            if suspected(&middle) { high = middle } else { low = middle }
         }
-        above
+        high
     }
 
-    fn takes(&self, interval: u64) -> bool {
+    fn accepts_sample(&self, interval: u64) -> bool {
         self.longest_sample.is_none_or(|longest| interval <= longest)
     }
 }
@@ -192,8 +193,8 @@ impl History {
     /// Adds an interval as a sample, unless it was an outage. Drops the oldest if the window is
     /// full.
     pub fn sample(&mut self, settings: &Settings, interval: u64) {
-        if settings.takes(interval) {
-            self.intervals.push(interval.min(MOST));
+        if settings.accepts_sample(interval) {
+            self.intervals.push(interval.min(MAX_DURATION));
             let excess = self.intervals.len().saturating_sub(settings.window);
             self.intervals.drain(..excess);
         }
@@ -212,26 +213,31 @@ impl History {
             return Phi::NONE;
         }
         // Scale everything by the count, to avoid division.
-        let (sum, deviation) = self.spread();
-        let least = u128::from(settings.least_deviation.min(MOST)) * count * u128::from(FINE);
-        let expected = sum + u128::from(settings.acceptable_pause.min(MOST)) * count;
-        let silence = u128::from(silence.min(MOST)) * count;
-        let late = (silence as i128 - expected as i128) * i128::from(FINE);
-        phi_of(late, deviation.max(least) as i128)
+        let (sum, deviation) = self.sum_and_deviation();
+        let min_deviation = u128::from(settings.least_deviation.min(MAX_DURATION))
+            * count
+            * u128::from(DEVIATION_SCALE);
+        let expected = sum + u128::from(settings.acceptable_pause.min(MAX_DURATION)) * count;
+        let silence = u128::from(silence.min(MAX_DURATION)) * count;
+        let lateness = (silence as i128 - expected as i128) * i128::from(DEVIATION_SCALE);
+        phi_of(lateness, deviation.max(min_deviation) as i128)
     }
 
     /// Returns whether all intervals are equal, so that the deviation is 0.
     pub fn is_uniform(&self) -> bool {
-        self.spread().1 == 0
+        self.sum_and_deviation().1 == 0
     }
 
-    /// Returns the sum of the samples, and their deviation times their count, in [`FINE`] parts.
-    fn spread(&self) -> (u128, u128) {
+    /// Returns the sum of the samples, and their deviation times their count, in [`DEVIATION_SCALE`] parts.
+    fn sum_and_deviation(&self) -> (u128, u128) {
         let count = self.intervals.len() as u128;
         let intervals = || self.intervals.iter().map(|&interval| u128::from(interval));
         let sum: u128 = intervals().sum();
         let squares: u128 = intervals().map(|interval| interval * interval).sum();
-        (sum, ((count * squares - sum * sum) * u128::from(FINE * FINE)).isqrt())
+        (
+            sum,
+            ((count * squares - sum * sum) * u128::from(DEVIATION_SCALE * DEVIATION_SCALE)).isqrt(),
+        )
     }
 }
 
@@ -255,7 +261,7 @@ impl PhiAccrual {
         assert!(settings.least_deviation > 0, "no deviation: make `least_deviation` at least 1");
         let estimate = settings.first_estimate.expect("no samples: set `first_estimate`");
         assert!(
-            settings.takes(estimate + estimate / 4),
+            settings.accepts_sample(estimate + estimate / 4),
             "a first estimate that is an outage: make `longest_sample` at least {}",
             estimate + estimate / 4
         );
@@ -281,6 +287,6 @@ impl PhiAccrual {
 /// The fixed-point scale.
 const ONE: u64 = 1_000_000;
 /// The fixed-point scale of deviations.
-const FINE: u64 = 1_000;
+const DEVIATION_SCALE: u64 = 1_000;
 /// The cap on durations, which keeps all products within 128 bits.
-const MOST: u64 = u32::MAX as u64;
+const MAX_DURATION: u64 = u32::MAX as u64;

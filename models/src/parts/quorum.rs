@@ -46,12 +46,12 @@ pub enum QuorumSystem {
 }
 
 /// The maximum number of nodes for enumerating quorums, which takes exponential time.
-const MOST_ENUMERATED: u8 = 16;
+const MAX_ENUMERATED: u8 = 16;
 
 impl QuorumSystem {
-    /// Returns the majorities of `of` nodes: 2 of 3, 3 of 4, 3 of 5.
-    pub fn majority(of: u8) -> QuorumSystem {
-        QuorumSystem::Count { of, least: of / 2 + 1 }
+    /// Returns the majorities of `size` nodes: 2 of 3, 3 of 4, 3 of 5.
+    pub fn majority(size: u8) -> QuorumSystem {
+        QuorumSystem::Count { of: size, least: size / 2 + 1 }
     }
 
     /// Returns the number of nodes in the system.
@@ -97,13 +97,13 @@ impl QuorumSystem {
     /// Panics if there are more than 16 nodes.
     pub fn minimal_quorums(&self) -> Vec<Vec<NodeId>> {
         let size = self.size();
-        assert!(size <= MOST_ENUMERATED, "the quorums of {size} nodes are too many to list");
+        assert!(size <= MAX_ENUMERATED, "the quorums of {size} nodes are too many to list");
         let members = |set: u32| (0..size).filter(move |node| set & (1 << node) != 0).map(NodeId);
         let is_minimal = |quorum: &Vec<NodeId>| {
-            let but = |left_out: &NodeId| -> Vec<NodeId> {
-                quorum.iter().copied().filter(|node| node != left_out).collect()
+            let without = |excluded: &NodeId| -> Vec<NodeId> {
+                quorum.iter().copied().filter(|node| node != excluded).collect()
             };
-            self.is_quorum(quorum) && quorum.iter().all(|node| !self.is_quorum(&but(node)))
+            self.is_quorum(quorum) && quorum.iter().all(|node| !self.is_quorum(&without(node)))
         };
         let mut minimal: Vec<Vec<NodeId>> = (0..1_u32 << size)
             .map(|set| members(set).collect::<Vec<NodeId>>())
@@ -121,11 +121,11 @@ impl QuorumSystem {
     pub fn disjoint_from(&self, other: &QuorumSystem) -> Option<(Vec<NodeId>, Vec<NodeId>)> {
         let theirs = other.minimal_quorums();
         let pairs = self.minimal_quorums().into_iter().flat_map(|mine| {
-            let apart = theirs
+            let disjoint = theirs
                 .iter()
                 .filter(|their| mine.iter().all(|node| !their.contains(node)))
                 .cloned();
-            apart.map(|their| (mine.clone(), their)).collect::<Vec<_>>()
+            disjoint.map(|their| (mine.clone(), their)).collect::<Vec<_>>()
         });
         pairs.min_by_key(|(mine, their)| mine.len() + their.len())
     }
@@ -158,8 +158,8 @@ pub struct Phases {
 
 impl Phases {
     /// Returns majorities for both phases.
-    pub fn majority(of: u8) -> Phases {
-        Phases::unchecked(QuorumSystem::majority(of), QuorumSystem::majority(of))
+    pub fn majority(size: u8) -> Phases {
+        Phases::unchecked(QuorumSystem::majority(size), QuorumSystem::majority(size))
     }
 
     /// Creates the phases, checking that every phase 1 quorum intersects every phase 2 quorum.
@@ -170,10 +170,10 @@ impl Phases {
     pub fn checked(prepare: QuorumSystem, accept: QuorumSystem) -> Result<Phases, String> {
         for system in [&prepare, &accept] {
             let size = system.size();
-            if size > MOST_ENUMERATED {
+            if size > MAX_ENUMERATED {
                 return Err(format!(
                     "{size} nodes are too many to see whether quorums meet: take at most \
-                     {MOST_ENUMERATED}"
+                     {MAX_ENUMERATED}"
                 ));
             }
             if system.minimal_quorums().is_empty() {
@@ -189,8 +189,8 @@ impl Phases {
             Some((promise, accept)) => Err(format!(
                 "{} may promise while {} accept: each quorum of one phase must meet each of the \
                  other",
-                listed(&promise),
-                listed(&accept)
+                format_nodes(&promise),
+                format_nodes(&accept)
             )),
             None => Ok(Phases { prepare, accept }),
         }
@@ -203,7 +203,7 @@ impl Phases {
 }
 
 /// Formats nodes as `{n0, n1}`.
-fn listed(nodes: &[NodeId]) -> String {
+fn format_nodes(nodes: &[NodeId]) -> String {
     let names: Vec<String> = nodes.iter().map(NodeId::to_string).collect();
     format!("{{{}}}", names.join(", "))
 }

@@ -61,39 +61,39 @@ impl<K, V> Table<K, V> {
 }
 
 impl<K: Ord, V> Table<K, V> {
-    fn place(&self, key: &K) -> Result<usize, usize> {
+    fn search(&self, key: &K) -> Result<usize, usize> {
         match self.0.last() {
             // Keys are often inserted in ascending order.
             Some((last, _)) if last < key => Err(self.0.len()),
-            _ => self.0.binary_search_by(|(one, _)| one.cmp(key)),
+            _ => self.0.binary_search_by(|(other, _)| other.cmp(key)),
         }
     }
 
     /// Returns the value of `key`, if any.
     pub fn get(&self, key: &K) -> Option<&V> {
-        self.place(key).ok().map(|at| &self.0[at].1)
+        self.search(key).ok().map(|index| &self.0[index].1)
     }
 
     /// Returns the value of `key` mutably.
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
-        self.place(key).ok().map(|at| &mut self.0[at].1)
+        self.search(key).ok().map(|index| &mut self.0[index].1)
     }
 
     /// Returns the value of `key` mutably, inserting one first if it is absent.
     pub fn get_or_insert_with(&mut self, key: K, value: impl FnOnce() -> V) -> &mut V {
-        let at = self.place(&key).unwrap_or_else(|at| {
-            self.0.insert(at, (key, value()));
-            at
+        let index = self.search(&key).unwrap_or_else(|index| {
+            self.0.insert(index, (key, value()));
+            index
         });
-        &mut self.0[at].1
+        &mut self.0[index].1
     }
 
     /// Sets the value of `key`, and returns the previous one.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
-        match self.place(&key) {
-            Ok(at) => Some(std::mem::replace(&mut self.0[at].1, value)),
-            Err(at) => {
-                self.0.insert(at, (key, value));
+        match self.search(&key) {
+            Ok(index) => Some(std::mem::replace(&mut self.0[index].1, value)),
+            Err(index) => {
+                self.0.insert(index, (key, value));
                 None
             }
         }
@@ -101,7 +101,7 @@ impl<K: Ord, V> Table<K, V> {
 
     /// Removes `key`, and returns its value.
     pub fn remove(&mut self, key: &K) -> Option<V> {
-        self.place(key).ok().map(|at| self.0.remove(at).1)
+        self.search(key).ok().map(|index| self.0.remove(index).1)
     }
 }
 
@@ -119,9 +119,9 @@ impl<K: Debug, V: Debug> Debug for Table<K, V> {
 
 /// The last value of a repeated key wins.
 impl<K: Ord, V> FromIterator<(K, V)> for Table<K, V> {
-    fn from_iter<I: IntoIterator<Item = (K, V)>>(all: I) -> Self {
+    fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
         let mut table = Table::new();
-        all.into_iter().for_each(|(key, value)| drop(table.insert(key, value)));
+        entries.into_iter().for_each(|(key, value)| drop(table.insert(key, value)));
         table
     }
 }
@@ -156,13 +156,13 @@ impl<K, V> IntoIterator for Table<K, V> {
 }
 
 impl<K: Serialize, V: Serialize> Serialize for Table<K, V> {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_map(self.iter())
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.iter())
     }
 }
 
 impl<'de, K: Ord + Deserialize<'de>, V: Deserialize<'de>> Deserialize<'de> for Table<K, V> {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        Ok(BTreeMap::deserialize(from)?.into_iter().collect())
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(BTreeMap::deserialize(deserializer)?.into_iter().collect())
     }
 }

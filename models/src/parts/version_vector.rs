@@ -60,7 +60,7 @@ impl VersionVector {
 
     /// Returns the entry of `node`.
     pub fn get(&self, node: NodeId) -> u32 {
-        self.place(node).map_or(0, |at| self.seen[at].1)
+        self.search(node).map_or(0, |index| self.seen[index].1)
     }
 
     /// Returns the nonzero entries, sorted by node.
@@ -75,17 +75,17 @@ impl VersionVector {
 
     /// Increments the entry of `node` and returns its new value.
     pub fn increment(&mut self, node: NodeId) -> u32 {
-        let more = self.get(node) + 1;
-        self.raise(node, more);
-        more
+        let next = self.get(node) + 1;
+        self.raise(node, next);
+        next
     }
 
     /// Raises the entry of `node` to at least `seen`.
     pub fn raise(&mut self, node: NodeId, seen: u32) {
-        match self.place(node) {
-            Ok(at) => self.seen[at].1 = self.seen[at].1.max(seen),
+        match self.search(node) {
+            Ok(index) => self.seen[index].1 = self.seen[index].1.max(seen),
             Err(_) if seen == 0 => {}
-            Err(at) => self.seen.insert(at, (node, seen)),
+            Err(index) => self.seen.insert(index, (node, seen)),
         }
     }
 
@@ -121,8 +121,8 @@ impl VersionVector {
         self.compare(other) == Causality::Concurrent
     }
 
-    fn place(&self, node: NodeId) -> Result<usize, usize> {
-        self.seen.binary_search_by_key(&node, |(of, _)| *of)
+    fn search(&self, node: NodeId) -> Result<usize, usize> {
+        self.seen.binary_search_by_key(&node, |(id, _)| *id)
     }
 }
 
@@ -139,8 +139,8 @@ impl FromIterator<(NodeId, u32)> for VersionVector {
 impl fmt::Display for VersionVector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("[")?;
-        for (at, (node, seen)) in self.seen.iter().enumerate() {
-            let space = if at == 0 { "" } else { " " };
+        for (index, (node, seen)) in self.seen.iter().enumerate() {
+            let space = if index == 0 { "" } else { " " };
             write!(f, "{space}{node}:{seen}")?;
         }
         f.write_str("]")

@@ -31,14 +31,14 @@ impl View {
     }
 
     /// Returns the next view, given the live servers. The primary stays, or the first live server
-    /// of `heirs` replaces it; all other live servers are backups, existing ones first. Returns
+    /// of `successors` replaces it; all other live servers are backups, existing ones first. Returns
     /// `None` if nothing changes or no server can replace the primary.
-    pub fn next(&self, alive: &[NodeId], heirs: &[NodeId]) -> Option<View> {
-        let lives = |server: &&NodeId| alive.contains(server);
-        let mut line = [&self.primary].into_iter().chain(heirs).filter(lives);
-        let primary = *line.next()?;
+    pub fn next(&self, alive: &[NodeId], successors: &[NodeId]) -> Option<View> {
+        let is_alive = |server: &&NodeId| alive.contains(server);
+        let mut candidates = [&self.primary].into_iter().chain(successors).filter(is_alive);
+        let primary = *candidates.next()?;
         let newcomers = alive.iter().filter(|server| !self.contains(**server));
-        let others = self.backups.iter().filter(lives).chain(newcomers).copied();
+        let others = self.backups.iter().filter(is_alive).chain(newcomers).copied();
         let backups: Vec<NodeId> = others.filter(|server| *server != primary).collect();
         let changed = primary != self.primary || backups != self.backups;
         changed.then_some(View { number: self.number + 1, primary, backups })

@@ -1,7 +1,9 @@
 //! The invariants and goals of Paxos (the three requirements of §2.1, and what they rest on).
 
 use splitbrain::invariants::{Agreement, Validity};
-use splitbrain::{Broken, Calm, Goal, Invariant, NodeId, Observed, broken, data};
+use splitbrain::{
+    Goal, Invariant, InvariantError, NodeId, Observed, RecoveryConfig, data, violated,
+};
 
 use super::{Event, Paxos, Phase, Propose, State, Value, Vote};
 use crate::parts::ballot::Ballot;
@@ -43,16 +45,16 @@ impl Votes {
         if self.chosen.contains(&vote.value) {
             return;
         }
-        let place = match self.open.binary_search_by_key(&vote, |(open, _)| *open) {
-            Ok(place) => place,
-            Err(place) => {
-                self.open.insert(place, (vote, Vec::new()));
-                place
+        let index = match self.open.binary_search_by_key(&vote, |(open, _)| *open) {
+            Ok(index) => index,
+            Err(index) => {
+                self.open.insert(index, (vote, Vec::new()));
+                index
             }
         };
-        let voters = &mut self.open[place].1;
-        if let Err(place) = voters.binary_search(&voter) {
-            voters.insert(place, voter);
+        let voters = &mut self.open[index].1;
+        if let Err(index) = voters.binary_search(&voter) {
+            voters.insert(index, voter);
         }
         if self.quorums.is_quorum(voters) {
             self.chosen.push(vote.value);
@@ -74,14 +76,14 @@ fn validity() -> Invariant<Paxos> {
         "validity",
         "Only a value that a client submitted is accepted, and so only such a value can be chosen.",
         Validity::<Value>::new(),
-        |asked, observed| match observed {
+        |proposed, observed| match observed {
             Observed::Input { input: Propose(value), .. } => {
-                asked.propose(*value);
+                proposed.propose(*value);
                 Ok(())
             }
             Observed::Event { node, event: Event::Accepted(vote), .. } => {
-                asked.decide(&vote.value).map_err(|_| {
-                    Broken::new(format!(
+                proposed.decide(&vote.value).map_err(|_| {
+                    InvariantError::new(format!(
                         "{node} accepts {} in ballot {}, which no client has asked for",
                         vote.value, vote.ballot
                     ))
@@ -104,7 +106,7 @@ fn agreement(votes: Votes) -> Invariant<Paxos> {
             };
             votes.cast(*node, *vote);
             match votes.chosen() {
-                [first, .., second] => broken(format!(
+                [first, .., second] => violated(format!(
                     "{second} is chosen in ballot {} by the vote of {node}, but {first} was chosen \
                      before",
                     vote.ballot
@@ -129,7 +131,9 @@ fn learned_is_chosen(votes: Votes) -> Invariant<Paxos> {
             Observed::Event { node, event: Event::Learned(value), .. }
                 if !votes.chosen().contains(value) =>
             {
-                broken(format!("{node} learns {value}, which no quorum has accepted in one ballot"))
+                violated(format!(
+                    "{node} learns {value}, which no quorum has accepted in one ballot"
+                ))
             }
             _ => Ok(()),
         },
@@ -169,18 +173,18 @@ fn one_value_per_ballot() -> Invariant<Paxos> {
 }
 
 /// No proposer retries forever.
-pub(super) fn learned_in_the_end() -> Invariant<Paxos> {
+pub(super) fn eventually_learned() -> Invariant<Paxos> {
     Invariant::recovers_despite_loss(
         "learned-in-the-end",
         "Without further faults, each proposer with a request eventually learns the chosen value, \
          unless it has crashed since.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| {
-            for (at, node) in nodes.iter().enumerate().filter(|(_, node)| node.up) {
+            for (index, node) in nodes.iter().enumerate().filter(|(_, node)| node.up) {
                 let State::Proposer(proposer) = &node.state else { continue };
                 if !matches!(proposer.phase, Phase::Idle | Phase::Learned(_)) {
-                    let me = NodeId::at(at);
-                    return broken(format!("{me} has not learned what is chosen"));
+                    let me = NodeId::at(index);
+                    return violated(format!("{me} has not learned what is chosen"));
                 }
             }
             Ok(())
@@ -214,7 +218,7 @@ pub(super) fn adopted() -> Goal<Paxos> {
 }
 
 /// A rejected proposer tries a higher ballot.
-pub(super) fn nack_heeded() -> Goal<Paxos> {
+pub(super) fn retried_after_nack() -> Goal<Paxos> {
     Goal::event(
         "nack-heeded",
         "A rejected proposer starts a ballot above the one that preempted it.",

@@ -62,12 +62,12 @@ pub use scenarios::PaxosModel;
 pub use state::{Acceptor, Event, Message, Phase, Propose, Proposer, State, Timer, Value, Vote};
 
 /// The minimum timeout of a proposer's first ballot; its n-th gets n times as long.
-const WAIT_LEAST: Span = Span::millis(50);
+const TIMEOUT_MIN: Span = Span::millis(50);
 /// The maximum timeout of the first ballot. Randomizing makes duelling proposers fall out of step
 /// (§2.4).
-const WAIT_MOST: Span = Span::millis(150);
+const TIMEOUT_MAX: Span = Span::millis(150);
 /// The round at which the timeout stops growing, having become long enough for a slow network.
-const LONGEST_WAIT: u32 = 10;
+const MAX_BACKOFF: u32 = 10;
 
 /// The protocol of proposers and acceptors.
 #[data(Saved)]
@@ -152,7 +152,7 @@ impl Protocol for Paxos {
             out.mark(Bug::ValueForgotten.name());
             proposer.own = Value::NOTHING;
         }
-        self.begin(proposer, above, out);
+        self.start_ballot(proposer, above, out);
     }
 
     /// A proposer works for one client at a time.
@@ -170,14 +170,14 @@ impl Protocol for Paxos {
             unreachable!("only proposers accept inputs");
         };
         proposer.own = value;
-        self.begin(proposer, proposer.ballot, out);
+        self.start_ballot(proposer, proposer.ballot, out);
     }
 
     /// Ignores requests that an acceptor has answered or moved past, unless it sends nacks, and
     /// responses that a proposer no longer needs or has counted.
     fn ignores(&self, _: NodeId, state: &State, from: NodeId, message: &Message) -> bool {
         match state {
-            State::Acceptor(_) if self.nacks || self.acceptors_go_back() => false,
+            State::Acceptor(_) if self.nacks || self.acceptors_can_regress() => false,
             State::Acceptor(acceptor) => match *message {
                 Message::Prepare { ballot } => ballot <= acceptor.promised,
                 Message::Accept { ballot, value } => {
@@ -186,7 +186,7 @@ impl Protocol for Paxos {
                 }
                 Message::Promise { .. } | Message::Accepted { .. } | Message::Nack { .. } => false,
             },
-            State::Proposer(_) if self.proposers_go_back() => false,
+            State::Proposer(_) if self.proposers_can_regress() => false,
             State::Proposer(proposer) => match *message {
                 Message::Prepare { .. } | Message::Accept { .. } => false,
                 Message::Promise { ballot, .. }
@@ -250,7 +250,7 @@ impl Paxos {
         out: &mut Outbox<Self>,
     ) {
         if ballot < acceptor.promised {
-            return self.refuse(acceptor, proposer, ballot, out);
+            return self.send_nack(acceptor, proposer, ballot, out);
         }
         if ballot == acceptor.promised {
             // The acceptor has already promised this ballot, or even accepted its proposal.
@@ -280,7 +280,7 @@ impl Paxos {
         let ballot = proposal.ballot;
         if ballot < acceptor.promised {
             if self.bug != Some(Bug::AcceptBelowPromise) {
-                return self.refuse(acceptor, proposer, ballot, out);
+                return self.send_nack(acceptor, proposer, ballot, out);
             }
             out.mark(Bug::AcceptBelowPromise.name());
         }
@@ -298,7 +298,7 @@ impl Paxos {
     }
 
     /// Sends a nack, which only helps the proposer's progress (§2.2).
-    fn refuse(
+    fn send_nack(
         &self,
         acceptor: &Acceptor,
         proposer: NodeId,
@@ -312,7 +312,7 @@ impl Paxos {
 
     /// Returns whether a bug lets an acceptor go back to an earlier request. If so, no message to
     /// an acceptor is ever obsolete.
-    fn acceptors_go_back(&self) -> bool {
+    fn acceptors_can_regress(&self) -> bool {
         matches!(
             self.bug,
             Some(
@@ -331,27 +331,26 @@ impl Paxos {
 /// The proposer.
 impl Paxos {
     /// Phase 1a: starts the proposer's smallest ballot above `above`.
-    fn begin(&self, proposer: &mut Proposer, above: Ballot, out: &mut Outbox<Self>) {
+    fn start_ballot(&self, proposer: &mut Proposer, above: Ballot, out: &mut Outbox<Self>) {
         let mut ballot = above.next_for(out.me());
         if self.bug == Some(Bug::BallotCollision) {
             // All proposers number their ballots as if they were the first one.
-            let mistaken = above.next_for(NodeId(self.phases.prepare.size()));
-            if mistaken != ballot {
+            let buggy = above.next_for(NodeId(self.phases.prepare.size()));
+            if buggy != ballot {
                 out.mark(Bug::BallotCollision.name());
             }
-            ballot = mistaken;
+            ballot = buggy;
         }
-        let tries_again =
-            matches!(proposer.phase, Phase::Preparing { .. } | Phase::Proposing { .. });
-        if self.bug == Some(Bug::SameBallotAgain) && tries_again {
+        let is_retry = matches!(proposer.phase, Phase::Preparing { .. } | Phase::Proposing { .. });
+        if self.bug == Some(Bug::SameBallotAgain) && is_retry {
             out.mark(Bug::SameBallotAgain.name());
             ballot = proposer.ballot;
         }
         proposer.ballot = ballot;
         proposer.phase = Phase::Preparing { promised: Vec::new(), highest: None };
-        let tries = u64::from(ballot.round.min(LONGEST_WAIT));
-        out.set_timer(Timer::Retry, WAIT_LEAST * tries..WAIT_MOST * tries);
-        self.ask_acceptors(Message::Prepare { ballot }, out);
+        let backoff = u64::from(ballot.round.min(MAX_BACKOFF));
+        out.set_timer(Timer::Retry, TIMEOUT_MIN * backoff..TIMEOUT_MAX * backoff);
+        self.send_to_acceptors(Message::Prepare { ballot }, out);
     }
 
     /// Records a promise and its reported proposal. With a quorum, starts phase 2.
@@ -364,8 +363,8 @@ impl Paxos {
     ) {
         match &mut proposer.phase {
             Phase::Preparing { promised, highest } => {
-                let Err(place) = promised.binary_search(&from) else { return };
-                promised.insert(place, from);
+                let Err(index) = promised.binary_search(&from) else { return };
+                promised.insert(index, from);
                 let mut top = (*highest).max(reported);
                 if self.bug == Some(Bug::AnyAccepted) && top != reported.or(*highest) {
                     out.mark(Bug::AnyAccepted.name());
@@ -412,15 +411,15 @@ impl Paxos {
         let ballot = proposer.ballot;
         proposer.phase = Phase::Proposing { value, accepted: Vec::new() };
         out.emit(Event::Proposed { proposal: Vote { ballot, value }, adopted });
-        self.ask_acceptors(Message::Accept { ballot, value }, out);
+        self.send_to_acceptors(Message::Accept { ballot, value }, out);
     }
 
     /// Records an acceptance. With a quorum, the value is chosen.
     fn count_acceptance(&self, proposer: &mut Proposer, from: NodeId, out: &mut Outbox<Self>) {
         match &mut proposer.phase {
             Phase::Proposing { value, accepted } => {
-                let Err(place) = accepted.binary_search(&from) else { return };
-                accepted.insert(place, from);
+                let Err(index) = accepted.binary_search(&from) else { return };
+                accepted.insert(index, from);
                 if self.is_quorum(&self.phases.accept, accepted, out) {
                     let value = *value;
                     proposer.own = Value::NOTHING;
@@ -441,8 +440,8 @@ impl Paxos {
         let is_quorum = system.is_quorum(nodes);
         if self.bug == Some(Bug::QuorumTooSmall) && !is_quorum {
             // One acceptor too few.
-            let with_one = |one| system.is_quorum(&[nodes, &[NodeId(one)]].concat());
-            if (0..system.size()).any(with_one) {
+            let is_quorum_with = |extra| system.is_quorum(&[nodes, &[NodeId(extra)]].concat());
+            if (0..system.size()).any(is_quorum_with) {
                 out.mark(Bug::QuorumTooSmall.name());
                 return true;
             }
@@ -451,11 +450,11 @@ impl Paxos {
     }
 
     /// Returns whether a bug lets a proposer use a response that it was done with.
-    fn proposers_go_back(&self) -> bool {
+    fn proposers_can_regress(&self) -> bool {
         matches!(self.bug, Some(Bug::BallotForgotten | Bug::Rephase2 | Bug::SameBallotAgain))
     }
 
-    fn ask_acceptors(&self, message: Message, out: &mut Outbox<Self>) {
+    fn send_to_acceptors(&self, message: Message, out: &mut Outbox<Self>) {
         for acceptor in (0..self.phases.accept.size()).map(NodeId) {
             out.send(acceptor, message);
         }

@@ -46,11 +46,12 @@ impl Transitions for Consensus {
     fn next(&self, choice: &Choice, enabled: &mut Enabled<'_, Self>) {
         for value in (1..=self.values).map(Value) {
             if !choice.proposed.contains(&value) {
-                enabled.add(ConsensusAction::Propose(value), |it| _ = it.proposed.insert(value));
+                enabled
+                    .add(ConsensusAction::Propose(value), |state| _ = state.proposed.insert(value));
             } else if choice.chosen.is_empty() {
-                enabled.add(ConsensusAction::Choose(value), |it| it.chosen.push(value));
+                enabled.add(ConsensusAction::Choose(value), |state| state.chosen.push(value));
             } else if choice.chosen.contains(&value) {
-                enabled.add(ConsensusAction::Learn(value), |it| _ = it.learned.insert(value));
+                enabled.add(ConsensusAction::Learn(value), |state| _ = state.learned.insert(value));
             }
         }
     }

@@ -1,9 +1,11 @@
 //! The scenarios: acceptors, proposers, quorums, retries and crashes under which Paxos is checked.
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
 use splitbrain::play::Highlights;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
@@ -38,43 +40,43 @@ impl Listed for PaxosModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<Paxos>, String> {
-    let (acceptors, proposers) = (ask.get("acceptors") as u8, ask.get("proposers") as u8);
-    let phases = phases(ask)?;
-    let bug = ask.bug.and_then(Bug::named);
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Paxos>, String> {
+    let (acceptors, proposers) = (request.get("acceptors") as u8, request.get("proposers") as u8);
+    let phases = phases(request)?;
+    let bug = request.bug.and_then(Bug::named);
     let invariants = invariants::all(&phases);
-    let protocol = Paxos { phases, nacks: ask.get("nacks") == 1, bug };
-    let links = if ask.get("set-links") == 1 { Links::Set } else { Links::Unordered };
-    let crashes = ask.count("crashes");
+    let protocol = Paxos { phases, nacks: request.get("nacks") == 1, bug };
+    let links = if request.get("set-links") == 1 { Links::Set } else { Links::Unordered };
+    let crashes = request.count("crashes");
     let nodes = usize::from(acceptors + proposers);
-    let mut scenario = Scenario::new(ask.scenario, protocol, nodes)
+    let mut scenario = Scenario::new(request.scenario, protocol, nodes)
         .names(&names(acceptors, proposers))
         .links(links)
-        .timer("retries", |timer| *timer == Timer::Retry, retries(ask)?)
+        .timer("retries", |timer| *timer == Timer::Retry, retries(request)?)
         .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
-        .storm(storm(proposers));
+        .simulation(simulation(proposers));
     // Acceptors are symmetric, and so are proposers, so it does not matter which one crashes.
-    scenario = match ask.scenario {
+    scenario = match request.scenario {
         "storm" | "five-crash" => scenario,
         "reborn" => scenario.may_crash([NodeId(acceptors)]),
         _ => scenario.may_crash([NodeId(0)]),
     };
     for client in 0..proposers {
         let to = To::Node(NodeId(acceptors + client));
-        let values = (0..ask.get("asks") as u8).map(|k| Value(1 + client + k * proposers));
+        let values = (0..request.get("asks") as u8).map(|k| Value(1 + client + k * proposers));
         scenario = scenario.client(values.map(|value| (to, Propose(value))));
     }
-    if ask.scenario == "rivals" {
+    if request.scenario == "rivals" {
         scenario = scenario.after(
             "p1 proposes v1 with the promises of a1 and a2, p2 v2 with those of a2 and a3",
             rivals(acceptors, proposers)?,
         );
     }
     scenario = invariants.into_iter().fold(scenario, Scenario::invariant);
-    if ["race", "nacks", "restart", "storm"].contains(&ask.scenario) {
-        scenario = scenario.invariant(invariants::learned_in_the_end());
+    if ["race", "nacks", "restart", "storm"].contains(&request.scenario) {
+        scenario = scenario.invariant(invariants::eventually_learned());
     }
-    Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
 const PARAMETERS: &[Parameter] = &[
@@ -227,26 +229,28 @@ const SCENARIOS: &[ScenarioInfo] = &[
 ];
 
 /// Returns the requested quorums.
-fn phases(ask: &Ask<'_>) -> Result<Phases, String> {
-    let of = ask.get("acceptors") as u8;
-    let counted = |parameter| match ask.get(parameter) {
+fn phases(request: &ScenarioRequest<'_>) -> Result<Phases, String> {
+    let of = request.get("acceptors") as u8;
+    let quorums = |parameter| match request.get(parameter) {
         0 => QuorumSystem::majority(of),
         least => QuorumSystem::Count { of, least: least as u8 },
     };
-    Phases::checked(counted("prepare"), counted("accept")).map_err(|why| {
-        format!("{why}. Set `prepare` and `accept` so that together they are more than `acceptors`")
+    Phases::checked(quorums("prepare"), quorums("accept")).map_err(|error| {
+        format!(
+            "{error}. Set `prepare` and `accept` so that together they are more than `acceptors`"
+        )
     })
 }
 
 /// Returns how retry timers fire: in the order of `turns` if set, otherwise a bounded number of
 /// times at any proposer.
-fn retries(ask: &Ask<'_>) -> Result<Firing, String> {
-    let (acceptors, proposers) = (ask.get("acceptors") as u8, ask.get("proposers") as u8);
-    let among = acceptors..acceptors + proposers;
-    let turns = nodes_named(ask, "turns", among, "set `proposers` higher")?;
+fn retries(request: &ScenarioRequest<'_>) -> Result<TimerBound, String> {
+    let (acceptors, proposers) = (request.get("acceptors") as u8, request.get("proposers") as u8);
+    let range = acceptors..acceptors + proposers;
+    let turns = nodes_named(request, "turns", range, "set `proposers` higher")?;
     Ok(match turns.is_empty() {
-        true => Firing::Times(ask.count("retries")),
-        false => Firing::Turns(turns),
+        true => TimerBound::Times(request.count("retries")),
+        false => TimerBound::Turns(turns),
     })
 }
 
@@ -259,20 +263,20 @@ fn rivals(acceptors: u8, proposers: u8) -> Result<Vec<Step<Paxos>>, String> {
         ));
     }
     let (p1, p2) = (NodeId(acceptors), NodeId(acceptors + 1));
-    let proposes = |client: u8, proposer: NodeId, promising: [NodeId; 2]| {
+    let propose_steps = |client: u8, proposer: NodeId, quorum: [NodeId; 2]| {
         let (client, input) = (ClientId(client), Propose(Value(client + 1)));
         let ballot = Ballot::first_of(proposer);
-        let ask = Message::Prepare { ballot };
-        let answer = Message::Promise { ballot, accepted: None };
-        let asked =
-            promising.map(|to| Step::new(to, Act::Deliver { from: proposer, message: ask }));
-        let promised =
-            promising.map(|from| Step::new(proposer, Act::Deliver { from, message: answer }));
-        [vec![Step::new(proposer, Act::Input { client, input })], asked.into(), promised.into()]
+        let prepare = Message::Prepare { ballot };
+        let promise = Message::Promise { ballot, accepted: None };
+        let prepares =
+            quorum.map(|to| Step::new(to, Act::Deliver { from: proposer, message: prepare }));
+        let promises =
+            quorum.map(|from| Step::new(proposer, Act::Deliver { from, message: promise }));
+        [vec![Step::new(proposer, Act::Input { client, input })], prepares.into(), promises.into()]
             .concat()
     };
     let (a1, a2, a3) = (NodeId(0), NodeId(1), NodeId(2));
-    Ok([proposes(0, p1, [a1, a2]), proposes(1, p2, [a2, a3])].concat())
+    Ok([propose_steps(0, p1, [a1, a2]), propose_steps(1, p2, [a2, a3])].concat())
 }
 
 /// Returns the nodes' names: acceptors, then proposers.
@@ -282,29 +286,35 @@ fn names(acceptors: u8, proposers: u8) -> Vec<&'static str> {
 }
 
 /// Returns the goals that are reachable with these parameters.
-fn goals(ask: &Ask<'_>) -> Vec<Goal<Paxos>> {
-    let some = |parameter| ask.get(parameter) > 0;
-    let is_storm = ask.scenario == "storm";
-    let retried = some("retries") || some("turns") || is_storm;
-    let contested = ask.get("proposers") > 1 || ask.get("asks") > 1;
-    let crashes = some("crashes");
+fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Paxos>> {
+    let nonzero = |parameter| request.get(parameter) > 0;
+    let is_simulation = request.scenario == "storm";
+    let retried = nonzero("retries") || nonzero("turns") || is_simulation;
+    let contested = request.get("proposers") > 1 || request.get("asks") > 1;
+    let crashes = nonzero("crashes");
     let reachable = [
         (true, invariants::learned()),
         (contested, invariants::adopted()),
-        (contested && some("nacks") && retried, invariants::nack_heeded()),
-        (crashes && ask.scenario != "reborn" || is_storm, invariants::vote_survives_restart()),
-        (crashes && ask.scenario == "reborn" || is_storm, invariants::ballot_survives_restart()),
+        (contested && nonzero("nacks") && retried, invariants::retried_after_nack()),
+        (
+            crashes && request.scenario != "reborn" || is_simulation,
+            invariants::vote_survives_restart(),
+        ),
+        (
+            crashes && request.scenario == "reborn" || is_simulation,
+            invariants::ballot_survives_restart(),
+        ),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
 }
 
 /// Simulation settings: each client keeps submitting new values at its own proposer, and every
 /// ballot after the choice must find the chosen value. Bugs show around the choice, so runs are
 /// short and many.
-fn storm(proposers: u8) -> Storm<Paxos> {
-    Storm::default()
+fn simulation(proposers: u8) -> SimulationConfig<Paxos> {
+    SimulationConfig::default()
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-        .clients(proposers, request)
+        .clients(proposers, client_request)
         .lasts(3.s(), 20.s())
         .progress(Goal::event("learned-again", "A proposer learns what was chosen.", |event| {
             matches!(event, Event::Learned(_))
@@ -312,7 +322,7 @@ fn storm(proposers: u8) -> Storm<Paxos> {
 }
 
 /// Returns a client's k-th request. Different clients use different values.
-fn request(paxos: &Paxos, client: ClientId, k: u32) -> Option<(To, Propose)> {
+fn client_request(paxos: &Paxos, client: ClientId, k: u32) -> Option<(To, Propose)> {
     let value = Value(client.0 * 50 + 1 + (k % 50) as u8);
     Some((To::Node(NodeId(paxos.phases.accept.size() + client.0)), Propose(value)))
 }

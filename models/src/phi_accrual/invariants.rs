@@ -1,7 +1,9 @@
 //! The invariants and goals of the detector.
 
 use splitbrain::invariants::Monotonic;
-use splitbrain::{Goal, Held, Invariant, NodeId, Nodes, Observed, Units, broken, data};
+use splitbrain::{
+    Goal, Invariant, InvariantResult, NodeId, Nodes, Observed, Units, data, violated,
+};
 
 use super::{Detection, Event, Peer, State, WATCHER, Watcher};
 use crate::parts::clocks::ticks;
@@ -14,9 +16,9 @@ pub(super) fn finite() -> Invariant<Detection> {
         "The suspicion level is finite, however long the silence.",
         (),
         |(), observed| match observed {
-            Observed::Event { event: Event::Looked { of, phi: Phi::INFINITE, .. }, .. } => {
-                broken(format!("the level of {of} is infinite"))
-            }
+            Observed::Event {
+                event: Event::Looked { of: node, phi: Phi::INFINITE, .. }, ..
+            } => violated(format!("the level of {node} is infinite")),
             _ => Ok(()),
         },
     )
@@ -29,15 +31,15 @@ pub(super) fn rises_in_silence() -> Invariant<Detection> {
         "While no heartbeat arrives from a node, its suspicion level never decreases.",
         Monotonic::<NodeId, Phi>::new(),
         |levels, observed| match observed {
-            Observed::Event { event: Event::Heard { of, .. }, .. } => {
-                levels.forget(of);
+            Observed::Event { event: Event::Heard { of: node, .. }, .. } => {
+                levels.forget(node);
                 Ok(())
             }
-            Observed::Event { event: Event::Looked { of, phi, .. }, .. } => {
-                let before = levels.last(of).copied().unwrap_or_default();
-                levels.observe(*of, *phi).or_else(|_| {
-                    broken(format!(
-                        "nothing was heard of {of}, and its level fell: {before} to {phi}"
+            Observed::Event { event: Event::Looked { of: node, phi, .. }, .. } => {
+                let before = levels.last(node).copied().unwrap_or_default();
+                levels.observe(*node, *phi).or_else(|_| {
+                    violated(format!(
+                        "nothing was heard of {node}, and its level fell: {before} to {phi}"
                     ))
                 })
             }
@@ -64,14 +66,14 @@ impl Silence {
 
     /// Records heartbeats. For an evaluation, returns the node, the length of its silence, and
     /// whether it is suspected.
-    fn see(&mut self, observed: &Observed<'_, Detection>) -> Option<(NodeId, u64, bool)> {
+    fn observe(&mut self, observed: &Observed<'_, Detection>) -> Option<(NodeId, u64, bool)> {
         match observed {
-            Observed::Event { event: Event::Heard { of, at }, .. } => {
-                self.heard[of.index() - 1] = *at;
+            Observed::Event { event: Event::Heard { of: node, at }, .. } => {
+                self.heard[node.index() - 1] = *at;
                 None
             }
-            Observed::Event { event: Event::Looked { of, at, phi }, .. } => {
-                Some((*of, at - self.heard[of.index() - 1], *phi >= self.threshold))
+            Observed::Event { event: Event::Looked { of: node, at, phi }, .. } => {
+                Some((*node, at - self.heard[node.index() - 1], *phi >= self.threshold))
             }
             _ => None,
         }
@@ -87,10 +89,10 @@ pub(super) fn complete_in_time(settings: &Settings, nodes: usize) -> Invariant<D
         Silence::new(settings.detection(), settings, nodes),
         |silence, observed| {
             let bound = silence.bound + set_back(observed);
-            match silence.see(observed) {
-                Some((of, silent, false)) if silent >= bound => broken(format!(
-                    "{of} was silent for {} and is not suspected; {bound} are enough",
-                    ticks(silent)
+            match silence.observe(observed) {
+                Some((node, elapsed, false)) if elapsed >= bound => violated(format!(
+                    "{node} was silent for {} and is not suspected; {bound} are enough",
+                    ticks(elapsed)
                 )),
                 _ => Ok(()),
             }
@@ -105,10 +107,10 @@ pub(super) fn accurate_at_once(settings: &Settings, nodes: usize) -> Invariant<D
         "A node is not suspected if its last heartbeat is too recent for any history to make it \
          suspicious.",
         Silence::new(settings.grace(), settings, nodes),
-        |silence, observed| match silence.see(observed) {
-            Some((of, silent, true)) if silent < silence.bound => broken(format!(
-                "{of} was silent for {} and is suspected; a silence below {} never is",
-                ticks(silent),
+        |silence, observed| match silence.observe(observed) {
+            Some((node, elapsed, true)) if elapsed < silence.bound => violated(format!(
+                "{node} was silent for {} and is suspected; a silence below {} never is",
+                ticks(elapsed),
                 silence.bound
             )),
             _ => Ok(()),
@@ -125,20 +127,20 @@ fn set_back(observed: &Observed<'_, Detection>) -> u64 {
 }
 
 /// Strong completeness and accuracy, after faults stop.
-pub(super) fn view_comes_true() -> Invariant<Detection> {
+pub(super) fn view_converges() -> Invariant<Detection> {
     Invariant::converges(
         "view-comes-true",
         "After faults stop, exactly the nodes that are down are eventually suspected.",
         30.s(),
-        |_, nodes| is_true(nodes),
+        |_, nodes| check_view(nodes),
     )
 }
 
-fn is_true(nodes: &Nodes<Detection>) -> Held {
-    let wrong = peers(nodes).find(|(of, peer)| nodes[of.index()].up == peer.suspected);
+fn check_view(nodes: &Nodes<Detection>) -> InvariantResult {
+    let wrong = peers(nodes).find(|(node, peer)| nodes[node.index()].up == peer.suspected);
     match wrong {
-        Some((of, peer)) if peer.suspected => broken(format!("{of} is up and suspected")),
-        Some((of, _)) => broken(format!("{of} is down and not suspected")),
+        Some((node, peer)) if peer.suspected => violated(format!("{node} is up and suspected")),
+        Some((node, _)) => violated(format!("{node} is down and not suspected")),
         None => Ok(()),
     }
 }
@@ -146,7 +148,7 @@ fn is_true(nodes: &Nodes<Detection>) -> Held {
 /// A crash is detected.
 pub(super) fn crash_suspected() -> Goal<Detection> {
     Goal::nodes("crash-suspected", "A node is down and suspected.", |_, nodes| {
-        peers(nodes).any(|(of, peer)| !nodes[of.index()].up && peer.suspected)
+        peers(nodes).any(|(node, peer)| !nodes[node.index()].up && peer.suspected)
     })
 }
 
@@ -171,7 +173,7 @@ pub(super) fn suspected_though_set_back() -> Goal<Detection> {
 /// The watcher's view is accurate.
 pub(super) fn all_trusted() -> Goal<Detection> {
     Goal::nodes("all-trusted", "All nodes are up and trusted.", |_, nodes| {
-        peers(nodes).all(|(of, peer)| nodes[of.index()].up && !peer.suspected)
+        peers(nodes).all(|(node, peer)| nodes[node.index()].up && !peer.suspected)
     })
 }
 

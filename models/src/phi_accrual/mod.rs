@@ -170,16 +170,22 @@ impl Protocol for Detection {
     fn start(&self, out: &mut Outbox<Self>) -> State {
         if out.me() == WATCHER {
             out.set_timer(Timer::Look, TICK);
-            State::Watcher(self.watch(out))
+            State::Watcher(self.new_watcher(out))
         } else {
             out.set_timer(Timer::Beat, TICK * self.period);
             State::Watched
         }
     }
 
-    fn on_message(&self, state: &mut State, from: NodeId, said: Message, out: &mut Outbox<Self>) {
-        match (state, said) {
-            (State::Watcher(watcher), Message::Heartbeat) => self.hear(watcher, from, out),
+    fn on_message(
+        &self,
+        state: &mut State,
+        from: NodeId,
+        message: Message,
+        out: &mut Outbox<Self>,
+    ) {
+        match (state, message) {
+            (State::Watcher(watcher), Message::Heartbeat) => self.on_heartbeat(watcher, from, out),
             (State::Watched, Message::Heartbeat) => {
                 unreachable!("heartbeats go to the watcher, not to {}", out.me())
             }
@@ -193,7 +199,7 @@ impl Protocol for Detection {
                 out.set_timer(Timer::Beat, TICK * self.period);
             }
             (State::Watcher(watcher), Timer::Look) => {
-                self.look(watcher, out);
+                self.evaluate(watcher, out);
                 out.set_timer(Timer::Look, TICK);
             }
             (state, timer) => unreachable!("{timer:?} is not set at a node that is {state:?}"),
@@ -222,15 +228,15 @@ impl Protocol for Detection {
 impl Detection {
     /// Creates the watcher. Its start counts as a heartbeat from every node, so that a node that
     /// never sends one is suspected too.
-    fn watch(&self, out: &mut Outbox<Self>) -> Watcher {
+    fn new_watcher(&self, out: &mut Outbox<Self>) -> Watcher {
         let latest = out.now();
         let mut peer = Peer::default();
-        peer.history.heartbeat(&self.in_force(), latest);
+        peer.history.heartbeat(&self.effective_settings(), latest);
         Watcher { peers: vec![peer; out.cluster() - 1], set_back: 0, latest }
     }
 
     /// Records a heartbeat, and trusts its sender again.
-    fn hear(&self, watcher: &mut Watcher, from: NodeId, out: &mut Outbox<Self>) {
+    fn on_heartbeat(&self, watcher: &mut Watcher, from: NodeId, out: &mut Outbox<Self>) {
         let now = self.time(watcher, out);
         let at = out.now();
         let peer = &mut watcher.peers[from.index() - 1];
@@ -240,7 +246,7 @@ impl Detection {
         {
             out.mark(Bug::OutageInWindow.name());
         }
-        peer.history.heartbeat(&self.in_force(), now);
+        peer.history.heartbeat(&self.effective_settings(), now);
         out.emit(Event::Heard { of: from, at });
         if self.bug != Some(Bug::NeverTrustsAgain) && std::mem::take(&mut peer.suspected) {
             out.emit(Event::Trusts(from));
@@ -248,7 +254,7 @@ impl Detection {
     }
 
     /// Evaluates every node's suspicion level.
-    fn look(&self, watcher: &mut Watcher, out: &mut Outbox<Self>) {
+    fn evaluate(&self, watcher: &mut Watcher, out: &mut Outbox<Self>) {
         let now = self.time(watcher, out);
         let at = out.now();
         for (peer, of) in watcher.peers.iter_mut().zip((1..).map(NodeId)) {
@@ -262,8 +268,8 @@ impl Detection {
                     out.mark(Bug::NeverTrustsAgain.name());
                 }
                 peer.suspected = suspected;
-                let changed = if suspected { Event::Suspects(of) } else { Event::Trusts(of) };
-                out.emit(changed);
+                let event = if suspected { Event::Suspects(of) } else { Event::Trusts(of) };
+                out.emit(event);
             }
         }
     }
@@ -280,15 +286,15 @@ impl Detection {
 
     /// Returns a node's suspicion level. Most of the bugs are injected here.
     fn phi(&self, history: &mut History, now: u64, out: &mut Outbox<Self>) -> Phi {
-        let settings = self.in_force();
+        let settings = self.effective_settings();
         let phi = history.phi(&settings, now);
         let last = history.last.unwrap_or(now);
-        let mut mark = |bug: Bug, is_made: bool| {
-            let made = is_made && self.bug == Some(bug);
-            if made {
+        let mut mark = |bug: Bug, applies: bool| {
+            let triggered = applies && self.bug == Some(bug);
+            if triggered {
                 out.mark(bug.name());
             }
-            made
+            triggered
         };
         mark(Bug::ZeroDeviation, history.is_uniform());
         mark(Bug::FirstHeartbeatIgnored, history.intervals.is_empty());
@@ -307,14 +313,14 @@ impl Detection {
     }
 
     /// Returns the settings with the enabled bug applied.
-    fn in_force(&self) -> Settings {
-        let right = self.settings;
+    fn effective_settings(&self) -> Settings {
+        let correct = self.settings;
         match self.bug {
-            Some(Bug::ZeroDeviation) => Settings { least_deviation: 0, ..right },
-            Some(Bug::FirstHeartbeatIgnored) => Settings { first_estimate: None, ..right },
-            Some(Bug::OutageInWindow) => Settings { longest_sample: None, ..right },
+            Some(Bug::ZeroDeviation) => Settings { least_deviation: 0, ..correct },
+            Some(Bug::FirstHeartbeatIgnored) => Settings { first_estimate: None, ..correct },
+            Some(Bug::OutageInWindow) => Settings { longest_sample: None, ..correct },
             Some(Bug::Underflow | Bug::ClockBack | Bug::SilenceSampled | Bug::NeverTrustsAgain)
-            | None => right,
+            | None => correct,
         }
     }
 }

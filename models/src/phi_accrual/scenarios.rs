@@ -1,8 +1,10 @@
 //! The detector in the catalog: parameters, scenarios and known bugs by name.
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
-use splitbrain::settings::{Clocks, Firing};
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
+use splitbrain::settings::{Clocks, TimerBound};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
@@ -35,9 +37,9 @@ impl Listed for PhiAccrualModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<Detection>, String> {
-    let settings = settings(ask)?;
-    let period = ask.get("period");
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Detection>, String> {
+    let settings = settings(request)?;
+    let period = request.get("period");
     if period >= settings.grace() {
         return Err(format!(
             "with a period of {period} ticks a punctual node may be suspected, which is possible \
@@ -45,31 +47,31 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<Detection>, String> {
             settings.grace()
         ));
     }
-    let nodes = ask.get("nodes") as usize;
-    let bug = ask.bug.and_then(Bug::named);
+    let nodes = request.get("nodes") as usize;
+    let bug = request.bug.and_then(Bug::named);
     let watched = (1..nodes).map(NodeId::at);
     let mut scenario = Scenario::new("phi_accrual", Detection { settings, period, bug }, nodes)
         .shrinks_to(2)
-        .clocks(Clocks { of: vec![WATCHER], until: ask.get("ticks"), apart: 0, tick: TICK })
+        .clocks(Clocks { of: vec![WATCHER], until: request.get("ticks"), apart: 0, tick: TICK })
         .faults(Faults {
-            crashes: ask.count("crashes"),
-            restarts: ask.count("restarts"),
-            duplicates: ask.count("duplicates"),
+            crashes: request.count("crashes"),
+            restarts: request.count("restarts"),
+            duplicates: request.count("duplicates"),
             ..Faults::NONE
         })
         .may_crash(watched)
-        .timer("beats", |timer| *timer == Timer::Beat, Firing::Times(ask.count("beats")))
-        .storm(storm())
+        .timer("beats", |timer| *timer == Timer::Beat, TimerBound::Times(request.count("beats")))
+        .simulation(simulation())
         .invariant(invariants::finite())
         .invariant(invariants::rises_in_silence())
         .invariant(invariants::complete_in_time(&settings, nodes))
         .invariant(invariants::accurate_at_once(&settings, nodes))
-        .invariant(invariants::view_comes_true());
-    let set_backs = ask.get("set-backs") as usize;
+        .invariant(invariants::view_converges());
+    let set_backs = request.get("set-backs") as usize;
     if set_backs > 0 {
         scenario = scenario.client(vec![(To::Node(WATCHER), Input::SetBack(2)); set_backs]);
     }
-    Ok(goals(ask, &settings).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request, &settings).into_iter().fold(scenario, Scenario::goal))
 }
 
 const PARAMETERS: &[Parameter] = &[
@@ -190,8 +192,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
     },
 ];
 
-fn settings(ask: &Ask<'_>) -> Result<Settings, String> {
-    let (estimate, longest) = (ask.get("estimate"), ask.get("longest"));
+fn settings(request: &ScenarioRequest<'_>) -> Result<Settings, String> {
+    let (estimate, longest) = (request.get("estimate"), request.get("longest"));
     if estimate + estimate / 4 > longest {
         return Err(format!(
             "a first estimate of {estimate} ticks, plus a quarter, exceeds the longest sample: \
@@ -200,32 +202,32 @@ fn settings(ask: &Ask<'_>) -> Result<Settings, String> {
         ));
     }
     Ok(Settings {
-        threshold: Phi::whole(ask.get("threshold")),
-        window: ask.get("window") as usize,
+        threshold: Phi::whole(request.get("threshold")),
+        window: request.get("window") as usize,
         first_estimate: Some(estimate),
-        least_deviation: ask.get("deviation"),
-        acceptable_pause: ask.get("pause"),
+        least_deviation: request.get("deviation"),
+        acceptable_pause: request.get("pause"),
         longest_sample: Some(longest),
     })
 }
 
 /// Returns the goals that are reachable with these parameters.
-fn goals(ask: &Ask<'_>, settings: &Settings) -> Vec<Goal<Detection>> {
-    let some = |parameter| ask.get(parameter) > 0;
-    let storm = ask.scenario == "storm";
-    let enough = storm || ask.get("ticks") >= settings.detection();
-    let set_back = ask.get("ticks") >= settings.detection() + 2 * ask.get("set-backs");
+fn goals(request: &ScenarioRequest<'_>, settings: &Settings) -> Vec<Goal<Detection>> {
+    let nonzero = |parameter| request.get(parameter) > 0;
+    let simulated = request.scenario == "storm";
+    let long_enough = simulated || request.get("ticks") >= settings.detection();
+    let set_back = request.get("ticks") >= settings.detection() + 2 * request.get("set-backs");
     let reachable = [
-        (enough && (some("crashes") || storm), invariants::crash_suspected()),
-        (enough && (some("beats") || storm), invariants::trusted_again()),
-        (storm || some("set-backs") && set_back, invariants::suspected_though_set_back()),
+        (long_enough && (nonzero("crashes") || simulated), invariants::crash_suspected()),
+        (long_enough && (nonzero("beats") || simulated), invariants::trusted_again()),
+        (simulated || nonzero("set-backs") && set_back, invariants::suspected_though_set_back()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
 }
 
 /// The simulation settings. A tick is a tenth of a second.
-fn storm() -> Storm<Detection> {
-    Storm::default()
+fn simulation() -> SimulationConfig<Detection> {
+    SimulationConfig::default()
         .lasts(60.s(), 60.s())
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(1, |_, _: ClientId, k| (k < 3).then_some((To::Node(WATCHER), Input::SetBack(10))))

@@ -1,7 +1,7 @@
 //! The invariants and goals of primary-backup replication.
 
 use splitbrain::invariants::{Agreement, Durability, prefix_order};
-use splitbrain::{Calm, Goal, Invariant, Node, NodeId, Nodes, Observed, broken};
+use splitbrain::{Goal, Invariant, Node, NodeId, Nodes, Observed, RecoveryConfig, violated};
 
 use super::{Event, Input, PrimaryBackup, Request, Server, Service, State};
 use crate::parts::counted::{Counted, Seen};
@@ -25,12 +25,12 @@ fn server(node: &Node<PrimaryBackup>) -> &Server {
 
 /// Returns the servers.
 fn servers(nodes: &Nodes<PrimaryBackup>) -> impl Iterator<Item = (NodeId, &Server)> {
-    nodes.iter().enumerate().skip(1).map(|(at, node)| (NodeId::at(at), server(node)))
+    nodes.iter().enumerate().skip(1).map(|(index, node)| (NodeId::at(index), server(node)))
 }
 
 /// A view has one primary. The first view's primary acts from the start, without an event.
 pub(super) fn one_primary(protocol: &PrimaryBackup) -> Invariant<PrimaryBackup> {
-    let View { number, primary, .. } = protocol.first_view();
+    let View { number, primary, .. } = protocol.initial_view();
     let mut primaries = Agreement::<u32, NodeId>::new();
     primaries.agree(number, primary).expect("nothing was seen before the first view");
     Invariant::history(
@@ -59,9 +59,11 @@ pub(super) fn replica_agreement() -> Invariant<PrimaryBackup> {
                 };
                 for (backup, follower) in servers(nodes).filter(follows) {
                     let histories = [leader.history.taken(), follower.history.taken()];
-                    if let Err(why) = prefix_order(&histories) {
+                    if let Err(error) = prefix_order(&histories) {
                         let number = leader.view.number;
-                        return broken(format!("view {number}: {primary}, then {backup}: {why}"));
+                        return violated(format!(
+                            "view {number}: {primary}, then {backup}: {error}"
+                        ));
                     }
                 }
             }
@@ -76,13 +78,13 @@ pub(super) fn durability() -> Invariant<PrimaryBackup> {
         "durability",
         "Every server that acts as the primary from now on has every acknowledged update.",
         Durability::<Request>::new(),
-        |answered, observed| match observed {
+        |acknowledged, observed| match observed {
             Observed::Event { event: Event::Updated { request, .. }, .. } => {
-                answered.acknowledge(*request);
+                acknowledged.acknowledge(*request);
                 Ok(())
             }
             Observed::Event { event: Event::Acts(_), state: State::Server(server), .. } => {
-                answered.survives(|request| server.history.taken().contains(request))
+                acknowledged.survives(|request| server.history.taken().contains(request))
             }
             _ => Ok(()),
         },
@@ -112,19 +114,19 @@ pub(super) fn recovers() -> Invariant<PrimaryBackup> {
         "recovers",
         "Without further faults the view is eventually acknowledged, every server is in it, and \
          all have the same updates.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| {
             let Service { view, acknowledged, .. } = service(nodes);
             let primary = server(&nodes[view.primary.index()]);
             for (me, server) in servers(nodes) {
                 if server.view != *view || !view.contains(me) {
-                    return broken(format!("{me} is not in view {}, the last", view.number));
+                    return violated(format!("{me} is not in view {}, the last", view.number));
                 }
                 if server.history.taken() != primary.history.taken() {
-                    return broken(format!("{me} has other updates than {}", view.primary));
+                    return violated(format!("{me} has other updates than {}", view.primary));
                 }
             }
-            if *acknowledged { Ok(()) } else { broken(format!("view {} is open", view.number)) }
+            if *acknowledged { Ok(()) } else { violated(format!("view {} is open", view.number)) }
         },
     )
 }
@@ -137,7 +139,7 @@ pub(super) fn failed_over() -> Goal<PrimaryBackup> {
          it.",
         |protocol, observed| match observed {
             Observed::Event { node, event: Event::Acts(_), state: State::Server(server) } => {
-                *node != protocol.first_view().primary && server.history.last().0 > 0
+                *node != protocol.initial_view().primary && server.history.last().0 > 0
             }
             _ => false,
         },
@@ -145,7 +147,7 @@ pub(super) fn failed_over() -> Goal<PrimaryBackup> {
 }
 
 /// A replaced primary is unaware of it.
-pub(super) fn two_believe() -> Goal<PrimaryBackup> {
+pub(super) fn two_primaries() -> Goal<PrimaryBackup> {
     Goal::nodes(
         "two-believe",
         "A replaced server still believes that it is the primary while another acts as one.",
@@ -168,15 +170,16 @@ pub(super) fn transferred() -> Goal<PrimaryBackup> {
 }
 
 /// Asynchronous replication loses an acknowledged update.
-pub(super) fn answered_and_lost() -> Goal<PrimaryBackup> {
+pub(super) fn acked_update_lost() -> Goal<PrimaryBackup> {
     Goal::nodes(
         "answered-and-lost",
         "The current primary lacks an acknowledged update.",
         |_, nodes| {
-            let acts = |(me, server): &(NodeId, &Server)| server.leads(*me);
-            let newest = servers(nodes).filter(acts).max_by_key(|(_, server)| server.view.number);
+            let is_primary = |(me, server): &(NodeId, &Server)| server.leads(*me);
+            let newest =
+                servers(nodes).filter(is_primary).max_by_key(|(_, server)| server.view.number);
             let Some((_, newest)) = newest else { return false };
-            servers(nodes).filter(acts).any(|(_, server)| {
+            servers(nodes).filter(is_primary).any(|(_, server)| {
                 let answered = (server.answered.0 as usize).min(server.history.taken().len());
                 !newest.history.taken().starts_with(&server.history.taken()[..answered])
             })

@@ -94,14 +94,14 @@ impl Protocol for PrimaryBackup {
     type Event = Event;
 
     fn start(&self, out: &mut Outbox<Self>) -> State {
-        let view = self.first_view();
+        let view = self.initial_view();
         if out.me() == SERVICE {
             let servers: Vec<NodeId> = out.peers().collect();
-            servers.iter().for_each(|server| expect(*server, out));
+            servers.iter().for_each(|server| reset_dead_timer(*server, out));
             let alive = servers.into_iter().filter(|server| view.contains(*server)).collect();
             return State::Service(Service { view, acknowledged: true, alive });
         }
-        repeat_later(out);
+        set_resend_timer(out);
         let member = view.contains(out.me());
         if !member {
             out.send(SERVICE, Message::Ping(0));
@@ -127,37 +127,37 @@ impl Protocol for PrimaryBackup {
     ) {
         match (&mut *state, message) {
             (State::Service(service), Message::Ping(number)) => {
-                self.heard(service, from, number, out);
+                self.on_ping(service, from, number, out);
             }
-            (State::Server(server), Message::View(view)) => self.hear_of(server, &view, out),
+            (State::Server(server), Message::View(view)) => self.adopt_view(server, &view, out),
             (State::Server(server), Message::Transfer { view, history }) => {
-                self.hear_of(server, &view, out);
-                if self.minds(server, view.number, out) {
-                    self.be_given(server, from, history, out);
+                self.adopt_view(server, &view, out);
+                if self.is_current_view(server, view.number, out) {
+                    self.on_transfer(server, from, history, out);
                 }
             }
             (State::Server(server), Message::Forward { view, sequence, update }) => {
-                self.hear_of(server, &view, out);
-                if self.minds(server, view.number, out) && server.ready {
-                    self.take(server, sequence, update, out);
+                self.adopt_view(server, &view, out);
+                if self.is_current_view(server, view.number, out) && server.ready {
+                    self.apply_update(server, sequence, update, out);
                     let last = server.history.last();
                     out.send(from, Message::Acknowledge { view: view.number, last });
                 }
             }
             (State::Server(server), Message::Acknowledge { view, last }) => {
                 if view == server.view.number {
-                    self.note_held(server, from, last, out);
+                    self.on_acknowledge(server, from, last, out);
                 }
             }
             (State::Server(server), Message::Confirm { view, query }) => {
-                self.hear_of(server, &view, out);
-                if self.minds(server, view.number, out) {
+                self.adopt_view(server, &view, out);
+                if self.is_current_view(server, view.number, out) {
                     out.send(from, Message::Confirmed { view: view.number, query });
                 }
             }
             (State::Server(server), Message::Confirmed { view, query }) => {
                 if view == server.view.number {
-                    self.note_confirmed(server, from, query, out);
+                    self.on_confirmed(server, from, query, out);
                 }
             }
             (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
@@ -168,11 +168,11 @@ impl Protocol for PrimaryBackup {
         match (&mut *state, timer) {
             (State::Service(service), Timer::Dead(server)) => {
                 service.alive.retain(|alive| *alive != server);
-                self.move_on(service, out);
+                self.advance_view(service, out);
             }
             (State::Server(server), Timer::Repeat) => {
-                self.repeat(server, out);
-                repeat_later(out);
+                self.retransmit(server, out);
+                set_resend_timer(out);
             }
             (state, timer) => unreachable!("unexpected {timer:?} at {state:?}"),
         }
@@ -214,8 +214,8 @@ impl Protocol for PrimaryBackup {
         let State::Server(crashed) = crashed else { unreachable!("the view service never fails") };
         let mut server = Server { held: Vec::new(), asking: Vec::new(), ..crashed.clone() };
         server.history.forget_early();
-        self.repeat(&mut server, out);
-        repeat_later(out);
+        self.retransmit(&mut server, out);
+        set_resend_timer(out);
         State::Server(server)
     }
 }
@@ -224,16 +224,16 @@ impl Protocol for PrimaryBackup {
 impl PrimaryBackup {
     /// Records that a server is alive. The primary's ping for the current view acknowledges that
     /// view.
-    fn heard(&self, service: &mut Service, from: NodeId, number: u32, out: &mut Outbox<Self>) {
-        expect(from, out);
-        if let Err(at) = service.alive.binary_search(&from) {
-            service.alive.insert(at, from);
+    fn on_ping(&self, service: &mut Service, from: NodeId, number: u32, out: &mut Outbox<Self>) {
+        reset_dead_timer(from, out);
+        if let Err(index) = service.alive.binary_search(&from) {
+            service.alive.insert(index, from);
         }
         if from == service.view.primary && number == service.view.number {
             service.acknowledged = true;
         }
         let before = service.view.number;
-        self.move_on(service, out);
+        self.advance_view(service, out);
         // Send the current view to a server that lags, unless it was just sent.
         if number < service.view.number && before == service.view.number {
             out.send(from, Message::View(service.view.clone()));
@@ -242,12 +242,12 @@ impl PrimaryBackup {
 
     /// Advances to the next view, if the live servers require one and the current view is
     /// acknowledged.
-    fn move_on(&self, service: &mut Service, out: &mut Outbox<Self>) {
-        let heirs = match self.mode {
+    fn advance_view(&self, service: &mut Service, out: &mut Outbox<Self>) {
+        let successors = match self.mode {
             Mode::Synchronous | Mode::Asynchronous => &service.view.backups[..],
             Mode::SemiSynchronous => &service.view.backups[..service.view.backups.len().min(1)],
         };
-        let Some(next) = service.view.next(&service.alive, heirs) else { return };
+        let Some(next) = service.view.next(&service.alive, successors) else { return };
         if !service.acknowledged {
             if self.bug != Some(Bug::ViewBeforeAck) {
                 return;
@@ -263,18 +263,18 @@ impl PrimaryBackup {
     }
 
     /// Returns the initial view.
-    fn first_view(&self) -> View {
+    fn initial_view(&self) -> View {
         let backups = (2..2 + self.backups).map(NodeId).collect();
         View { number: 1, primary: NodeId(1), backups }
     }
 }
 
 /// Sets a timer that declares a server dead after a second of silence.
-fn expect(server: NodeId, out: &mut Outbox<PrimaryBackup>) {
+fn reset_dead_timer(server: NodeId, out: &mut Outbox<PrimaryBackup>) {
     out.set_timer(Timer::Dead(server), 1.s());
 }
 
 /// Sets the timer for the next ping and retransmission.
-fn repeat_later(out: &mut Outbox<PrimaryBackup>) {
+fn set_resend_timer(out: &mut Outbox<PrimaryBackup>) {
     out.set_timer(Timer::Repeat, 200.ms()..300.ms());
 }

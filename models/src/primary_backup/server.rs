@@ -13,13 +13,13 @@ impl Server {
     }
 
     /// Returns a backup's last acknowledged update, or `None` before it has the history.
-    fn held_by(&self, backup: NodeId) -> Option<Sequence> {
-        self.held.iter().find(|(one, _)| *one == backup).map(|(_, last)| *last)
+    fn acked_by(&self, backup: NodeId) -> Option<Sequence> {
+        self.held.iter().find(|(id, _)| *id == backup).map(|(_, last)| *last)
     }
 
     /// Returns whether every backup has the history of this view, as far as the primary knows.
     fn has_transferred(&self) -> bool {
-        self.view.backups.iter().all(|backup| self.held_by(*backup).is_some())
+        self.view.backups.iter().all(|backup| self.acked_by(*backup).is_some())
     }
 }
 
@@ -27,8 +27,8 @@ impl Server {
 impl PrimaryBackup {
     /// Handles a client's update. A known one is already being replicated, or is answered again.
     pub(super) fn update(&self, server: &mut Server, update: Request, out: &mut Outbox<Self>) {
-        if let Some(at) = server.history.taken().iter().position(|known| *known == update) {
-            let total = at as u32 + 1;
+        if let Some(index) = server.history.taken().iter().position(|known| *known == update) {
+            let total = index as u32 + 1;
             if total <= server.answered.0 {
                 out.emit(Event::Updated { request: update, total });
             }
@@ -39,18 +39,18 @@ impl PrimaryBackup {
             let view = server.view.clone();
             out.send(*backup, Message::Forward { view, sequence, update });
         }
-        self.answer(server, out);
+        self.reply_to_updates(server, out);
     }
 
     /// Answers every update that is sufficiently replicated.
-    fn answer(&self, server: &mut Server, out: &mut Outbox<Self>) {
+    fn reply_to_updates(&self, server: &mut Server, out: &mut Outbox<Self>) {
         // An acknowledgement from another view may cover more updates than this primary has.
-        let mut safe = self.safe(server).min(server.history.last());
-        if self.bug == Some(Bug::AckBeforeBackup) && safe < server.history.last() {
+        let mut replicated = self.last_replicated(server).min(server.history.last());
+        if self.bug == Some(Bug::AckBeforeBackup) && replicated < server.history.last() {
             out.mark(Bug::AckBeforeBackup.name());
-            safe = server.history.last();
+            replicated = server.history.last();
         }
-        while server.answered < safe {
+        while server.answered < replicated {
             let request = server.history.after(server.answered)[0];
             server.answered = server.answered.next();
             out.emit(Event::Updated { request, total: server.answered.0 });
@@ -58,14 +58,14 @@ impl PrimaryBackup {
     }
 
     /// Returns the last update that is sufficiently replicated to be answered.
-    fn safe(&self, server: &Server) -> Sequence {
-        let held = |backup: &NodeId| server.held_by(*backup).unwrap_or_default();
-        let least = self.awaited(server).iter().map(held).min();
-        least.unwrap_or(server.history.last())
+    fn last_replicated(&self, server: &Server) -> Sequence {
+        let acked = |backup: &NodeId| server.acked_by(*backup).unwrap_or_default();
+        let min = self.awaited_backups(server).iter().map(acked).min();
+        min.unwrap_or(server.history.last())
     }
 
     /// Returns the backups that the primary waits for.
-    fn awaited<'a>(&self, server: &'a Server) -> &'a [NodeId] {
+    fn awaited_backups<'a>(&self, server: &'a Server) -> &'a [NodeId] {
         let backups = &server.view.backups;
         match self.mode {
             Mode::Synchronous => backups,
@@ -76,43 +76,43 @@ impl PrimaryBackup {
 
     /// Handles a backup's acknowledgement. The first one is for the state transfer, and triggers
     /// the updates made since.
-    pub(super) fn note_held(
+    pub(super) fn on_acknowledge(
         &self,
         server: &mut Server,
         backup: NodeId,
         last: Sequence,
         out: &mut Outbox<Self>,
     ) {
-        if let Some((_, known)) = server.held.iter_mut().find(|(one, _)| *one == backup) {
+        if let Some((_, known)) = server.held.iter_mut().find(|(id, _)| *id == backup) {
             *known = last.max(*known);
         } else {
-            let lacks = last < server.history.last();
-            let mut held = last;
-            if lacks && self.bug == Some(Bug::TransferRace) {
+            let lags = last < server.history.last();
+            let mut acked = last;
+            if lags && self.bug == Some(Bug::TransferRace) {
                 out.mark(Bug::TransferRace.name());
-                held = server.history.last();
+                acked = server.history.last();
             } else {
                 forward_after(server, backup, last, out);
             }
-            server.held.push((backup, held));
+            server.held.push((backup, acked));
             server.held.sort_unstable();
             if server.has_transferred() {
                 out.send(SERVICE, Message::Ping(server.view.number));
             }
         }
-        self.answer(server, out);
+        self.reply_to_updates(server, out);
     }
 
     /// Handles a client's query. The awaited backups must first confirm that this server is still
     /// the primary.
     pub(super) fn query(&self, server: &mut Server, query: Request, out: &mut Outbox<Self>) {
-        let awaited = self.awaited(server);
+        let awaited = self.awaited_backups(server);
         if awaited.is_empty() {
-            return report(server, query, out);
+            return reply_to_query(server, query, out);
         }
         if self.bug == Some(Bug::OldPrimaryReads) {
             out.mark(Bug::OldPrimaryReads.name());
-            return report(server, query, out);
+            return reply_to_query(server, query, out);
         }
         for backup in awaited {
             out.send(*backup, Message::Confirm { view: server.view.clone(), query });
@@ -123,22 +123,24 @@ impl PrimaryBackup {
     }
 
     /// Records a backup's confirmation, and answers the query once all have arrived.
-    pub(super) fn note_confirmed(
+    pub(super) fn on_confirmed(
         &self,
         server: &mut Server,
         backup: NodeId,
         query: Request,
         out: &mut Outbox<Self>,
     ) {
-        let Some(at) = server.asking.iter().position(|(known, _)| *known == query) else { return };
-        let confirmed = &mut server.asking[at].1;
-        if let Err(place) = confirmed.binary_search(&backup) {
-            confirmed.insert(place, backup);
+        let Some(index) = server.asking.iter().position(|(known, _)| *known == query) else {
+            return;
+        };
+        let confirmed = &mut server.asking[index].1;
+        if let Err(position) = confirmed.binary_search(&backup) {
+            confirmed.insert(position, backup);
         }
-        let confirmed = server.asking[at].1.clone();
-        if self.awaited(server).iter().all(|backup| confirmed.contains(backup)) {
-            server.asking.remove(at);
-            report(server, query, out);
+        let confirmed = server.asking[index].1.clone();
+        if self.awaited_backups(server).iter().all(|backup| confirmed.contains(backup)) {
+            server.asking.remove(index);
+            reply_to_query(server, query, out);
         }
     }
 }
@@ -146,11 +148,11 @@ impl PrimaryBackup {
 /// Backups and view changes.
 impl PrimaryBackup {
     /// Adopts `view` if it is newer than the server's.
-    pub(super) fn hear_of(&self, server: &mut Server, view: &View, out: &mut Outbox<Self>) {
+    pub(super) fn adopt_view(&self, server: &mut Server, view: &View, out: &mut Outbox<Self>) {
         if view.number <= server.view.number {
             return;
         }
-        let led = server.leads(out.me());
+        let was_primary = server.leads(out.me());
         server.view = view.clone();
         server.ready = server.leads(out.me());
         server.history.forget_early();
@@ -159,19 +161,19 @@ impl PrimaryBackup {
         if !server.ready {
             return;
         }
-        if !led {
+        if !was_primary {
             // The new primary has all acknowledged updates. The others are answered on retry: only
             // this server can be the next primary now, so they are permanent.
             server.answered = server.history.last();
         }
         out.emit(Event::Acts(view.number));
         self.transfer(server, out);
-        self.answer(server, out);
+        self.reply_to_updates(server, out);
     }
 
     /// Sends the history to the backups that may lack it. If all have it, acknowledges the view.
     fn transfer(&self, server: &Server, out: &mut Outbox<Self>) {
-        for backup in server.view.backups.iter().filter(|one| server.held_by(**one).is_none()) {
+        for backup in server.view.backups.iter().filter(|id| server.acked_by(**id).is_none()) {
             let (view, history) = (server.view.clone(), server.history.taken().to_vec());
             out.send(*backup, Message::Transfer { view, history });
         }
@@ -181,7 +183,12 @@ impl PrimaryBackup {
     }
 
     /// Returns whether a message of view `number` belongs to the server's current view.
-    pub(super) fn minds(&self, server: &Server, number: u32, out: &mut Outbox<Self>) -> bool {
+    pub(super) fn is_current_view(
+        &self,
+        server: &Server,
+        number: u32,
+        out: &mut Outbox<Self>,
+    ) -> bool {
         if number < server.view.number && self.bug == Some(Bug::NoViewCheck) {
             out.mark(Bug::NoViewCheck.name());
             return true;
@@ -192,7 +199,7 @@ impl PrimaryBackup {
     /// Handles a state transfer at a backup. In a new view it replaces the backup's history, which
     /// may contain unacknowledged updates. A repeated transfer only adds what is missing, because
     /// the backup may have received more since.
-    pub(super) fn be_given(
+    pub(super) fn on_transfer(
         &self,
         server: &mut Server,
         from: NodeId,
@@ -213,7 +220,7 @@ impl PrimaryBackup {
     }
 
     /// Applies a forwarded update at a backup, in sequence.
-    pub(super) fn take(
+    pub(super) fn apply_update(
         &self,
         server: &mut Server,
         sequence: Sequence,
@@ -234,14 +241,14 @@ impl PrimaryBackup {
 
     /// Retransmits the server's ping and its progress in the view, and as the primary whatever
     /// backups have not acknowledged.
-    pub(super) fn repeat(&self, server: &mut Server, out: &mut Outbox<Self>) {
+    pub(super) fn retransmit(&self, server: &mut Server, out: &mut Outbox<Self>) {
         if !server.leads(out.me()) {
             if self.bug == Some(Bug::SplitBrain) && server.ready {
                 out.mark(Bug::SplitBrain.name());
                 let (number, primary) = (server.view.number + 1, out.me());
                 let backups = server.view.backups.iter().copied();
                 let backups = backups.filter(|backup| *backup != primary).collect();
-                return self.hear_of(server, &View { number, primary, backups }, out);
+                return self.adopt_view(server, &View { number, primary, backups }, out);
             }
             return out.send(SERVICE, Message::Ping(server.view.number));
         }
@@ -268,6 +275,6 @@ fn forward_after(server: &Server, backup: NodeId, last: Sequence, out: &mut Outb
 }
 
 /// Answers a query with the value after the last acknowledged update.
-fn report(server: &Server, request: Request, out: &mut Outbox<PrimaryBackup>) {
+fn reply_to_query(server: &Server, request: Request, out: &mut Outbox<PrimaryBackup>) {
     out.emit(Event::Queried { request, total: server.answered.0 });
 }

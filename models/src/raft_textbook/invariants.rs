@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use splitbrain::invariants::Agreement;
-use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, broken};
+use splitbrain::{Goal, Invariant, NodeId, Nodes, Observed, RecoveryConfig, violated};
 
 use super::{Entry, Event, RaftTextbook, Server};
 use crate::parts::segments::Segments;
@@ -17,7 +17,7 @@ pub(super) fn all() -> [Invariant<RaftTextbook>; 5] {
         log_matching(),
         leader_completeness(),
         state_machine_safety(),
-        leader_in_the_end(),
+        eventual_leader(),
     ]
 }
 
@@ -47,11 +47,11 @@ fn log_matching() -> Invariant<RaftTextbook> {
         "log-matching",
         "Two logs that have an entry with the same index and term are identical up to that entry.",
         |_, nodes| {
-            for (at, one) in nodes.iter().enumerate() {
-                for (other_at, other) in nodes.iter().enumerate().take(at) {
-                    if let Some(index) = same_term_behind_a_difference(&one.state, &other.state) {
-                        let (one, other) = (NodeId::at(other_at), NodeId::at(at));
-                        return broken(format!(
+            for (i, one) in nodes.iter().enumerate() {
+                for (j, other) in nodes.iter().enumerate().take(i) {
+                    if let Some(index) = find_log_mismatch(&one.state, &other.state) {
+                        let (one, other) = (NodeId::at(j), NodeId::at(i));
+                        return violated(format!(
                             "{one} and {other} have entry {index} of the same term, and differ up to there"
                         ));
                     }
@@ -60,37 +60,39 @@ fn log_matching() -> Invariant<RaftTextbook> {
             Ok(())
         },
     )
-    .still_noting(|compared: &mut Compared, _, nodes, _| compared.logs_match(nodes))
+    .incremental_with(|cache: &mut LogCache, _, nodes, _| cache.logs_match(nodes))
 }
 
 /// A cache of the logs during a simulation, so that each entry is compared once instead of after
 /// every step.
 #[derive(Default)]
-struct Compared {
+struct LogCache {
     logs: Vec<Segments<Entry>>,
     /// For each pair of servers, the length of the prefix that is known to be equal.
     equal: Vec<usize>,
 }
 
-impl Compared {
+impl LogCache {
     fn logs_match(&mut self, nodes: &Nodes<RaftTextbook>) -> bool {
         self.logs.resize(nodes.len(), Segments::new());
         self.equal.resize(nodes.len() * nodes.len(), 0);
-        let mut kept = Vec::new();
-        for (known, node) in self.logs.iter_mut().zip(nodes) {
-            let is_same = *known == node.state.log;
-            kept.push((!is_same).then(|| known.shared_with(&node.state.log)));
+        let mut unchanged = Vec::new();
+        for (cached, node) in self.logs.iter_mut().zip(nodes) {
+            let is_same = *cached == node.state.log;
+            unchanged.push((!is_same).then(|| cached.shared_with(&node.state.log)));
             if !is_same {
-                known.clone_from(&node.state.log);
+                cached.clone_from(&node.state.log);
             }
         }
         let mut matches = true;
         for (one, other) in (0..nodes.len()).flat_map(|one| (0..one).map(move |other| (one, other)))
         {
-            let Some(kept) = kept[one].into_iter().chain(kept[other]).min() else { continue };
+            let Some(unchanged) = unchanged[one].into_iter().chain(unchanged[other]).min() else {
+                continue;
+            };
             let equal = &mut self.equal[one * nodes.len() + other];
             let (one, other) = (&self.logs[one], &self.logs[other]);
-            let (from, to) = (kept.min(*equal), one.len().min(other.len()));
+            let (from, to) = (unchanged.min(*equal), one.len().min(other.len()));
             let pairs = one.range(from, to).zip(other.range(from, to));
             let same = pairs.clone().take_while(|(one, other)| one == other).count();
             *equal = from + same;
@@ -100,10 +102,10 @@ impl Compared {
     }
 }
 
-fn same_term_behind_a_difference(one: &Server, other: &Server) -> Option<Index> {
+fn find_log_mismatch(one: &Server, other: &Server) -> Option<Index> {
     let equal = one.log.agreeing(0, &other.log, Entry::eq);
-    let mut behind = (equal + 1..=one.log.len().min(other.log.len())).map(|it| Index(it as u32));
-    behind.find(|index| one.term_at(*index) == other.term_at(*index))
+    let mut suffix = (equal + 1..=one.log.len().min(other.log.len())).map(|i| Index(i as u32));
+    suffix.find(|index| one.term_at(*index) == other.term_at(*index))
 }
 
 fn state_machine_safety() -> Invariant<RaftTextbook> {
@@ -120,18 +122,18 @@ fn state_machine_safety() -> Invariant<RaftTextbook> {
     )
 }
 
-fn leader_in_the_end() -> Invariant<RaftTextbook> {
+fn eventual_leader() -> Invariant<RaftTextbook> {
     Invariant::<RaftTextbook>::recovers(
         "leader-in-the-end",
         "After faults stop, a majority that is up elects a leader of the latest term.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| {
             let up = || nodes.iter().filter(|node| node.up).map(|node| &node.state);
             let latest = up().map(|server| server.term).max();
             let has_leader = up().any(|server| server.leads() && Some(server.term) == latest);
             match has_leader || 2 * up().count() <= nodes.len() {
                 true => Ok(()),
-                false => broken("no server leads the latest term"),
+                false => violated("no server leads the latest term"),
             }
         },
     )

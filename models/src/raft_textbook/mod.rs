@@ -204,14 +204,14 @@ impl Protocol for RaftTextbook {
     type Event = Event;
 
     fn start(&self, out: &mut Out) -> Server {
-        wait_for_leader(out);
+        reset_election_timer(out);
         let (term, commit) = (Term(0), Index(0));
         Server { term, voted_for: None, log: Segments::new(), commit, role: Role::Follower }
     }
 
     /// Term, vote and log survive.
     fn restart(&self, crashed: &Server, out: &mut Out) -> Server {
-        wait_for_leader(out);
+        reset_election_timer(out);
         let forgets =
             crashed.voted_for.is_some() && out.triggers(self.bug, Bug::ForgotVote, Bug::name);
         let voted_for = crashed.voted_for.filter(|_| !forgets);
@@ -220,7 +220,7 @@ impl Protocol for RaftTextbook {
     }
 
     fn on_timeout(&self, server: &mut Server, _: Timer, out: &mut Out) {
-        wait_for_leader(out);
+        reset_election_timer(out);
         // A leader steps down, and may start the next election in the same step.
         if server.leads() && out.choose(2) == 0 {
             server.role = Role::Follower;
@@ -228,7 +228,7 @@ impl Protocol for RaftTextbook {
         }
         (server.term, server.voted_for) = (server.term.next(), Some(out.me()));
         server.role = Role::Candidate { votes: BTreeSet::from([out.me()]) };
-        let (last_term, last_index) = server.end();
+        let (last_term, last_index) = server.last_log();
         out.broadcast(Message::RequestVote { term: server.term, last_index, last_term });
     }
 
@@ -255,25 +255,28 @@ impl Protocol for RaftTextbook {
         | Message::Rejected { term }) = message;
         if term > server.term {
             if server.leads() {
-                wait_for_leader(out);
+                reset_election_timer(out);
             }
             (server.term, server.voted_for, server.role) = (term, None, Role::Follower);
         }
         let (is_stale, term) = (term < server.term, server.term);
         match message {
             Message::RequestVote { last_index, last_term, .. } => {
-                let granted = !is_stale && self.votes(server, from, (last_term, last_index), out);
+                let granted =
+                    !is_stale && self.grant_vote(server, from, (last_term, last_index), out);
                 out.send(from, Message::Vote { term, granted });
             }
             Message::Append { .. } if is_stale => out.send(from, Message::Rejected { term }),
             Message::Append { prev_index, prev_term, entries, commit, .. } => {
-                wait_for_leader(out);
+                reset_election_timer(out);
                 server.role = Role::Follower;
                 let answer = self.append(server, (prev_term, prev_index), &entries, commit, out);
                 out.send(from, answer);
             }
             Message::Vote { granted: true, .. } if !is_stale => self.count_vote(server, from, out),
-            Message::Appended { matched, .. } if !is_stale => server.note_match(from, matched, out),
+            Message::Appended { matched, .. } if !is_stale => {
+                server.on_appended(from, matched, out)
+            }
             Message::Vote { .. } | Message::Appended { .. } | Message::Rejected { .. } => {}
         }
     }
@@ -284,7 +287,7 @@ impl Protocol for RaftTextbook {
             Role::Candidate { .. } => "candidate",
             Role::Leader { .. } => "leader",
         };
-        let (last_term, last_index) = server.end();
+        let (last_term, last_index) = server.last_log();
         summary.field("role", role);
         summary.field("term", server.term);
         summary.field("voted_for", server.voted_for);
@@ -294,26 +297,26 @@ impl Protocol for RaftTextbook {
     }
 }
 
-fn wait_for_leader(out: &mut Out) {
+fn reset_election_timer(out: &mut Out) {
     out.set_timer(Timer::Election, 600.ms()..1_200.ms());
 }
 
 impl RaftTextbook {
     /// Grants the vote if the server has not voted for another candidate and the candidate's log is
     /// up-to-date (*RequestVote*, 2).
-    fn votes(
+    fn grant_vote(
         &self,
         server: &mut Server,
         candidate: NodeId,
-        end: (Term, Index),
+        last_log: (Term, Index),
         out: &mut Out,
     ) -> bool {
         let granted = server.voted_for.is_none_or(|other| other == candidate)
-            && (end >= server.end()
+            && (last_log >= server.last_log()
                 || out.triggers(self.bug, Bug::NoElectionRestriction, Bug::name));
         if granted {
             server.voted_for = Some(candidate);
-            wait_for_leader(out);
+            reset_election_timer(out);
         }
         granted
     }
@@ -348,15 +351,15 @@ impl RaftTextbook {
             return Message::Rejected { term: server.term };
         }
         let before = prev_index.0 as usize;
-        let known = server.log.agreeing(before, entries, |own, sent| own.term == sent.term);
-        if known < entries.len() {
-            server.log.truncate(before + known);
-            entries.range(known, entries.len()).for_each(|entry| server.log.push(entry.clone()));
+        let matching = server.log.agreeing(before, entries, |own, sent| own.term == sent.term);
+        if matching < entries.len() {
+            server.log.truncate(before + matching);
+            entries.range(matching, entries.len()).for_each(|entry| server.log.push(entry.clone()));
         }
-        let (matched, (_, last)) = (Index((before + entries.len()) as u32), server.end());
-        let overreaches =
+        let (matched, (_, last)) = (Index((before + entries.len()) as u32), server.last_log());
+        let commits_too_far =
             matched < commit.min(last) && out.triggers(self.bug, Bug::CommitBeyondMatch, Bug::name);
-        server.commit_up_to(commit.min(if overreaches { last } else { matched }), out);
+        server.commit_up_to(commit.min(if commits_too_far { last } else { matched }), out);
         Message::Appended { term: server.term, matched }
     }
 }
@@ -378,7 +381,7 @@ impl Server {
     }
 
     /// Returns the term and the index of its last entry.
-    fn end(&self) -> (Term, Index) {
+    fn last_log(&self) -> (Term, Index) {
         (self.log.last().map_or(Term(0), |entry| entry.term), Index(self.log.len() as u32))
     }
 
@@ -386,13 +389,13 @@ impl Server {
     fn replicate(&self, part: Part, out: &mut Out) {
         let peers: Vec<NodeId> = out.peers().collect();
         let to = peers[out.choose(peers.len() as u32) as usize];
-        let mut up_to = |most: u32, field: &str, said: Option<u32>| {
-            let taken = said.unwrap_or_else(|| out.choose(most + 1));
-            assert!(taken <= most, "{field} is {taken}, but this leader may send {most} at most");
-            taken
+        let mut up_to = |max: u32, field: &str, given: Option<u32>| {
+            let value = given.unwrap_or_else(|| out.choose(max + 1));
+            assert!(value <= max, "{field} is {value}, but this leader may send {max} at most");
+            value
         };
         let prev_index = Index(up_to(self.log.len() as u32, "prev_index", part.prev_index));
-        let mut entries = self.log.behind(prev_index.0 as usize);
+        let mut entries = self.log.skip(prev_index.0 as usize);
         entries.truncate(up_to(entries.len() as u32, "entries", part.entries) as usize);
         let commit = Index(up_to(self.commit.0, "commit", part.commit));
         let prev_term = self.term_at(prev_index).expect("an index within the log");
@@ -401,16 +404,16 @@ impl Server {
 
     /// Updates a follower's match index. An entry of the leader's own term is committed once a
     /// majority has it (*Rules for Servers*, *Leaders*).
-    fn note_match(&mut self, follower: NodeId, index: Index, out: &mut Out) {
-        let (_, last) = self.end();
+    fn on_appended(&mut self, follower: NodeId, index: Index, out: &mut Out) {
+        let (_, last) = self.last_log();
         let Role::Leader { matched } = &mut self.role else { return };
         matched[follower.index()] = matched[follower.index()].max(index);
-        let mut held = matched.clone();
-        held[out.me().index()] = last;
-        held.sort();
-        let by_majority = held[(held.len() - 1) / 2];
-        if self.term_at(by_majority) == Some(self.term) {
-            self.commit_up_to(by_majority, out);
+        let mut indexes = matched.clone();
+        indexes[out.me().index()] = last;
+        indexes.sort();
+        let quorum_index = indexes[(indexes.len() - 1) / 2];
+        if self.term_at(quorum_index) == Some(self.term) {
+            self.commit_up_to(quorum_index, out);
         }
     }
 

@@ -1,8 +1,10 @@
 //! The scenarios for the textbook Raft.
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, ClientId, Faults, Links, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
@@ -37,30 +39,33 @@ impl Listed for RaftTextbookModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<RaftTextbook>, String> {
-    let (nodes, crashes) = (ask.count("nodes"), ask.count("crashes"));
-    let turns = nodes_named(ask, "turns", 0..nodes as u8, "set `nodes` higher")?;
-    let elections =
-        if turns.is_empty() { Firing::Times(ask.count("elections")) } else { Firing::Turns(turns) };
-    let [noop, durable_commit] = ["noop", "durable-commit"].map(|name| ask.get(name) == 1);
-    let protocol = RaftTextbook { noop, durable_commit, bug: ask.bug.and_then(Bug::named) };
-    let commands = (0..ask.get("commands")).map(|number| Input::Command(format!("x{number}")));
-    let appends = (0..ask.get("appends")).map(|_| Input::Replicate(Part::default()));
-    let mut scenario = Scenario::new(ask.scenario, protocol, nodes.into())
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<RaftTextbook>, String> {
+    let (nodes, crashes) = (request.count("nodes"), request.count("crashes"));
+    let turns = nodes_named(request, "turns", 0..nodes as u8, "set `nodes` higher")?;
+    let elections = if turns.is_empty() {
+        TimerBound::Times(request.count("elections"))
+    } else {
+        TimerBound::Turns(turns)
+    };
+    let [noop, durable_commit] = ["noop", "durable-commit"].map(|name| request.get(name) == 1);
+    let protocol = RaftTextbook { noop, durable_commit, bug: request.bug.and_then(Bug::named) };
+    let commands = (0..request.get("commands")).map(|number| Input::Command(format!("x{number}")));
+    let appends = (0..request.get("appends")).map(|_| Input::Replicate(Part::default()));
+    let mut scenario = Scenario::new(request.scenario, protocol, nodes.into())
         .links(Links::Set)
         .timer("elections", |_| true, elections)
         .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
-        .storm(storm())
+        .simulation(simulation())
         .goal(invariants::leader_elected());
     for inputs in [commands.collect(), appends.collect::<Vec<_>>()] {
         if !inputs.is_empty() {
             scenario = scenario.client(inputs.into_iter().map(|input| (To::Any, input)));
         }
     }
-    if ["replication", "rivals", "storm"].contains(&ask.scenario) {
+    if ["replication", "rivals", "storm"].contains(&request.scenario) {
         scenario = scenario.goal(invariants::command_applied());
     }
-    if let Some((name, steps)) = prefix(ask.scenario, noop) {
+    if let Some((name, steps)) = prefix(request.scenario, noop) {
         scenario = scenario.after(name, steps);
     }
     Ok(invariants::all().into_iter().fold(scenario, Scenario::invariant))
@@ -70,30 +75,30 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<RaftTextbook>, String> {
 fn prefix(scenario: &str, noop: bool) -> Option<(&'static str, Vec<Step<RaftTextbook>>)> {
     let [n0, n1, n2] = [0, 1, 2].map(NodeId);
     // `last` is the term in which the sender has led and accepted a command, or 0.
-    let call = |term, last: u32| Message::RequestVote {
+    let request_vote = |term, last: u32| Message::RequestVote {
         term: Term(term),
         last_index: Index(if last == 0 { 0 } else { 1 + u32::from(noop) }),
         last_term: Term(last),
     };
-    let arrives = |from, to, message| Step::new(to, Act::Deliver { from, message });
-    let elected = |leader, voter, term, last| {
+    let deliver = |from, to, message| Step::new(to, Act::Deliver { from, message });
+    let elect = |leader, voter, term, last| {
         vec![
             Step::new(leader, Act::Timeout(Timer::Election)),
-            arrives(leader, voter, call(term, last)),
-            arrives(voter, leader, Message::Vote { term: Term(term), granted: true }),
+            deliver(leader, voter, request_vote(term, last)),
+            deliver(voter, leader, Message::Vote { term: Term(term), granted: true }),
         ]
     };
-    let asked = |leader, command: &str| {
+    let submit = |leader, command: &str| {
         let input = Input::Command(command.to_string());
         vec![Step::new(leader, Act::Input { client: ClientId(2), input })]
     };
     let rivals =
-        [elected(n0, n1, 1, 0), asked(n0, "a"), elected(n1, n2, 2, 0), asked(n1, "b")].concat();
+        [elect(n0, n1, 1, 0), submit(n0, "a"), elect(n1, n2, 2, 0), submit(n1, "b")].concat();
     match scenario {
         "rivals" => Some(("n0 leads term 1, n1 term 2, each with an entry of its own", rivals)),
         "figure-8" => Some((
             "n0 leads term 1, n1 term 2, each with an entry of its own, and n0 term 3",
-            [rivals, vec![arrives(n1, n0, call(2, 0))], elected(n0, n2, 3, 1)].concat(),
+            [rivals, vec![deliver(n1, n0, request_vote(2, 0))], elect(n0, n2, 3, 1)].concat(),
         )),
         "stale-ack" => Some((
             "n0 leads term 5, and an acknowledgement from its term 3 is still in flight",
@@ -108,62 +113,64 @@ fn prefix(scenario: &str, noop: bool) -> Option<(&'static str, Vec<Step<RaftText
 /// commits too early.
 fn stale_acknowledgement(noop: bool) -> Vec<Step<RaftTextbook>> {
     let [n0, n1, n2] = [0, 1, 2].map(NodeId);
-    let arrives = |from, to, message| Step::new(to, Act::Deliver { from, message });
+    let deliver = |from, to, message| Step::new(to, Act::Deliver { from, message });
     let input = |leader, input| Step::new(leader, Act::Input { client: ClientId(2), input });
-    let call = |term, (last_term, last_index)| Message::RequestVote {
+    let request_vote = |term, (last_term, last_index)| Message::RequestVote {
         term: Term(term),
         last_index: Index(last_index),
         last_term: Term(last_term),
     };
-    let elected = |leader, term, end| {
+    let elect = |leader, term, last_log| {
         vec![
             Step::new(leader, Act::Timeout(Timer::Election)),
-            arrives(leader, n2, call(term, end)),
-            arrives(n2, leader, Message::Vote { term: Term(term), granted: true }),
+            deliver(leader, n2, request_vote(term, last_log)),
+            deliver(n2, leader, Message::Vote { term: Term(term), granted: true }),
         ]
     };
     // A new leader's first entry is the empty one, or else a command.
     let first = if noop { "" } else { "a" };
-    let begins =
+    let first_entry =
         |leader| Vec::from_iter((!noop).then(|| input(leader, Input::Command(first.into()))));
     // `peer` is the receiver's place among the leader's peers.
-    let replicates = |leader, (peer, to), term, log: &[(u32, &str)]| {
+    let replicate = |leader, (peer, to), term, log: &[(u32, &str)]| {
         let part = Part { prev_index: Some(0), entries: Some(log.len() as u32), commit: Some(0) };
-        let entries =
-            log.iter().map(|it| Entry { term: Term(it.0), command: it.1.into() }).collect();
+        let entries = log
+            .iter()
+            .map(|entry| Entry { term: Term(entry.0), command: entry.1.into() })
+            .collect();
         let (term, prev_index, prev_term, commit) = (Term(term), Index(0), Term(0), Index(0));
         vec![
             Step { choices: vec![peer], ..input(leader, Input::Replicate(part)) },
-            arrives(leader, to, Message::Append { term, prev_index, prev_term, entries, commit }),
+            deliver(leader, to, Message::Append { term, prev_index, prev_term, entries, commit }),
         ]
     };
     [
-        elected(n0, 1, (0, 0)),
-        begins(n0),
-        vec![input(n0, Input::Command("b".into())), arrives(n0, n1, call(1, (0, 0)))],
-        elected(n1, 2, (0, 0)),
-        begins(n1),
-        vec![arrives(n1, n0, call(2, (0, 0)))],
-        elected(n0, 3, (1, 2)),
-        replicates(n0, (1, n2), 3, &[(1, first), (1, "b")]),
-        vec![arrives(n0, n1, call(3, (1, 2)))],
-        elected(n1, 4, (2, 1)),
-        replicates(n1, (0, n0), 4, &[(2, first)]),
-        elected(n0, 5, (2, 1)),
-        begins(n0),
+        elect(n0, 1, (0, 0)),
+        first_entry(n0),
+        vec![input(n0, Input::Command("b".into())), deliver(n0, n1, request_vote(1, (0, 0)))],
+        elect(n1, 2, (0, 0)),
+        first_entry(n1),
+        vec![deliver(n1, n0, request_vote(2, (0, 0)))],
+        elect(n0, 3, (1, 2)),
+        replicate(n0, (1, n2), 3, &[(1, first), (1, "b")]),
+        vec![deliver(n0, n1, request_vote(3, (1, 2)))],
+        elect(n1, 4, (2, 1)),
+        replicate(n1, (0, n0), 4, &[(2, first)]),
+        elect(n0, 5, (2, 1)),
+        first_entry(n0),
     ]
     .concat()
 }
 
 /// Simulation settings: one client occasionally sends a command, and all other inputs let the
 /// leader send any append.
-fn storm() -> Storm<RaftTextbook> {
-    Storm::default()
+fn simulation() -> SimulationConfig<RaftTextbook> {
+    SimulationConfig::default()
         .lasts(20.s(), 2.s())
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-        .clients(3, |_, client, asked| {
-            let input = match (client, asked % 4) {
-                (ClientId(0), 0) => Input::Command(format!("x{}", asked / 4)),
+        .clients(3, |_, client, number| {
+            let input = match (client, number % 4) {
+                (ClientId(0), 0) => Input::Command(format!("x{}", number / 4)),
                 _ => Input::Replicate(Part::default()),
             };
             Some((To::Any, input))

@@ -19,18 +19,23 @@ impl Client {
         if self.holding.take().is_some_and(|holding| holding.open.is_some()) {
             out.emit(Event::Abandons);
         }
-        self.rest(out);
+        self.cancel_retry_if_idle(out);
     }
 
     /// Cancels the retry timer if no request is pending.
-    fn rest(&self, out: &mut Outbox<ReplicatedLock>) {
+    fn cancel_retry_if_idle(&self, out: &mut Outbox<ReplicatedLock>) {
         if self.asked.is_none() && self.holding.is_none_or(|holding| holding.open.is_none()) {
             out.cancel_timer(Timer::Retry);
         }
     }
 
     /// Handles the store's response to the pending request, and ignores duplicates of earlier ones.
-    pub(super) fn learn(&mut self, fence: Fence, what: Event, out: &mut Outbox<ReplicatedLock>) {
+    pub(super) fn on_store_response(
+        &mut self,
+        fence: Fence,
+        event: Event,
+        out: &mut Outbox<ReplicatedLock>,
+    ) {
         if self.is_past(fence) {
             return;
         }
@@ -38,10 +43,10 @@ impl Client {
             holding.open = None;
             // After a rejection the value does not matter, because all further writes are rejected
             // too.
-            holding.value = Some(if let Event::Found(newest) = what { newest } else { fence });
+            holding.value = Some(if let Event::Found(newest) = event { newest } else { fence });
         }
-        self.rest(out);
-        out.emit(what);
+        self.cancel_retry_if_idle(out);
+        out.emit(event);
     }
 }
 
@@ -49,7 +54,12 @@ impl Client {
 impl ReplicatedLock {
     /// Sends a new request to the service. The clock is read first, so that the service always
     /// starts timing later than the client.
-    pub(super) fn ask(&self, client: &mut Client, command: Command, out: &mut Outbox<Self>) {
+    pub(super) fn send_request(
+        &self,
+        client: &mut Client,
+        command: Command,
+        out: &mut Outbox<Self>,
+    ) {
         client.serial = Serial(client.serial.0 + 1);
         client.asked = Some(Asked { command, since: out.now() });
         let request = self.request(client, command, out);
@@ -60,15 +70,15 @@ impl ReplicatedLock {
 
     /// Repeats the pending requests, trying the next server. A message may have been lost, or the
     /// server may be down or not the leader.
-    pub(super) fn ask_again(&self, client: &mut Client, out: &mut Outbox<Self>) {
-        if let Some(asked) = client.asked {
+    pub(super) fn retry(&self, client: &mut Client, out: &mut Outbox<Self>) {
+        if let Some(pending) = client.asked {
             match self.bug == Some(Bug::AsksOneServer) {
                 true => out.mark(Bug::AsksOneServer.name()),
                 false => {
                     client.server = NodeId::at((client.server.index() + 1) % self.servers());
                 }
             }
-            out.send(client.server, Message::Ask(self.request(client, asked.command, out)));
+            out.send(client.server, Message::Ask(self.request(client, pending.command, out)));
             store::set_retry(out);
         }
         if let Some(Holding { ends, requests, open: Some(open), .. }) = client.holding {
@@ -89,22 +99,22 @@ impl ReplicatedLock {
     }
 
     /// Handles the service's response. Its serial number identifies delayed duplicates.
-    pub(super) fn hear(
+    pub(super) fn on_answer(
         &self,
         client: &mut Client,
         serial: Serial,
         answer: Answer,
         out: &mut Outbox<Self>,
     ) {
-        let Some(asked) = client.asked.take_if(|_| serial == client.serial) else { return };
+        let Some(pending) = client.asked.take_if(|_| serial == client.serial) else { return };
         out.emit(Event::Answered { client: self.client_at(out.me()), serial, answer });
-        client.rest(out);
-        match (asked.command, answer) {
+        client.cancel_retry_if_idle(out);
+        match (pending.command, answer) {
             (Command::Acquire(_), Answer::Granted(token)) => {
-                self.take_up(client, token, asked.since, out);
+                self.on_granted(client, token, pending.since, out);
             }
             (Command::Renew(token), Answer::Done) => {
-                let renewed = self.belief_ends(asked.since);
+                let renewed = self.local_expiry(pending.since);
                 if let Some(holding) = &mut client.holding
                     && holding.ends < renewed
                 {
@@ -123,12 +133,12 @@ impl ReplicatedLock {
 
     /// Accepts a grant, unless its lease, less the margin, expired in transit. In that case the
     /// application requests the lock again.
-    fn take_up(&self, client: &mut Client, token: Token, since: u64, out: &mut Outbox<Self>) {
-        let mut ends = self.belief_ends(since);
+    fn on_granted(&self, client: &mut Client, token: Token, since: u64, out: &mut Outbox<Self>) {
+        let mut ends = self.local_expiry(since);
         let now = out.now();
         if now >= ends && self.bug == Some(Bug::ReturnAfterExpiry) {
             out.mark(Bug::ReturnAfterExpiry.name());
-            ends = self.belief_ends(now);
+            ends = self.local_expiry(now);
         }
         if now < ends {
             client.token = token;
@@ -140,19 +150,19 @@ impl ReplicatedLock {
     /// Returns the local tick at which a client stops relying on a lease period requested at
     /// `since`. The leader's clock may be `skew` behind when it starts timing, and `skew` ahead
     /// when it stops.
-    fn belief_ends(&self, since: u64) -> u64 {
+    fn local_expiry(&self, since: u64) -> u64 {
         since + self.lease - 2 * self.skew
     }
 
     /// Sends a new request to the store, under the lease.
-    pub(super) fn use_lock(
+    pub(super) fn send_to_store(
         &self,
         client: &mut Client,
-        open: lock::Request,
+        request: lock::Request,
         out: &mut Outbox<Self>,
     ) {
         let holding = client.holding.as_mut().expect("only holders use the store");
-        (holding.requests, holding.open) = (holding.requests + 1, Some(open));
-        store::invoke(open, Fence { token: client.token, number: holding.requests }, out);
+        (holding.requests, holding.open) = (holding.requests + 1, Some(request));
+        store::invoke(request, Fence { token: client.token, number: holding.requests }, out);
     }
 }

@@ -1,22 +1,22 @@
 //! The invariants and goals of the replicated lock and of Raft inside it.
 
 use splitbrain::invariants::Agreement;
-use splitbrain::{ClientId, Goal, Invariant, NodeId, Observed, Units, broken};
+use splitbrain::{ClientId, Goal, Invariant, NodeId, Observed, Units, violated};
 
 use super::machine::{Answer, Command, LockMachine};
 use super::state::{Client, Event, State};
 use super::{ReplicatedLock, SERVICE};
 use crate::lock::Token;
-use crate::lock::uses::believers;
+use crate::lock::store_invariants::lease_holders;
 use crate::parts::machine::Replies;
 use crate::parts::segments::Segments;
 use crate::raft;
 
-type Held = Invariant<ReplicatedLock>;
+type LockInvariant = Invariant<ReplicatedLock>;
 
 /// Returns the Figure 3 invariants of the embedded Raft. Linearizability is checked for the lock as
 /// a whole.
-pub(super) fn of_raft() -> Vec<Held> {
+pub(super) fn raft_invariants() -> Vec<LockInvariant> {
     vec![
         raft::election_safety::<LockMachine>().seen_through(),
         raft::leader_append_only::<LockMachine>().seen_through(),
@@ -27,7 +27,7 @@ pub(super) fn of_raft() -> Vec<Held> {
 }
 
 /// A token is granted to one client only.
-pub(super) fn one_holder_per_token() -> Held {
+pub(super) fn one_holder_per_token() -> LockInvariant {
     Invariant::history(
         "one-holder-per-token",
         "A token is granted to at most one client, ever.",
@@ -43,7 +43,7 @@ pub(super) fn one_holder_per_token() -> Held {
 }
 
 /// No client waits forever.
-pub(super) fn answered_in_the_end() -> Held {
+pub(super) fn eventually_answered() -> LockInvariant {
     Invariant::converges(
         "answered-in-the-end",
         "Without further faults no client waits forever for the service's response.",
@@ -52,7 +52,7 @@ pub(super) fn answered_in_the_end() -> Held {
             let waits =
                 |state: &State| matches!(state, State::Client(Client { asked: Some(_), .. }));
             match nodes.iter().position(|node| node.up && waits(&node.state)) {
-                Some(at) => broken(format!("{} waits for an answer", NodeId::at(at))),
+                Some(index) => violated(format!("{} waits for an answer", NodeId::at(index))),
                 None => Ok(()),
             }
         },
@@ -61,7 +61,7 @@ pub(super) fn answered_in_the_end() -> Held {
 
 /// The service is linearizable as a single lock. Expiries are commands of the service itself, and
 /// mutual exclusion checks their timing.
-pub(super) fn linearizability() -> Held {
+pub(super) fn linearizability() -> LockInvariant {
     Invariant::history(
         "linearizability",
         "Every request to the service appears to take effect once, between its first attempt and \
@@ -112,15 +112,15 @@ pub(super) fn passed_on_after_failover() -> Goal<ReplicatedLock> {
         "lock-passed-on-after-failover",
         "One leader grants the lock, and a later leader grants it to the next holder.",
         |_, nodes| {
-            let terms = nodes.iter().filter_map(|node| match &node.state {
+            let logs = nodes.iter().filter_map(|node| match &node.state {
                 State::Server(server) => Some(server.raft.log.entries()),
                 State::Client(_) | State::Store(_) => None,
             });
-            let several = |entries: &Segments<raft::Entry<Command>>| {
+            let spans_terms = |entries: &Segments<raft::Entry<Command>>| {
                 entries.get(0).map(|entry| entry.term) < entries.last().map(|entry| entry.term)
             };
-            terms.into_iter().any(several)
-                && believers(nodes).any(|(_, client)| client.token > Token(1))
+            logs.into_iter().any(spans_terms)
+                && lease_holders(nodes).any(|(_, client)| client.token > Token(1))
         },
     )
 }
@@ -142,10 +142,10 @@ pub(super) fn answered_again() -> Goal<ReplicatedLock> {
     Goal::node("answered-again", "A request is in the log twice, and is applied once.", |node| {
         match &node.state {
             State::Server(server) => {
-                let mut asked: Vec<_> =
+                let mut requests: Vec<_> =
                     server.raft.committed().filter_map(|entry| entry.payload.request()).collect();
-                asked.sort_unstable();
-                asked.windows(2).any(|pair| pair[0] == pair[1])
+                requests.sort_unstable();
+                requests.windows(2).any(|pair| pair[0] == pair[1])
             }
             State::Client(_) | State::Store(_) => false,
         }

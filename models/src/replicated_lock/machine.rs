@@ -67,14 +67,14 @@ pub enum Answer {
 
 impl LockMachine {
     /// Starts the next period.
-    fn begin(&mut self) -> Stretch {
+    fn start_period(&mut self) -> Stretch {
         self.begun = Stretch(self.begun.0 + 1);
         self.begun
     }
 
-    /// Ends the lease if it satisfies `is_meant`.
-    fn end(&mut self, is_meant: impl Fn(&Lease) -> bool) -> Answer {
-        match self.lease.take_if(|lease| is_meant(lease)) {
+    /// Ends the lease if it satisfies `matches`.
+    fn end_lease_if(&mut self, matches: impl Fn(&Lease) -> bool) -> Answer {
+        match self.lease.take_if(|lease| matches(lease)) {
             Some(_) => Answer::Done,
             None => Answer::Gone,
         }
@@ -90,20 +90,20 @@ impl Specification for LockMachine {
             Command::Acquire(_) if self.lease.is_some() => Answer::Busy,
             Command::Acquire(holder) => {
                 self.issued = self.issued.next();
-                let (token, stretch) = (self.issued, self.begin());
+                let (token, stretch) = (self.issued, self.start_period());
                 self.lease = Some(Lease { holder, token, stretch });
                 Answer::Granted(token)
             }
             Command::Renew(token) => match self.lease {
                 Some(lease) if lease.token == token => {
-                    let stretch = self.begin();
+                    let stretch = self.start_period();
                     self.lease = Some(Lease { stretch, ..lease });
                     Answer::Done
                 }
                 Some(_) | None => Answer::Gone,
             },
-            Command::Release(token) => self.end(|lease| lease.token == token),
-            Command::Expire(stretch) => self.end(|lease| lease.stretch == stretch),
+            Command::Release(token) => self.end_lease_if(|lease| lease.token == token),
+            Command::Expire(stretch) => self.end_lease_if(|lease| lease.stretch == stretch),
         }
     }
 }

@@ -142,24 +142,24 @@ impl Protocol for ReplicatedLock {
     ) {
         match (&mut *state, message) {
             (State::Server(server), Message::Raft(message)) => {
-                self.run(server, out, |raft, state, inner| {
+                self.run_raft(server, out, |raft, state, inner| {
                     raft.on_message(state, from, message, inner);
                 });
             }
             (State::Server(server), Message::Ask(request)) => self.serve(server, request, out),
             (State::Client(client), Message::Answer { serial, answer }) => {
-                self.hear(client, serial, answer, out);
+                self.on_answer(client, serial, answer, out);
             }
             (State::Client(client), Message::Written(fence)) => {
-                client.learn(fence, Event::Wrote, out);
+                client.on_store_response(fence, Event::Wrote, out);
             }
             // A rejection means that another client was granted the lock. An earlier copy of the
             // write may still have been accepted, so its outcome stays unknown.
             (State::Client(client), Message::Refused(fence)) => {
-                client.learn(fence, Event::Abandons, out);
+                client.on_store_response(fence, Event::Abandons, out);
             }
             (State::Client(client), Message::Value { of, newest }) => {
-                client.learn(of, Event::Found(newest), out);
+                client.on_store_response(of, Event::Found(newest), out);
             }
             (State::Store(store), Message::Write(fence)) => {
                 let answer = store.write(fence, self.store_bug(), out);
@@ -176,9 +176,11 @@ impl Protocol for ReplicatedLock {
     fn on_timeout(&self, state: &mut State, timer: Timer, out: &mut Outbox<Self>) {
         match (&mut *state, timer) {
             (State::Server(server), Timer::Raft(timer)) => {
-                self.run(server, out, |raft, state, inner| raft.on_timeout(state, timer, inner));
+                self.run_raft(server, out, |raft, state, inner| {
+                    raft.on_timeout(state, timer, inner)
+                });
             }
-            (State::Client(client), Timer::Retry) => self.ask_again(client, out),
+            (State::Client(client), Timer::Retry) => self.retry(client, out),
             (state, timer) => unreachable!("unexpected {timer:?} at {state:?}"),
         }
     }
@@ -201,20 +203,20 @@ impl Protocol for ReplicatedLock {
         match (client.holding, input) {
             (None, Input::Acquire) => {
                 let command = Command::Acquire(self.client_at(out.me()));
-                self.ask(client, command, out);
+                self.send_request(client, command, out);
             }
             // The client has lost the lock, so the request is dropped.
             (None, Input::Renew | Input::Write | Input::Read | Input::Release) => {}
             // Releasing an expired lease is harmless, because the release names its token.
             (Some(_), Input::Release) => {
                 client.give_up(out);
-                self.ask(client, Command::Release(client.token), out);
+                self.send_request(client, Command::Release(client.token), out);
             }
             // The client checks its lease here, but its request may still arrive too late.
             (Some(holding), _) if out.now() >= holding.ends => client.give_up(out),
-            (Some(_), Input::Renew) => self.ask(client, Command::Renew(client.token), out),
-            (Some(_), Input::Write) => self.use_lock(client, Request::Write, out),
-            (Some(_), Input::Read) => self.use_lock(client, Request::Read, out),
+            (Some(_), Input::Renew) => self.send_request(client, Command::Renew(client.token), out),
+            (Some(_), Input::Write) => self.send_to_store(client, Request::Write, out),
+            (Some(_), Input::Read) => self.send_to_store(client, Request::Read, out),
             (Some(_), Input::Acquire) => unreachable!("a holder does not ask for the lock"),
         }
     }

@@ -3,11 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
-use splitbrain::engine::Undisturbed;
-use splitbrain::explore::{Limits, way};
-use splitbrain::settings::{Clocks, Firing};
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
+use splitbrain::engine::NoObserver;
+use splitbrain::explore::{Limits, path_to};
+use splitbrain::settings::{Clocks, TimerBound};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{
     ClientId, Faults, Goal, Invariant, Links, NodeId, Nodes, Scenario, Step, To, Units,
 };
@@ -15,7 +17,7 @@ use splitbrain::{
 use super::bugs::BUGS;
 use super::state::{Event, State, Timer};
 use super::{Bug, Client, ReplicatedLock, Server, invariants};
-use crate::lock::{Input, uses};
+use crate::lock::{Input, store_invariants};
 use crate::parts::named::nodes_named;
 use crate::raft;
 
@@ -46,62 +48,66 @@ impl Listed for ReplicatedLockModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<ReplicatedLock>, String> {
-    let (lease, skew) = (ask.get("lease"), ask.get("skew"));
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, String> {
+    let (lease, skew) = (request.get("lease"), request.get("skew"));
     if lease <= 2 * skew {
         return Err(format!(
             "a lease of {lease} ticks expires at once if clocks may be {skew} apart: make `lease` \
              greater than twice `skew`"
         ));
     }
-    let (servers, clients) = (ask.get("servers") as u8, ask.get("clients") as u8);
-    let bug = ask.bug.and_then(Bug::named);
+    let (servers, clients) = (request.get("servers") as u8, request.get("clients") as u8);
+    let bug = request.bug.and_then(Bug::named);
     let protocol = ReplicatedLock { bug, ..ReplicatedLock::new(servers, lease, skew) };
     let nodes = usize::from(servers + clients) + 1;
-    let turns = nodes_named(ask, "turns", 0..servers, "set `servers` higher")?;
+    let turns = nodes_named(request, "turns", 0..servers, "set `servers` higher")?;
     let mut scenario = Scenario::new("replicated_lock", protocol, nodes)
         .names(&names(usize::from(servers), usize::from(clients)))
         .links(Links::Set)
-        .clocks(clocks(ask, &turns, nodes))
+        .clocks(clocks(request, &turns, nodes))
         .faults(Faults {
-            crashes: ask.count("crashes"),
-            restarts: ask.count("restarts"),
+            crashes: request.count("crashes"),
+            restarts: request.count("restarts"),
             ..Faults::NONE
         })
         .timer(
             "elections",
             |timer| *timer == Timer::Raft(raft::Timer::Election),
-            Firing::Turns(turns),
+            TimerBound::Turns(turns),
         )
         .timer(
             "heartbeats",
             |timer| *timer == Timer::Raft(raft::Timer::Heartbeat),
-            Firing::Times(ask.count("heartbeats")),
+            TimerBound::Times(request.count("heartbeats")),
         )
-        .timer("retries", |timer| *timer == Timer::Retry, Firing::Times(ask.count("retries")))
-        .storm(storm(clients));
+        .timer(
+            "retries",
+            |timer| *timer == Timer::Retry,
+            TimerBound::Times(request.count("retries")),
+        )
+        .simulation(simulation(clients));
     for client in servers..servers + clients {
         let to = To::Node(NodeId(client));
         let first = client == servers;
-        scenario = scenario.client(workload(ask, first).into_iter().map(|input| (to, input)));
+        scenario = scenario.client(workload(request, first).into_iter().map(|input| (to, input)));
     }
-    scenario.may_crash = match ask.scenario {
+    scenario.may_crash = match request.scenario {
         "failover" | "takeover" => Some(vec![NodeId(0)]),
         "restart" => Some(vec![NodeId(1)]),
         _ => None,
     };
-    if let Some((name, _)) = WAYPOINTS[..usize::from(ask.count("from"))].last() {
-        let steps = way_there(&scenario, usize::from(ask.count("from")))?;
+    if let Some((name, _)) = WAYPOINTS[..usize::from(request.count("from"))].last() {
+        let steps = path_to_waypoint(&scenario, usize::from(request.count("from")))?;
         scenario = scenario.after(name, steps);
     }
-    scenario = invariants_of(ask).into_iter().fold(scenario, Scenario::invariant);
+    scenario = invariants_of(request).into_iter().fold(scenario, Scenario::invariant);
     // Progress needs a running majority, and a clock at every server, because any of them may lead
     // after faults stop.
     let have_clocks = (0..servers).all(|server| scenario.clocks.of.contains(&NodeId(server)));
-    if have_clocks && (ask.get("crashes") == 0 || ask.get("restarts") > 0) {
-        scenario = scenario.invariant(invariants::answered_in_the_end());
+    if have_clocks && (request.get("crashes") == 0 || request.get("restarts") > 0) {
+        scenario = scenario.invariant(invariants::eventually_answered());
     }
-    Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
 const PARAMETERS: &[Parameter] = &[
@@ -285,32 +291,32 @@ const WAYPOINTS: [Waypoint; 5] = [
 
 /// Returns a shortest path to a waypoint through the earlier ones, without ticks, retries or
 /// faults. The search is quick, and adapts when Raft changes.
-fn way_there(
+fn path_to_waypoint(
     scenario: &Scenario<ReplicatedLock>,
     waypoints: usize,
 ) -> Result<Vec<Step<ReplicatedLock>>, String> {
-    let mut calm = scenario.clone();
-    (calm.protocol.bug, calm.clocks.until) = (None, 0);
-    (calm.invariants, calm.goals) = (Vec::new(), Vec::new());
-    calm.timers.iter_mut().filter(|rule| rule.name == "retries").for_each(|rule| {
-        rule.firing = Firing::Times(0);
+    let mut search = scenario.clone();
+    (search.protocol.bug, search.clocks.until) = (None, 0);
+    (search.invariants, search.goals) = (Vec::new(), Vec::new());
+    search.timers.iter_mut().filter(|rule| rule.name == "retries").for_each(|rule| {
+        rule.firing = TimerBound::Times(0);
     });
-    for (sentence, reached) in &WAYPOINTS[..waypoints] {
-        calm = calm.waypoint(sentence, *reached);
+    for (description, reached) in &WAYPOINTS[..waypoints] {
+        search = search.waypoint(description, *reached);
     }
-    way(&calm, &Limits::default(), &mut Undisturbed)
-        .map_err(|why| format!("the starting state of the exploration is unreachable: {why}"))
+    path_to(&search, &Limits::default(), &mut NoObserver)
+        .map_err(|error| format!("the starting state of the exploration is unreachable: {error}"))
 }
 
-fn server(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Server {
-    match &nodes[at].state {
+fn server(nodes: &Nodes<ReplicatedLock>, index: usize) -> &Server {
+    match &nodes[index].state {
         State::Server(server) => server,
         state => unreachable!("the first nodes are servers, not {state:?}"),
     }
 }
 
-fn client(nodes: &Nodes<ReplicatedLock>, at: usize) -> &Client {
-    match &nodes[at].state {
+fn client(nodes: &Nodes<ReplicatedLock>, index: usize) -> &Client {
+    match &nodes[index].state {
         State::Client(client) => client,
         state => unreachable!("the nodes after the servers are clients, not {state:?}"),
     }
@@ -324,20 +330,20 @@ fn names(servers: usize, clients: usize) -> Vec<&'static str> {
 }
 
 /// The clients have clocks, and so do the servers that may lead.
-fn clocks(ask: &Ask<'_>, turns: &[NodeId], nodes: usize) -> Clocks {
+fn clocks(request: &ScenarioRequest<'_>, turns: &[NodeId], nodes: usize) -> Clocks {
     let leaders: BTreeSet<NodeId> = turns.iter().copied().collect();
-    let clients = (ask.get("servers") as usize..nodes - 1).map(NodeId::at);
+    let clients = (request.get("servers") as usize..nodes - 1).map(NodeId::at);
     Clocks {
         of: leaders.into_iter().chain(clients).collect(),
-        until: ask.get("ticks"),
-        apart: ask.get("skew"),
+        until: request.get("ticks"),
+        apart: request.get("skew"),
         tick: 250.ms(),
     }
 }
 
 /// Returns one client's inputs, in order. Only the first client renews, which saves states.
-fn workload(ask: &Ask<'_>, first: bool) -> Vec<Input> {
-    let times = |parameter: &str, input| vec![input; usize::from(ask.count(parameter))];
+fn workload(request: &ScenarioRequest<'_>, first: bool) -> Vec<Input> {
+    let times = |parameter: &str, input| vec![input; usize::from(request.count(parameter))];
     let round = [
         vec![Input::Acquire],
         if first { times("renews", Input::Renew) } else { Vec::new() },
@@ -347,57 +353,60 @@ fn workload(ask: &Ask<'_>, first: bool) -> Vec<Input> {
         times("releases", Input::Release),
     ]
     .concat();
-    round.repeat(usize::from(ask.count("acquires")))
+    round.repeat(usize::from(request.count("acquires")))
 }
 
 /// The store's responses are checked only where clients read, as in [`lock`](crate::lock).
-fn invariants_of(ask: &Ask<'_>) -> Vec<Invariant<ReplicatedLock>> {
+fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<ReplicatedLock>> {
     let mut all = vec![
         invariants::one_holder_per_token(),
-        uses::tokens_never_decrease(),
-        uses::mutual_exclusion(),
+        store_invariants::tokens_never_decrease(),
+        store_invariants::mutual_exclusion(),
         invariants::linearizability(),
     ];
-    if ask.get("reads") > 0 {
-        all.extend([uses::store_linearizable(), uses::updates_add_up()]);
+    if request.get("reads") > 0 {
+        all.extend([store_invariants::store_linearizable(), store_invariants::updates_add_up()]);
     }
-    all.extend(invariants::of_raft());
+    all.extend(invariants::raft_invariants());
     all
 }
 
 /// Returns the goals that are reachable with these parameters.
-fn goals(ask: &Ask<'_>) -> Vec<Goal<ReplicatedLock>> {
-    let some = |parameter| ask.get(parameter) > 0;
-    let run_out = ask.scenario == "storm" || ask.get("ticks") >= ask.get("lease");
-    let passed_on = ask.get("clients") > 1 && (run_out || some("releases"));
-    let failover = ask.get("turns") > 9;
+fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<ReplicatedLock>> {
+    let nonzero = |parameter| request.get(parameter) > 0;
+    let expires = request.scenario == "storm" || request.get("ticks") >= request.get("lease");
+    let passed_on = request.get("clients") > 1 && (expires || nonzero("releases"));
+    let failover = request.get("turns") > 9;
     let reachable = [
-        (ask.get("from") < 2, uses::acquired()),
-        (run_out, invariants::lease_expired()),
+        (request.get("from") < 2, store_invariants::acquired()),
+        (expires, invariants::lease_expired()),
         (passed_on, invariants::passed_on()),
         (passed_on && failover, invariants::passed_on_after_failover()),
-        (passed_on && some("writes"), uses::write_fenced()),
-        (some("renews"), uses::renewed()),
-        (some("renews") && ask.scenario == "renewal", invariants::renewed_in_time()),
-        (failover && some("retries") && ask.get("from") == 1, invariants::answered_again()),
-        (some("restarts") && ask.scenario == "restart", invariants::grant_survives_restart()),
-        (some("reads") && some("writes") && passed_on, uses::handed_over()),
+        (passed_on && nonzero("writes"), store_invariants::write_fenced()),
+        (nonzero("renews"), store_invariants::renewed()),
+        (nonzero("renews") && request.scenario == "renewal", invariants::renewed_in_time()),
+        (failover && nonzero("retries") && request.get("from") == 1, invariants::answered_again()),
+        (
+            nonzero("restarts") && request.scenario == "restart",
+            invariants::grant_survives_restart(),
+        ),
+        (nonzero("reads") && nonzero("writes") && passed_on, store_invariants::handed_over()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
 }
 
 /// The simulation settings. A tick is a quarter of a second, so a lease lasts four seconds.
-fn storm(clients: u8) -> Storm<ReplicatedLock> {
-    Storm::default()
+fn simulation(clients: u8) -> SimulationConfig<ReplicatedLock> {
+    SimulationConfig::default()
         .lasts(60.s(), 60.s())
         .fault_kinds(FaultKinds::ALL)
-        .clients(clients, request)
+        .clients(clients, client_request)
         .counts("elections", |event| matches!(event, Event::Raft(raft::Event::Elected { .. })))
-        .progress(uses::acquired())
+        .progress(store_invariants::acquired())
 }
 
 /// Returns a simulated client's k-th request, from a repeating cycle.
-fn request(protocol: &ReplicatedLock, client: ClientId, k: u32) -> Option<(To, Input)> {
+fn client_request(protocol: &ReplicatedLock, client: ClientId, k: u32) -> Option<(To, Input)> {
     let round = [
         Input::Acquire,
         Input::Read,

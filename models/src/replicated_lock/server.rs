@@ -11,18 +11,18 @@ use crate::parts::machine::{Request, Seen, Serial};
 use crate::raft;
 
 /// The outbox for Raft's messages and events, which are passed on to the server's own.
-type Inner = Outbox<InnerRaft>;
+type RaftOutbox = Outbox<InnerRaft>;
 
 impl ReplicatedLock {
     /// Runs one of Raft's handlers, forwards its responses to the clients, and starts timing any
     /// new lease period.
-    pub(super) fn run(
+    pub(super) fn run_raft(
         &self,
         server: &mut Server,
         out: &mut Outbox<Self>,
-        handler: impl FnOnce(&InnerRaft, &mut raft::State<LockMachine>, &mut Inner),
+        handler: impl FnOnce(&InnerRaft, &mut raft::State<LockMachine>, &mut RaftOutbox),
     ) {
-        let led = server.leads();
+        let was_leader = server.leads();
         let ((), events) =
             out.embed(self.servers(), |inner| handler(&self.raft, &mut server.raft, inner));
         for event in events {
@@ -31,23 +31,23 @@ impl ReplicatedLock {
             }
             out.emit(Event::Raft(event));
         }
-        let took_over = server.leads() && !led;
+        let took_over = server.leads() && !was_leader;
         if took_over && self.bug == Some(Bug::TokenResetOnFailover) && server.lock().issued.0 > 0 {
             out.mark(Bug::TokenResetOnFailover.name());
             server.raft.applied.machine.issued = Token(0);
         }
-        self.keep_count(server, took_over, out);
+        self.update_lease_timer(server, took_over, out);
     }
 
     /// Times the current lease period on the leader's clock, from when it applies the grant or
     /// renewal, or takes over. Other servers time nothing.
-    fn keep_count(&self, server: &mut Server, took_over: bool, out: &mut Outbox<Self>) {
-        let out_for = server.lock().lease.filter(|_| server.leads()).map(|lease| lease.stretch);
-        let counted = server.count.map(|count| count.stretch);
-        if out_for == counted {
+    fn update_lease_timer(&self, server: &mut Server, took_over: bool, out: &mut Outbox<Self>) {
+        let current = server.lock().lease.filter(|_| server.leads()).map(|lease| lease.stretch);
+        let timed = server.count.map(|count| count.stretch);
+        if current == timed {
             return;
         }
-        server.count = out_for.map(|stretch| {
+        server.count = current.map(|stretch| {
             let mut until = out.now() + self.lease;
             if took_over && self.bug == Some(Bug::LeaseNotRenewedOnFailover) {
                 out.mark(Bug::LeaseNotRenewedOnFailover.name());
@@ -75,7 +75,7 @@ impl ReplicatedLock {
             && let Some(count) = server.count
             && out.now() >= count.until
         {
-            let stretch = self.run_out(server, count, out);
+            let stretch = self.period_to_expire(server, count, out);
             // The service acts as its own client, and requests each period's expiry once.
             let (client, serial) = (SERVICE, Serial(stretch.0));
             let command = Command::Expire(stretch);
@@ -94,9 +94,9 @@ impl ReplicatedLock {
 
     /// Returns the period to expire: the one that was timed, not the one that is current when the
     /// expiry commits.
-    fn run_out(&self, server: &Server, count: Count, out: &mut Outbox<Self>) -> Stretch {
+    fn period_to_expire(&self, server: &Server, count: Count, out: &mut Outbox<Self>) -> Stretch {
         if self.bug == Some(Bug::ExpiryNamesLease)
-            && let Some(lease) = server.lock_to_come().lease
+            && let Some(lease) = server.speculative_lock().lease
             && lease.stretch != count.stretch
         {
             out.mark(Bug::ExpiryNamesLease.name());
@@ -115,12 +115,12 @@ impl ReplicatedLock {
             out.emit(Event::Asks(request.clone()));
         }
         let is_new = server.raft.applied.seen(client, serial) == Seen::New;
-        if self.bug == Some(Bug::AsyncFailover) && is_new && server.is_settled() {
+        if self.bug == Some(Bug::AsyncFailover) && is_new && server.is_fully_committed() {
             out.mark(Bug::AsyncFailover.name());
             let answer = server.lock().clone().apply(&request.command);
             self.answer(client, serial, answer, out);
         }
-        self.run(server, out, |raft, state, inner| {
+        self.run_raft(server, out, |raft, state, inner| {
             raft.on_input(state, raft::Input::Command(request), inner);
         });
     }
@@ -139,7 +139,7 @@ impl ReplicatedLock {
         if forgets {
             out.mark(Bug::RedlockRestart.name());
         }
-        let (raft, _) = out.embed(self.servers(), |inner: &mut Inner| match forgets {
+        let (raft, _) = out.embed(self.servers(), |inner: &mut RaftOutbox| match forgets {
             true => self.raft.start(inner),
             false => self.raft.restart(&crashed.raft, inner),
         });

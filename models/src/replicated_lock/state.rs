@@ -49,9 +49,9 @@ impl Server {
     }
 
     /// Returns the lock's state after all entries in the log, committed or not.
-    pub(super) fn lock_to_come(&self) -> LockMachine {
+    pub(super) fn speculative_lock(&self) -> LockMachine {
         let mut lock = *self.lock();
-        let pending = self.raft.log.behind(self.raft.commit);
+        let pending = self.raft.log.after(self.raft.commit);
         for request in pending.filter_map(|entry| entry.payload.request()) {
             lock.apply(&request.command);
         }
@@ -59,7 +59,7 @@ impl Server {
     }
 
     /// Returns whether the whole log is known to be committed.
-    pub(super) fn is_settled(&self) -> bool {
+    pub(super) fn is_fully_committed(&self) -> bool {
         self.raft.commit == self.raft.log.last()
     }
 
@@ -67,7 +67,7 @@ impl Server {
     /// it. An entry of an earlier term does not count, because it is only committed with one of the
     /// current term (Raft, §5.4.2).
     pub(super) fn has_proposed(&self, request: &Request<Command>) -> bool {
-        let pending = self.raft.log.behind(self.raft.commit);
+        let pending = self.raft.log.after(self.raft.commit);
         let mut own = pending.filter(|entry| entry.term == self.raft.term);
         own.any(|entry| entry.payload.request() == Some(request))
     }

@@ -22,21 +22,21 @@ impl Swim {
                 rumors.push(Rumor(node, member.record));
             }
         }
-        self.carry(to, Message { purpose, rumors }, out);
+        self.transmit(to, Message { purpose, rumors }, out);
     }
 
     /// Sends a message, unless its link is the broken one.
-    pub(super) fn carry(&self, to: NodeId, message: Message, out: &mut Out) {
-        let broken = self.cut && out.me().0 <= 1 && to.0 <= 1;
-        if !broken {
+    pub(super) fn transmit(&self, to: NodeId, message: Message, out: &mut Out) {
+        let is_cut = self.cut && out.me().0 <= 1 && to.0 <= 1;
+        if !is_cut {
             out.send(to, message);
         }
     }
 
     /// Handles a piggybacked update.
-    pub(super) fn hear(&self, state: &mut State, Rumor(of, record): Rumor, out: &mut Out) {
-        if of != out.me() {
-            self.learn(state, of, record, out);
+    pub(super) fn on_rumor(&self, state: &mut State, Rumor(subject, record): Rumor, out: &mut Out) {
+        if subject != out.me() {
+            self.apply_update(state, subject, record, out);
         } else if record.supersedes(state.own()) {
             self.refute(state, record, out);
         } else if record.status != Status::Alive {
@@ -56,17 +56,23 @@ impl Swim {
     }
 
     /// Records an update about another member, if it is new, and queues it for dissemination.
-    pub(super) fn learn(&self, state: &mut State, of: NodeId, record: Record, out: &mut Out) {
-        let known = state.members[of.index()];
-        if !self.is_news(known.map(|member| member.record), record, out) {
+    pub(super) fn apply_update(
+        &self,
+        state: &mut State,
+        subject: NodeId,
+        record: Record,
+        out: &mut Out,
+    ) {
+        let known = state.members[subject.index()];
+        if !self.is_newer(known.map(|member| member.record), record, out) {
             return;
         }
-        let hole =
+        let both_dead =
             |known: Member| known.record.status == Status::Dead && record.status == Status::Dead;
-        if self.bug == Some(Bug::DeadIncarnationHole) && known.is_some_and(hole) {
+        if self.bug == Some(Bug::DeadIncarnationHole) && known.is_some_and(both_dead) {
             // The bug ignores the update, because the member is already dead.
             out.mark(Bug::DeadIncarnationHole.name());
-            return out.emit(Event::News(of, record));
+            return out.emit(Event::News(subject, record));
         }
         let mut suspicion = if record.status == Status::Suspect { self.suspicion } else { 0 };
         let running = known.map_or(0, |member| member.suspicion);
@@ -74,30 +80,32 @@ impl Swim {
             out.mark(Bug::TimerNotPerIncarnation.name());
             suspicion = running;
         }
-        state.members[of.index()] = Some(Member { record, suspicion, tells: self.tells });
-        out.emit(Event::News(of, record));
+        state.members[subject.index()] = Some(Member { record, suspicion, tells: self.tells });
+        out.emit(Event::News(subject, record));
     }
 
     /// Returns whether a record is newer than what is known.
-    fn is_news(&self, known: Option<Record>, record: Record, out: &mut Out) -> bool {
+    fn is_newer(&self, known: Option<Record>, record: Record, out: &mut Out) -> bool {
         let Some(known) = known else { return true };
-        let right = record.supersedes(known);
-        let taken = match self.bug {
+        let correct = record.supersedes(known);
+        let accepted = match self.bug {
             // The last update to arrive wins, unless the member is gone.
-            Some(Bug::NoIncarnation) if !known.is_gone() => record.status != known.status || right,
+            Some(Bug::NoIncarnation) if !known.is_gone() => {
+                record.status != known.status || correct
+            }
             Some(Bug::AliveGeSuspect) if known.status == Status::Suspect => {
-                right || record == Record::alive(known.incarnation)
+                correct || record == Record::alive(known.incarnation)
             }
             Some(Bug::SuspectReadds) if known.is_gone() => {
-                right || record.status == Status::Suspect
+                correct || record.status == Status::Suspect
             }
-            _ => right,
+            _ => correct,
         };
         if let Some(bug) = self.bug
-            && taken != right
+            && accepted != correct
         {
             out.mark(bug.name());
         }
-        taken
+        accepted
     }
 }

@@ -1,7 +1,9 @@
 //! The invariants and goals of the group.
 
 use splitbrain::invariants::Monotonic;
-use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, Units, broken};
+use splitbrain::{
+    Goal, Invariant, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig, Units, violated,
+};
 
 use super::{Event, State, Swim};
 use crate::parts::membership::{Incarnation, Record, Status};
@@ -10,14 +12,17 @@ use crate::parts::membership::{Incarnation, Record, Status};
 type View = (NodeId, NodeId);
 
 /// Returns all invariants. Accuracy is checked only under the timing assumption.
-pub fn all(patient: bool) -> Vec<Invariant<Swim>> {
-    of(patient, views_converge())
+pub fn all(assumes_timing: bool) -> Vec<Invariant<Swim>> {
+    with_convergence(assumes_timing, views_converge())
 }
 
 /// Like `all`, with `views` as the convergence invariant.
-pub(super) fn of(patient: bool, views: Invariant<Swim>) -> Vec<Invariant<Swim>> {
-    let accuracy = patient.then(no_false_death);
-    let always = [death_undone_by_next(), records_rise(), own_incarnation(), views];
+pub(super) fn with_convergence(
+    assumes_timing: bool,
+    views: Invariant<Swim>,
+) -> Vec<Invariant<Swim>> {
+    let accuracy = assumes_timing.then(no_false_death);
+    let always = [death_undone_by_next(), records_monotonic(), own_incarnation(), views];
     always.into_iter().chain(accuracy).collect()
 }
 
@@ -29,13 +34,13 @@ pub(super) fn death_undone_by_next() -> Invariant<Swim> {
          higher one.",
         Monotonic::<View, Incarnation>::new(),
         |deaths, observed| match *observed {
-            Observed::Event { node, event: Event::News(of, heard), state } => {
-                let view = (node, *of);
-                let dead = heard.status == Status::Dead;
-                if dead && deaths.last(&view).is_none_or(|last| *last < heard.incarnation) {
-                    deaths.observe(view, heard.incarnation)?;
+            Observed::Event { node, event: Event::News(subject, record), state } => {
+                let view = (node, *subject);
+                let dead = record.status == Status::Dead;
+                if dead && deaths.last(&view).is_none_or(|last| *last < record.incarnation) {
+                    deaths.observe(view, record.incarnation)?;
                 }
-                undone(deaths, view, state.knows(*of))
+                check_revival(deaths, view, state.knows(*subject))
             }
             // A node that restarts, leaves or joins has an empty membership list.
             Observed::Restart { node, state, .. } | Observed::Input { node, state, .. } => {
@@ -48,33 +53,37 @@ pub(super) fn death_undone_by_next() -> Invariant<Swim> {
 }
 
 /// Checks that a record overrides a known death only with a higher incarnation.
-fn undone(deaths: &mut Monotonic<View, Incarnation>, view: View, known: Option<Record>) -> Held {
+fn check_revival(
+    deaths: &mut Monotonic<View, Incarnation>,
+    view: View,
+    known: Option<Record>,
+) -> InvariantResult {
     let (Some(&death), Some(known)) = (deaths.last(&view), known) else { return Ok(()) };
     if known.incarnation > death {
         deaths.forget(&view);
     } else if !known.is_gone() {
-        let (node, of) = view;
-        return broken(format!(
-            "{node} has heard of {of}'s death in incarnation {death} and knows it as {known} now"
+        let (node, subject) = view;
+        return violated(format!(
+            "{node} has heard of {subject}'s death in incarnation {death} and knows it as {known} now"
         ));
     }
     Ok(())
 }
 
 /// A record is never replaced by an older one.
-pub(super) fn records_rise() -> Invariant<Swim> {
+pub(super) fn records_monotonic() -> Invariant<Swim> {
     Invariant::history(
         "records-rise",
         "A node's record of a member is never replaced by an older incarnation, or by a better \
          status in the same incarnation.",
         Monotonic::<View, Record>::new(),
         |records, observed| match *observed {
-            Observed::Event { node, event: Event::News(of, _), state } => {
-                let Some(known) = state.knows(*of) else { return Ok(()) };
-                let before = records.last(&(node, *of)).copied();
-                records.observe((node, *of), known).or_else(|_| {
+            Observed::Event { node, event: Event::News(subject, _), state } => {
+                let Some(known) = state.knows(*subject) else { return Ok(()) };
+                let before = records.last(&(node, *subject)).copied();
+                records.observe((node, *subject), known).or_else(|_| {
                     let before = before.map_or(String::new(), |before| before.to_string());
-                    broken(format!("{node} knew {of} as {before}, and then as {known}"))
+                    violated(format!("{node} knew {subject} as {before}, and then as {known}"))
                 })
             }
             Observed::Restart { node, state, .. } | Observed::Input { node, state, .. } => {
@@ -92,9 +101,9 @@ fn forget<V: Ord + Clone + std::hash::Hash + std::fmt::Debug + Send + Sync + 'st
     node: NodeId,
     state: &State,
 ) {
-    for (of, known) in (0..).map(NodeId).zip(&state.members) {
+    for (subject, known) in (0..).map(NodeId).zip(&state.members) {
         if known.is_none() {
-            monitor.forget(&(node, of));
+            monitor.forget(&(node, subject));
         }
     }
 }
@@ -106,21 +115,21 @@ pub(super) fn own_incarnation() -> Invariant<Swim> {
         "No node knows a higher incarnation of a member than the member itself: only the member \
          increments it, and it never decreases.",
         |_, nodes| {
-            for (node, of, known) in views(nodes) {
-                let own = nodes[of.index()].state.incarnation;
+            for (node, subject, known) in views(nodes) {
+                let own = nodes[subject.index()].state.incarnation;
                 if known.incarnation > own {
-                    return broken(format!(
-                        "{node} knows {of} as {known}, but it is in {own} only"
+                    return violated(format!(
+                        "{node} knows {subject} as {known}, but it is in {own} only"
                     ));
                 }
             }
             Ok(())
         },
     )
-    .still(|_, nodes, changed| {
+    .incremental(|_, nodes, changed| {
         let mine = &nodes[changed.index()].state;
-        let known_too_high = |by: &State, of: NodeId, own: &State| {
-            by.knows(of).is_some_and(|known| known.incarnation > own.incarnation)
+        let known_too_high = |observer: &State, subject: NodeId, own: &State| {
+            observer.knows(subject).is_some_and(|known| known.incarnation > own.incarnation)
         };
         !nodes.iter().enumerate().any(|(other, node)| {
             known_too_high(mine, NodeId::at(other), &node.state)
@@ -133,9 +142,11 @@ pub(super) fn own_incarnation() -> Invariant<Swim> {
 pub(super) fn no_false_death() -> Invariant<Swim> {
     Invariant::nodes("no-false-death", "No member that is up is declared dead.", |_, nodes| {
         let wrong = views(nodes)
-            .find(|(_, of, known)| known.status == Status::Dead && is_member(nodes, *of));
+            .find(|(_, subject, known)| known.status == Status::Dead && is_member(nodes, *subject));
         match wrong {
-            Some((node, of, known)) => broken(format!("{node} knows {of} as {known}; it is up")),
+            Some((node, subject, known)) => {
+                violated(format!("{node} knows {subject} as {known}; it is up"))
+            }
             None => Ok(()),
         }
     })
@@ -147,29 +158,33 @@ pub(super) fn views_converge() -> Invariant<Swim> {
         "views-converge",
         "After faults stop, each member eventually considers exactly the live members alive.",
         60.s(),
-        |_, nodes| are_true(nodes),
+        |_, nodes| check_views(nodes),
     )
 }
 
 /// Convergence on every schedule, for small groups. Large ones need more timeouts than the check
 /// allows.
 pub(super) fn views_converge_always() -> Invariant<Swim> {
-    let Invariant { name, sentence, .. } = views_converge();
-    Invariant::recovers_despite_loss(name, sentence, Calm::default(), |_, nodes| are_true(nodes))
+    let Invariant { name, sentence: description, .. } = views_converge();
+    Invariant::recovers_despite_loss(name, description, RecoveryConfig::default(), |_, nodes| {
+        check_views(nodes)
+    })
 }
 
 /// Checks that each running member considers exactly the running members alive.
-fn are_true(nodes: &Nodes<Swim>) -> Held {
+fn check_views(nodes: &Nodes<Swim>) -> InvariantResult {
     for node in members(nodes) {
-        for of in (0..nodes.len()).map(NodeId::at).filter(|of| *of != node) {
-            let known = nodes[node.index()].state.knows(of);
+        for subject in (0..nodes.len()).map(NodeId::at).filter(|subject| *subject != node) {
+            let known = nodes[node.index()].state.knows(subject);
             let alive = known.is_some_and(|known| known.status == Status::Alive);
             let gone = known.is_none_or(Record::is_gone);
-            let said = known.map_or("unknown".to_string(), |known| known.to_string());
-            match is_member(nodes, of) {
-                true if !alive => return broken(format!("{of} is up, and {said} to {node}")),
+            let status = known.map_or("unknown".to_string(), |known| known.to_string());
+            match is_member(nodes, subject) {
+                true if !alive => {
+                    return violated(format!("{subject} is up, and {status} to {node}"));
+                }
                 false if !gone => {
-                    return broken(format!("{of} is not there, and {said} to {node}"));
+                    return violated(format!("{subject} is not there, and {status} to {node}"));
                 }
                 true | false => {}
             }
@@ -184,9 +199,9 @@ pub(super) fn crash_confirmed() -> Goal<Swim> {
         "crash-confirmed",
         "A member is down, and all others know it to be dead.",
         |_, nodes| {
-            nodes.iter().enumerate().any(|(at, node)| {
+            nodes.iter().enumerate().any(|(index, node)| {
                 let dead = |other: NodeId| {
-                    let known = nodes[other.index()].state.knows(NodeId::at(at));
+                    let known = nodes[other.index()].state.knows(NodeId::at(index));
                     known.is_some_and(|known| known.status == Status::Dead)
                 };
                 !node.up && members(nodes).all(dead)
@@ -196,7 +211,7 @@ pub(super) fn crash_confirmed() -> Goal<Swim> {
 }
 
 /// A suspicion is refuted.
-pub(super) fn refutation_heard() -> Goal<Swim> {
+pub(super) fn refutation_received() -> Goal<Swim> {
     Goal::seen(
         "refutation-heard",
         "A suspected member refutes the suspicion, and the refutation is received.",
@@ -216,8 +231,8 @@ pub(super) fn acked_through_relay() -> Goal<Swim> {
         "n0 has probed n1 across a broken link, and learned through a relay that it is alive.",
         |_, nodes| {
             let state = &nodes[0].state;
-            let well = state.knows(NodeId(1)) == Some(Record::alive(Incarnation(1)));
-            state.probe.target > NodeId(1) && well
+            let alive = state.knows(NodeId(1)) == Some(Record::alive(Incarnation(1)));
+            state.probe.target > NodeId(1) && alive
         },
     )
 }
@@ -229,7 +244,7 @@ pub(super) fn all_alive_again() -> Goal<Swim> {
         "A member has refuted a suspicion or rejoined, and all members consider each other alive.",
         |_, nodes| {
             let refuted = nodes.iter().any(|node| node.state.incarnation > Incarnation(1));
-            refuted && members(nodes).count() == nodes.len() && are_true(nodes).is_ok()
+            refuted && members(nodes).count() == nodes.len() && check_views(nodes).is_ok()
         },
     )
 }
@@ -237,26 +252,26 @@ pub(super) fn all_alive_again() -> Goal<Swim> {
 /// All members learn of a departure.
 pub(super) fn departure_known() -> Goal<Swim> {
     Goal::nodes("departure-known", "A member has left, and all others know.", |_, nodes| {
-        (0..nodes.len()).map(NodeId::at).any(|of| {
+        (0..nodes.len()).map(NodeId::at).any(|subject| {
             let left = |node: NodeId| {
-                let known = nodes[node.index()].state.knows(of);
+                let known = nodes[node.index()].state.knows(subject);
                 known.is_some_and(|known| known.status == Status::Left)
             };
-            nodes[of.index()].up && !is_member(nodes, of) && members(nodes).all(left)
+            nodes[subject.index()].up && !is_member(nodes, subject) && members(nodes).all(left)
         })
     })
 }
 
 /// All views are accurate.
-pub(super) fn views_true() -> Goal<Swim> {
+pub(super) fn views_accurate() -> Goal<Swim> {
     Goal::nodes("views-true", "Each member knows exactly who is there.", |_, nodes| {
-        are_true(nodes).is_ok()
+        check_views(nodes).is_ok()
     })
 }
 
 /// Returns whether a node is up and a member.
-fn is_member(nodes: &Nodes<Swim>, of: NodeId) -> bool {
-    let node = &nodes[of.index()];
+fn is_member(nodes: &Nodes<Swim>, id: NodeId) -> bool {
+    let node = &nodes[id.index()];
     node.up && node.state.is_member()
 }
 
@@ -269,6 +284,6 @@ fn members(nodes: &Nodes<Swim>) -> impl Iterator<Item = NodeId> {
 fn views(nodes: &Nodes<Swim>) -> impl Iterator<Item = (NodeId, NodeId, Record)> {
     members(nodes).flat_map(|node| {
         let known = (0..).map(NodeId).zip(&nodes[node.index()].state.members);
-        known.filter_map(move |(of, member)| Some((node, of, member.as_ref()?.record)))
+        known.filter_map(move |(subject, member)| Some((node, subject, member.as_ref()?.record)))
     })
 }

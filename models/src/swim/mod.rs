@@ -89,7 +89,7 @@ pub use state::{
 
 /// The timeout for a direct or indirect ack. A protocol period takes one or two timeouts. It must
 /// exceed the usual round trip, or all members suspect each other (§3.1).
-const WAIT: Span = Span::millis(400);
+const ACK_TIMEOUT: Span = Span::millis(400);
 
 /// The protocol that each node runs.
 #[data(Saved)]
@@ -136,7 +136,7 @@ impl Protocol for Swim {
             return;
         }
         for rumor in message.rumors {
-            self.hear(state, rumor, out);
+            self.on_rumor(state, rumor, out);
         }
         let me = out.me();
         match message.purpose {
@@ -169,19 +169,19 @@ impl Protocol for Swim {
         let record = state.knows(target).filter(|record| !record.is_gone());
         match (phase, record) {
             (Phase::Direct, Some(_)) if self.bug != Some(Bug::NoIndirect) => {
-                self.ask_others(state, target, out);
+                self.probe_indirectly(state, target, out);
                 return set_timer(out);
             }
             (Phase::Direct | Phase::Indirect, Some(record)) => {
-                self.count_down(state, out);
-                self.accuse(state, target, record, out);
+                self.tick_suspicions(state, out);
+                self.suspect(state, target, record, out);
             }
             // A dead member is pinged only directly, and its silence changes nothing.
             (Phase::Direct | Phase::Indirect, None) | (Phase::Over, _) => {
-                self.count_down(state, out);
+                self.tick_suspicions(state, out);
             }
         }
-        self.ask_next(state, out);
+        self.probe_next(state, out);
         set_timer(out);
     }
 
@@ -203,7 +203,11 @@ impl Protocol for Swim {
                 state.standing = Standing::Outside;
                 let left = Rumor(out.me(), state.own());
                 for other in state.others(|record| !record.is_gone()) {
-                    self.carry(other, Message { purpose: Purpose::Tell, rumors: vec![left] }, out);
+                    self.transmit(
+                        other,
+                        Message { purpose: Purpose::Tell, rumors: vec![left] },
+                        out,
+                    );
                 }
                 let (me, cluster) = (out.me(), out.cluster());
                 let incarnation = state.incarnation;
@@ -233,7 +237,7 @@ impl Protocol for Swim {
 
 impl Swim {
     /// Starts a period by probing the next member.
-    fn ask_next(&self, state: &mut State, out: &mut Out) {
+    fn probe_next(&self, state: &mut State, out: &mut Out) {
         if state.standing == Standing::Joining {
             return self.join(state, out);
         }
@@ -247,7 +251,7 @@ impl Swim {
     /// have left.
     fn next_target(&self, state: &State, out: &mut Out) -> Option<NodeId> {
         let forgotten = self.bug == Some(Bug::DeadForgotten);
-        let counts = |record: Record| match record.status {
+        let is_eligible = |record: Record| match record.status {
             Status::Alive | Status::Suspect => true,
             Status::Dead => !forgotten,
             Status::Left => false,
@@ -255,13 +259,13 @@ impl Swim {
         if forgotten && !state.others(|record| record.status == Status::Dead).is_empty() {
             out.mark(Bug::DeadForgotten.name());
         }
-        let others = state.others(counts);
+        let others = state.others(is_eligible);
         let after = others.iter().find(|other| **other > state.probe.target);
         after.or(others.first()).copied()
     }
 
     /// Starts an indirect probe of `target`.
-    fn ask_others(&self, state: &mut State, target: NodeId, out: &mut Out) {
+    fn probe_indirectly(&self, state: &mut State, target: NodeId, out: &mut Out) {
         state.probe.phase = Phase::Indirect;
         for other in state.others(|record| !record.is_gone()) {
             if other != target {
@@ -271,7 +275,7 @@ impl Swim {
     }
 
     /// Suspects a target that has answered neither directly nor indirectly.
-    fn accuse(&self, state: &mut State, target: NodeId, record: Record, out: &mut Out) {
+    fn suspect(&self, state: &mut State, target: NodeId, record: Record, out: &mut Out) {
         if self.bug == Some(Bug::NoIndirect) {
             out.mark(Bug::NoIndirect.name());
         }
@@ -280,19 +284,19 @@ impl Swim {
         }
         let suspected = self.suspicion > 0 && self.bug != Some(Bug::NoSuspicion);
         let status = if suspected { Status::Suspect } else { Status::Dead };
-        self.learn(state, target, record.but(status), out);
+        self.apply_update(state, target, record.with_status(status), out);
     }
 
     /// Counts down suspicions at the end of a period, and declares a member dead when its count
     /// runs out.
-    fn count_down(&self, state: &mut State, out: &mut Out) {
+    fn tick_suspicions(&self, state: &mut State, out: &mut Out) {
         for other in state.others(|_| true) {
             let Some(member) = &mut state.members[other.index()] else { continue };
             if member.suspicion > 0 {
                 member.suspicion -= 1;
                 if member.suspicion == 0 {
-                    let dead = member.record.but(Status::Dead);
-                    self.learn(state, other, dead, out);
+                    let dead = member.record.with_status(Status::Dead);
+                    self.apply_update(state, other, dead, out);
                 }
             }
         }
@@ -303,7 +307,7 @@ impl Swim {
         state.standing = Standing::Joining;
         let rumors = vec![Rumor(out.me(), state.own())];
         for other in out.peers() {
-            self.carry(other, Message { purpose: Purpose::Join, rumors: rumors.clone() }, out);
+            self.transmit(other, Message { purpose: Purpose::Join, rumors: rumors.clone() }, out);
         }
         set_timer(out);
     }
@@ -313,11 +317,11 @@ impl Swim {
         let known = out.nodes().filter_map(|node| Some(Rumor(node, state.knows(node)?)));
         let others = known.filter(|Rumor(node, _)| *node != newcomer);
         let rumors = others.chain([Rumor(out.me(), state.own())]).collect();
-        self.carry(newcomer, Message { purpose: Purpose::Welcome, rumors }, out);
+        self.transmit(newcomer, Message { purpose: Purpose::Welcome, rumors }, out);
     }
 }
 
 /// Sets the ack timeout.
 fn set_timer(out: &mut Out) {
-    out.set_timer(Timer::Probe, WAIT..500.ms());
+    out.set_timer(Timer::Probe, ACK_TIMEOUT..500.ms());
 }

@@ -177,7 +177,7 @@ impl State {
         let alive = Record::alive(self.incarnation);
         match self.standing {
             Standing::Joining | Standing::Inside => alive,
-            Standing::Outside => alive.but(Status::Left),
+            Standing::Outside => alive.with_status(Status::Left),
         }
     }
 
@@ -191,12 +191,12 @@ impl State {
         self.members[other.index()].map(|member| member.record)
     }
 
-    /// Returns the other members whose records satisfy `is_one`, in order.
-    pub(super) fn others(&self, is_one: impl Fn(Record) -> bool) -> Vec<NodeId> {
+    /// Returns the other members whose records satisfy `predicate`, in order.
+    pub(super) fn others(&self, predicate: impl Fn(Record) -> bool) -> Vec<NodeId> {
         let mut others = Vec::new();
-        for (at, member) in self.members.iter().enumerate() {
-            if member.is_some_and(|member| is_one(member.record)) {
-                others.push(NodeId::at(at));
+        for (index, member) in self.members.iter().enumerate() {
+            if member.is_some_and(|member| predicate(member.record)) {
+                others.push(NodeId::at(index));
             }
         }
         others

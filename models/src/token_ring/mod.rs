@@ -115,7 +115,7 @@ impl Protocol for TokenRing {
 
     fn on_message(&self, member: &mut Member, _: NodeId, Token(token): Token, out: &mut Out) {
         if token > member.token {
-            member.take(token, out);
+            member.accept_token(token, out);
         }
     }
 
@@ -123,15 +123,15 @@ impl Protocol for TokenRing {
         match timer {
             Timer::PassOn => {
                 member.stance = Stance::Idle;
-                self.pass_on(member, out);
+                self.pass_token(member, out);
             }
             Timer::SayAgain
                 if self.bug == Some(Bug::MakesNewToken) && member.stance == Stance::Waiting =>
             {
                 out.mark(Bug::MakesNewToken.name());
-                member.take(member.token + out.cluster() as u32, out);
+                member.accept_token(member.token + out.cluster() as u32, out);
             }
-            Timer::SayAgain => self.pass_on(member, out),
+            Timer::SayAgain => self.pass_token(member, out),
         }
     }
 
@@ -148,7 +148,7 @@ impl Protocol for TokenRing {
             {
                 out.mark(Bug::DiesWithHolder.name());
             }
-            _ => self.pass_on(&member, out),
+            _ => self.pass_token(&member, out),
         }
         member
     }
@@ -156,7 +156,7 @@ impl Protocol for TokenRing {
 
 impl TokenRing {
     /// Sends the token to the next node, and sets the retransmission timer.
-    fn pass_on(&self, member: &Member, out: &mut Out) {
+    fn pass_token(&self, member: &Member, out: &mut Out) {
         let next = (out.me().index() + 1) % out.cluster();
         out.send(NodeId::at(next), Token(member.token + 1));
         match self.bug == Some(Bug::PassesOnce) {
@@ -167,7 +167,7 @@ impl TokenRing {
 }
 
 impl Member {
-    fn take(&mut self, token: u32, out: &mut Out) {
+    fn accept_token(&mut self, token: u32, out: &mut Out) {
         let waits = self.stance == Stance::Waiting;
         *self = Member { token, stance: if waits { Stance::Inside } else { Stance::Holding } };
         out.cancel_timer(Timer::SayAgain);

@@ -1,18 +1,23 @@
 //! The invariants, goals and scenarios of the token ring.
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
 use splitbrain::play::Highlights;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Calm, Faults, Goal, Invariant, NodeId, Nodes, Scenario, To, Units, broken};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::{
+    Faults, Goal, Invariant, NodeId, Nodes, RecoveryConfig, Scenario, To, Units, violated,
+};
 
 use super::bugs::BUGS;
 use super::{Bug, Enter, Stance, Timer, TokenRing};
 
 /// Returns the live nodes with the given stance.
-fn all_that(stance: Stance, nodes: &Nodes<TokenRing>) -> impl Iterator<Item = NodeId> {
-    let so = nodes.iter().enumerate().filter(move |(_, it)| it.up && it.state.stance == stance);
-    so.map(|(at, _)| NodeId::at(at))
+fn nodes_in(stance: Stance, nodes: &Nodes<TokenRing>) -> impl Iterator<Item = NodeId> {
+    let matching =
+        nodes.iter().enumerate().filter(move |(_, node)| node.up && node.state.stance == stance);
+    matching.map(|(index, _)| NodeId::at(index))
 }
 
 fn mutual_exclusion() -> Invariant<TokenRing> {
@@ -20,10 +25,10 @@ fn mutual_exclusion() -> Invariant<TokenRing> {
         "mutual-exclusion",
         "At any moment at most one node is in the critical section.",
         |_, nodes| {
-            let mut inside = all_that(Stance::Inside, nodes);
+            let mut inside = nodes_in(Stance::Inside, nodes);
             match (inside.next(), inside.next()) {
                 (Some(one), Some(other)) => {
-                    broken(format!("{one} and {other} are in the critical section"))
+                    violated(format!("{one} and {other} are in the critical section"))
                 }
                 _ => Ok(()),
             }
@@ -31,20 +36,20 @@ fn mutual_exclusion() -> Invariant<TokenRing> {
     )
 }
 
-fn everybody_gets_in() -> Invariant<TokenRing> {
+fn starvation_freedom() -> Invariant<TokenRing> {
     Invariant::recovers_despite_loss(
         "everybody-gets-in",
         "Without further faults every node that waits is eventually in the critical section.",
-        Calm::default(),
-        |_, nodes| match all_that(Stance::Waiting, nodes).next() {
-            Some(node) => broken(format!("{node} waits for the token")),
+        RecoveryConfig::default(),
+        |_, nodes| match nodes_in(Stance::Waiting, nodes).next() {
+            Some(node) => violated(format!("{node} waits for the token")),
             None => Ok(()),
         },
     )
 }
 
 /// n0 begins with the token whose number is the number of nodes.
-fn came_round() -> Goal<TokenRing> {
+fn completed_ring() -> Goal<TokenRing> {
     Goal::nodes("came-round", "The token has completed the ring.", |_, nodes| {
         nodes[0].state.token as usize > nodes.len()
     })
@@ -55,8 +60,8 @@ fn one_inside_one_waiting() -> Goal<TokenRing> {
         "one-waits",
         "A node is in the critical section, and another one waits.",
         |_, nodes| {
-            all_that(Stance::Inside, nodes).next().is_some()
-                && all_that(Stance::Waiting, nodes).next().is_some()
+            nodes_in(Stance::Inside, nodes).next().is_some()
+                && nodes_in(Stance::Waiting, nodes).next().is_some()
         },
     )
 }
@@ -89,23 +94,23 @@ impl Listed for TokenRingModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<TokenRing>, String> {
-    let nodes = usize::from(ask.count("nodes"));
-    let protocol = TokenRing { bug: ask.bug.and_then(Bug::named) };
-    let times = |parameter| Firing::Times(ask.count(parameter));
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TokenRing>, String> {
+    let nodes = usize::from(request.count("nodes"));
+    let protocol = TokenRing { bug: request.bug.and_then(Bug::named) };
+    let times = |parameter| TimerBound::Times(request.count(parameter));
     let mut scenario = Scenario::new("token_ring", protocol, nodes)
         .faults(Faults {
-            crashes: ask.count("crashes"),
-            restarts: ask.count("restarts"),
+            crashes: request.count("crashes"),
+            restarts: request.count("restarts"),
             ..Faults::NONE
         })
         .timer("passes", |timer| *timer == Timer::PassOn, times("passes"))
         .timer("repeats", |timer| *timer == Timer::SayAgain, times("repeats"))
-        .storm(storm())
+        .simulation(simulation())
         .invariant(mutual_exclusion())
-        .invariant(everybody_gets_in())
+        .invariant(starvation_freedom())
         .goal(one_inside_one_waiting())
-        .goal(came_round());
+        .goal(completed_ring());
     for node in scenario.node_ids() {
         scenario = scenario.client([(To::Node(node), Enter)]);
     }
@@ -158,8 +163,8 @@ const SCENARIOS: &[ScenarioInfo] = &[
 ];
 
 /// The simulation settings. Clients keep requesting the critical section.
-fn storm() -> Storm<TokenRing> {
-    Storm::default()
+fn simulation() -> SimulationConfig<TokenRing> {
+    SimulationConfig::default()
         .lasts(10.s(), 10.s())
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(3, |_, _, _| Some((To::Any, Enter)))

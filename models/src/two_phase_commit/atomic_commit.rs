@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::{Goal, Invariant, NodeId, Nodes, Observed, Protocol, broken};
+use splitbrain::{Goal, Invariant, NodeId, Nodes, Observed, Protocol, violated};
 
 use super::{Event, Phase};
 
@@ -26,7 +26,9 @@ pub fn all_said_yes<P: AtomicCommit>(participants: BTreeSet<NodeId>) -> Invarian
             }
             Observed::Event { node, event: Event::Decided(Phase::Committed), .. } => {
                 match missing.first() {
-                    Some(other) => broken(format!("{node} commits, and {other} has not said yes")),
+                    Some(other) => {
+                        violated(format!("{node} commits, and {other} has not said yes"))
+                    }
                     None => Ok(()),
                 }
             }

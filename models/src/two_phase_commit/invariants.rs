@@ -1,7 +1,7 @@
 //! The invariants and goals of the transaction.
 
 use splitbrain::invariants::Agreement;
-use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, broken};
+use splitbrain::{Goal, Invariant, NodeId, Nodes, Observed, RecoveryConfig, violated};
 
 use super::atomic_commit::AtomicCommit;
 pub(super) use super::atomic_commit::{aborted, all_said_yes, committed};
@@ -25,7 +25,7 @@ pub(super) fn agreement() -> Invariant<TwoPhaseCommit> {
         "All nodes that reach a decision reach the same one.",
         |_, nodes| match (first_in(Phase::Committed, nodes), first_in(Phase::Aborted, nodes)) {
             (Some(one), Some(other)) => {
-                broken(format!("{one} has committed, and {other} has aborted"))
+                violated(format!("{one} has committed, and {other} has aborted"))
             }
             _ => Ok(()),
         },
@@ -54,14 +54,14 @@ pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
     Invariant::recovers_despite_loss(
         "outcome-known",
         "Without further faults every participant that is up eventually knows the outcome.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| {
             let waits = |phase| matches!(phase, Phase::Working | Phase::InDoubt);
             match nodes.iter().position(|node| node.up && waits(node.state.phase)) {
-                Some(at) if nodes[at].state.phase == Phase::InDoubt => {
-                    broken(format!("{} is in doubt", NodeId::at(at)))
+                Some(index) if nodes[index].state.phase == Phase::InDoubt => {
+                    violated(format!("{} is in doubt", NodeId::at(index)))
                 }
-                Some(at) => broken(format!("{} has not voted", NodeId::at(at))),
+                Some(index) => violated(format!("{} has not voted", NodeId::at(index))),
                 None => Ok(()),
             }
         },

@@ -145,7 +145,7 @@ impl Protocol for TwoPhaseCommit {
                     out.emit(Event::SaidYes);
                     out.send(from, Message::Yes);
                     out.cancel_timer(Timer::GiveUp);
-                    ask_later(out);
+                    set_ask_timer(out);
                 }
                 _ => {
                     process.abort(out);
@@ -198,7 +198,7 @@ impl Protocol for TwoPhaseCommit {
             }
             Timer::Ask => {
                 out.broadcast(Message::Ask);
-                ask_later(out);
+                set_ask_timer(out);
             }
         }
     }
@@ -219,7 +219,7 @@ impl Protocol for TwoPhaseCommit {
                 process.abort(out);
             }
             (Phase::Collecting | Phase::Working, _) => process.abort(out),
-            (Phase::InDoubt, _) => ask_later(out),
+            (Phase::InDoubt, _) => set_ask_timer(out),
             (Phase::Committed | Phase::Aborted, _) => {}
         }
         process
@@ -244,6 +244,6 @@ impl Process {
     }
 }
 
-fn ask_later(out: &mut Out) {
+fn set_ask_timer(out: &mut Out) {
     out.set_timer(Timer::Ask, 100.ms()..200.ms());
 }

@@ -31,17 +31,18 @@ impl Transitions for TransactionCommit {
     }
 
     fn next(&self, phases: &Vec<Phase>, enabled: &mut Enabled<'_, Self>) {
-        let all_voted_yes = phases.iter().all(|it| matches!(it, Phase::InDoubt | Phase::Committed));
+        let all_voted_yes =
+            phases.iter().all(|other| matches!(other, Phase::InDoubt | Phase::Committed));
         let none_committed = !phases.contains(&Phase::Committed);
-        for (at, &phase) in phases.iter().enumerate() {
+        for (index, &phase) in phases.iter().enumerate() {
             if phase == Phase::Working {
-                enabled.add(Decision::Prepare(at), |phases| phases[at] = Phase::InDoubt);
+                enabled.add(Decision::Prepare(index), |phases| phases[index] = Phase::InDoubt);
             }
             if phase == Phase::InDoubt && all_voted_yes {
-                enabled.add(Decision::Commit(at), |phases| phases[at] = Phase::Committed);
+                enabled.add(Decision::Commit(index), |phases| phases[index] = Phase::Committed);
             }
             if matches!(phase, Phase::Working | Phase::InDoubt) && none_committed {
-                enabled.add(Decision::Abort(at), |phases| phases[at] = Phase::Aborted);
+                enabled.add(Decision::Abort(index), |phases| phases[index] = Phase::Aborted);
             }
         }
     }

@@ -1,8 +1,10 @@
 //! The scenarios for two-phase commit.
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Faults, Goal, Scenario, Units};
 
 use super::bugs::BUGS;
@@ -36,29 +38,33 @@ impl Listed for TwoPhaseCommitModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<TwoPhaseCommit>, String> {
-    let nodes = 1 + usize::from(ask.count("participants"));
-    let protocol = TwoPhaseCommit { bug: ask.bug.and_then(Bug::named) };
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TwoPhaseCommit>, String> {
+    let nodes = 1 + usize::from(request.count("participants"));
+    let protocol = TwoPhaseCommit { bug: request.bug.and_then(Bug::named) };
     let scenario = Scenario::new("two_phase_commit", protocol, nodes);
     let participants = scenario.node_ids().skip(1).collect();
     let scenario = scenario
         .names(&["coordinator", "n1", "n2", "n3", "n4"][..nodes])
         .faults(Faults {
-            crashes: ask.count("crashes"),
-            restarts: ask.count("restarts"),
+            crashes: request.count("crashes"),
+            restarts: request.count("restarts"),
             ..Faults::NONE
         })
-        .timer("questions", |timer| *timer == Timer::Ask, Firing::Times(ask.count("questions")))
-        .storm(storm())
+        .timer(
+            "questions",
+            |timer| *timer == Timer::Ask,
+            TimerBound::Times(request.count("questions")),
+        )
+        .simulation(simulation())
         .invariant(invariants::agreement())
         .invariant(invariants::final_decision())
         .invariant(invariants::all_said_yes(participants));
     // A blocked participant never learns the outcome, which is the point of that scenario.
-    let scenario = match ask.scenario {
+    let scenario = match request.scenario {
         "blocking" => scenario,
         _ => scenario.invariant(invariants::outcome_known()),
     };
-    Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
 const PARAMETERS: &[Parameter] = &[
@@ -112,21 +118,21 @@ const SCENARIOS: &[ScenarioInfo] = &[
 ];
 
 /// Returns the goals that are reachable with these parameters.
-fn goals(ask: &Ask<'_>) -> Vec<Goal<TwoPhaseCommit>> {
-    let crashes = ask.get("crashes") > 0 && ask.scenario != "storm";
+fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<TwoPhaseCommit>> {
+    let crashes = request.get("crashes") > 0 && request.scenario != "storm";
     let reachable = [
         (true, invariants::committed()),
         (true, invariants::aborted()),
         (crashes, invariants::ended_without_coordinator()),
         (crashes, invariants::blocked()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
 }
 
 /// The simulation settings. There is one transaction, so simulations are short, and there can be
 /// many.
-fn storm() -> Storm<TwoPhaseCommit> {
-    Storm::default()
+fn simulation() -> SimulationConfig<TwoPhaseCommit> {
+    SimulationConfig::default()
         .lasts(300.ms(), 1.s())
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .repeats(false)

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use splitbrain::invariants::{
     Durability, Linearizable, Register, RegisterOperation, RegisterOutput, Validity,
 };
-use splitbrain::{Broken, Calm, ClientId, Goal, Invariant, Observed, broken};
+use splitbrain::{ClientId, Goal, Invariant, InvariantError, Observed, RecoveryConfig, violated};
 
 use super::{Answer, Event, Input, Key, Lsn, Value, Waiting, WriteAheadLog};
 
@@ -15,16 +15,16 @@ pub(super) fn durability() -> Invariant<WriteAheadLog> {
         "durability",
         "Every acknowledged write survives every crash.",
         Durability::<Lsn>::new(),
-        |answered, observed| match observed {
+        |acked, observed| match observed {
             Observed::Event {
                 event: Event::Answered { answer: Answer::Written(lsn), .. }, ..
             } => {
-                let before = answered.acknowledged().next_back().copied();
-                before.iter().for_each(|before| answered.release(before));
-                answered.acknowledge(*lsn);
+                let before = acked.acknowledged().next_back().copied();
+                before.iter().for_each(|before| acked.release(before));
+                acked.acknowledge(*lsn);
                 Ok(())
             }
-            Observed::Restart { state, .. } => answered.survives(|lsn| *lsn <= state.store.lsn),
+            Observed::Restart { state, .. } => acked.survives(|lsn| *lsn <= state.store.lsn),
             Observed::Event { .. } | Observed::Input { .. } | Observed::Crash { .. } => Ok(()),
         },
     )
@@ -36,17 +36,18 @@ pub(super) fn validity() -> Invariant<WriteAheadLog> {
         "validity",
         "Recovery finds only what some client wrote.",
         Validity::<(Key, Value)>::new(),
-        |asked, observed| match observed {
+        |written, observed| match observed {
             Observed::Input { input, .. } => {
                 if let Input::Put(_, key, value) = input {
-                    asked.propose((*key, *value));
+                    written.propose((*key, *value));
                 }
                 Ok(())
             }
             Observed::Restart { state, .. } => {
                 state.store.values.iter().try_for_each(|(key, value)| {
-                    let invented = || Broken::new(format!("{key:?} is {value:?}: nobody wrote it"));
-                    asked.decide(&(*key, *value)).map_err(|_| invented())
+                    let invented =
+                        || InvariantError::new(format!("{key:?} is {value:?}: nobody wrote it"));
+                    written.decide(&(*key, *value)).map_err(|_| invented())
                 })
             }
             Observed::Event { .. } | Observed::Crash { .. } => Ok(()),
@@ -71,18 +72,18 @@ pub(super) fn prefix_order() -> Invariant<WriteAheadLog> {
                 Ok(())
             }
             Observed::Restart { state, .. } => {
-                let first = state.store.lsn.0 as usize;
-                if first > history.len() {
-                    return broken(format!(
-                        "{first} writes are found where {} were made",
+                let count = state.store.lsn.0 as usize;
+                if count > history.len() {
+                    return violated(format!(
+                        "{count} writes are found where {} were made",
                         history.len()
                     ));
                 }
-                history.truncate(first);
-                let made: BTreeMap<Key, Value> = history.iter().copied().collect();
-                if made != state.store.values {
-                    return broken(format!(
-                        "the first {first} writes made {made:?}, and {:?} is found",
+                history.truncate(count);
+                let expected: BTreeMap<Key, Value> = history.iter().copied().collect();
+                if expected != state.store.values {
+                    return violated(format!(
+                        "the first {count} writes made {expected:?}, and {:?} is found",
                         state.store.values
                     ));
                 }
@@ -118,8 +119,8 @@ pub(super) fn linearizability() -> Invariant<WriteAheadLog> {
                     Answer::Written(_) => RegisterOutput::Written,
                     Answer::Found(value) => RegisterOutput::Holds(*value),
                 };
-                let mut asked = registers.values_mut().filter(|register| register.waits(client));
-                asked.try_for_each(|register| register.respond(*client, output))
+                let mut pending = registers.values_mut().filter(|register| register.waits(client));
+                pending.try_for_each(|register| register.respond(*client, output))
             }
             Observed::Crash { state, .. } => {
                 let abandon = |waiting: &Waiting| {
@@ -134,19 +135,19 @@ pub(super) fn linearizability() -> Invariant<WriteAheadLog> {
 }
 
 /// The server recovers, and no client waits forever.
-pub(super) fn written_in_the_end() -> Invariant<WriteAheadLog> {
+pub(super) fn eventually_written() -> Invariant<WriteAheadLog> {
     Invariant::recovers_despite_loss(
         "written-in-the-end",
         "After the last crash the server restarts, applies everything in its log, and leaves no \
          client waiting.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| {
             let (up, server) = (nodes[0].up, &nodes[0].state);
             match server.waiting.first() {
-                _ if !up => broken("the server is down"),
-                Some(Waiting { client, lsn }) => broken(format!("{client} waits for {lsn:?}")),
+                _ if !up => violated("the server is down"),
+                Some(Waiting { client, lsn }) => violated(format!("{client} waits for {lsn:?}")),
                 None if server.store.lsn < server.last => {
-                    broken(format!("{:?} is written, and not done", server.last))
+                    violated(format!("{:?} is written, and not done", server.last))
                 }
                 None => Ok(()),
             }

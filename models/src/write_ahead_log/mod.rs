@@ -175,8 +175,8 @@ impl Protocol for WriteAheadLog {
 impl WriteAheadLog {
     /// Completes the sync that began when `covered` was the last record.
     fn end_sync(&self, server: &mut Server, covered: Lsn, out: &mut Outbox<Self>) {
-        let (before, covers) = (server.log.synced(), server.records_to(covered));
-        out.sync_to(&mut server.log, covers);
+        let (before, count) = (server.log.synced(), server.records_to(covered));
+        out.sync_to(&mut server.log, count);
         out.emit(Event::Synced { records: server.log.synced() - before });
         if self.bug == Some(Bug::SyncAnswersLaterWrites) && covered < server.last {
             out.mark(Bug::SyncAnswersLaterWrites.name());
@@ -197,7 +197,7 @@ fn begin_sync(server: &mut Server, out: &mut Outbox<WriteAheadLog>) {
 /// Applies the records up to `durable`, and answers their clients.
 fn commit(server: &mut Server, durable: Lsn, out: &mut Outbox<WriteAheadLog>) {
     server.apply_to(durable);
-    for Waiting { client, lsn } in server.waiting.extract_if(.., |one| one.lsn <= durable) {
+    for Waiting { client, lsn } in server.waiting.extract_if(.., |waiter| waiter.lsn <= durable) {
         out.emit(Event::Answered { client, answer: Answer::Written(lsn) });
     }
 }
@@ -208,8 +208,8 @@ impl WriteAheadLog {
     /// is synced.
     fn begin_checkpoint(&self, server: &mut Server, out: &mut Outbox<Self>) {
         let applied = server.store.lsn.0.saturating_sub(server.checkpoint().0);
-        let under_way = server.images.synced() < server.images.len();
-        if self.checkpoint == 0 || applied < self.checkpoint || under_way {
+        let in_progress = server.images.synced() < server.images.len();
+        if self.checkpoint == 0 || applied < self.checkpoint || in_progress {
             return;
         }
         let mut image = server.store.clone();
@@ -221,7 +221,7 @@ impl WriteAheadLog {
         out.set_timer(Timer::Checkpoint, 20.ms()..60.ms());
         if self.bug == Some(Bug::CheckpointTruncatesUnsynced) {
             out.mark(Bug::CheckpointTruncatesUnsynced.name());
-            server.log.let_go(server.records_to(server.checkpoint()));
+            server.log.discard_prefix(server.records_to(server.checkpoint()));
         }
     }
 }
@@ -229,8 +229,8 @@ impl WriteAheadLog {
 /// Syncs the image, and discards the earlier images and the log up to it.
 fn end_checkpoint(server: &mut Server, out: &mut Outbox<WriteAheadLog>) {
     out.sync(&mut server.images);
-    server.images.let_go(server.images.len() - 1);
+    server.images.discard_prefix(server.images.len() - 1);
     let lsn = server.checkpoint();
-    server.log.let_go(server.records_to(lsn));
+    server.log.discard_prefix(server.records_to(lsn));
     out.emit(Event::Checkpointed(lsn));
 }

@@ -1,7 +1,9 @@
 //! The scenarios for the write-ahead log.
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
@@ -35,29 +37,29 @@ impl Listed for WriteAheadLogModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<WriteAheadLog>, String> {
-    let bug = ask.bug.and_then(Bug::named);
-    let checkpoint = u32::from(ask.count("checkpoint"));
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<WriteAheadLog>, String> {
+    let bug = request.bug.and_then(Bug::named);
+    let checkpoint = u32::from(request.count("checkpoint"));
     let mut scenario = Scenario::new("write_ahead_log", WriteAheadLog { checkpoint, bug }, 1)
         .names(&["server"])
         .faults(Faults {
-            crashes: ask.count("crashes"),
-            restarts: ask.count("restarts"),
+            crashes: request.count("crashes"),
+            restarts: request.count("restarts"),
             ..Faults::NONE
         })
-        .storm(storm())
+        .simulation(simulation())
         .invariant(invariants::durability())
         .invariant(invariants::validity())
         .invariant(invariants::prefix_order())
         .invariant(invariants::linearizability());
-    for client in (0..=ask.count("writers") as u8).map(ClientId) {
-        scenario = scenario.client(lane(ask, client));
+    for client in (0..=request.count("writers") as u8).map(ClientId) {
+        scenario = scenario.client(script(request, client));
     }
     // A server that stays down answers no client.
-    if ask.get("crashes") == 0 || ask.get("restarts") > 0 {
-        scenario = scenario.invariant(invariants::written_in_the_end());
+    if request.get("crashes") == 0 || request.get("restarts") > 0 {
+        scenario = scenario.invariant(invariants::eventually_written());
     }
-    Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
 const PARAMETERS: &[Parameter] = &[
@@ -137,52 +139,53 @@ fn value(ClientId(client): ClientId, k: u32) -> Value {
 }
 
 /// Returns a client's script for exploration. The last client reads, and the others write.
-fn lane(ask: &Ask<'_>, client: ClientId) -> Vec<(To, Input)> {
-    let reads = ask.get("writers") == u64::from(client.0);
-    let times = ask.count(if reads { "reads" } else { "writes" });
-    let asks = |k: u16| {
-        let key = Key(((u16::from(client.0) + k) % ask.count("keys")) as u8);
+fn script(request: &ScenarioRequest<'_>, client: ClientId) -> Vec<(To, Input)> {
+    let reads = request.get("writers") == u64::from(client.0);
+    let times = request.count(if reads { "reads" } else { "writes" });
+    let to_input = |k: u16| {
+        let key = Key(((u16::from(client.0) + k) % request.count("keys")) as u8);
         let input = match reads {
             true => Input::Get(client, key),
             false => Input::Put(client, key, value(client, u32::from(k))),
         };
         (To::Node(NodeId(0)), input)
     };
-    (0..times).map(asks).collect()
+    (0..times).map(to_input).collect()
 }
 
 /// Returns the goals that are reachable with these parameters.
-fn goals(ask: &Ask<'_>) -> Vec<Goal<WriteAheadLog>> {
-    let storm = ask.scenario == "storm";
-    let (writes, every) = (ask.get("writers") * ask.get("writes"), ask.get("checkpoint"));
-    let recovers = storm || ask.get("crashes") > 0 && ask.get("restarts") > 0;
+fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<WriteAheadLog>> {
+    let simulated = request.scenario == "storm";
+    let (writes, interval) =
+        (request.get("writers") * request.get("writes"), request.get("checkpoint"));
+    let recovers = simulated || request.get("crashes") > 0 && request.get("restarts") > 0;
     let reachable = [
         (true, invariants::answered()),
         // Two more clients must write while the first one's sync is in progress.
-        (ask.get("writers") > 2, invariants::group_commit()),
+        (request.get("writers") > 2, invariants::group_commit()),
         (recovers, invariants::lost()),
         (recovers, invariants::found()),
         (recovers, invariants::torn()),
-        (every > 0 && (storm || writes >= every), invariants::checkpointed()),
-        (every > 0 && recovers && (storm || writes > every), invariants::redone()),
+        (interval > 0 && (simulated || writes >= interval), invariants::checkpointed()),
+        (interval > 0 && recovers && (simulated || writes > interval), invariants::redone()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
 }
 
 /// The simulation settings.
-fn storm() -> Storm<WriteAheadLog> {
+fn simulation() -> SimulationConfig<WriteAheadLog> {
     let kinds = FaultKinds { power: true, crashes: true, pauses: true, ..FaultKinds::NONE };
-    Storm::default()
+    SimulationConfig::default()
         .lasts(20.s(), 20.s())
         .fault_kinds(kinds)
-        .clients(3, request)
+        .clients(3, client_request)
         .progress(invariants::answered())
 }
 
 /// Returns a simulated client's request: two writes, then a read. The keys change over time,
 /// because an operation cut off by a crash stays pending forever and monitors keep a key's whole
 /// history.
-fn request(_: &WriteAheadLog, client: ClientId, k: u32) -> Option<(To, Input)> {
+fn client_request(_: &WriteAheadLog, client: ClientId, k: u32) -> Option<(To, Input)> {
     let key = Key((k / 20 * 3 + (u32::from(client.0) + k) % 3) as u8);
     let input = match k % 3 {
         2 => Input::Get(client, key),

@@ -111,7 +111,7 @@ impl Server {
             Written::Whole(record) => record.lsn <= lsn,
             Written::Torn => false,
         };
-        self.log.records().iter().rposition(within).map_or(0, |at| at + 1)
+        self.log.records().iter().rposition(within).map_or(0, |index| index + 1)
     }
 
     /// Applies the records up to `lsn`, in order.

@@ -30,26 +30,26 @@ pub struct Coverage {
     /// The roles of nodes: the variants of the state, or of its first field that is an enum. Empty
     /// if there are none.
     pub variants: Vec<String>,
-    /// What happened, by kind. Ordered by [`Sort`], then as the protocol's types are.
+    /// What happened, by kind. Ordered by [`Category`], then as the protocol's types are.
     pub kinds: Vec<KindCount>,
     /// The number of handler calls that reached each goal. `None` for a goal on the nodes, which is
     /// checked only until it is first reached.
     pub goals: Vec<(String, Option<u64>)>,
     /// What the scenario allows but never happened.
-    pub never: Vec<Never>,
+    pub never: Vec<Unreached>,
     /// The local states and mailboxes of each node.
-    pub nodes: Vec<NodeForms>,
+    pub nodes: Vec<NodeStates>,
     /// The distinct values of budget usage.
-    pub budgets: Forms,
+    pub budgets: ValueSummary,
     /// The distinct states of all history monitors together.
-    pub monitors: Forms,
+    pub monitors: ValueSummary,
 }
 
 /// The category of an item in a coverage report.
 #[doc(alias = "category")]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Sort {
+pub enum Category {
     /// The delivery of a message.
     Message,
     /// The firing of a timer.
@@ -68,7 +68,7 @@ pub enum Sort {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct KindCount {
     /// The category.
-    pub sort: Sort,
+    pub sort: Category,
     /// The name of the variant, as `Debug` prints it. Empty if the value has no name, like a
     /// number.
     pub name: String,
@@ -100,9 +100,9 @@ pub struct Arm {
 
 /// Something that the scenario allows but that never happened.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
-pub struct Never {
+pub struct Unreached {
     /// The category.
-    pub sort: Sort,
+    pub sort: Category,
     /// The name of the message, timer, input, fault or goal.
     pub name: String,
     /// Why it was expected.
@@ -112,7 +112,7 @@ pub struct Never {
 /// The local states and mailboxes of one node.
 #[doc(alias = "local_states")]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct NodeForms {
+pub struct NodeStates {
     /// The node.
     pub node: NodeId,
     /// The number of distinct pairs of a local state and a mailbox. A global state has one for each
@@ -120,19 +120,19 @@ pub struct NodeForms {
     pub slots: usize,
     /// The node's local states: protocol state, timers, up or down, and clock. The parts are
     /// fields.
-    pub locals: Forms,
+    pub locals: ValueSummary,
     /// The node's mailboxes. The parts are kinds of message.
-    pub mails: Forms,
+    pub mails: ValueSummary,
     /// The largest number of messages in flight to the node at once.
     pub most_letters: usize,
 }
 
-/// The maximum number of values that are analysed in each [`Forms`].
+/// The maximum number of values that are analysed in each [`ValueSummary`].
 pub const MOST: usize = 20_000;
 
 /// A summary of the values of one type, and of the parts in which they differ.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
-pub struct Forms {
+pub struct ValueSummary {
     /// The number of values.
     pub count: usize,
     /// The number of values that were analysed: the first [`MOST`].
@@ -143,7 +143,7 @@ pub struct Forms {
     pub parts: Vec<Part>,
 }
 
-impl Forms {
+impl ValueSummary {
     /// Returns whether most values have the same `Debug` output as others. They then differ in data
     /// that they do not print, such as the history of an async service's node.
     pub fn look_alike(&self) -> bool {
@@ -167,9 +167,9 @@ pub struct Part {
 /// Something that could be bounded to shrink the state space, with an estimate of the gain.
 #[doc(alias = "bound")]
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Lever {
+pub struct BoundHint {
     /// What to bound.
-    pub of: LeverOf,
+    pub of: BoundTarget,
     /// The name of the part.
     pub name: String,
     /// For each node: its id, the number of distinct values, and the number without this part. The
@@ -177,9 +177,9 @@ pub struct Lever {
     pub gains: Vec<(Option<NodeId>, usize, usize)>,
 }
 
-/// What a [`Lever`] bounds.
+/// What a [`BoundHint`] bounds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum LeverOf {
+pub enum BoundTarget {
     /// A field of local states.
     Field,
     /// The messages of one kind.
@@ -195,14 +195,16 @@ impl Coverage {
     ///
     /// The gain is the product of the gains at all nodes, because a global state is a tuple of
     /// local ones. It is an upper bound, because not every combination is reachable.
-    pub fn levers(&self) -> Vec<Lever> {
-        let mut levers: Vec<Lever> = Vec::new();
+    pub fn bound_hints(&self) -> Vec<BoundHint> {
+        let mut levers: Vec<BoundHint> = Vec::new();
         let all = self.nodes.iter().flat_map(|node| {
             let at = Some(node.node);
-            [(LeverOf::Field, at, &node.locals), (LeverOf::Messages, at, &node.mails)]
+            [(BoundTarget::Field, at, &node.locals), (BoundTarget::Messages, at, &node.mails)]
         });
-        let rest =
-            [(LeverOf::Budget, None, &self.budgets), (LeverOf::Monitor, None, &self.monitors)];
+        let rest = [
+            (BoundTarget::Budget, None, &self.budgets),
+            (BoundTarget::Monitor, None, &self.monitors),
+        ];
         for (of, at, forms) in all.chain(rest) {
             // A nested field is bounded with its parent, and a whole value cannot be left out.
             let whole = [reading::VARIANT, reading::VALUE];
@@ -213,14 +215,16 @@ impl Coverage {
                 let gain = (at, forms.different, part.without);
                 match levers.iter_mut().find(|one| one.of == of && one.name == part.name) {
                     Some(known) => known.gains.push(gain),
-                    None => levers.push(Lever { of, name: part.name.clone(), gains: vec![gain] }),
+                    None => {
+                        levers.push(BoundHint { of, name: part.name.clone(), gains: vec![gain] })
+                    }
                 }
             }
         }
         for lever in &mut levers {
             lever.gains.shared_sort_by(|one, other| ratio(other).total_cmp(&ratio(one)));
         }
-        let product = |lever: &Lever| lever.gains.iter().map(ratio).product::<f64>();
+        let product = |lever: &BoundHint| lever.gains.iter().map(ratio).product::<f64>();
         levers.shared_sort_by(|one, other| {
             let by_gain = product(other).total_cmp(&product(one));
             by_gain.then_with(|| (one.of, &one.name).cmp(&(other.of, &other.name)))
@@ -231,7 +235,8 @@ impl Coverage {
     /// Describes what varies most and which bound would help, for a search that did not finish.
     pub(super) fn grows(&self) -> Option<String> {
         let alike = self.nodes.iter().filter(|node| node.locals.look_alike());
-        if let Some(NodeForms { node, locals, .. }) = alike.max_by_key(|node| node.locals.looked_at)
+        if let Some(NodeStates { node, locals, .. }) =
+            alike.max_by_key(|node| node.locals.looked_at)
         {
             return Some(format!(
                 "what varies most is data that the states of {node} do not print: {} states have \
@@ -240,13 +245,13 @@ impl Coverage {
                 locals.looked_at, locals.different
             ));
         }
-        let lever = self.levers().into_iter().next()?;
+        let lever = self.bound_hints().into_iter().next()?;
         let name = &lever.name;
         // Messages that are plain numbers have no name.
         let gap = if name.is_empty() { "" } else { " " };
         Some(match lever.of {
-            LeverOf::Field => {
-                let at = |node: &&NodeForms| Some(node.node) == lever.gains[0].0;
+            BoundTarget::Field => {
+                let at = |node: &&NodeStates| Some(node.node) == lever.gains[0].0;
                 let parts =
                     self.nodes.iter().find(at).into_iter().flat_map(|node| &node.locals.parts);
                 let says =
@@ -261,14 +266,14 @@ impl Coverage {
                      or limit the timers that change it (Scenario::timer)"
                 )
             }
-            LeverOf::Messages => format!(
+            BoundTarget::Messages => format!(
                 "what varies most are the messages {name}{gap}in flight: limit the timers that \
                  send them (Scenario::timer), or the faults (Scenario::faults)"
             ),
-            LeverOf::Budget => {
+            BoundTarget::Budget => {
                 format!("what varies most is the usage of the budget `{name}`: lower it")
             }
-            LeverOf::Monitor => format!(
+            BoundTarget::Monitor => format!(
                 "what varies most is the state of the monitor of `{name}`: discard what it no \
                  longer needs"
             ),
@@ -281,11 +286,26 @@ fn ratio((_, with, without): &(Option<NodeId>, usize, usize)) -> f64 {
     *with as f64 / (*without).max(1) as f64
 }
 
+// Former names.
+#[doc(hidden)]
+impl Coverage {
+    pub fn levers(&self) -> Vec<BoundHint> {
+        self.bound_hints()
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+pub use self::{
+    BoundHint as Lever, BoundTarget as LeverOf, Category as Sort, NodeStates as NodeForms,
+    Unreached as Never, ValueSummary as Forms,
+};
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn forms(different: usize, parts: &[(&str, usize)]) -> Forms {
+    fn forms(different: usize, parts: &[(&str, usize)]) -> ValueSummary {
         let part = |(name, without): &(&str, usize)| Part {
             name: (*name).to_string(),
             values: 2,
@@ -293,11 +313,11 @@ mod tests {
             says: None,
         };
         let parts = parts.iter().map(part).collect();
-        Forms { count: different, looked_at: different, different, parts }
+        ValueSummary { count: different, looked_at: different, different, parts }
     }
 
-    fn node(at: u8, locals: Forms, mails: Forms) -> NodeForms {
-        NodeForms { node: NodeId(at), slots: 0, locals, mails, most_letters: 0 }
+    fn node(at: u8, locals: ValueSummary, mails: ValueSummary) -> NodeStates {
+        NodeStates { node: NodeId(at), slots: 0, locals, mails, most_letters: 0 }
     }
 
     #[test]
@@ -307,7 +327,7 @@ mod tests {
                 node(
                     0,
                     forms(12, &[("its value", 1), ("log", 4), ("term", 6), ("idle", 12)]),
-                    Forms::default(),
+                    ValueSummary::default(),
                 ),
                 node(1, forms(12, &[("term", 3), ("role.votes", 1)]), forms(8, &[("Ask", 2)])),
             ],
@@ -315,16 +335,16 @@ mod tests {
             monitors: forms(4, &[("agreement", 1)]),
             ..Coverage::default()
         };
-        let found: Vec<_> = coverage.levers();
+        let found: Vec<_> = coverage.bound_hints();
         let names: Vec<_> = found.iter().map(|lever| (lever.of, lever.name.as_str())).collect();
         assert_eq!(
             names,
             [
-                (LeverOf::Budget, "crashes"),
-                (LeverOf::Field, "term"),
-                (LeverOf::Messages, "Ask"),
-                (LeverOf::Monitor, "agreement"),
-                (LeverOf::Field, "log"),
+                (BoundTarget::Budget, "crashes"),
+                (BoundTarget::Field, "term"),
+                (BoundTarget::Messages, "Ask"),
+                (BoundTarget::Monitor, "agreement"),
+                (BoundTarget::Field, "log"),
             ]
         );
         let at = |node: u8| Some(NodeId(node));
@@ -333,9 +353,9 @@ mod tests {
 
     #[test]
     fn unprinted_data_is_reported_before_any_bound() {
-        let locals = |looked_at| Forms { looked_at, ..forms(10, &[("term", 1)]) };
+        let locals = |looked_at| ValueSummary { looked_at, ..forms(10, &[("term", 1)]) };
         let grows = |looked_at| {
-            let nodes = vec![node(0, locals(looked_at), Forms::default())];
+            let nodes = vec![node(0, locals(looked_at), ValueSummary::default())];
             Coverage { nodes, ..Coverage::default() }.grows().expect("something varies")
         };
         assert!(grows(39).contains("`term`"));
@@ -344,6 +364,6 @@ mod tests {
 
     #[test]
     fn where_nothing_differs_there_is_nothing_to_bound() {
-        assert_eq!(Coverage::default().levers(), []);
+        assert_eq!(Coverage::default().bound_hints(), []);
     }
 }

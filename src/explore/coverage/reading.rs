@@ -131,7 +131,7 @@ pub(super) fn in_words<'a>(
 
 /// Parses a number, ignoring newtypes around it.
 fn number(text: &str) -> Option<i128> {
-    let mut value = &Shape::read(text);
+    let mut value = &Shape::parse(text);
     while let Some((name, only)) = wrapped(value) {
         if name == "Some" {
             return None;
@@ -146,7 +146,7 @@ fn number(text: &str) -> Option<i128> {
 
 /// Returns the length of a list, a set or a map.
 fn length(text: &str) -> Option<usize> {
-    match Shape::read(text) {
+    match Shape::parse(text) {
         Shape::List(items) | Shape::Set(items) => Some(items.len()),
         Shape::Map(entries) => Some(entries.len()),
         Shape::Atom(_) | Shape::Struct { .. } | Shape::Tuple { .. } => None,
@@ -192,7 +192,7 @@ mod tests {
             ("[7]", "its value=[7]"),
             ("", "its value="),
         ] {
-            let parts: Vec<String> = parts(&Shape::read(text))
+            let parts: Vec<String> = parts(&Shape::parse(text))
                 .into_iter()
                 .map(|(name, text)| format!("{name}={text}"))
                 .collect();

@@ -199,8 +199,8 @@ impl<'a> FairComponents<'a> {
                 }
             }
         }
-        let has_request = self.claim.is_none_or(|claim| claim.requests(&self.labels.somewhere));
-        let matters = has_request || self.claim.is_some_and(|it| it.claim.form.remembers());
+        let has_request = self.claim.is_none_or(|claim| claim.requests(&self.labels.in_any));
+        let matters = has_request || self.claim.is_some_and(|it| it.claim.kind.tracks_pending());
         self.has_dead_end |= matters && is_maximal && !has_exit;
         self.labels.list_neglected(fair, &mut self.neglected);
         if matters && self.neglected.is_empty() {

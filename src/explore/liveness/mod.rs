@@ -16,10 +16,10 @@ pub(super) mod state_graph;
 use crate::explore::liveness::components::FairComponents;
 use crate::explore::liveness::shortest_lasso::{GraphLasso, LassoSearch};
 use crate::explore::liveness::state_graph::StateGraph;
-use crate::protocol::node::{Panicked, asked};
+use crate::protocol::node::{Panicked, try_user_code};
 use crate::protocol::transitions::state_expander::StateExpander;
 use crate::protocol::transitions::stored_states::StoredStates;
-use crate::scenario::temporal::ClaimForm;
+use crate::scenario::temporal::ClaimKind;
 use crate::system::behaviour::LabelledTrace;
 use crate::system::labels::{ClaimLabels, Labeller};
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -69,7 +69,7 @@ impl<'a> LivenessCheck<'a> {
         way: &[AnyStep],
         expander: &mut dyn StateExpander,
     ) -> Result<LivenessCheck<'a>, Panicked> {
-        let labeller = asked(|| Labeller::new(scenario, names, expander))?;
+        let labeller = try_user_code(|| Labeller::new(scenario, names, expander))?;
         let prefix =
             match way {
                 [] => None,
@@ -87,7 +87,7 @@ impl<'a> LivenessCheck<'a> {
         stored: &StoredStates,
         successors: usize,
     ) -> Result<(), Panicked> {
-        asked(|| self.labeller.label(expander, stored, successors))
+        try_user_code(|| self.labeller.label(expander, stored, successors))
     }
 
     /// Records that a successor of that state is another state, with the number `target`.
@@ -176,7 +176,7 @@ impl<'a> LivenessCheck<'a> {
     }
 
     fn is_never_requested(&self, claim: &ClaimLabels) -> bool {
-        claim.claim.form == ClaimForm::LeadsTo
+        claim.claim.kind == ClaimKind::LeadsTo
             && !self.prefix.as_ref().is_some_and(|prefix| prefix.has_request(claim))
             && !(0..self.graph.states()).any(|state| claim.requests(self.graph.state(state)))
     }

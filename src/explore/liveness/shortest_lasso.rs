@@ -104,7 +104,7 @@ impl LassoSearch<'_> {
         labels.add_state(graph.state(first));
         loop {
             labels.list_neglected(fair, &mut neglected);
-            let lacks_request = entry.is_multiple_of(2) && !self.claim.requests(&labels.somewhere);
+            let lacks_request = entry.is_multiple_of(2) && !self.claim.requests(&labels.in_any);
             let is_complete = neglected.is_empty() && !lacks_request;
             if is_complete && at == first {
                 return round;

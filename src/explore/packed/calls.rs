@@ -13,12 +13,12 @@ use crate::explore::threads::Threads;
 use crate::parallel;
 use crate::protocol::NodeId;
 use crate::protocol::choices::Chooser;
-use crate::protocol::mail::Letter;
+use crate::protocol::mailbox::Envelope;
 use crate::protocol::node::Panicked;
 use crate::protocol::shared::Shared;
-use crate::system::answer::Answer;
-use crate::system::monitors::{Audience, Shown};
-use crate::system::situation::is_sighted;
+use crate::system::handler_result::Answer;
+use crate::system::monitors::{Dispatcher, Observations};
+use crate::system::search_state::is_observable;
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyStep, AnyWatch, Value};
 
 /// A handler call: the node, its local state and the cause.
@@ -35,10 +35,10 @@ struct CallOutput {
     choices: Box<[u32]>,
     node: Lookup<Shared<AnyNode>>,
     /// The receiver of each message, in the order sent.
-    sends: Vec<(NodeId, Lookup<Letter<Value>>)>,
+    sends: Vec<(NodeId, Lookup<Envelope<Value>>)>,
     /// The events, if monitors observe the step.
     events: Option<Vec<Value>>,
-    shown: Shown,
+    shown: Observations,
     panicked: Option<Panicked>,
     /// How a second call differed, if it did.
     differs: Option<String>,
@@ -85,8 +85,8 @@ impl Values<'_> {
         let call = |script: &[u32], out: &mut AnyOutbox| {
             out.choices.chooser = Chooser::Script(script.to_vec());
             let mut node = AnyNode::clone(self.places[at].local(local));
-            let panicked = node.happen(protocol, me, occurrence.clone(), out).err();
-            (Answer::of(&node, panicked.as_ref(), out), node, panicked)
+            let panicked = node.try_handle(protocol, me, occurrence.clone(), out).err();
+            (Answer::capture(&node, panicked.as_ref(), out), node, panicked)
         };
         let (mut out, mut outputs) = (self.scenario.outbox(), Vec::new());
         let mut next = Some(Vec::new());
@@ -96,10 +96,10 @@ impl Values<'_> {
             next = out.choices.next_script();
             // Invariants read the node often, and then need no copy.
             protocol.update(&mut node);
-            let (mut shown, mut events) = (Shown::default(), None);
-            if panicked.is_none() && is_sighted(&step, &out) {
-                Audience::new(protocol, &self.scenario.goals, &mut [], &mut shown)
-                    .attend(&step, &node, &out);
+            let (mut shown, mut events) = (Observations::default(), None);
+            if panicked.is_none() && is_observable(&step, &out) {
+                Dispatcher::new(protocol, &self.scenario.goals, &mut [], &mut shown)
+                    .observe_step(&step, &node, &out);
                 events = Some(out.events.clone());
             }
             let panicked = panicked.or(shown.panicked.take());
@@ -107,7 +107,7 @@ impl Values<'_> {
             let mut sends = Vec::new();
             if panicked.is_none() {
                 for (to, message) in std::mem::take(&mut out.sends) {
-                    let letter = Letter { from: me, message };
+                    let letter = Envelope { from: me, message };
                     sends.push((to, self.places[to.index()].letters.look_up(letter)));
                 }
             }
@@ -118,7 +118,7 @@ impl Values<'_> {
                 events,
                 shown,
                 panicked,
-                differs: (first != second).then(|| first.beside(&second)),
+                differs: (first != second).then(|| first.diff(&second)),
             });
         }
         outputs
@@ -223,14 +223,14 @@ impl Values<'_> {
         let Observation { node, act, events, local } = self.observations[observed].clone();
         let mut after = self.watches[watches].as_ref().clone();
         let mut out = self.scenario.outbox();
-        out.begin(node, None);
+        out.reset(node, None);
         out.events = events;
         // Monitors do not observe ticks, so a tick replaces a step of which only the events are
         // observed.
         let step = AnyStep::new(node, act.unwrap_or(AnyAct::Tick));
         let state = self.places[node.index()].local(local);
-        Audience::new(&self.scenario.protocol, &[], &mut after, &mut Shown::default())
-            .attend(&step, state, &out);
+        Dispatcher::new(&self.scenario.protocol, &[], &mut after, &mut Observations::default())
+            .observe_step(&step, state, &out);
         let is_new =
             |at: &usize| after[*at].monitor.has_seen_action() && !self.with_actions.contains(at);
         let with_actions = (0..after.len()).filter(is_new).collect();

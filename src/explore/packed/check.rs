@@ -2,15 +2,15 @@
 //!
 //! An invariant depends on part of the state: one node, all nodes, the monitors, or the nodes and
 //! the messages in flight. A part that was checked once need not be checked again. A new state
-//! therefore costs a few lookups. Only one with a new part is converted to a [`Situation`] and
+//! therefore costs a few lookups. Only one with a new part is converted to a [`SearchState`] and
 //! checked, by the same code as in every other engine.
 //!
-//! [`Situation`]: crate::system::situation::Situation
+//! [`SearchState`]: crate::system::search_state::SearchState
 
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::tables::{Pairs, Tables};
 use crate::explore::packed::visited::Visited;
-use crate::scenario::invariant::{InvariantKind, Sign};
+use crate::scenario::invariant::{GoalCondition, InvariantKind};
 use crate::system::untyped::AnyScenario;
 
 /// The parts of states that were already checked.
@@ -104,9 +104,9 @@ impl CheckedParts {
             came_to_rest: false,
             by_node: scenario.has_invariant(InvariantKind::Node),
             by_nodes: scenario.has_invariant(InvariantKind::Nodes)
-                || settles && scenario.loses_freely(),
+                || settles && scenario.allows_implicit_loss(),
             by_quiet: scenario.has_invariant(InvariantKind::Quiescent)
-                || settles && !scenario.loses_freely(),
+                || settles && !scenario.allows_implicit_loss(),
             by_world: scenario.has_invariant(InvariantKind::World),
         }
     }
@@ -286,7 +286,10 @@ fn first(checked_parts: &mut Vec<bool>, number: usize) -> bool {
 /// Returns the indices of the goals on the nodes.
 pub(super) fn goals_of_nodes(scenario: &AnyScenario) -> Vec<usize> {
     let goals = scenario.goals.iter().enumerate();
-    goals.filter(|(_, goal)| matches!(goal.sign, Sign::Nodes(_))).map(|(at, _)| at).collect()
+    goals
+        .filter(|(_, goal)| matches!(goal.condition, GoalCondition::Nodes(_)))
+        .map(|(at, _)| at)
+        .collect()
 }
 
 #[cfg(test)]

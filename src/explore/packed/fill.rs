@@ -8,7 +8,7 @@
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::large::miss_log::log_misses;
 use crate::explore::packed::misses::{Miss, Misses};
-use crate::explore::packed::place::NodeValues;
+use crate::explore::packed::node_values::NodeValues;
 use crate::explore::packed::rows::Slim;
 use crate::explore::packed::tables::{
     Action, Extra, LOOP, PlaceTable, SlotHead, Tables, UNKNOWN, VOID,
@@ -17,7 +17,7 @@ use crate::explore::packed::templates::{ActionKind, Need, Template, WantsOutcome
 use crate::explore::packed::values::{Calls, Values};
 use crate::explore::threads::Threads;
 use crate::parallel;
-use crate::system::situation::fates;
+use crate::system::search_state::message_actions;
 use crate::system::untyped::AnyScenario;
 
 /// The smallest number of misses that is worth several threads.
@@ -111,7 +111,7 @@ impl Values<'_> {
             }
         }
         let threads = threads.for_items(count, PARALLEL_FROM);
-        parallel::in_turns("slots", threads, &mut fillers, lists.len(), &|list, filler| {
+        parallel::round_robin("slots", threads, &mut fillers, lists.len(), &|list, filler| {
             for &miss in lists[list].of_node(filler.at) {
                 if filler.fill(miss).is_none() {
                     filler.blocked[list].push(miss);
@@ -242,7 +242,7 @@ impl NodeFiller<'_> {
         };
         self.listed.clear();
         self.place.deliverable(self.scenario.links, mail, &mut self.letters);
-        for fate in fates(self.scenario, up) {
+        for fate in message_actions(self.scenario, up) {
             for nth in 0..self.letters.len() {
                 list(self, ActionKind::Letter(fate, self.letters[nth]).code());
             }

@@ -34,7 +34,7 @@ use crate::explore::threads::Threads;
 use crate::observer::{Observer, Progress};
 use crate::parallel;
 use crate::system::untyped::AnyScenario;
-use crate::words::many;
+use crate::words::pluralize;
 
 /// The number of states in a batch.
 pub(super) const BATCH: usize = 1 << 14;
@@ -395,7 +395,7 @@ impl Core<'_> {
         let threads = self.threads(visited);
         // Successors outside the state constraint are subtracted from the transitions, so all must
         // be kept.
-        let keeps_duplicates = self.scenario.has_world_boundary();
+        let keeps_duplicates = self.scenario.has_global_constraint();
         room.team.resize_with(parallel::parts(threads.count), || Worker::new(keeps_duplicates));
         let (first, states, parts) = (self.at, end - self.at, room.team.len());
         for (nth, worker) in room.team.iter_mut().enumerate() {
@@ -494,7 +494,7 @@ impl Core<'_> {
     /// Returns the reason to end the search, if `states` has reached the state limit.
     pub(super) fn out_of_room(&self, states: usize) -> Option<String> {
         let most = self.limits.states.filter(|most| states >= *most)?;
-        Some(format!("state limit reached: {} allowed", many(most, "state")))
+        Some(format!("state limit reached: {} allowed", pluralize(most, "state")))
     }
 
     pub(super) fn out_of_memory(&self) -> String {

@@ -21,9 +21,9 @@ use crate::explore::packed::team::Worker;
 use crate::explore::packed::values::{Values, bound_of};
 use crate::explore::packed::visited::Visited;
 use crate::parallel;
-use crate::scenario::Within;
+use crate::scenario::ConstraintPredicate;
 use crate::scenario::budget::Bound;
-use crate::system::monitors::Shown;
+use crate::system::monitors::Observations;
 
 /// The most successors outside the state constraint that are cached. Evicted ones are only checked
 /// again.
@@ -86,7 +86,7 @@ impl Core<'_> {
     ) {
         let Worker { candidates, outside, outsiders, .. } = worker;
         let Some(boundary) = &self.scenario.boundary else { return };
-        if let Within::Nodes(_) = boundary.within {
+        if let ConstraintPredicate::Nodes(_) = boundary.within {
             if worker.expander.outsiders {
                 for (key, origin) in candidates.keys.iter().zip(&candidates.origins) {
                     let node = usize::from(origin.node);
@@ -184,7 +184,7 @@ impl Core<'_> {
         }
         self.counted.add(&counted);
         self.findings.cut.extend((past_boundary > 0).then_some(Bound::Boundary));
-        if self.scenario.has_world_boundary() {
+        if self.scenario.has_global_constraint() {
             self.counted.transitions -= past_boundary;
         }
         self.note_goals(values, &counted, self.depth + 1);
@@ -207,7 +207,7 @@ impl Core<'_> {
         let checks_steps = self.step_check.is_some() && !self.is_bottom(self.depth);
         // Sleep sets are unsound with a constraint on global states, because the other order of two
         // steps may leave the constraint. A refinement mapping must see both orders.
-        let sleeps = !self.scenario.has_world_boundary() && self.step_check.is_none();
+        let sleeps = !self.scenario.has_global_constraint() && self.step_check.is_none();
         if awaited {
             let bytes = new.fresh.len() * visited.asleep.bytes_of_a_state();
             new.sleep_sets.reserve_exact(bytes + size_of::<W>());
@@ -435,7 +435,7 @@ impl Core<'_> {
         for (note, _) in counted.notes.iter().enumerate().filter(|(_, count)| **count > 0) {
             if !std::mem::replace(&mut self.noted[note], true) {
                 let goals = values.notes[note as u32].0.clone();
-                self.findings.note(depth, &Shown { goals, ..Shown::default() });
+                self.findings.note(depth, &Observations { goals, ..Observations::default() });
             }
         }
     }

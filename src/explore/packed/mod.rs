@@ -7,7 +7,7 @@
 //! Read it in this order:
 //!
 //! - [`tables`]: **slots**, and the tables of their transitions.
-//! - [`interned`] gives values ids; [`place`] and [`values`] hold the values.
+//! - [`interned`] gives values ids; [`node_values`] and [`values`] hold the values.
 //! - [`misses`]: missing table entries. [`fill`] computes them from the [`templates`] of each local
 //!   state, which come from the cached handler [`calls`].
 //! - [`key`]: a **key** is a state as one integer; [`wide`] holds keys of more than 128 bits.
@@ -43,9 +43,9 @@ pub(super) mod large;
 mod level;
 mod merge;
 mod misses;
+mod node_values;
 mod obsolete_messages;
 mod parents;
-mod place;
 mod rows;
 mod search;
 mod sleep;
@@ -61,7 +61,7 @@ mod visited;
 mod wide;
 
 use crate::explore::findings;
-use crate::explore::{DeadMail, Exploration, Limits, reference};
+use crate::explore::{Exploration, Limits, ObsoleteMessages, reference};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::scenario::invariant::DETERMINISTIC;
@@ -69,7 +69,7 @@ use crate::scenario::refinement::RefinementKind;
 use crate::system::replay::replay;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::{Omission, Verdict};
-use crate::words::many;
+use crate::words::pluralize;
 use search::Packed;
 
 /// Explores a scenario; see [`explore`](super::explore). Starts again if the protocol learns that
@@ -130,7 +130,7 @@ fn once(
             return Ok(explored);
         }
     };
-    let DeadMail::Refuted { why } = &explored.searched.dead_mail else {
+    let ObsoleteMessages::Refuted { why } = &explored.searched.dead_mail else {
         return Ok(explored);
     };
     let why = why.clone();
@@ -139,13 +139,13 @@ fn once(
         // Either the bug may be what makes the claim false, or the trace may not be the shortest.
         let full = Limits { full: true, ..limits.clone() };
         explored = once(scenario, &full, observer)?;
-        explored.searched.dead_mail = DeadMail::Refuted { why };
+        explored.searched.dead_mail = ObsoleteMessages::Refuted { why };
         return Ok(explored);
     }
     let covered = format!(
         "{}, {}; a search that keeps all messages (--keep-obsolete) needs no such claim",
-        many(explored.states, "state"),
-        many(explored.transitions, "transition")
+        pluralize(explored.states, "state"),
+        pluralize(explored.transitions, "transition")
     );
     explored.amend(|evidence| {
         evidence.omitted.insert(0, Omission::UnsoundReduction(why));
@@ -166,5 +166,5 @@ pub(super) fn way(
     {
         return way;
     }
-    reference::way(scenario, limits, observer)
+    reference::path_to(scenario, limits, observer)
 }

@@ -8,10 +8,10 @@
 //! Both conditions concern one node and no schedule. The proof therefore visits each local state
 //! and each cached handler call once, for all messages that were ever discarded at that node.
 
-use crate::explore::DeadMail;
+use crate::explore::ObsoleteMessages;
 use crate::explore::packed::values::Values;
 use crate::protocol::choices::Chooser;
-use crate::protocol::mail::Links;
+use crate::protocol::mailbox::Links;
 use crate::protocol::shared::Shared;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::invariant::InvariantKind;
@@ -24,34 +24,34 @@ pub(super) fn must_stay(scenario: &AnyScenario) -> Option<&'static str> {
     let reasons = [
         (scenario.links == Links::Fifo, "on FIFO links they delay other messages"),
         (!scenario.patience.is_empty(), "timers wait for messages in flight"),
-        (scenario.has_world_boundary(), "the state constraint reads messages in flight"),
-        (scenario.offers_by_mail(), "clients depend on messages in flight"),
+        (scenario.has_global_constraint(), "the state constraint reads messages in flight"),
+        (scenario.guard_reads_messages(), "clients depend on messages in flight"),
         (scenario.has_invariant(InvariantKind::World), "an invariant reads messages in flight"),
         (scenario.has_refinement(RefinementKind::World), "a mapping reads messages in flight"),
-        (scenario.waits_for_quiet().is_some(), "an invariant applies to quiescent states"),
+        (scenario.quiescent_invariant().is_some(), "an invariant applies to quiescent states"),
         (!scenario.waypoints.is_empty(), "the search uses waypoints"),
     ];
     reasons.into_iter().find_map(|(stays, why)| stays.then_some(why))
 }
 
 /// Proves that the discarded messages were obsolete, or reports where the claim fails.
-pub(super) fn proved(values: &Values<'_>) -> DeadMail {
+pub(super) fn proved(values: &Values<'_>) -> ObsoleteMessages {
     let letters = values.places.iter().map(|place| place.discarded.len()).sum::<usize>();
     if letters == 0 {
-        return DeadMail::None;
+        return ObsoleteMessages::None;
     }
     let mut checks = 0;
     for at in 0..values.places.len() {
         match proved_at(values, at) {
             Ok(more) => checks += more,
-            Err(why) => return DeadMail::Refuted { why },
+            Err(why) => return ObsoleteMessages::Refuted { why },
         }
     }
     if checks == 0 {
         let why = "nothing could be checked".to_string();
-        return DeadMail::Refuted { why };
+        return ObsoleteMessages::Refuted { why };
     }
-    DeadMail::Forgotten { letters, checks }
+    ObsoleteMessages::Forgotten { letters, checks }
 }
 
 /// Proves the claims of one node. Returns the number of checks, or the claim that fails.
@@ -72,7 +72,7 @@ fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
             checks += 1;
             if protocol.ignores(me, &node.state, letter.from, &letter.message) {
                 claimed[number / 64] |= 1_u64 << (number % 64);
-                if node.takes(protocol, me, letter.from, &letter.message) {
+                if node.can_receive(protocol, me, letter.from, &letter.message) {
                     let (from, message) = (letter.from, letter.message.clone());
                     let what = AnyOccurrence::Message { from, message };
                     does_nothing(protocol, me, node, what, &mut out)?;
@@ -118,8 +118,8 @@ fn does_nothing(
     let said = format!("{message:?} from {from}");
     out.choices.chooser = Chooser::Script(Vec::new());
     let mut after = AnyNode::clone(node);
-    let came = after.happen(protocol, me, what, out);
-    let silent = out.sends.is_empty() && out.events.is_empty() && out.choices.made.is_empty();
+    let came = after.try_handle(protocol, me, what, out);
+    let silent = out.sends.is_empty() && out.events.is_empty() && out.choices.recorded.is_empty();
     if came.is_ok() && silent && after == **node {
         return Ok(());
     }

@@ -11,19 +11,19 @@ use crate::explore::packed::obsolete_messages::{must_stay, proved};
 use crate::explore::packed::symmetry;
 use crate::explore::packed::trace::StepNumbers;
 use crate::explore::packed::values::Values;
-use crate::explore::{DeadMail, Limits, Searched, Symmetry};
+use crate::explore::{Limits, ObsoleteMessages, SearchStats, Symmetry};
 use crate::observer::Observer;
 use crate::protocol::{ClientId, NodeId};
-use crate::scenario::Within;
+use crate::recovery::interned::InternedParts;
+use crate::recovery::{OriginVisitor, Recovery};
+use crate::scenario::ConstraintPredicate;
 use crate::scenario::budget::Bound;
 use crate::scenario::invariant::Violation;
 use crate::scenario::refinement::RefinementKind;
-use crate::system::calm::numbered::NumberedParts;
-use crate::system::calm::{Recovery, Show};
 use crate::system::replay::{Replay, replay};
-use crate::system::situation::Situation;
+use crate::system::search_state::SearchState;
 use crate::system::starts::Start;
-use crate::system::untested::Unmoved;
+use crate::system::untested::UnchangedMonitors;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// The packed search of one scenario.
@@ -65,7 +65,9 @@ impl<'a> Search<'a> for Packed<'a> {
         let (mut starts, mut first, mut all_reached) = (Vec::new(), Vec::new(), Vec::new());
         let mut known = BTreeSet::new();
         let goals = goals_of_nodes(scenario);
-        for Start { steps, here, shown, within } in Start::of_search(scenario, way) {
+        for Start { steps, state: here, observations: shown, in_constraint: within } in
+            Start::of_search(scenario, way)
+        {
             // There is no state to pack.
             if here.world.nodes.is_empty() {
                 return Err("a node panics as it starts".to_string());
@@ -79,7 +81,10 @@ impl<'a> Search<'a> for Packed<'a> {
                 continue;
             }
             // The tables apply such a constraint only to the node that takes a step.
-            if scenario.boundary.as_ref().is_some_and(|it| matches!(it.within, Within::Nodes(_)))
+            if scenario
+                .boundary
+                .as_ref()
+                .is_some_and(|it| matches!(it.within, ConstraintPredicate::Nodes(_)))
                 && !scenario.includes(&here.world)
             {
                 return Err("it starts outside the constraint on nodes".to_string());
@@ -132,11 +137,11 @@ impl<'a> Search<'a> for Packed<'a> {
         self.values.check_recovery_symmetric(recovery)
     }
 
-    fn discarded(&self, parts: &mut NumberedParts<'_>) -> Vec<u32> {
+    fn discarded(&self, parts: &mut InternedParts<'_>) -> Vec<u32> {
         let mut numbers = Vec::new();
         for (to, place) in self.scenario.node_ids().zip(&self.values.places) {
             let letters = place.discarded.iter().map(|&letter| place.letter(letter));
-            numbers.extend(letters.map(|letter| parts.number_of_message(to, letter)));
+            numbers.extend(letters.map(|letter| parts.intern_message(to, letter)));
         }
         numbers
     }
@@ -155,26 +160,26 @@ impl<'a> Search<'a> for Packed<'a> {
         self.core.stored().bytes + self.core.bytes() + self.values.bytes()
     }
 
-    fn worlds(&self, with_messages: bool, show: &mut Show<'_>) -> Result<(), String> {
+    fn worlds(&self, with_messages: bool, show: &mut OriginVisitor<'_>) -> Result<(), String> {
         self.core.each_world(with_messages, &mut |start, ids| {
             show(start, &self.values.situation(ids, true).world)
         })
     }
 
-    fn closed(mut self, wants_coverage: bool) -> (Findings<AnyStep>, Searched) {
+    fn closed(mut self, wants_coverage: bool) -> (Findings<AnyStep>, SearchStats) {
         let values = &self.values;
-        let mut unmoved = Unmoved::first(self.scenario);
-        values.watches.iter().for_each(|watches| unmoved.look(watches));
+        let mut unmoved = UnchangedMonitors::initial(self.scenario);
+        values.watches.iter().for_each(|watches| unmoved.update(watches));
         unmoved.remove(&values.with_actions);
         unmoved.remove(self.core.step_check.as_ref().map_or(&[], |check| &check.moved));
-        self.core.findings.unmoved = unmoved.left;
+        self.core.findings.unmoved = unmoved.indices;
         self.core.findings.came_to_rest = self.core.checked_parts.came_to_rest;
         if wants_coverage {
             let goals = &self.core.findings.goals;
             self.core.findings.coverage = Some(covered(values, &self.core.tables, goals));
         }
         let stored = self.core.stored();
-        let searched = Searched {
+        let searched = SearchStats {
             packed: true,
             fallback: None,
             on_disk: self.core.on_disk && self.limits.peers.is_none(),
@@ -201,8 +206,8 @@ impl<'a> Search<'a> for Packed<'a> {
                 }
             },
             dead_mail: match must_stay(self.scenario) {
-                _ if self.limits.full => DeadMail::Kept { why: "as requested".to_string() },
-                Some(why) => DeadMail::Kept { why: why.to_string() },
+                _ if self.limits.full => ObsoleteMessages::Kept { why: "as requested".to_string() },
+                Some(why) => ObsoleteMessages::Kept { why: why.to_string() },
                 None => proved(values),
             },
         };
@@ -234,7 +239,7 @@ fn steps_of(values: &Values<'_>, starts: &[Vec<AnyStep>], steps: Vec<StepNumbers
 /// Returns those of `goals` that the nodes of a state reach, and the panics of goals.
 fn reached(
     scenario: &AnyScenario,
-    there: &Situation,
+    there: &SearchState,
     goals: &[usize],
 ) -> (Vec<usize>, Vec<Violation>) {
     let (mut reached, mut panics) = (Vec::new(), Vec::new());
@@ -266,10 +271,10 @@ impl Values<'_> {
         Ok(seen)
     }
 
-    /// Like [`look`](Self::look), for an unpacked state and without the symmetry check.
+    /// Like [`update`](Self::update), for an unpacked state and without the symmetry check.
     pub(super) fn judge(
         &self,
-        there: &Situation,
+        there: &SearchState,
         node: usize,
         goals: &[usize],
     ) -> (Vec<Violation>, Vec<usize>) {
@@ -307,6 +312,6 @@ impl Values<'_> {
     /// Returns the violation for a nondeterministic handler.
     pub(super) fn impurity(&self, step: StepNumbers) -> Violation {
         let (differs, step) = (self.differs(step), self.step(step));
-        Violation::of_purity(&AnyStep { choices: Vec::new(), ..step }, differs)
+        Violation::nondeterminism(&AnyStep { choices: Vec::new(), ..step }, differs)
     }
 }

@@ -84,14 +84,14 @@ impl StepCheck {
             return Vec::new();
         }
         let results = self.mapped[from].check_step(&self.mapped[to]);
-        for at in results.moved {
+        for at in results.changed {
             if !self.moved.contains(&at) {
                 self.moved.push(at);
             }
         }
         let mut violations = Vec::new();
-        for (at, broken) in results.broken {
-            let invariant = scenario.histories().nth(at).expect("a monitor").to_string();
+        for (at, broken) in results.violations {
+            let invariant = scenario.history_names().nth(at).expect("a monitor").to_string();
             violations.push(Violation { invariant, reason: broken.to_string() });
         }
         violations

@@ -5,7 +5,7 @@
 //! kept as a **template**. The actions of a slot are copied from templates, which each node can do
 //! on its own thread.
 
-use crate::explore::packed::place::held_bit;
+use crate::explore::packed::node_values::held_bit;
 use crate::explore::packed::rows::{Rows, Slim};
 use crate::explore::packed::sleep::bits;
 use crate::explore::packed::tables::{
@@ -14,18 +14,18 @@ use crate::explore::packed::tables::{
 use crate::explore::packed::values::{Cause, Cost, HandlerAnswer, Values};
 use crate::explore::threads::Threads;
 use crate::protocol::NodeId;
-use crate::protocol::mail::Links;
-use crate::protocol::node::asked;
-use crate::scenario::Offered;
+use crate::protocol::mailbox::Links;
+use crate::protocol::node::try_user_code;
+use crate::scenario::InputGuard;
 use crate::scenario::invariant::Scope;
-use crate::system::situation::{MailFate, other_acts};
+use crate::system::search_state::{MessageAction, other_acts};
 use crate::system::untyped::{AnyAct, Value};
 
 /// Identifies an action across the slots of one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum ActionKind {
     /// The message with this id is delivered, dropped or duplicated.
-    Letter(MailFate, u32),
+    Letter(MessageAction, u32),
     /// The input with this id is delivered.
     Input(u32),
     /// A handler is called for the cause with this id: a timer, a tick, a crash or a restart.
@@ -37,9 +37,9 @@ impl ActionKind {
     #[inline]
     pub(super) fn code(self) -> u32 {
         let (id, kind) = match self {
-            ActionKind::Letter(MailFate::Deliver, letter) => (letter, 0),
-            ActionKind::Letter(MailFate::Drop, letter) => (letter, 1),
-            ActionKind::Letter(MailFate::Duplicate, letter) => (letter, 2),
+            ActionKind::Letter(MessageAction::Deliver, letter) => (letter, 0),
+            ActionKind::Letter(MessageAction::Drop, letter) => (letter, 1),
+            ActionKind::Letter(MessageAction::Duplicate, letter) => (letter, 2),
             ActionKind::Input(input) => (input, 3),
             ActionKind::Call(cause) => (cause, 4),
         };
@@ -51,9 +51,9 @@ impl ActionKind {
     #[inline]
     pub(super) fn of(code: u32) -> ActionKind {
         match (code >> 3, code & 7) {
-            (letter, 0) => ActionKind::Letter(MailFate::Deliver, letter),
-            (letter, 1) => ActionKind::Letter(MailFate::Drop, letter),
-            (letter, 2) => ActionKind::Letter(MailFate::Duplicate, letter),
+            (letter, 0) => ActionKind::Letter(MessageAction::Deliver, letter),
+            (letter, 1) => ActionKind::Letter(MessageAction::Drop, letter),
+            (letter, 2) => ActionKind::Letter(MessageAction::Duplicate, letter),
             (input, 3) => ActionKind::Input(input),
             (cause, _) => ActionKind::Call(cause),
         }
@@ -62,7 +62,7 @@ impl ActionKind {
     /// Returns whether it drops or duplicates a message, which calls no handler.
     #[inline]
     pub(super) fn is_link_fault(self) -> bool {
-        matches!(self, ActionKind::Letter(MailFate::Drop | MailFate::Duplicate, _))
+        matches!(self, ActionKind::Letter(MessageAction::Drop | MessageAction::Duplicate, _))
     }
 }
 
@@ -196,8 +196,8 @@ impl Values<'_> {
     /// Returns the cause of the handler call that an action makes, if it makes one.
     pub(super) fn cause_of(&self, at: usize, kind: ActionKind) -> Option<Cause> {
         match kind {
-            ActionKind::Letter(MailFate::Deliver, letter) => Some(Cause::Letter(letter)),
-            ActionKind::Letter(MailFate::Drop | MailFate::Duplicate, _) => None,
+            ActionKind::Letter(MessageAction::Deliver, letter) => Some(Cause::Letter(letter)),
+            ActionKind::Letter(MessageAction::Drop | MessageAction::Duplicate, _) => None,
             ActionKind::Input(input) => Some(Cause::Input(input)),
             ActionKind::Call(cause) => Some(self.calls[at].causes[cause].clone()),
         }
@@ -239,15 +239,15 @@ impl Values<'_> {
         }
         let (me, node) = (NodeId::at(at), self.places[at].local(local));
         let (enabled, cost, guard) = match ActionKind::of(code) {
-            ActionKind::Letter(MailFate::Deliver, letter) => {
+            ActionKind::Letter(MessageAction::Deliver, letter) => {
                 let takes = self.places[at].takes(self.scenario, node, letter);
                 self.check_defers_symmetric(at, local, letter, takes)?;
                 (takes, 0, 0)
             }
-            ActionKind::Letter(fate @ MailFate::Drop, letter) => {
+            ActionKind::Letter(fate @ MessageAction::Drop, letter) => {
                 (true, self.letter_cost(at, Cost::Drop, fate, letter), 0)
             }
-            ActionKind::Letter(fate @ MailFate::Duplicate, letter) => {
+            ActionKind::Letter(fate @ MessageAction::Duplicate, letter) => {
                 (true, self.letter_cost(at, Cost::Duplicate, fate, letter), 0)
             }
             ActionKind::Input(number) => {
@@ -357,7 +357,7 @@ impl Values<'_> {
         let what = what.map(|what| &self.calls[at].causes[what]);
         let is_input = matches!(what, Some(Cause::Input(_)));
         match (&self.scenario.offered, extra.guard) {
-            (Some(Offered::Nodes(_) | Offered::World(_)), _) if is_input => Class::Alone,
+            (Some(InputGuard::Nodes(_) | InputGuard::World(_)), _) if is_input => Class::Alone,
             (_, TICKS) => Class::Tick,
             (_, 0) if self.is_in_turn(extra.cost) => Class::Seen,
             (_, 0) => Class::Free,
@@ -368,10 +368,10 @@ impl Values<'_> {
     /// Returns the sleep bits that an outcome clears in addition to those of its class. This
     /// matters if an input is offered depending on the node that it is about.
     fn wakes(&self, at: usize, what: u32, before: u32, after: u32) -> u64 {
-        let Some(Offered::About(..)) = &self.scenario.offered else {
+        let Some(InputGuard::About(..)) = &self.scenario.offered else {
             return 0;
         };
-        let whom = |input| self.scenario.about(input).expect("every input is about a node");
+        let whom = |input| self.scenario.input_subject(input).expect("every input is about a node");
         let mut wakes = 0;
         if let Cause::Input(input) = self.calls[at].causes[what] {
             // A step of the node that the input is about might have withdrawn it.
@@ -381,8 +381,8 @@ impl Values<'_> {
         for (_, to, input) in &self.inputs {
             // An input that has just become available was not explored earlier.
             if whom(input).index() == at
-                && self.scenario.offers_about(input, after)
-                && !self.scenario.offers_about(input, before)
+                && self.scenario.guard_allows_about(input, after)
+                && !self.scenario.guard_allows_about(input, before)
             {
                 let to = self.scenario.node_ids().filter(|node| to.admits(*node));
                 wakes |=
@@ -407,12 +407,12 @@ impl Values<'_> {
         let node = self.places[at].local(local);
         self.scenario.invariants.iter().all(|invariant| match &invariant.scope {
             Scope::Node(check) => {
-                let said = asked(|| check(&self.scenario.protocol, NodeId::at(at), node));
+                let said = try_user_code(|| check(&self.scenario.protocol, NodeId::at(at), node));
                 said.is_ok_and(|result| result.is_ok())
             }
             Scope::History(monitor) => !monitor.maps_states(),
             Scope::Recovers(..) | Scope::Temporal(_) => true,
-            Scope::Nodes(_) | Scope::World(_) | Scope::Quiet(_) | Scope::Settles(..) => false,
+            Scope::Nodes(_) | Scope::World(_) | Scope::Quiescent(_) | Scope::Converges(..) => false,
         })
     }
 

@@ -1,14 +1,14 @@
 //! The values that ids refer to.
 //!
 //! A handler's result is cached by local state and cause, because it does not depend on the
-//! mailbox, the budgets, the monitors or other nodes. Handlers are called through [`Node::happen`],
-//! and their effects are applied by the same [`Mailbox`], [`Ledger`] and `Audience` as in `World` and
-//! `Situation`.
+//! mailbox, the budgets, the monitors or other nodes. Handlers are called through [`Node::try_handle`],
+//! and their effects are applied by the same [`Mailbox`], [`BudgetUsage`] and `Audience` as in `World` and
+//! `SearchState`.
 
 use std::sync::Arc;
 
 use crate::explore::packed::interned::{Interned, Lookup};
-use crate::explore::packed::place::{NodeValues, held_words};
+use crate::explore::packed::node_values::{NodeValues, held_words};
 use crate::explore::packed::rows::Rows;
 use crate::explore::packed::symmetry::proof::{ValueImages, input_renamed};
 use crate::explore::packed::tables::{
@@ -18,10 +18,10 @@ use crate::explore::packed::templates::{ActionKind, Templates};
 use crate::explore::packed::trace::{StepNumbers, UNCHOSEN};
 use crate::protocol::node::Panicked;
 use crate::protocol::{ClientId, NodeId};
-use crate::scenario::budget::{Bound, Charge, Ledger};
-use crate::scenario::{Offered, To};
-use crate::system::monitors::Shown;
-use crate::system::situation::{MailFate, Situation};
+use crate::scenario::budget::{Bound, BudgetUsage, Charge};
+use crate::scenario::{InputGuard, To};
+use crate::system::monitors::Observations;
+use crate::system::search_state::{MessageAction, SearchState};
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value};
 
 /// The interned values of one search.
@@ -57,7 +57,7 @@ pub(super) struct Values<'a> {
 }
 
 /// Budget usage, and the panic that ended the run, if any.
-type BudgetOrPanic = (Arc<Ledger>, Option<(NodeId, Panicked)>);
+type BudgetOrPanic = (Arc<BudgetUsage>, Option<(NodeId, Panicked)>);
 
 /// The cached handler calls of one node.
 pub(super) struct Calls {
@@ -141,7 +141,7 @@ impl<'a> Values<'a> {
         });
         let mut values = Values {
             scenario,
-            judges_mail: scenario.judges_mail(),
+            judges_mail: scenario.checks_messages(),
             places: scenario.node_ids().map(|me| NodeValues::new(me, discards)).collect(),
             calls: scenario.node_ids().map(|_| Calls::new()).collect(),
             ledgers: Interned::default(),
@@ -166,12 +166,13 @@ impl<'a> Values<'a> {
             held_words: words,
             apart: (!scenario.clocks.of.is_empty()).then_some(scenario.clocks.apart),
             offers: scenario.offered.as_ref().map(|offered| Offers {
-                by_mail: scenario.offers_by_mail(),
+                by_mail: scenario.guard_reads_messages(),
                 inputs: values.inputs.len() as u32,
                 about: match offered {
-                    Offered::Nodes(_) | Offered::World(_) => Vec::new(),
-                    Offered::About(..) => {
-                        let about = values.inputs.iter().filter_map(|(.., it)| scenario.about(it));
+                    InputGuard::Nodes(_) | InputGuard::World(_) => Vec::new(),
+                    InputGuard::About(..) => {
+                        let about =
+                            values.inputs.iter().filter_map(|(.., it)| scenario.input_subject(it));
                         about.map(|node| u32::from(node.0)).collect()
                     }
                 },
@@ -187,7 +188,7 @@ impl<'a> Values<'a> {
             events: Vec::new(),
             local: UNKNOWN,
         });
-        values.note(&Shown::default());
+        values.note(&Observations::default());
         values.post(&mut tables, Vec::new());
         values.guard(&mut tables, vec![0; words]);
         let void = Extra { odd: OUTSIDE | UNSEEN, class: Class::Alone, ..Extra::default() };
@@ -201,8 +202,8 @@ impl<'a> Values<'a> {
 
     /// Interns a state, and returns its ids: a slot for each node, the budget usage and the
     /// monitors.
-    pub(super) fn ids_of(&mut self, tables: &mut Tables, situation: &Situation) -> Vec<u32> {
-        let Situation { world, ledger, watches, panicked } = situation;
+    pub(super) fn ids_of(&mut self, tables: &mut Tables, situation: &SearchState) -> Vec<u32> {
+        let SearchState { world, ledger, watches, panicked } = situation;
         let mut ids = Vec::new();
         for (at, (node, mail)) in world.nodes.iter().zip(&world.mail).enumerate() {
             let place = &mut self.places[at];
@@ -217,13 +218,13 @@ impl<'a> Values<'a> {
 
     /// Unpacks the state with these ids. It has messages in flight only if `with_messages` is set,
     /// and never has discarded ones.
-    pub(super) fn situation(&self, ids: &[u32], with_messages: bool) -> Situation {
+    pub(super) fn situation(&self, ids: &[u32], with_messages: bool) -> SearchState {
         let [slots @ .., ledger, watches] = ids else {
             unreachable!("a state has budget usage and monitors");
         };
         let (ledger, panicked) = &self.ledgers[*ledger];
         let watches = &self.watches[*watches];
-        Situation {
+        SearchState {
             world: self.world(slots, with_messages),
             ledger: Arc::clone(ledger),
             watches: Arc::clone(watches),
@@ -254,7 +255,7 @@ impl<'a> Values<'a> {
         match what {
             Cause::Letter(letter) => {
                 let letter = self.places[me.index()].letter(*letter);
-                MailFate::Deliver.of(letter.from, letter.message.clone())
+                MessageAction::Deliver.to_act(letter.from, letter.message.clone())
             }
             Cause::Timer(timer) => AnyAct::Timeout(timer.clone()),
             Cause::Input(input) => {
@@ -283,7 +284,7 @@ impl<'a> Values<'a> {
             && kind.is_link_fault()
         {
             let letter = self.places[at].letter(letter);
-            return AnyStep::new(me, fate.of(letter.from, letter.message.clone()));
+            return AnyStep::new(me, fate.to_act(letter.from, letter.message.clone()));
         }
         let what = self.cause_of(at, kind).and_then(|cause| calls.causes.find(&cause));
         let what = what.expect("an action that was taken");
@@ -300,11 +301,11 @@ impl<'a> Values<'a> {
         &mut self,
         at: usize,
         cost: Cost,
-        fate: MailFate,
+        fate: MessageAction,
         letter: u32,
     ) -> u32 {
         let letter = self.places[at].letter(letter);
-        let act = fate.of(letter.from, letter.message.clone());
+        let act = fate.to_act(letter.from, letter.message.clone());
         self.cost_of(cost, AnyStep::new(NodeId::at(at), act))
     }
 
@@ -315,16 +316,17 @@ impl<'a> Values<'a> {
 
     /// Returns the id of a step's cost, or 0 if the step is always free.
     fn cost_of(&mut self, cost: Cost, step: AnyStep) -> u32 {
-        match Ledger::charge(self.scenario, &step) {
-            Charge::Nothing => 0,
-            Charge::Counted | Charge::InTurn => self.cost(cost, Some(step)),
+        match BudgetUsage::charge(self.scenario, &step) {
+            Charge::Free => 0,
+            Charge::Counted | Charge::Ordered => self.cost(cost, Some(step)),
         }
     }
 
     /// Returns whether a cost depends on the order of steps.
     pub(super) fn is_in_turn(&self, cost: u32) -> bool {
         let step = &self.charged_for[cost as usize];
-        step.as_ref().is_some_and(|step| Ledger::charge(self.scenario, step) == Charge::InTurn)
+        step.as_ref()
+            .is_some_and(|step| BudgetUsage::charge(self.scenario, step) == Charge::Ordered)
     }
 
     pub(super) fn cost(&mut self, cost: Cost, step: Option<AnyStep>) -> u32 {
@@ -357,7 +359,7 @@ impl<'a> Values<'a> {
     pub(super) fn ledger(
         &mut self,
         tables: &mut Tables,
-        ledger: Arc<Ledger>,
+        ledger: Arc<BudgetUsage>,
         panicked: Option<(NodeId, Panicked)>,
     ) -> u32 {
         let (number, new) = self.ledgers.add((ledger, panicked));
@@ -395,14 +397,14 @@ impl<'a> Values<'a> {
     ) -> u32 {
         let (number, new) = self.watches.resolve(watches);
         if new {
-            let broken = self.watches[number].iter().any(|watch| watch.broken.is_some());
+            let broken = self.watches[number].iter().any(|watch| watch.violation.is_some());
             tables.broken.push(broken);
             tables.alarmed |= broken;
         }
         number
     }
 
-    pub(super) fn note(&mut self, shown: &Shown) -> u32 {
+    pub(super) fn note(&mut self, shown: &Observations) -> u32 {
         self.notes.number_of((shown.goals.clone(), shown.marks.clone()))
     }
 
@@ -456,7 +458,7 @@ impl<'a> Values<'a> {
                         (renaming.nodes[at].into(), input)
                     });
                     let (_, _, asked) = &self.inputs[input as usize];
-                    self.scenario.offers(world, NodeId::at(to), asked)
+                    self.scenario.guard_allows(world, NodeId::at(to), asked)
                 },
             )?;
             offers.said.put(row, column, 1 + u32::from(offered));

@@ -5,14 +5,14 @@
 
 pub(crate) mod compact;
 pub(crate) mod fair_actions;
-pub(crate) mod place_index;
+pub(crate) mod offset_index;
 pub(crate) mod small_set;
 pub(crate) mod state_expander;
 pub(crate) mod storage;
 pub(crate) mod stored_states;
 
 use crate::protocol::cluster::World;
-use crate::protocol::node::{Node, asked};
+use crate::protocol::node::{Node, try_user_code};
 use crate::protocol::shared::Shared;
 use crate::protocol::time::Span;
 use crate::protocol::transitions::fair_actions::Fairness;
@@ -173,14 +173,14 @@ impl<T: Transitions> Steps<T> for T {
     }
 
     fn node(&self, state: &T::State) -> Node<T> {
-        let timers = self.enabled(state).into_iter().map(|action| (action, SOON.into()));
+        let timers = self.enabled(state).into_iter().map(|action| (action, ACTION_DELAY.into()));
         Node { state: state.clone(), timers: timers.collect(), up: true, clock: None }
     }
 }
 
 /// The delay of every action in simulation. It is the same for all, so each is equally likely to be
 /// next.
-const SOON: std::ops::Range<Span> = Span::millis(1)..Span::millis(100);
+const ACTION_DELAY: std::ops::Range<Span> = Span::millis(1)..Span::millis(100);
 
 impl<T: Transitions> Protocol for T {
     type State = T::State;
@@ -192,11 +192,11 @@ impl<T: Transitions> Protocol for T {
     fn start(&self, out: &mut Outbox<Self>) -> T::State {
         let initial = out.initial_states.take().unwrap_or_else(|| self.first());
         assert!(!initial.is_empty(), "`Transitions::first` returns no initial state");
-        let state = initial[one_of(initial.len(), out)].clone();
+        let state = initial[choose_index(initial.len(), out)].clone();
         out.initial_states = out.keeps_initial_states.then_some(initial);
         enabled_on_entry(self, &state, out)
             .into_iter()
-            .for_each(|action| out.set_timer(action, SOON));
+            .for_each(|action| out.set_timer(action, ACTION_DELAY));
         state
     }
 
@@ -208,14 +208,14 @@ impl<T: Transitions> Protocol for T {
         let mut states = Vec::new();
         let taken = ActionsTaken::One(&action, &mut states);
         let before = Enabled::collect(self, state, taken, Vec::new());
-        *state = states.swap_remove(one_of(states.len(), out));
+        *state = states.swap_remove(choose_index(states.len(), out));
         let after = enabled_on_entry(self, state, out);
         for (action, _) in before {
             if after.binary_search(&action).is_err() {
                 out.cancel_timer(action);
             }
         }
-        after.into_iter().for_each(|action| out.set_timer(action, SOON));
+        after.into_iter().for_each(|action| out.set_timer(action, ACTION_DELAY));
     }
 
     fn action(&self, action: &T::Action) -> Option<String> {
@@ -228,10 +228,10 @@ impl<T: Transitions> Protocol for T {
 }
 
 /// Chooses the index of one of `states` states. A single state records no choice.
-fn one_of<T: Transitions>(states: usize, out: &mut Outbox<T>) -> usize {
+fn choose_index<T: Transitions>(states: usize, out: &mut Outbox<T>) -> usize {
     match states {
         1 => 0,
-        several => out.choose(several as u32) as usize,
+        count => out.choose(count as u32) as usize,
     }
 }
 
@@ -243,7 +243,7 @@ fn enabled_on_entry<T: Transitions>(
     out: &Outbox<T>,
 ) -> Vec<T::Action> {
     if let Some(constraint) = &out.constraint {
-        if let Ok(actions) = asked(|| system.enabled(state)) {
+        if let Ok(actions) = try_user_code(|| system.enabled(state)) {
             return actions;
         }
         let node = Node { state: state.clone(), timers: Vec::new(), up: true, clock: out.clock() };

@@ -30,12 +30,12 @@ impl<T: Ord> SmallSet<T> {
 
     /// Adds an item. Returns whether it was new.
     pub fn insert(&mut self, item: T) -> bool {
-        self.0.binary_search(&item).map_err(|at| self.0.insert(at, item)).is_err()
+        self.0.binary_search(&item).map_err(|index| self.0.insert(index, item)).is_err()
     }
 
     /// Removes an item. Returns whether it was present.
     pub fn remove(&mut self, item: &T) -> bool {
-        self.0.binary_search(item).map(|at| self.0.remove(at)).is_ok()
+        self.0.binary_search(item).map(|index| self.0.remove(index)).is_ok()
     }
 
     /// Keeps only the items for which `keep` returns `true`.

@@ -4,15 +4,15 @@
 use std::any::Any;
 use std::mem::{replace, take};
 
-use crate::lists::each;
+use crate::lists::map_vec;
 use crate::protocol::node::Node;
 use crate::protocol::transitions::fair_actions::{FairAction, Fairness};
 use crate::protocol::transitions::storage::{StateDraft, StateDrafts, StateList};
 use crate::protocol::transitions::stored_states::StoredStates;
-use crate::protocol::transitions::{ActionsTaken, Enabled, SOON, Transitions};
+use crate::protocol::transitions::{ACTION_DELAY, ActionsTaken, Enabled, Transitions};
 
 /// This many states are expanded twice to check purity, whatever the storage.
-const ALWAYS_REPEATED: usize = 10_000;
+const MIN_PURITY_CHECKS: usize = 10_000;
 
 /// Holds the successors of one state, in the order of their actions. Each thread of a search has
 /// its own. Each `node` argument is a [`Node`] of the transition system.
@@ -42,7 +42,7 @@ pub trait StateExpander {
     /// Puts a successor into a node, and leaves its timers as they are.
     fn read_successor(&self, successor: usize, node: &mut dyn Any);
     /// Puts a state of a list into a node, and leaves its timers as they are.
-    fn read(&self, list: &StateList, place: u32, node: &mut dyn Any);
+    fn read(&self, list: &StateList, offset: u32, node: &mut dyn Any);
     /// Sets the timers of a node to the actions that are enabled in its state. If `next` panics,
     /// the node has none.
     fn set_timers(&mut self, node: &mut dyn Any);
@@ -69,7 +69,7 @@ impl<'a, T: Transitions> TypedExpander<'a, T> {
     pub(super) fn new(system: &'a T, state: &T::State) -> Self {
         TypedExpander {
             system,
-            drafts: (T::STORAGE.open)(state),
+            drafts: (T::STORAGE.new_drafts)(state),
             fairness: Vec::new(),
             expanded: state.clone(),
             expanded_at: 0,
@@ -83,14 +83,15 @@ impl<'a, T: Transitions> TypedExpander<'a, T> {
     fn take_actions(&mut self) -> Vec<(T::Action, StateDraft)> {
         let taken = ActionsTaken::Each(&mut *self.drafts);
         let mut steps = Enabled::collect(self.system, &self.expanded, taken, take(&mut self.spare));
-        for at in (1..steps.len()).rev() {
-            let (action, draft) = &steps[at];
-            if steps[at - 1].0 != *action {
+        for index in (1..steps.len()).rev() {
+            let (action, draft) = &steps[index];
+            if steps[index - 1].0 != *action {
                 continue;
             }
-            let mut same_action = steps[..at].iter().rev().take_while(|(other, _)| other == action);
+            let mut same_action =
+                steps[..index].iter().rev().take_while(|(other, _)| other == action);
             if same_action.any(|(_, other)| self.drafts.are_equal(*draft, *other)) {
-                steps.remove(at);
+                steps.remove(index);
             }
         }
         steps
@@ -122,25 +123,25 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
 
     fn expand(&mut self, stored: &StoredStates, state: usize) -> Option<usize> {
         self.drafts.clear();
-        self.expanded_at = stored.place(state);
+        self.expanded_at = stored.offset(state);
         self.drafts.read(stored.list(), self.expanded_at, &mut self.expanded);
         let successors = self.take_actions();
         self.spare = replace(&mut self.successors, successors);
         stored.prefetch(self.successors.iter().map(|(_, draft)| draft.hash));
-        let repeats = state < ALWAYS_REPEATED || state.is_multiple_of(T::STORAGE.repeats_every);
+        let repeats = state < MIN_PURITY_CHECKS || state.is_multiple_of(T::STORAGE.purity_interval);
         (!repeats || self.is_repeatable()).then_some(self.successors.len())
     }
 
     fn purity_note(&self, states: usize) -> Option<String> {
-        let every = T::STORAGE.repeats_every;
-        (every > 1 && states > ALWAYS_REPEATED).then(|| {
-            format!("determinism was checked in {ALWAYS_REPEATED} states, then in one in {every}")
+        let every = T::STORAGE.purity_interval;
+        (every > 1 && states > MIN_PURITY_CHECKS).then(|| {
+            format!("determinism was checked in {MIN_PURITY_CHECKS} states, then in one in {every}")
         })
     }
 
     fn place_of(&self, stored: &StoredStates, successor: usize) -> Option<u32> {
         let (_, draft) = self.successors[successor];
-        stored.find(draft.hash, |place| self.drafts.is_at(draft, stored.list(), place))
+        stored.find(draft.hash, |offset| self.drafts.is_at(draft, stored.list(), offset))
     }
 
     fn expanded(&self) -> &dyn Any {
@@ -158,13 +159,13 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
 
     fn load_fairness(&mut self) -> Vec<FairAction> {
         self.fairness = self.system.fairness();
-        each(&self.fairness, |fair| fair.action.clone())
+        map_vec(&self.fairness, |fair| fair.action.clone())
     }
 
     fn fair_actions_of(&self, successor: usize, includes: &mut dyn FnMut(usize)) {
-        for (at, fair) in self.fairness.iter().enumerate() {
+        for (index, fair) in self.fairness.iter().enumerate() {
             if (fair.includes)(&self.expanded, &self.successors[successor].0) {
-                includes(at);
+                includes(index);
             }
         }
     }
@@ -174,9 +175,9 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
         self.drafts.read_draft(self.successors[successor].1, &mut node.state);
     }
 
-    fn read(&self, list: &StateList, place: u32, node: &mut dyn Any) {
+    fn read(&self, list: &StateList, offset: u32, node: &mut dyn Any) {
         let node = node.downcast_mut::<Node<T>>().expect(OWN_NODE);
-        self.drafts.read(list, place, &mut node.state);
+        self.drafts.read(list, offset, &mut node.state);
     }
 
     fn set_timers(&mut self, node: &mut dyn Any) {
@@ -185,7 +186,7 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
         self.spare =
             Enabled::collect(self.system, state, ActionsTaken::None, take(&mut self.spare));
         self.spare.dedup_by(|(one, _), (other, _)| one == other);
-        let delay = SOON.into();
+        let delay = ACTION_DELAY.into();
         timers.extend(self.spare.drain(..).map(|(action, _)| (action, delay)));
     }
 

@@ -17,15 +17,15 @@ use crate::protocol::transitions::compact::{BitReader, BitWriter, Compact};
 #[derive(Debug)]
 pub struct StateStorage<S> {
     /// Creates an empty list of drafts. The argument is any state, for use as scratch space.
-    pub(super) open: fn(&S) -> Box<dyn StateDrafts<S>>,
+    pub(super) new_drafts: fn(&S) -> Box<dyn StateDrafts<S>>,
     /// A large search expands one in this many states twice, to check that `next` is pure.
-    pub(super) repeats_every: usize,
+    pub(super) purity_interval: usize,
 }
 
 impl<S: Data> StateStorage<S> {
     /// Stores each state as it is, and clones it for each action. This works for any state.
     pub const WHOLE: StateStorage<S> =
-        StateStorage { open: |_| Box::new(WholeDrafts::new()), repeats_every: 1 };
+        StateStorage { new_drafts: |_| Box::new(WholeDrafts::new()), purity_interval: 1 };
 }
 
 impl<S: Compact> StateStorage<S> {
@@ -35,10 +35,10 @@ impl<S: Compact> StateStorage<S> {
     /// To check that `next` is pure, the search expands the first 10,000 states twice, and then one
     /// in 64.
     pub const COMPACT: StateStorage<S> = StateStorage {
-        open: |state| {
-            Box::new(CompactDrafts { drafts: Vec::new(), ends: vec![0], copy: state.clone() })
+        new_drafts: |state| {
+            Box::new(CompactDrafts { drafts: Vec::new(), ends: vec![0], scratch: state.clone() })
         },
-        repeats_every: 64,
+        purity_interval: 64,
     };
 }
 
@@ -53,7 +53,7 @@ pub enum StateList {
 pub trait WholeList: Any + Send + Sync {
     fn count(&self) -> usize;
     fn bytes(&self) -> usize;
-    fn are_equal(&self, place: usize, other: &StateList, other_place: usize) -> bool;
+    fn are_equal(&self, offset: usize, other: &StateList, other_offset: usize) -> bool;
     fn exchange(&mut self, one: usize, other: usize);
     fn keep_first(&mut self, count: usize);
     fn take_all_of(&mut self, other: &mut StateList);
@@ -66,8 +66,8 @@ impl<S: Data> WholeList for Vec<S> {
     fn bytes(&self) -> usize {
         size_of_val(&**self)
     }
-    fn are_equal(&self, place: usize, other: &StateList, other_place: usize) -> bool {
-        self[place] == other.whole::<S>()[other_place]
+    fn are_equal(&self, offset: usize, other: &StateList, other_offset: usize) -> bool {
+        self[offset] == other.whole::<S>()[other_offset]
     }
     fn exchange(&mut self, one: usize, other: usize) {
         self.swap(one, other);
@@ -83,7 +83,7 @@ impl<S: Data> WholeList for Vec<S> {
 const OWN_LIST: &str = "a list of this system's states";
 
 impl StateList {
-    pub(crate) fn next_place(&self) -> usize {
+    pub(crate) fn next_offset(&self) -> usize {
         match self {
             StateList::Words(words) => words.len(),
             StateList::Whole(states) => states.count(),
@@ -98,27 +98,27 @@ impl StateList {
         }
     }
 
-    /// Whether the state that occupies `places` equals the state at a place in `other`.
-    pub(crate) fn are_equal(&self, places: Range<usize>, other: &StateList, place: usize) -> bool {
+    /// Whether the state that occupies `range` equals the state at a place in `other`.
+    pub(crate) fn are_equal(&self, range: Range<usize>, other: &StateList, offset: usize) -> bool {
         match self {
-            StateList::Words(words) => starts_with(&other.words()[place..], &words[places]),
-            StateList::Whole(states) => states.are_equal(places.start, other, place),
+            StateList::Words(words) => starts_with(&other.words()[offset..], &words[range]),
+            StateList::Whole(states) => states.are_equal(range.start, other, offset),
         }
     }
 
-    /// Moves the state that occupies `places` to an earlier place. The states in between are lost.
-    pub(crate) fn move_down(&mut self, places: Range<usize>, to: usize) {
+    /// Moves the state that occupies `range` to an earlier place. The states in between are lost.
+    pub(crate) fn move_down(&mut self, range: Range<usize>, to: usize) {
         match self {
-            StateList::Words(words) => words.copy_within(places, to),
-            StateList::Whole(states) => states.exchange(places.start, to),
+            StateList::Words(words) => words.copy_within(range, to),
+            StateList::Whole(states) => states.exchange(range.start, to),
         }
     }
 
-    /// Removes the states from `place` on.
-    pub(crate) fn truncate(&mut self, place: usize) {
+    /// Removes the states from `offset` on.
+    pub(crate) fn truncate(&mut self, offset: usize) {
         match self {
-            StateList::Words(words) => words.truncate(place),
-            StateList::Whole(states) => states.keep_first(place),
+            StateList::Words(words) => words.truncate(offset),
+            StateList::Whole(states) => states.keep_first(offset),
         }
     }
 
@@ -132,9 +132,9 @@ impl StateList {
 
     /// Brings a state into the processor's cache.
     #[inline]
-    pub(super) fn prefetch(&self, place: u32) {
+    pub(super) fn prefetch(&self, offset: u32) {
         if let StateList::Words(words) = self {
-            black_box(words[place as usize]);
+            black_box(words[offset as usize]);
         }
     }
 
@@ -180,8 +180,8 @@ pub(super) trait StateDrafts<S>: Debug + Send + Sync {
     fn read_draft(&self, draft: StateDraft, into: &mut S);
     /// Returns an empty list of the kind that the methods below take.
     fn new_list(&self) -> StateList;
-    fn is_at(&self, draft: StateDraft, list: &StateList, place: u32) -> bool;
-    fn read(&self, list: &StateList, place: u32, into: &mut S);
+    fn is_at(&self, draft: StateDraft, list: &StateList, offset: u32) -> bool;
+    fn read(&self, list: &StateList, offset: u32, into: &mut S);
     /// Moves a draft to the end of a list.
     fn store(&mut self, draft: StateDraft, list: &mut StateList);
 }
@@ -243,11 +243,11 @@ impl<S: Data> StateDrafts<S> for WholeDrafts<S> {
     fn new_list(&self) -> StateList {
         StateList::Whole(Box::new(Vec::<S>::new()))
     }
-    fn is_at(&self, draft: StateDraft, list: &StateList, place: u32) -> bool {
-        *self.draft(draft) == list.whole::<S>()[place as usize]
+    fn is_at(&self, draft: StateDraft, list: &StateList, offset: u32) -> bool {
+        *self.draft(draft) == list.whole::<S>()[offset as usize]
     }
-    fn read(&self, list: &StateList, place: u32, into: &mut S) {
-        into.clone_from(&list.whole()[place as usize]);
+    fn read(&self, list: &StateList, offset: u32, into: &mut S) {
+        into.clone_from(&list.whole()[offset as usize]);
     }
     fn store(&mut self, draft: StateDraft, list: &mut StateList) {
         list.whole_mut().push(self.take_draft(draft));
@@ -260,7 +260,7 @@ struct CompactDrafts<S> {
     /// A zero, and then where each draft ends.
     ends: Vec<usize>,
     /// Every action changes this one value, so its memory is reused.
-    copy: S,
+    scratch: S,
 }
 
 impl<S> CompactDrafts<S> {
@@ -275,12 +275,12 @@ impl<S: Compact> StateDrafts<S> for CompactDrafts<S> {
         self.ends.truncate(1);
     }
     fn begin_draft(&mut self, from: &S) -> &mut S {
-        self.copy.reset_to(from);
-        &mut self.copy
+        self.scratch.reset_to(from);
+        &mut self.scratch
     }
     fn end_draft(&mut self) -> StateDraft {
         let (number, start) = (self.ends.len() - 1, self.drafts.len());
-        BitWriter::write(&self.copy, &mut self.drafts);
+        BitWriter::write(&self.scratch, &mut self.drafts);
         self.ends.push(self.drafts.len());
         StateDraft::new(number, &self.drafts[start..])
     }
@@ -293,11 +293,11 @@ impl<S: Compact> StateDrafts<S> for CompactDrafts<S> {
     fn new_list(&self) -> StateList {
         StateList::Words(Vec::new())
     }
-    fn is_at(&self, draft: StateDraft, list: &StateList, place: u32) -> bool {
-        starts_with(&list.words()[place as usize..], &self.drafts[self.range(draft)])
+    fn is_at(&self, draft: StateDraft, list: &StateList, offset: u32) -> bool {
+        starts_with(&list.words()[offset as usize..], &self.drafts[self.range(draft)])
     }
-    fn read(&self, list: &StateList, place: u32, into: &mut S) {
-        BitReader::read(into, &list.words()[place as usize..]);
+    fn read(&self, list: &StateList, offset: u32, into: &mut S) {
+        BitReader::read(into, &list.words()[offset as usize..]);
     }
     fn store(&mut self, draft: StateDraft, list: &mut StateList) {
         list.words_mut().extend_from_slice(&self.drafts[self.range(draft)]);

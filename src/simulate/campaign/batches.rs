@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::observer::{Observer, Progress};
 use crate::scenario::invariant::DETERMINISTIC;
-use crate::simulate::campaign::kinds::Kinds;
+use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::{PacedRuns, RunId};
 use crate::simulate::campaign::totals::CampaignTotals;
@@ -23,7 +23,7 @@ impl CampaignTotals {
     pub(super) fn run_batches(
         &mut self,
         runner: &Runner<'_>,
-        kinds: &mut Kinds,
+        kinds: &mut FailureKinds,
         on_round: &mut dyn FnMut(Round, bool),
         observer: &mut dyn Observer,
     ) -> Option<String> {
@@ -39,13 +39,13 @@ impl CampaignTotals {
             if campaign.until == Until::Enough && self.results.runs > 0 && observer.enough() {
                 break;
             }
-            let many = BATCH.min(campaign.end() - campaign.first - self.results.runs);
-            let lasted = self.results.virtual_micros;
-            let (finished, interrupted) = runner.batch((self.results.runs, many), &interrupt);
+            let count = BATCH.min(campaign.end() - campaign.first - self.results.runs);
+            let elapsed = self.results.virtual_micros;
+            let (finished, interrupted) = runner.batch((self.results.runs, count), &interrupt);
             for round in finished {
                 self.add(&round);
                 let violation = round.outcome.violation.as_ref();
-                let is_new = violation.is_some_and(|it| kinds.note(round.entry.run, it, 1));
+                let is_new = violation.is_some_and(|it| kinds.record(round.entry.run, it, 1));
                 on_round(round, is_new);
                 if campaign.is_over(&self.results) {
                     break;
@@ -58,10 +58,10 @@ impl CampaignTotals {
                 break;
             }
             stopped = interrupted.or_else(|| observer.look(&self.progress(campaign)));
-            if self.results.virtual_micros == lasted && campaign.until != Until::Runs {
+            if self.results.virtual_micros == elapsed && campaign.until != Until::Runs {
                 stopped.get_or_insert(format!(
                     "no virtual time passes in {}",
-                    words::many(many, "run")
+                    words::pluralize(count, "run")
                 ));
             }
         }
@@ -72,20 +72,22 @@ impl CampaignTotals {
     }
 
     /// Returns the result of a finished campaign.
-    pub(in crate::simulate) fn close(
+    pub(in crate::simulate) fn finish(
         mut self,
         scenario: &AnyScenario,
         campaign: &Campaign,
         failures: Vec<Failure>,
-        kinds: &Kinds,
+        kinds: &FailureKinds,
         stopped: Option<String>,
     ) -> Simulation {
-        let alike = kinds.kept.iter().map(|kept| kept.alike);
-        let mut failures =
-            failures.into_iter().zip(alike).map(|(failure, alike)| Failure { alike, ..failure });
+        let count = kinds.failures.iter().map(|kept| kept.alike);
+        let mut failures = failures
+            .into_iter()
+            .zip(count)
+            .map(|(failure, count)| Failure { alike: count, ..failure });
         let (failure, others) = (failures.next(), failures.collect::<Vec<_>>());
-        let broken = failure.as_ref().map(|failure| &failure.violation);
-        let evidence = self.judge(scenario, campaign, broken, stopped);
+        let violation = failure.as_ref().map(|failure| &failure.violation);
+        let evidence = self.evidence(scenario, campaign, violation, stopped);
         let results = &mut self.results;
         let mut untested = untested(scenario, &results.unmoved, results.came_to_rest);
         for failure in failure.iter().chain(&others) {
@@ -97,12 +99,12 @@ impl CampaignTotals {
                 ));
             }
         }
-        if let Some(boundary) = scenario.boundary.as_ref().filter(|_| results.at_boundary > 0) {
+        if let Some(constraint) = scenario.boundary.as_ref().filter(|_| results.at_boundary > 0) {
             untested.push(format!(
                 "{} of {} ended at the state constraint: {}",
                 results.at_boundary,
-                words::many(results.runs, "run"),
-                boundary.sentence
+                words::pluralize(results.runs, "run"),
+                constraint.sentence
             ));
         }
         // Tolerate a few such runs: severe faults can leave no majority for a long time.
@@ -113,7 +115,7 @@ impl CampaignTotals {
                 "in {} of {} clients were answered in less than a tenth of the seconds in which they \
                  waited",
                 results.unserved,
-                words::many(results.runs, "run")
+                words::pluralize(results.runs, "run")
             ));
         }
         Simulation { failure, others, ..self.simulation(scenario, evidence, untested) }
@@ -125,9 +127,9 @@ impl CampaignTotals {
             runs: results.runs,
             of: (campaign.until == Until::Runs).then_some(campaign.runs),
             steps: results.tally.steps,
-            lasted: results.lasted(),
+            lasted: results.elapsed(),
             of_time: match campaign.until {
-                Until::Lasted(asked) => Some(asked),
+                Until::Lasted(target) => Some(target),
                 Until::Runs | Until::Enough => None,
             },
             reached: results.goals.iter().filter(|(_, runs)| *runs > 0).count(),

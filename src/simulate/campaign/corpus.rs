@@ -91,7 +91,7 @@ pub struct Guided {
     pub grew: Vec<(u64, u64)>,
     /// The earlier corpus, the first failing run of each kind, and the last run, after which the
     /// next campaign continues. Serialized as a count.
-    #[serde(serialize_with = "how_many")]
+    #[serde(serialize_with = "serialize_len")]
     pub corpus: Vec<Entry>,
 }
 
@@ -108,6 +108,6 @@ impl Guidance {
     }
 }
 
-fn how_many<S: Serializer>(corpus: &[Entry], to: S) -> Result<S::Ok, S::Error> {
-    to.serialize_u64(corpus.len() as u64)
+fn serialize_len<S: Serializer>(corpus: &[Entry], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_u64(corpus.len() as u64)
 }

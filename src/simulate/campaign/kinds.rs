@@ -4,14 +4,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::exact;
 use crate::protocol::NodeId;
+use crate::recovery::WITHOUT_LOSS;
 use crate::scenario::invariant::Violation;
-use crate::system::calm::WITHOUT_LOSS;
 use crate::system::untyped::AnyScenario;
 
 /// The first failing run of its kind.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Kept {
+pub struct DistinctFailure {
     /// The run number.
     #[serde(with = "exact")]
     pub run: u64,
@@ -23,7 +23,7 @@ pub struct Kept {
     pub alike: u64,
 }
 
-impl Kept {
+impl DistinctFailure {
     /// Returns the violation.
     pub(in crate::simulate) fn violation(&self) -> Violation {
         Violation { invariant: self.invariant.clone(), reason: self.reason.clone() }
@@ -34,46 +34,46 @@ impl Kept {
 ///
 /// Two failures are of one kind if they violate the same invariant and their reasons differ only in
 /// numbers, node names and bracketed text.
-pub(in crate::simulate) struct Kinds<'a> {
+pub(in crate::simulate) struct FailureKinds<'a> {
     scenario: &'a AnyScenario,
-    most: usize,
+    max: usize,
     /// The invariant of each, and the kind of its reason.
     known: Vec<(String, String)>,
-    pub(in crate::simulate) kept: Vec<Kept>,
+    pub(in crate::simulate) failures: Vec<DistinctFailure>,
 }
 
-impl Kinds<'_> {
-    /// Creates an empty set that keeps at most `most` kinds.
-    pub(in crate::simulate) fn none(scenario: &AnyScenario, most: usize) -> Kinds<'_> {
-        Kinds { scenario, most: most.max(1), known: Vec::new(), kept: Vec::new() }
+impl FailureKinds<'_> {
+    /// Creates an empty set that keeps at most `max` kinds.
+    pub(in crate::simulate) fn new(scenario: &AnyScenario, max: usize) -> FailureKinds<'_> {
+        FailureKinds { scenario, max: max.max(1), known: Vec::new(), failures: Vec::new() }
     }
 
     /// Restores the kinds of a saved campaign.
-    pub(in crate::simulate) fn resume(&mut self, kept: &[Kept]) {
-        for one in kept {
-            self.known.push(self.kind(&one.violation()));
-            self.kept.push(one.clone());
+    pub(in crate::simulate) fn resume(&mut self, failures: &[DistinctFailure]) {
+        for failure in failures {
+            self.known.push(self.kind(&failure.violation()));
+            self.failures.push(failure.clone());
         }
     }
 
-    /// Records `alike` failing runs of one kind, of which `run` is the first. Returns whether it
+    /// Records `count` failing runs of one kind, of which `run` is the first. Returns whether it
     /// was kept as a new kind.
-    pub(in crate::simulate) fn note(
+    pub(in crate::simulate) fn record(
         &mut self,
         run: u64,
         violation: &Violation,
-        alike: u64,
+        count: u64,
     ) -> bool {
         let kind = self.kind(violation);
         match self.known.iter().position(|known| *known == kind) {
             Some(known) => {
-                self.kept[known].alike += alike;
+                self.failures[known].alike += count;
                 false
             }
-            None if self.kept.len() < self.most => {
+            None if self.failures.len() < self.max => {
                 let Violation { invariant, reason } = violation.clone();
                 self.known.push(kind);
-                self.kept.push(Kept { run, invariant, reason, alike });
+                self.failures.push(DistinctFailure { run, invariant, reason, alike: count });
                 true
             }
             None => false,
@@ -88,28 +88,29 @@ impl Kinds<'_> {
 /// Normalizes a reason: numbers and node names become `#`, lists of them collapse to one, and
 /// bracketed text is removed.
 pub(crate) fn kind_of(reason: &str, scenario: &AnyScenario) -> String {
-    let is_sign = |letter: char| !letter.is_alphanumeric() && letter != '_';
+    let is_separator = |ch: char| !ch.is_alphanumeric() && ch != '_';
     let names: Vec<String> = scenario.node_ids().map(|node| scenario.node_name(node)).collect();
-    let is_node = |word: &str| NodeId::printed(word).is_some() || names.iter().any(|it| it == word);
+    let is_node =
+        |word: &str| NodeId::parse_exact(word).is_some() || names.iter().any(|it| it == word);
     let (mut kind, mut depth) = (String::new(), 0_u32);
     // Whether a run that does not recover starts by losing messages is incidental.
     let lossy = reason.strip_prefix("after faults stop with ").and_then(|it| it.split_once(", "));
     let reason =
         lossy.map(|(_, rest)| rest).or(reason.strip_prefix(WITHOUT_LOSS)).unwrap_or(reason);
-    for part in reason.split_inclusive(is_sign) {
-        let word = part.trim_end_matches(is_sign);
+    for part in reason.split_inclusive(is_separator) {
+        let word = part.trim_end_matches(is_separator);
         if depth == 0 {
             let word = if !word.is_empty() && is_node(word) { "#" } else { word };
-            for letter in word.chars().map(|it| if it.is_ascii_digit() { '#' } else { it }) {
-                if letter != '#' || !kind.ends_with('#') {
-                    kind.push(letter);
+            for ch in word.chars().map(|it| if it.is_ascii_digit() { '#' } else { it }) {
+                if ch != '#' || !kind.ends_with('#') {
+                    kind.push(ch);
                 }
             }
         }
         match &part[word.len()..] {
             "[" | "(" | "{" => depth += 1,
             "]" | ")" | "}" => depth = depth.saturating_sub(1),
-            sign if depth == 0 => kind += sign,
+            separator if depth == 0 => kind += separator,
             _ => {}
         }
     }
@@ -125,10 +126,10 @@ mod tests {
     use crate::explain::toy::scenario;
 
     #[test]
-    fn reasons_are_alike_where_they_differ_in_numbers_and_names_only() {
+    fn kinds_ignore_numbers_and_names() {
         let scenario = scenario(2).names(&["alice", "bob"]);
-        let kind = |reason: &str| kind_of(reason, &scenario.system());
-        for (one, other, alike) in [
+        let kind = |reason: &str| kind_of(reason, &scenario.erased());
+        for (one, other, same) in [
             ("alice enters while bob is inside", "bob enters while alice is inside", true),
             (
                 "after faults stop, a run ends",
@@ -147,7 +148,7 @@ mod tests {
             ("nobody is late", "n1 is late", false),
             ("a: 1; b: 2", "a: 1", false),
         ] {
-            assert_eq!(kind(one) == kind(other), alike, "{one} / {other}: {}", kind(one));
+            assert_eq!(kind(one) == kind(other), same, "{one} / {other}: {}", kind(one));
         }
     }
 }

@@ -4,10 +4,11 @@
 //! - `recording` records a failing run, and `corpus` holds runs to repeat.
 //! - `totals` holds the results and saved state, and `kinds` groups failures.
 //! - `shards` divides a campaign among machines.
-//! - `rerun` is a saved run, and `twice` checks determinism.
+//! - `rerun` is a saved run, and `determinism` checks determinism.
 
 mod batches;
 pub(crate) mod corpus;
+mod determinism;
 pub(crate) mod kinds;
 mod recording;
 pub(crate) mod rerun;
@@ -15,7 +16,6 @@ pub(crate) mod runner;
 pub(crate) mod sampler;
 pub(crate) mod shards;
 pub(crate) mod totals;
-mod twice;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -28,15 +28,15 @@ use crate::random::{Purpose, stream};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{InvariantKind, Violation};
 use crate::simulate::campaign::corpus::{Entry, Guidance, Guided};
-use crate::simulate::campaign::kinds::Kinds;
+use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
 use crate::simulate::campaign::runner::{Round, Runner, paced_plan};
 use crate::simulate::campaign::sampler::{PacedRuns, RunId, Sampler};
-use crate::simulate::campaign::totals::{Books, CampaignTotals, chained};
+use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, chain_digest};
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::plan::preset::Plans;
-use crate::simulate::plan::strategy::Storms;
+use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
@@ -45,7 +45,7 @@ use crate::system::refinement::{CheckedBy, qualify_refinements};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 use crate::verdict::{Evidence, Omission, Verdict};
-use crate::words::many;
+use crate::words::pluralize;
 
 /// The settings of a campaign: a series of simulated runs.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -73,7 +73,7 @@ pub struct Campaign {
     pub plans: Plans,
     /// The saved state to resume from. Its runs are not executed again. A campaign that began
     /// without paced runs continues without them. One with a corpus resumes from that instead.
-    pub from: Option<Box<Books>>,
+    pub from: Option<Box<CampaignState>>,
     /// The corpus of runs to repeat first, if any.
     pub guided: Option<Guidance>,
 }
@@ -122,10 +122,10 @@ impl Campaign {
     }
 
     /// Returns whether the campaign is over after these runs.
-    pub(in crate::simulate) fn is_over(&self, totals: &Books) -> bool {
+    pub(in crate::simulate) fn is_over(&self, totals: &CampaignState) -> bool {
         let failed = totals.failures > 0 && !self.keep_going;
-        let lasted = matches!(self.until, Until::Lasted(asked) if totals.lasted() >= asked);
-        failed || lasted || totals.runs >= self.end() - self.first
+        let elapsed = matches!(self.until, Until::Lasted(asked) if totals.elapsed() >= asked);
+        failed || elapsed || totals.runs >= self.end() - self.first
     }
 }
 
@@ -214,15 +214,15 @@ pub(in crate::simulate) fn simulate(
 ) -> Result<Simulation, String> {
     let campaign = &campaign.numbered_for(sampler);
     if let Some(results) = campaign.from.as_deref()
-        && !scenario.names_kinds()
+        && !scenario.has_explicit_kinds()
         && !results.as_allowed
         && !matches!(campaign.plans, Plans::Given(_))
     {
         return report_legacy_campaign(scenario, (campaign, results), observer);
     }
     let runner = Runner::new(scenario, campaign, sampler)?;
-    let mut totals = CampaignTotals::none(scenario, campaign);
-    let mut kinds = Kinds::none(scenario, campaign.keeps);
+    let mut totals = CampaignTotals::new(scenario, campaign);
+    let mut kinds = FailureKinds::new(scenario, campaign.keeps);
     let mut stopped = None;
     if let Some(results) = campaign.from.as_ref().filter(|_| campaign.guided.is_none()) {
         stopped =
@@ -230,9 +230,9 @@ pub(in crate::simulate) fn simulate(
     }
     // Failures are recorded as they are found: at a time limit it would be too late.
     let (mut failures, mut last, interrupt) = (Vec::new(), None, observer.interrupt(GRACE));
-    for kept in &kinds.kept {
-        let entry = runner.entry_within(kept.run, &interrupt);
-        failures.push(record_failure(&runner, &entry, &kept.violation(), &interrupt));
+    for failure in &kinds.failures {
+        let entry = runner.entry_within(failure.run, &interrupt);
+        failures.push(record_failure(&runner, &entry, &failure.violation(), &interrupt));
     }
     let on_round = &mut |round: Round, is_new_failure: bool| {
         if let Some(violation) = round.outcome.violation.filter(|_| is_new_failure) {
@@ -245,7 +245,7 @@ pub(in crate::simulate) fn simulate(
         failures.iter().map(|it| Entry { seed: it.seed, run: it.run, plan: it.plan.clone() });
     let guided =
         campaign.guided.as_ref().map(|it| it.report(totals.results.runs, failed.chain(last)));
-    let mut simulation = totals.close(scenario, campaign, failures, &kinds, stopped);
+    let mut simulation = totals.finish(scenario, campaign, failures, &kinds, stopped);
     if runner.lacks_paced {
         let note = "the campaign began without paced runs, and continues without them";
         simulation.untested.push(note.to_string());
@@ -257,20 +257,20 @@ pub(in crate::simulate) fn simulate(
 /// scenario named none. It cannot be extended, because new runs would sample differently.
 fn report_legacy_campaign(
     scenario: &AnyScenario,
-    (campaign, results): (&Campaign, &Books),
+    (campaign, results): (&Campaign, &CampaignState),
     observer: &mut dyn Observer,
 ) -> Result<Simulation, String> {
     if !(campaign.is_over(results) || campaign.until == Until::Enough && observer.enough()) {
         return Err(format!(
             "its {} sampled every kind of fault, but new runs sample only what the scenario \
              allows ({}): request no more runs than it has, or name another file",
-            many(results.runs, "run"),
-            scenario.storm_kinds().in_words()
+            pluralize(results.runs, "run"),
+            scenario.simulated_faults().describe()
         ));
     }
-    let mut then = scenario.clone();
-    then.storm.named = true;
-    simulate(&then, campaign, Sampler::Timed, observer)
+    let mut legacy = scenario.clone();
+    legacy.storm.named = true;
+    simulate(&legacy, campaign, Sampler::Timed, observer)
 }
 
 /// Implements [`run`](crate::simulate::run()).
@@ -285,18 +285,23 @@ pub(in crate::simulate) fn record(
     (seed, run): (u64, u64),
     only: Option<&str>,
 ) -> (Outcome, Vec<AnyStep>) {
-    let (outcome, journal) =
-        PreparedScenario::of(scenario).recorded(plan, (seed, run), only, RecordLevel::All, None);
+    let (outcome, journal) = PreparedScenario::of(scenario).run_recorded(
+        plan,
+        (seed, run),
+        only,
+        RecordLevel::All,
+        None,
+    );
     (outcome, journal.steps)
 }
 
 /// Returns the plan that run number `run` of a campaign with `seed` samples. A paced run is
 /// executed to record its faults.
 pub fn plan_of<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Plan {
-    let storms = Storms::of(scenario);
+    let strategy = PlanStrategy::of(scenario);
     match RunId::of(run) {
-        RunId::Timed(_) => storms.sample(&mut stream(seed, run, Purpose::Plan)),
-        RunId::Paced(..) => paced_plan(&scenario.system(), &storms, (seed, run)),
+        RunId::Timed(_) => strategy.sample(&mut stream(seed, run, Purpose::Plan)),
+        RunId::Paced(..) => paced_plan(&scenario.erased(), &strategy, (seed, run)),
     }
 }
 
@@ -310,7 +315,7 @@ impl CampaignTotals {
         if paced.runs > 0 {
             results.add_paced(*paced);
         }
-        if outcome.measures.is_hardly_served() {
+        if outcome.measures.is_starved() {
             results.unserved += 1;
             results.one_unserved.get_or_insert(results.runs);
         }
@@ -333,17 +338,17 @@ impl CampaignTotals {
             *all += times;
         }
         results.measures.add(&outcome.measures);
-        results.virtual_micros = (results.lasted() + outcome.lasted).as_micros();
-        self.digest = chained(self.digest, outcome.digest);
+        results.virtual_micros = (results.elapsed() + outcome.lasted).as_micros();
+        self.digest = chain_digest(self.digest, outcome.digest);
     }
 
     /// Returns the evidence for a verdict: the first violation, and what the runs covered and
     /// omitted.
-    pub(in crate::simulate) fn judge(
+    pub(in crate::simulate) fn evidence(
         &self,
         scenario: &AnyScenario,
         campaign: &Campaign,
-        broken: Option<&Violation>,
+        violated: Option<&Violation>,
         stopped: Option<String>,
     ) -> Evidence {
         let results = &self.results;
@@ -354,8 +359,8 @@ impl CampaignTotals {
             campaign.plans.in_words().map_or(String::new(), |plans| format!(" {plans}")),
             if campaign.twice { ", each executed twice" } else { "" },
             campaign.seed,
-            many(results.tally.steps, "step"),
-            many(seconds, "virtual second")
+            pluralize(results.tally.steps, "step"),
+            pluralize(seconds, "virtual second")
         );
         let missing = results.goals.iter().filter(|(_, runs)| *runs == 0);
         let mut missing: Vec<String> = missing.map(|(name, _)| name.clone()).collect();
@@ -378,9 +383,9 @@ impl CampaignTotals {
             omitted.push(Omission::TruncatedRuns { runs, steps });
         }
         omitted.extend(not_injected(scenario, &campaign.plans));
-        let is_asked = |name: &str| campaign.only.as_ref().is_none_or(|only| only == name);
+        let is_checked = |name: &str| campaign.only.as_ref().is_none_or(|only| only == name);
         if let Some(goal) = &scenario.storm.progress
-            && is_asked(goal.name)
+            && is_checked(goal.name)
             && results.at_boundary > 0
         {
             let (runs, goal) = (results.at_boundary, goal.name.to_string());
@@ -404,7 +409,7 @@ impl CampaignTotals {
             let mut why = format!(
                 "after {}, a sampled schedule had not recovered at its limit (Calm::timeouts for \
                  each node); if terms or counters grow for ever, name them in Protocol::terms_in_state",
-                many(results.recovery_undecided, "run")
+                pluralize(results.recovery_undecided, "run")
             );
             if is_constrained {
                 why.push_str("; or a run left the state constraint before it could be checked");
@@ -412,12 +417,12 @@ impl CampaignTotals {
             omitted.push(Omission::Recovery { invariant, why });
         }
         for invariant in &scenario.invariants {
-            if is_asked(invariant.name) && invariant.kind() == InvariantKind::Temporal {
+            if is_checked(invariant.name) && invariant.kind() == InvariantKind::Temporal {
                 let why = "a simulation cannot check it; use exploration";
                 omitted.push(Omission::liveness(invariant.name, why));
             }
         }
-        let violation = broken.cloned();
+        let violation = violated.cloned();
         let mut evidence = Evidence { violation, omitted, unreached: missing, covered };
         qualify_refinements(scenario, (CheckedBy::Simulation, &results.unmoved), &mut evidence);
         evidence

@@ -8,10 +8,10 @@ use crate::simulate::campaign::record;
 use crate::simulate::plan::Plan;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
-use crate::system::replay::{Detour, Replay};
+use crate::system::replay::{Replay, ReplayDivergence};
 use crate::system::untyped::numbered_cluster::{Journal, RecordLevel};
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::words::many;
+use crate::words::pluralize;
 
 /// The inputs that, with a scenario, reproduce a run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -28,14 +28,14 @@ pub struct Rerun {
     /// The number of steps.
     pub steps: u64,
     /// The outcome with a longer timeout.
-    pub later: Later,
+    pub later: StallKind,
 }
 
 /// The outcome of a run that missed its progress goal, when it is given ten times the timeout.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[doc(alias("stuck", "slow"))]
-pub enum Later {
+pub enum StallKind {
     /// It still makes no progress.
     Stuck,
     /// It makes progress, so it was only slow.
@@ -44,13 +44,13 @@ pub enum Later {
     Unknown,
 }
 
-impl Later {
+impl StallKind {
     /// Returns a description, such as `stuck: no progress, even with ten times the timeout`.
     pub fn in_words(self) -> &'static str {
         match self {
-            Later::Stuck => "stuck: no progress, even with ten times the timeout",
-            Later::Slow => "slow: it makes progress with ten times the timeout",
-            Later::Unknown => {
+            StallKind::Stuck => "stuck: no progress, even with ten times the timeout",
+            StallKind::Slow => "slow: it makes progress with ten times the timeout",
+            StallKind::Unknown => {
                 "unknown: with ten times the timeout, the run ends for another reason"
             }
         }
@@ -71,24 +71,24 @@ impl Rerun {
         (seed, run): (u64, u64),
         goal: &str,
     ) -> Option<(Rerun, Violation)> {
-        let (plan, later) = (plan.clone(), Later::Unknown);
+        let (plan, later) = (plan.clone(), StallKind::Unknown);
         let mut rerun = Rerun { seed, run, plan, steps: 0, later };
         let (outcome, journal) = rerun.count(scenario, goal);
-        rerun.steps = journal.many;
+        rerun.steps = journal.count;
         let violation = outcome.violation.filter(|found| found.invariant == goal)?;
         Some((rerun, violation))
     }
 
     /// Returns the outcome with ten times the timeout.
-    pub(crate) fn later(&self, scenario: &AnyScenario, goal: &str) -> Later {
-        let mut patient = scenario.clone();
-        patient.storm.healed = scenario.storm.healed * TIMEOUT_FACTOR;
+    pub(crate) fn later(&self, scenario: &AnyScenario, goal: &str) -> StallKind {
+        let mut extended = scenario.clone();
+        extended.storm.healed = scenario.storm.healed * TIMEOUT_FACTOR;
         let streams = (self.seed, self.run);
-        let outcome = PreparedScenario::of(&patient).run(&self.plan, streams, Some(goal));
+        let outcome = PreparedScenario::of(&extended).run(&self.plan, streams, Some(goal));
         match outcome.violation {
-            Some(found) if found.invariant == goal => Later::Stuck,
-            None if !outcome.cut_short && !outcome.at_boundary => Later::Slow,
-            Some(_) | None => Later::Unknown,
+            Some(found) if found.invariant == goal => StallKind::Stuck,
+            None if !outcome.cut_short && !outcome.at_boundary => StallKind::Slow,
+            Some(_) | None => StallKind::Unknown,
         }
     }
 
@@ -96,14 +96,14 @@ impl Rerun {
     /// reason.
     pub(crate) fn replay(&self, scenario: &AnyScenario, goal: &str) -> Replay {
         let (outcome, journal) = self.count(scenario, goal);
-        let steps = journal.many as usize;
+        let steps = journal.count as usize;
         let why = match outcome.violation {
             Some(violation) if violation.invariant == goal => {
                 return Replay::Breaks { steps, violation };
             }
             Some(other) => other.reason,
             None if outcome.cut_short => {
-                format!("the run is truncated after {}", many(scenario.storm.steps, "step"))
+                format!("the run is truncated after {}", pluralize(scenario.storm.steps, "step"))
             }
             None if outcome.at_boundary => {
                 "the run ends at the scenario's state constraint".to_string()
@@ -118,7 +118,7 @@ impl Rerun {
         match journal.steps.into_iter().next_back() {
             Some(step) => {
                 let (at, enabled) = (steps.saturating_sub(1), Vec::new());
-                Replay::WentAnotherWay(Box::new(Detour { at, step, why, enabled }))
+                Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step, why, enabled }))
             }
             None => Replay::RanToEnd,
         }
@@ -133,7 +133,7 @@ impl Rerun {
         let mut lossy = scenario.clone();
         lossy.faults.drops = 1;
         let (outcome, journal) = self.count(&lossy, goal);
-        journal.many == self.steps && outcome.violation.is_some_and(|it| it.invariant == goal)
+        journal.count == self.steps && outcome.violation.is_some_and(|it| it.invariant == goal)
     }
 
     /// Tries the plan with other random streams, and returns the first run that misses `goal`.
@@ -149,7 +149,13 @@ impl Rerun {
     /// Repeats the run, recording only the number of steps and the last one.
     fn count(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
         let (streams, only) = ((self.seed, self.run), Some(goal));
-        PreparedScenario::of(scenario).recorded(&self.plan, streams, only, RecordLevel::Last, None)
+        PreparedScenario::of(scenario).run_recorded(
+            &self.plan,
+            streams,
+            only,
+            RecordLevel::Last,
+            None,
+        )
     }
 
     /// Repeats the run and records every step.

@@ -12,12 +12,12 @@ use crate::random::{Purpose, stream};
 use crate::scenario::invariant::NO_PANIC;
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::corpus::Entry;
+use crate::simulate::campaign::determinism::run_twice;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, Sampler};
-use crate::simulate::campaign::totals::chained;
-use crate::simulate::campaign::twice::twice;
+use crate::simulate::campaign::totals::chain_digest;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::pace::Profile;
-use crate::simulate::plan::strategy::Storms;
+use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::AnyScenario;
@@ -27,7 +27,7 @@ use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
 pub(super) struct Runner<'a> {
     pub(super) prepared: PreparedScenario<'a>,
     pub(super) campaign: &'a Campaign,
-    storms: Storms,
+    strategy: PlanStrategy,
     /// Whether paced runs follow each timed run.
     pub(super) adds_paced: bool,
     /// Whether they would, had the campaign not begun without them.
@@ -59,16 +59,17 @@ impl<'a> Runner<'a> {
         sampler: Sampler,
     ) -> Result<Runner<'a>, String> {
         scenario.validate()?;
-        campaign.only.as_deref().map_or(Ok(()), |only| scenario.promised(only))?;
-        let storms = Storms::of(scenario).under(&campaign.plans, scenario)?;
+        campaign.only.as_deref().map_or(Ok(()), |only| scenario.require_property(only))?;
+        let strategy = PlanStrategy::of(scenario).under(&campaign.plans, scenario)?;
         if sampler == Sampler::Paced && !campaign.plans.allow_pacing() {
             let why = "a written plan and the presets `calm` and `jepsen` fix when faults occur, so \
                        their runs cannot be paced";
             return Err(why.to_string());
         }
         let began_paced = campaign.from.as_ref().is_none_or(|saved| saved.paced().is_some());
-        let wants_paced =
-            sampler == Sampler::Both && campaign.plans.allow_pacing() && storms.has_paced_faults();
+        let wants_paced = sampler == Sampler::Both
+            && campaign.plans.allow_pacing()
+            && strategy.has_paced_faults();
         let (adds_paced, lacks_paced) = (wants_paced && began_paced, wants_paced && !began_paced);
         let corpus = campaign.guided.as_ref().map_or(&[][..], |guidance| &guidance.corpus);
         // Continue after the last run in the corpus.
@@ -77,7 +78,7 @@ impl<'a> Runner<'a> {
         let after = after.unwrap_or(0).min(u64::MAX - campaign.runs);
         let first = campaign.first.max(sampler.run_number(after));
         let (prepared, profile) = (PreparedScenario::of(scenario), OnceLock::new());
-        Ok(Runner { prepared, campaign, storms, adds_paced, lacks_paced, corpus, first, profile })
+        Ok(Runner { prepared, campaign, strategy, adds_paced, lacks_paced, corpus, first, profile })
     }
 
     /// Returns whether this run samples its faults while it executes.
@@ -88,7 +89,8 @@ impl<'a> Runner<'a> {
     /// Returns the inputs that reproduce a run. A paced run has to be executed for that; if it is
     /// interrupted, the plan is empty.
     pub(super) fn entry_within(&self, run: u64, interrupt: &Interrupt) -> Entry {
-        let unknown = |_| Entry { seed: self.campaign.seed, run, plan: Plan::calm(Span::ZERO) };
+        let unknown =
+            |_| Entry { seed: self.campaign.seed, run, plan: Plan::fault_free(Span::ZERO) };
         match self.is_paced(run) {
             true => interrupt.run(|| self.execute(run).0).unwrap_or_else(unknown),
             false => self.timed_entry(run),
@@ -97,7 +99,7 @@ impl<'a> Runner<'a> {
 
     fn timed_entry(&self, run: u64) -> Entry {
         let seed = self.campaign.seed;
-        Entry { seed, run, plan: self.storms.sample(&mut stream(seed, run, Purpose::Plan)) }
+        Entry { seed, run, plan: self.strategy.sample(&mut stream(seed, run, Purpose::Plan)) }
     }
 
     /// Executes one run, and returns the inputs that reproduce it.
@@ -106,8 +108,8 @@ impl<'a> Runner<'a> {
             return self.repeat(self.timed_entry(run));
         }
         let (seed, only) = (self.campaign.seed, self.campaign.only.as_deref());
-        let profile = self.profile.get_or_init(|| self.prepared.profile(&self.storms));
-        let (plan, outcome) = self.prepared.paced((&self.storms, *profile), (seed, run), only);
+        let profile = self.profile.get_or_init(|| self.prepared.profile(&self.strategy));
+        let (plan, outcome) = self.prepared.paced((&self.strategy, *profile), (seed, run), only);
         let entry = Entry { seed, run, plan };
         match self.campaign.twice && outcome.violation.is_none() {
             true => self.repeat(entry),
@@ -119,9 +121,9 @@ impl<'a> Runner<'a> {
     fn repeat(&self, entry: Entry) -> (Entry, Outcome) {
         let (streams, only) = ((entry.seed, entry.run), self.campaign.only.as_deref());
         let once = |listener: Option<&mut dyn Listener>| {
-            self.prepared.recorded(&entry.plan, streams, only, RecordLevel::Nothing, listener).0
+            self.prepared.run_recorded(&entry.plan, streams, only, RecordLevel::Nothing, listener).0
         };
-        let outcome = if self.campaign.twice { twice(streams, once) } else { once(None) };
+        let outcome = if self.campaign.twice { run_twice(streams, once) } else { once(None) };
         (entry, outcome)
     }
 
@@ -218,11 +220,11 @@ impl<'a> Runner<'a> {
 /// Executes a paced run, and returns its plan. No invariant ends the run early.
 pub(in crate::simulate) fn paced_plan(
     scenario: &AnyScenario,
-    storms: &Storms,
+    strategy: &PlanStrategy,
     streams: (u64, u64),
 ) -> Plan {
     let prepared = PreparedScenario::of(scenario);
-    prepared.paced((storms, prepared.profile(storms)), streams, Some(NO_PANIC)).0
+    prepared.paced((strategy, prepared.profile(strategy)), streams, Some(NO_PANIC)).0
 }
 
 impl Outcome {
@@ -237,12 +239,12 @@ impl Outcome {
             marks,
             lasted: _,
             quiet,
-            came_to_rest,
-            unmoved,
-            asked_to_settle,
+            came_to_rest: was_quiescent,
+            unmoved: idle_monitors,
+            asked_to_settle: convergence_checks,
             recovery_undecided,
-            cut_short,
-            at_boundary,
+            cut_short: truncated,
+            at_boundary: at_constraint,
             measures: _,
             digest,
         } = paced;
@@ -251,13 +253,13 @@ impl Outcome {
         self.goals.iter_mut().zip(goals).for_each(|(reached, also)| *reached |= also);
         marks.into_iter().for_each(|(mark, times)| *self.marks.entry(mark).or_default() += times);
         self.quiet += quiet;
-        self.came_to_rest |= came_to_rest;
-        self.unmoved.retain(|monitor| unmoved.contains(monitor));
+        self.came_to_rest |= was_quiescent;
+        self.unmoved.retain(|monitor| idle_monitors.contains(monitor));
         // The round counts as checked only if each of its runs was.
-        self.asked_to_settle = self.asked_to_settle.min(asked_to_settle);
+        self.asked_to_settle = self.asked_to_settle.min(convergence_checks);
         self.recovery_undecided |= recovery_undecided;
-        self.cut_short |= cut_short;
-        self.at_boundary |= at_boundary;
-        self.digest = chained(self.digest, digest);
+        self.cut_short |= truncated;
+        self.at_boundary |= at_constraint;
+        self.digest = chain_digest(self.digest, digest);
     }
 }

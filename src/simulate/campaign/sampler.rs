@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::Serialize;
 
-use crate::words::many;
+use crate::words::pluralize;
 
 /// Selects the kinds of run that a simulation makes.
 ///
@@ -142,7 +142,7 @@ impl PacedRuns {
     /// Describes the `runs` requested runs from number `first` on, and the paced runs among or after
     /// them: `100 runs and 412 paced runs`.
     pub(crate) fn describe_with(self, first: u64, runs: u64) -> String {
-        let (timed, paced) = (many(runs, "run"), many(self.runs, "paced run"));
+        let (timed, paced) = (pluralize(runs, "run"), pluralize(self.runs, "paced run"));
         match RunId::of(first) {
             _ if self.runs == 0 => timed,
             RunId::Timed(_) => format!("{timed} and {paced}"),

@@ -11,10 +11,10 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::Observer;
 use crate::simulate::campaign::Campaign;
-use crate::simulate::campaign::kinds::Kinds;
+use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::Sampler;
-use crate::simulate::campaign::totals::{Books, CampaignTotals, chained};
+use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, chain_digest};
 use crate::system::untyped::AnyScenario;
 
 /// Executes a shard's remaining runs. Returns its state, and the reason if the observer stopped it.
@@ -23,11 +23,11 @@ pub(crate) fn run(
     (shard, sampler): (&Campaign, Sampler),
     on_digest: &mut dyn FnMut(u64),
     observer: &mut dyn Observer,
-) -> Result<(Books, Option<String>), String> {
+) -> Result<(CampaignState, Option<String>), String> {
     let shard = &shard.numbered_for(sampler);
     let runner = runner(scenario, shard, sampler)?;
     let (mut totals, mut kinds) =
-        (CampaignTotals::none(scenario, shard), Kinds::none(scenario, usize::MAX));
+        (CampaignTotals::new(scenario, shard), FailureKinds::new(scenario, usize::MAX));
     if let Some(results) = &shard.from {
         let interrupt = observer.interrupt(Duration::ZERO);
         if let Some(why) = totals.resume(results, &runner, &mut kinds, &interrupt)? {
@@ -43,43 +43,43 @@ pub(crate) fn run(
 pub(crate) fn append(
     scenario: &AnyScenario,
     campaign: &Campaign,
-    shard: &Books,
+    shard: &CampaignState,
     digests: &[u64],
-) -> Result<Books, String> {
-    let (mut all, mut kinds) =
-        (CampaignTotals::none(scenario, campaign), Kinds::none(scenario, campaign.keeps));
+) -> Result<CampaignState, String> {
+    let (mut merged, mut kinds) =
+        (CampaignTotals::new(scenario, campaign), FailureKinds::new(scenario, campaign.keeps));
     if let Some(results) = &campaign.from {
-        all.take(results, campaign)?;
-        all.results.goals.clone_from(&results.goals);
+        merged.load(results, campaign)?;
+        merged.results.goals.clone_from(&results.goals);
         kinds.resume(&results.kept);
     }
     // The machine that made the shard may have run other code.
-    let range = Campaign { first: campaign.first + all.results.runs, ..campaign.clone() };
+    let range = Campaign { first: campaign.first + merged.results.runs, ..campaign.clone() };
     let runner = runner(scenario, &range, Sampler::Both)?;
-    let mut part = CampaignTotals::none(scenario, campaign);
-    let its_kinds = &mut Kinds::none(scenario, usize::MAX);
-    let resumed = part.resume(shard, &runner, its_kinds, &Interrupt::default());
+    let mut part = CampaignTotals::new(scenario, campaign);
+    let shard_kinds = &mut FailureKinds::new(scenario, usize::MAX);
+    let resumed = part.resume(shard, &runner, shard_kinds, &Interrupt::default());
     // The shard of an earlier release is still reported, but the sum must not be resumed.
     let is_outdated = part.is_outdated;
     if !is_outdated {
         resumed?;
     }
-    let chain = |start| digests.iter().copied().fold(start, chained);
+    let chain = |start| digests.iter().copied().fold(start, chain_digest);
     if digests.len() as u64 != shard.runs || chain(0) != part.digest {
         return Err("the fingerprints of its runs do not match its totals".to_string());
     }
-    if all.results.runs == 0 {
-        all.first_digest = part.first_digest;
+    if merged.results.runs == 0 {
+        merged.first_digest = part.first_digest;
     }
     if is_outdated {
-        all.first_digest = 0;
+        merged.first_digest = 0;
     }
-    all.digest = chain(all.digest);
-    all.results.add(shard);
-    for kept in &shard.kept {
-        kinds.note(kept.run, &kept.violation(), kept.alike);
+    merged.digest = chain(merged.digest);
+    merged.results.add(shard);
+    for failure in &shard.kept {
+        kinds.record(failure.run, &failure.violation(), failure.alike);
     }
-    Ok(all.to_save(&kinds))
+    Ok(merged.to_save(&kinds))
 }
 
 fn runner<'a>(
@@ -93,22 +93,22 @@ fn runner<'a>(
     }
 }
 
-impl Books {
+impl CampaignState {
     /// Adds the counts of the runs that follow.
-    fn add(&mut self, later: &Books) {
+    fn add(&mut self, next: &CampaignState) {
         // Destructure exhaustively, so that a new field is a compile error here.
-        let Books {
+        let CampaignState {
             runs,
             failures,
-            cut_short,
+            cut_short: truncated,
             recovery_undecided,
-            at_boundary,
+            at_boundary: at_constraint,
             quiet,
-            came_to_rest,
-            unmoved,
+            came_to_rest: was_quiescent,
+            unmoved: idle_monitors,
             unserved,
             one_unserved,
-            asked_to_settle,
+            asked_to_settle: convergence_checks,
             tally,
             goals,
             marks,
@@ -118,18 +118,18 @@ impl Books {
             measures,
             kept: _,
             as_allowed: _,
-        } = later;
+        } = next;
         self.one_unserved = self.one_unserved.or(one_unserved.map(|run| self.runs + run));
         self.runs += runs;
         self.failures += failures;
-        self.cut_short += cut_short;
+        self.cut_short += truncated;
         self.recovery_undecided += recovery_undecided;
-        self.at_boundary += at_boundary;
+        self.at_boundary += at_constraint;
         self.quiet += quiet;
-        self.came_to_rest |= came_to_rest;
-        self.unmoved.retain(|monitor| unmoved.contains(monitor));
+        self.came_to_rest |= was_quiescent;
+        self.unmoved.retain(|monitor| idle_monitors.contains(monitor));
         self.unserved += unserved;
-        self.asked_to_settle += asked_to_settle;
+        self.asked_to_settle += convergence_checks;
         self.tally.add(tally);
         for ((_, runs), (_, more)) in self.goals.iter_mut().zip(goals) {
             *runs += more;
@@ -138,7 +138,7 @@ impl Books {
             let sum = self.marks.entry(mark.clone()).or_default();
             *sum = (sum.0 + runs, sum.1 + times);
         }
-        self.virtual_micros = (self.lasted() + later.lasted()).as_micros();
+        self.virtual_micros = (self.elapsed() + next.elapsed()).as_micros();
         self.measures.add(measures);
     }
 }

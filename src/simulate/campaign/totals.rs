@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::protocol::mail::Links;
+use crate::protocol::mailbox::Links;
 use crate::protocol::time::Span;
 use crate::scenario::invariant::DETERMINISTIC;
-use crate::simulate::campaign::kinds::{Kept, Kinds};
+use crate::simulate::campaign::kinds::{DistinctFailure, FailureKinds};
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::{PacedRuns, RunId};
 use crate::simulate::campaign::{Campaign, Simulation};
@@ -16,10 +16,10 @@ use crate::simulate::plan::preset::Plans;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::Tally;
 use crate::simulate::run::recovery_check::RecoveryCheck;
-use crate::system::untested::Unmoved;
+use crate::system::untested::UnchangedMonitors;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Evidence;
-use crate::words::many;
+use crate::words::pluralize;
 
 /// The saved state of a campaign, from which it can be resumed.
 ///
@@ -27,7 +27,7 @@ use crate::words::many;
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[doc(alias("checkpoint", "campaign file"))]
-pub struct Books {
+pub struct CampaignState {
     /// Runs executed.
     pub runs: u64,
     /// Runs that failed.
@@ -35,22 +35,22 @@ pub struct Books {
     /// Runs truncated at the step limit.
     pub cut_short: u64,
     /// Runs after which a `recovers` invariant was neither confirmed nor refuted.
-    #[serde(default, skip_serializing_if = "is_none")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub recovery_undecided: u64,
     /// Runs that ended at the state constraint.
-    #[serde(default, skip_serializing_if = "is_none")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub at_boundary: u64,
     /// How often the system was quiescent: no message was in flight to a live node.
     pub quiet: u64,
     /// Whether the system was ever quiescent after a delivery. True if an older file lacks the
     /// field.
-    #[serde(default = "yes", skip_serializing_if = "Clone::clone")]
+    #[serde(default = "default_true", skip_serializing_if = "Clone::clone")]
     pub came_to_rest: bool,
     /// The monitors whose state never changed in any run, as indices into the history invariants.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmoved: Vec<usize>,
     /// Runs in which clients were almost never answered.
-    #[serde(default, skip_serializing_if = "is_none")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub unserved: u64,
     /// One such run, as an offset from the first run. Older files lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -62,7 +62,7 @@ pub struct Books {
     /// Each goal with the number of runs that reached it.
     pub goals: Vec<(String, u64)>,
     /// For each marked line, the number of runs that executed it and the total count. One reserved
-    /// entry holds [`Books::paced`].
+    /// entry holds [`CampaignState::paced`].
     pub marks: BTreeMap<String, (u64, u64)>,
     /// Virtual time, in microseconds.
     pub virtual_micros: u64,
@@ -73,7 +73,7 @@ pub struct Books {
     /// Client metrics.
     pub measures: Measures,
     /// The first failing run of each kind.
-    pub kept: Vec<Kept>,
+    pub kept: Vec<DistinctFailure>,
     /// Whether the scenario named no fault kinds, so that runs sampled those that its fault budget
     /// allows. False in older files, whose runs sampled every basic kind.
     #[serde(default, skip_serializing_if = "is_false")]
@@ -84,24 +84,24 @@ fn is_false(it: &bool) -> bool {
     !it
 }
 
-fn is_none(runs: &u64) -> bool {
+fn is_zero(runs: &u64) -> bool {
     *runs == 0
 }
 
-fn yes() -> bool {
+fn default_true() -> bool {
     true
 }
 
 /// Extends a campaign's fingerprint with that of one more run.
-pub(super) fn chained(totals: u64, run: u64) -> u64 {
+pub(super) fn chain_digest(totals: u64, run: u64) -> u64 {
     (totals ^ run).wrapping_mul(0x0100_0000_01b3)
 }
 
-/// The entry of [`Books::marks`] that counts paced runs and their steps. A field of its own would
+/// The entry of [`CampaignState::marks`] that counts paced runs and their steps. A field of its own would
 /// break the struct literals of users.
 const PACED_RUNS: &str = "(paced runs)";
 
-impl Books {
+impl CampaignState {
     /// Returns the paced runs so far, or `None` if the campaign makes none.
     pub fn paced(&self) -> Option<PacedRuns> {
         self.marks.get(PACED_RUNS).map(|&(runs, steps)| PacedRuns { runs, steps })
@@ -114,15 +114,15 @@ impl Books {
     }
 
     /// Returns the total virtual time.
-    pub(in crate::simulate) fn lasted(&self) -> Span {
+    pub(in crate::simulate) fn elapsed(&self) -> Span {
         Span::micros(self.virtual_micros)
     }
 }
 
 /// The running totals of a campaign. The fingerprints and failures in `results` are not kept up to
-/// date: they live in the fields below and in `Kinds`.
+/// date: they live in the fields below and in `FailureKinds`.
 pub(in crate::simulate) struct CampaignTotals {
-    pub(in crate::simulate) results: Books,
+    pub(in crate::simulate) results: CampaignState,
     pub(in crate::simulate) digest: u64,
     pub(in crate::simulate) first_digest: u64,
     /// How releases up to 0.1.1 simulated this campaign differently, if they did.
@@ -133,7 +133,7 @@ pub(in crate::simulate) struct CampaignTotals {
 
 /// Returns how releases up to 0.1.1 simulated a campaign differently, if they did.
 fn correction(scenario: &AnyScenario, plans: &Plans) -> Option<&'static str> {
-    let kinds = scenario.storm_kinds();
+    let kinds = scenario.simulated_faults();
     let (crashes, loses, duplicates) = match plans {
         Plans::Given(plan) => (
             plan.faults.iter().any(|timed| timed.fault.is_crash()),
@@ -161,14 +161,14 @@ fn correction(scenario: &AnyScenario, plans: &Plans) -> Option<&'static str> {
 
 impl CampaignTotals {
     /// Returns the totals before the first run.
-    pub(in crate::simulate) fn none(scenario: &AnyScenario, campaign: &Campaign) -> CampaignTotals {
+    pub(in crate::simulate) fn new(scenario: &AnyScenario, campaign: &Campaign) -> CampaignTotals {
         let counts = vec![0; scenario.storm.counts.len()];
-        let results = Books {
-            unmoved: Unmoved::first(scenario).left,
+        let results = CampaignState {
+            unmoved: UnchangedMonitors::initial(scenario).indices,
             goals: scenario.goals.iter().map(|goal| (goal.name.to_string(), 0)).collect(),
             measures: Measures { counts, ..Measures::default() },
-            as_allowed: !scenario.names_kinds(),
-            ..Books::default()
+            as_allowed: !scenario.has_explicit_kinds(),
+            ..CampaignState::default()
         };
         let correction = correction(scenario, &campaign.plans);
         CampaignTotals { results, digest: 0, first_digest: 0, correction, is_outdated: false }
@@ -177,15 +177,15 @@ impl CampaignTotals {
     /// Returns the saved form of the first run's fingerprint. A correction changes it, because that
     /// run may be one that the correction does not affect.
     pub(in crate::simulate) fn stamped(&self, digest: u64) -> u64 {
-        if self.correction.is_some() { chained(digest, 1) } else { digest }
+        if self.correction.is_some() { chain_digest(digest, 1) } else { digest }
     }
 
     /// Returns the state to save.
-    pub(in crate::simulate) fn to_save(&self, kinds: &Kinds<'_>) -> Books {
-        Books {
+    pub(in crate::simulate) fn to_save(&self, kinds: &FailureKinds<'_>) -> CampaignState {
+        CampaignState {
             digest: format!("{:016x}", self.digest),
             first_digest: format!("{:016x}", self.first_digest),
-            kept: kinds.kept.clone(),
+            kept: kinds.failures.clone(),
             ..self.results.clone()
         }
     }
@@ -214,7 +214,7 @@ impl CampaignTotals {
             quiet: results.quiet,
             came_to_rest: results.came_to_rest,
             goals: goals.map(|(goal, (_, runs))| (goal.name, *runs)).collect(),
-            lasted: results.lasted(),
+            lasted: results.elapsed(),
             unmoved: results.unmoved,
             untested,
             asked_to_settle: results.asked_to_settle,
@@ -236,28 +236,28 @@ impl CampaignTotals {
     /// The state belongs to another campaign, or the model has changed.
     pub(super) fn resume(
         &mut self,
-        results: &Books,
+        results: &CampaignState,
         runner: &Runner<'_>,
-        kinds: &mut Kinds<'_>,
+        kinds: &mut FailureKinds<'_>,
         interrupt: &Interrupt,
     ) -> Result<Option<String>, String> {
         let (scenario, campaign) = (runner.prepared.scenario, runner.campaign);
-        self.take(results, campaign)?;
+        self.load(results, campaign)?;
         let names = |goals: Vec<&str>| goals.join(", ");
-        let known = names(results.goals.iter().map(|(name, _)| name.as_str()).collect());
-        let own = names(scenario.goals.iter().map(|goal| goal.name).collect());
-        if known != own {
-            return Err(format!("its goals are `{known}`, and the scenario's are `{own}`"));
+        let saved = names(results.goals.iter().map(|(name, _)| name.as_str()).collect());
+        let current = names(scenario.goals.iter().map(|goal| goal.name).collect());
+        if saved != current {
+            return Err(format!("its goals are `{saved}`, and the scenario's are `{current}`"));
         }
         let counts = (results.measures.counts.len(), scenario.storm.counts.len());
         if counts.0 != counts.1 {
             return Err(format!(
                 "it has {}, and the scenario {}",
-                many(counts.0, "count"),
+                pluralize(counts.0, "count"),
                 counts.1
             ));
         }
-        let again = |run| runner.execute(run).1;
+        let repeat = |run| runner.execute(run).1;
         let changed = |run| {
             let run = RunId::of(run);
             format!(
@@ -266,7 +266,8 @@ impl CampaignTotals {
             )
         };
         let compared = interrupt.run(|| {
-            if results.runs > 0 && self.stamped(again(campaign.first).digest) != self.first_digest {
+            if results.runs > 0 && self.stamped(repeat(campaign.first).digest) != self.first_digest
+            {
                 self.is_outdated = self.correction.is_some();
                 return Err(match self.correction {
                     Some(correction) => format!(
@@ -279,7 +280,7 @@ impl CampaignTotals {
                 });
             }
             for kept in results.kept.iter().filter(|kept| kept.invariant != DETERMINISTIC) {
-                if again(kept.run).violation != Some(kept.violation()) {
+                if repeat(kept.run).violation != Some(kept.violation()) {
                     return Err(changed(kept.run));
                 }
             }
@@ -298,13 +299,17 @@ impl CampaignTotals {
     /// # Errors
     ///
     /// The state is inconsistent, or covers other runs.
-    pub(super) fn take(&mut self, results: &Books, campaign: &Campaign) -> Result<(), String> {
+    pub(super) fn load(
+        &mut self,
+        results: &CampaignState,
+        campaign: &Campaign,
+    ) -> Result<(), String> {
         let end = campaign.first.checked_add(results.runs).ok_or("its run numbers overflow")?;
-        let ours = |kept: &Kept| {
+        let in_range = |kept: &DistinctFailure| {
             (campaign.first..end).contains(&kept.run)
                 || results.paced().is_some() && RunId::of(kept.run).is_paced()
         };
-        if let Some(other) = results.kept.iter().find(|kept| !ours(kept)) {
+        if let Some(other) = results.kept.iter().find(|kept| !in_range(kept)) {
             let (first, run) = (campaign.first, other.run);
             return Err(format!("its run {run} failed, which is not among {first} to {end}"));
         }
@@ -314,32 +319,32 @@ impl CampaignTotals {
             let kept = results.kept.len();
             return Err(format!(
                 "it says {} failed, and keeps {kept}",
-                many(results.failures, "run")
+                pluralize(results.failures, "run")
             ));
         }
-        let hexadecimal = |digest: &str| {
+        let parse_hex = |digest: &str| {
             u64::from_str_radix(digest, 16)
                 .map_err(|_| format!("its digest `{digest}` is not a hexadecimal number"))
         };
-        self.digest = hexadecimal(&results.digest)?;
-        self.first_digest = hexadecimal(&results.first_digest)?;
-        let Books { goals, as_allowed, .. } = std::mem::take(&mut self.results);
-        self.results = Books { goals, as_allowed, ..results.clone() };
+        self.digest = parse_hex(&results.digest)?;
+        self.first_digest = parse_hex(&results.first_digest)?;
+        let CampaignState { goals, as_allowed, .. } = std::mem::take(&mut self.results);
+        self.results = CampaignState { goals, as_allowed, ..results.clone() };
         Ok(())
     }
 }
 
 /// Returns the result recorded in a saved campaign that cannot be resumed, for the reason `why`. No
 /// run is executed, so the result says nothing about the current model.
-pub(crate) fn as_it_stood(
+pub(crate) fn from_saved(
     scenario: &AnyScenario,
     campaign: &Campaign,
-    (results, why): (&Books, &str),
+    (results, why): (&CampaignState, &str),
 ) -> Result<Simulation, String> {
-    let mut totals = CampaignTotals::none(scenario, campaign);
-    totals.take(results, campaign)?;
-    let broken = results.kept.first().map(Kept::violation);
-    let evidence = totals.judge(scenario, campaign, broken.as_ref(), Some(why.to_string()));
-    let untested = broken.map(|_| why.to_string()).into_iter().collect();
+    let mut totals = CampaignTotals::new(scenario, campaign);
+    totals.load(results, campaign)?;
+    let violation = results.kept.first().map(DistinctFailure::violation);
+    let evidence = totals.evidence(scenario, campaign, violation.as_ref(), Some(why.to_string()));
+    let untested = violation.map(|_| why.to_string()).into_iter().collect();
     Ok(totals.simulation(scenario, evidence, untested))
 }

@@ -28,9 +28,9 @@ impl Fault {
 impl Plan {
     /// Returns a plan without faults. Messages take a millisecond, and three clients send a request
     /// every 200 milliseconds on average and never give up.
-    pub fn calm(stormy: Span) -> Plan {
+    pub fn fault_free(fault_phase: Span) -> Plan {
         Plan {
-            stormy,
+            stormy: fault_phase,
             latency: Latency::Constant(1.ms()),
             loss: 0,
             duplication: 0,
@@ -48,18 +48,18 @@ impl Plan {
         self
     }
 
-    /// Adds a fault that begins at `at` and lasts for `lasts`.
-    pub fn fault(self, at: Span, lasts: Span, fault: Fault) -> Plan {
-        self.with([TimedFault { at, lasts, fault }])
+    /// Adds a fault that begins at `at` and lasts for `duration`.
+    pub fn fault(self, at: Span, duration: Span, fault: Fault) -> Plan {
+        self.with([TimedFault { at, lasts: duration, fault }])
     }
 
     /// Returns the plan restricted to the first `nodes` nodes.
-    pub(crate) fn among(&self, nodes: usize) -> Plan {
-        let there = |named: &[NodeId]| named.iter().all(|node| node.index() < nodes);
+    pub(crate) fn restricted_to(&self, nodes: usize) -> Plan {
+        let exist = |named: &[NodeId]| named.iter().all(|node| node.index() < nodes);
         let mut plan = self.clone();
-        plan.faults.retain(|timed| there(&timed.fault.nodes()));
-        plan.clocks.retain(|clock| there(&[clock.node]));
-        plan.network = plan.network.filter(|network| there(&network.named()));
+        plan.faults.retain(|timed| exist(&timed.fault.nodes()));
+        plan.clocks.retain(|clock| exist(&[clock.node]));
+        plan.network = plan.network.filter(|network| exist(&network.named_nodes()));
         plan
     }
 
@@ -94,8 +94,8 @@ impl Plan {
 
     /// Adds a rolling restart: the nodes crash in turn at intervals of `every`, each for `down`.
     pub fn rolling_restart(self, at: Span, nodes: &[NodeId], down: Span, every: Span) -> Plan {
-        let crash = |(turn, node): (u64, &NodeId)| TimedFault {
-            at: at + every * turn,
+        let crash = |(index, node): (u64, &NodeId)| TimedFault {
+            at: at + every * index,
             lasts: down,
             fault: Fault::Crash(*node),
         };
@@ -112,8 +112,16 @@ impl TimedFault {
     /// Returns `times` copies of the fault, starting at intervals of `every`.
     pub fn again(self, times: u32, every: Span) -> Vec<TimedFault> {
         let later =
-            |turn: u32| TimedFault { at: self.at + every * u64::from(turn), ..self.clone() };
+            |index: u32| TimedFault { at: self.at + every * u64::from(index), ..self.clone() };
         (0..times).map(later).collect()
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl Plan {
+    pub fn calm(stormy: Span) -> Plan {
+        Self::fault_free(stormy)
     }
 }
 
@@ -130,26 +138,26 @@ mod tests {
     }
 
     #[test]
-    fn composed_faults_are_plain_ones_in_the_order_in_which_they_begin() {
+    fn compound_faults_expand_in_start_order() {
         let [a, b] = [NodeId(0), NodeId(1)];
-        let line = |at, lasts, fault: &str| (at, lasts, fault.to_string());
-        let calm = || Plan::calm(9.s());
+        let line = |at, duration, fault: &str| (at, duration, fault.to_string());
+        let base = || Plan::fault_free(9.s());
         let flapping = Fault::Isolate(a);
         for (plan, expected) in [
             (
-                calm().flapping(1.s(), flapping, [100.ms(), 200.ms()], 2),
+                base().flapping(1.s(), flapping, [100.ms(), 200.ms()], 2),
                 vec![line(1_000, 100, "n0 is cut off"), line(1_300, 100, "n0 is cut off")],
             ),
             (
-                calm().crash_loop(1.s(), b, [100.ms(), 50.ms()], 2),
+                base().crash_loop(1.s(), b, [100.ms(), 50.ms()], 2),
                 vec![line(1_000, 100, "n1 is down"), line(1_150, 100, "n1 is down")],
             ),
             (
-                calm().crash_of_all(1.s(), &[a, b], 100.ms()),
+                base().crash_of_all(1.s(), &[a, b], 100.ms()),
                 vec![line(1_000, 100, "n0 is down"), line(1_000, 100, "n1 is down")],
             ),
             (
-                calm().fault(2.s(), 1.s(), Fault::Pause(a)).rolling_restart(
+                base().fault(2.s(), 1.s(), Fault::Pause(a)).rolling_restart(
                     1.s(),
                     &[b, a],
                     100.ms(),
@@ -162,7 +170,7 @@ mod tests {
                 ],
             ),
             (
-                calm().clock_step(1.s(), a, -5_000),
+                base().clock_step(1.s(), a, -5_000),
                 vec![line(1_000, 0, "n0's clock is adjusted by -5ms")],
             ),
         ] {
@@ -171,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_minority_is_as_large_as_a_minority_can_be() {
+    fn a_minority_is_maximal() {
         let side = |nodes, first| match Fault::minority(nodes, NodeId(first)) {
             Fault::Split(side) => side.iter().map(|node| node.0).collect::<Vec<u8>>(),
             other => unreachable!("{other}"),
@@ -183,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_ring_of_majorities_each_sees_one_and_no_two_the_same() {
+    fn each_ring_node_sees_a_distinct_majority() {
         for nodes in 3..12_u8 {
             let all = || (0..nodes).map(NodeId);
             let fault = Fault::ring_of_majorities(all().collect());

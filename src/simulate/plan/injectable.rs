@@ -1,19 +1,19 @@
 //! Finds the requested faults that no run can inject.
 
-use crate::scenario::storm::FaultKinds;
+use crate::scenario::simulation::FaultKinds;
 use crate::simulate::plan::preset::{Plans, Preset};
-use crate::simulate::plan::strategy::Storms;
+use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Omission;
-use crate::words::many;
+use crate::words::pluralize;
 
-impl Storms {
+impl PlanStrategy {
     /// Returns the enabled kinds of fault that have something to act on in this cluster.
     fn injectable(&self) -> FaultKinds {
         let kinds = self.kinds;
-        let may_stop = self.keeps.of(self.nodes) < self.nodes;
+        let may_stop = self.min_available.of(self.nodes) < self.nodes;
         let may_crash = may_stop && !self.may_crash.is_empty();
         let may_split = may_stop && self.nodes > 1;
         let has_clocks = !self.clocks.is_empty();
@@ -42,28 +42,28 @@ impl Storms {
     ///
     /// The basic kinds are usually named together, as `FaultKinds::ALL`, which asks for whichever of
     /// them apply. So they count as left out only if none does.
-    fn left_out(&self, scenario: &AnyScenario) -> Option<String> {
-        let (asked, can) = (self.kinds, self.injectable());
-        let missing = if !scenario.names_kinds() {
-            // `may_crash` is a declared bound of both engines, but `keeps` limits only simulation.
-            let crashes = asked.crashes && !can.crashes && !self.may_crash.is_empty();
+    fn omitted_faults(&self, scenario: &AnyScenario) -> Option<String> {
+        let (requested, possible) = (self.kinds, self.injectable());
+        let missing = if !scenario.has_explicit_kinds() {
+            // `may_crash` is a declared bound of both engines, but `min_available` limits only simulation.
+            let crashes = requested.crashes && !possible.crashes && !self.may_crash.is_empty();
             FaultKinds { crashes, ..FaultKinds::NONE }
-        } else if can == FaultKinds::NONE {
-            FaultKinds { networks: false, ..asked }
+        } else if possible == FaultKinds::NONE {
+            FaultKinds { networks: false, ..requested }
         } else {
             FaultKinds {
-                wipes: asked.wipes && !can.wipes,
-                power: asked.power && !can.power,
-                waves: asked.waves && !can.waves,
-                patterns: asked.patterns && !can.patterns,
-                corrections: asked.corrections && !can.corrections,
+                wipes: requested.wipes && !possible.wipes,
+                power: requested.power && !possible.power,
+                waves: requested.waves && !possible.waves,
+                patterns: requested.patterns && !possible.patterns,
+                corrections: requested.corrections && !possible.corrections,
                 ..FaultKinds::NONE
             }
         };
         (missing != FaultKinds::NONE).then(|| {
             format!(
                 "{}: no node is eligible (Scenario::clocks, Scenario::may_crash, Storm::keeps)",
-                missing.in_words()
+                missing.describe()
             )
         })
     }
@@ -71,7 +71,7 @@ impl Storms {
 
 impl Plan {
     /// Describes the first fault that does not have its effect in `scenario`.
-    fn left_out(&self, scenario: &AnyScenario) -> Option<String> {
+    fn omitted_faults(&self, scenario: &AnyScenario) -> Option<String> {
         let assumes_restarts =
             scenario.faults.restarts > 0 && RecoveryCheck::of(scenario, None) == RecoveryCheck::Due;
         if assumes_restarts && self.faults.iter().any(TimedFault::is_permanent) {
@@ -98,16 +98,18 @@ impl Plan {
 /// Returns the omission if `plans` ask for a fault that no run can inject.
 pub(in crate::simulate) fn not_injected(scenario: &AnyScenario, plans: &Plans) -> Option<Omission> {
     let fault = match plans {
-        Plans::Drawn => Storms::of(scenario).left_out(scenario),
+        Plans::Drawn => PlanStrategy::of(scenario).omitted_faults(scenario),
         // A preset asks for whichever of its faults apply.
         Plans::Preset(preset) => {
-            let storms = Storms::of(scenario).under(plans, scenario).ok()?;
-            match storms.lacks_faults_of(*preset) {
+            let strategy = PlanStrategy::of(scenario).under(plans, scenario).ok()?;
+            match strategy.lacks_faults_of(*preset) {
                 true => Some(format!("the scenario allows no fault of the preset `{preset}`")),
-                false => storms.left_out(scenario).filter(|_| !scenario.names_kinds()),
+                false => {
+                    strategy.omitted_faults(scenario).filter(|_| !scenario.has_explicit_kinds())
+                }
             }
         }
-        Plans::Given(plan) => plan.left_out(scenario),
+        Plans::Given(plan) => plan.omitted_faults(scenario),
     };
     fault.map(Omission::FaultNotInjected)
 }
@@ -119,25 +121,28 @@ pub(crate) fn fault_notes(scenario: &AnyScenario, plans: &Plans) -> Vec<String> 
         if plan.network.is_some() && (plan.loss > 0 || plan.duplication > 0) {
             notes.push("the plan's `network` replaces its `loss` and `duplication`".to_string());
         }
-    } else if let Ok(storms) = Storms::of(scenario).under(plans, scenario) {
-        let (asked, can) = (storms.kinds, storms.injectable());
+    } else if let Ok(strategy) = PlanStrategy::of(scenario).under(plans, scenario) {
+        let (requested, possible) = (strategy.kinds, strategy.injectable());
         let missing = FaultKinds {
-            partitions: asked.partitions && !can.partitions,
-            pauses: asked.pauses && !can.pauses,
-            crashes: asked.crashes && !can.crashes,
-            clocks: asked.clocks && !can.clocks,
+            partitions: requested.partitions && !possible.partitions,
+            pauses: requested.pauses && !possible.pauses,
+            crashes: requested.crashes && !possible.crashes,
+            clocks: requested.clocks && !possible.clocks,
             ..FaultKinds::NONE
         };
-        if scenario.names_kinds() && missing != FaultKinds::NONE {
-            notes.push(format!("no node is eligible for {}", missing.in_words()));
+        if scenario.has_explicit_kinds() && missing != FaultKinds::NONE {
+            notes.push(format!("no node is eligible for {}", missing.describe()));
         }
-        let kept = storms.keeps.of(storms.nodes);
-        if kept > 0 {
-            notes.push(format!("faults leave at least {} available", many(kept, "node")));
+        let available = strategy.min_available.of(strategy.nodes);
+        if available > 0 {
+            notes.push(format!("faults leave at least {} available", pluralize(available, "node")));
         }
     }
     if scenario.clocks.of.len() > 1 {
-        notes.push(format!("clocks stay at most {} apart", many(scenario.clocks.apart, "tick")));
+        notes.push(format!(
+            "clocks stay at most {} apart",
+            pluralize(scenario.clocks.apart, "tick")
+        ));
     }
     notes
 }

@@ -8,7 +8,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue, Error};
 
 /// The unit variants. In TOML, they may have an empty table or list as their value.
-const BARE: [&str; 4] = ["mesh", "ring", "one", "never"];
+const UNIT_VARIANTS: [&str; 4] = ["mesh", "ring", "one", "never"];
 
 /// A TOML document as one line of JSON, with a map back to its lines.
 pub(super) struct Json {
@@ -32,8 +32,8 @@ impl Json {
             .map_err(|error| (error.span().map(|span| json.line(span.start)), error))?;
         for (name, part) in table.get_ref() {
             let lines = match part.get_ref() {
-                DeValue::Array(each) => {
-                    each.iter().map(|one| json.line(one.span().start)).collect()
+                DeValue::Array(items) => {
+                    items.iter().map(|item| json.line(item.span().start)).collect()
                 }
                 _ => vec![json.line(part.span().start)],
             };
@@ -54,12 +54,12 @@ impl Json {
         self.ends.partition_point(|end| *end < at) + 1
     }
 
-    /// Returns the TOML line of the last token before `place` in the JSON. A missing field
-    /// (`lacks`) is detected at the end of its table, but reported at the table's first line.
-    pub(super) fn line_at(&self, place: usize, lacks: bool) -> usize {
-        let after = self.lines.partition_point(|(at, _)| *at < place);
+    /// Returns the TOML line of the last token before `offset` in the JSON. A missing field
+    /// (`is_missing`) is detected at the end of its table, but reported at the table's first line.
+    pub(super) fn line_at(&self, offset: usize, is_missing: bool) -> usize {
+        let after = self.lines.partition_point(|(at, _)| *at < offset);
         let closes = |at: usize| self.text.as_bytes()[at] == b'}';
-        let last = self.lines[..after].iter().rfind(|(at, _)| lacks || !closes(*at));
+        let last = self.lines[..after].iter().rfind(|(at, _)| is_missing || !closes(*at));
         last.map_or(1, |(_, line)| *line)
     }
 
@@ -79,7 +79,7 @@ impl Json {
                 DeValue::Array(array) => array.is_empty(),
                 _ => false,
             };
-            match is_empty && BARE.contains(&name.get_ref().as_ref()) {
+            match is_empty && UNIT_VARIANTS.contains(&name.get_ref().as_ref()) {
                 true => self.text.push_str("null"),
                 false => self.put_value(value),
             }
@@ -99,7 +99,7 @@ impl Json {
                 }
                 self.put(line, "]");
             }
-            DeValue::Boolean(yes) => self.put(line, if *yes { "true" } else { "false" }),
+            DeValue::Boolean(flag) => self.put(line, if *flag { "true" } else { "false" }),
             DeValue::Integer(number) => {
                 let digits = i128::from_str_radix(number.as_str(), number.radix());
                 self.put(

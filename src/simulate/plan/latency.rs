@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::time::Span;
 use crate::random::{between, chance, exponential, minus_ln};
-use crate::simulate::plan::curves::{grown, normal};
+use crate::simulate::plan::fixed_point::{mul_exp, normal};
 use crate::simulate::plan::spans;
 
 /// A distribution of message latencies.
@@ -114,31 +114,31 @@ impl Latency {
     fn sample_random(&self, stream: &mut impl Rng) -> u64 {
         match self {
             Latency::Constant(span) => span.as_micros(),
-            Latency::Uniform { least, most } => {
-                between(stream, least.as_micros(), (*most).max(*least).as_micros())
+            Latency::Uniform { least: min, most: max } => {
+                between(stream, min.as_micros(), (*max).max(*min).as_micros())
             }
-            Latency::Exponential { least, rest } => {
-                least.as_micros() + exponential(stream, rest.as_micros())
+            Latency::Exponential { least: min, rest } => {
+                min.as_micros() + exponential(stream, rest.as_micros())
             }
             Latency::Spiky { usual, slow } => {
                 let mean = if chance(stream, 100_000) { slow } else { usual };
                 exponential(stream, mean.as_micros())
             }
-            Latency::Normal { mean, spread, least } => {
-                let off = (i128::from(normal(stream)) * i128::from(spread.as_micros())) >> 32;
-                let sample = i128::from(mean.as_micros()) + off;
-                sample.max(i128::from(least.as_micros())) as u64
+            Latency::Normal { mean, spread, least: min } => {
+                let deviation = (i128::from(normal(stream)) * i128::from(spread.as_micros())) >> 32;
+                let sample = i128::from(mean.as_micros()) + deviation;
+                sample.max(i128::from(min.as_micros())) as u64
             }
             Latency::LogNormal { median, spread } => {
                 let exponent = i128::from(normal(stream)) * i128::from(*spread) / 1_000;
-                grown(median.as_micros(), exponent, Latency::MOST.as_micros())
+                mul_exp(median.as_micros(), exponent, Latency::MOST.as_micros())
             }
-            Latency::Pareto { least, shape } => {
+            Latency::Pareto { least: min, shape } => {
                 let standard = i128::from(minus_ln(stream.next_u64() | 1));
                 let exponent = standard * 1_000 / i128::from((*shape).max(1));
-                grown(least.as_micros(), exponent, Latency::MOST.as_micros())
+                mul_exp(min.as_micros(), exponent, Latency::MOST.as_micros())
             }
-            Latency::Percentiles(table) => within(table, stream.next_u64() >> 32),
+            Latency::Percentiles(table) => quantile(table, stream.next_u64() >> 32),
         }
     }
 
@@ -146,13 +146,13 @@ impl Latency {
     pub(in crate::simulate) fn error(&self) -> Option<String> {
         let spans: Vec<Span> = match self {
             Latency::Constant(span) => vec![*span],
-            Latency::Uniform { least, most } if least > most => {
-                return Some(format!("least {least} is more than most {most}; swap them"));
+            Latency::Uniform { least: min, most: max } if min > max => {
+                return Some(format!("least {min} is more than most {max}; swap them"));
             }
-            Latency::Uniform { least, most } => vec![*least, *most],
-            Latency::Exponential { least, rest } => vec![*least, *rest],
+            Latency::Uniform { least: min, most: max } => vec![*min, *max],
+            Latency::Exponential { least: min, rest } => vec![*min, *rest],
             Latency::Spiky { usual, slow } => vec![*usual, *slow],
-            Latency::Normal { mean, spread, least } => vec![*mean, *spread, *least],
+            Latency::Normal { mean, spread, least: min } => vec![*mean, *spread, *min],
             Latency::LogNormal { spread: 10_001.., .. } => {
                 return Some("spread is in thousandths; write at most 10000".to_string());
             }
@@ -160,7 +160,7 @@ impl Latency {
             Latency::Pareto { shape: 0, .. } => {
                 return Some("shape is in thousandths; write at least 1".to_string());
             }
-            Latency::Pareto { least, .. } => vec![*least],
+            Latency::Pareto { least: min, .. } => vec![*min],
             Latency::Percentiles(table) => {
                 let sorted = table.is_sorted_by(|one, next| {
                     one.permille < next.permille && one.within <= next.within
@@ -180,19 +180,19 @@ impl Latency {
 }
 
 /// Returns the quantile `share`, in units of `2^-32`, of a measured table.
-fn within(table: &[Percentile], share: u64) -> u64 {
-    let place = |row: &Percentile| u64::from(row.permille) << 32;
-    let sought = share * 1_000;
-    let next = table.partition_point(|row| place(row) <= sought);
+fn quantile(table: &[Percentile], share: u64) -> u64 {
+    let position = |row: &Percentile| u64::from(row.permille) << 32;
+    let target = share * 1_000;
+    let next = table.partition_point(|row| position(row) <= target);
     let micros = |row: &Percentile| row.within.as_micros();
     match (next.checked_sub(1).map(|last| &table[last]), table.get(next)) {
         (None, None) => 0,
         (None, Some(only)) | (Some(only), None) => micros(only),
         (Some(low), Some(high)) => {
             let step = u128::from(micros(high).saturating_sub(micros(low)));
-            let way = u128::from(sought - place(low));
-            let length = u128::from(place(high) - place(low));
-            micros(low) + (step * way / length) as u64
+            let offset = u128::from(target - position(low));
+            let length = u128::from(position(high) - position(low));
+            micros(low) + (step * offset / length) as u64
         }
     }
 }
@@ -207,21 +207,21 @@ impl fmt::Display for Latency {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Latency::Constant(span) => write!(f, "{span}"),
-            Latency::Uniform { least, most } => write!(f, "{least} to {most}, uniform"),
-            Latency::Exponential { least, rest } => {
-                write!(f, "{least} plus an exponential delay of {rest} on average")
+            Latency::Uniform { least: min, most: max } => write!(f, "{min} to {max}, uniform"),
+            Latency::Exponential { least: min, rest } => {
+                write!(f, "{min} plus an exponential delay of {rest} on average")
             }
             Latency::Spiky { usual, slow } => {
                 write!(f, "{usual} on average, one in ten {slow}")
             }
-            Latency::Normal { mean, spread, least } => {
-                write!(f, "{mean} ± {spread} (normal), at least {least}")
+            Latency::Normal { mean, spread, least: min } => {
+                write!(f, "{mean} ± {spread} (normal), at least {min}")
             }
             Latency::LogNormal { median, spread } => {
                 write!(f, "{median} (median), log-normal with sigma {}", thousandths(*spread))
             }
-            Latency::Pareto { least, shape } => {
-                write!(f, "{least} or more, Pareto with shape {}", thousandths(*shape))
+            Latency::Pareto { least: min, shape } => {
+                write!(f, "{min} or more, Pareto with shape {}", thousandths(*shape))
             }
             Latency::Percentiles(table) => {
                 f.write_str("as measured")?;
@@ -254,13 +254,13 @@ mod tests {
         ]
     }
 
-    fn samples(latency: &Latency, many: usize) -> Vec<u64> {
-        let mut draws = stream(6, 1, Purpose::Run);
-        (0..many).map(|_| latency.sample(&mut draws)).collect()
+    fn samples(latency: &Latency, count: usize) -> Vec<u64> {
+        let mut rng = stream(6, 1, Purpose::Run);
+        (0..count).map(|_| latency.sample(&mut rng)).collect()
     }
 
     #[test]
-    fn the_draws_of_each_kind_never_change() {
+    fn samples_are_stable() {
         let found = each_kind().map(|latency| samples(&latency, 4));
         assert_eq!(found, GOLDEN, "every saved seed depends on these");
     }
@@ -280,17 +280,20 @@ mod tests {
             // The midpoints of the segments: 0.5 * 2 + 0.49 * 11.5 + 0.01 * 60.
             (7_235, 20_000, 10),
         ];
-        for (latency, (mean, past, permille)) in each_kind().iter().zip(expected) {
+        for (latency, (mean, threshold, permille)) in each_kind().iter().zip(expected) {
             let samples = samples(latency, 200_000);
             let found = samples.iter().sum::<u64>() / 200_000;
             assert!(found.abs_diff(mean) * 100 <= mean, "{latency}: mean {found}, not {mean}");
-            let tail = samples.iter().filter(|it| **it > past).count() as i64 / 200;
-            assert!((tail - permille).abs() <= 2, "{latency}: {tail} past {past}, not {permille}");
+            let tail = samples.iter().filter(|it| **it > threshold).count() as i64 / 200;
+            assert!(
+                (tail - permille).abs() <= 2,
+                "{latency}: {tail} past {threshold}, not {permille}"
+            );
         }
     }
 
     #[test]
-    fn no_draw_leaves_its_bounds() {
+    fn samples_stay_within_bounds() {
         let wild = Latency::LogNormal { median: 60.s(), spread: 10_000 };
         let heavy = Latency::Pareto { least: 1.ms(), shape: 1 };
         for latency in [&wild, &heavy] {
@@ -303,21 +306,21 @@ mod tests {
     }
 
     #[test]
-    fn a_measured_table_is_read_along_straight_lines() {
+    fn percentiles_are_interpolated_linearly() {
         let Latency::Percentiles(table) = &each_kind()[7] else { unreachable!("the last kind") };
-        let at = |permille: u64| within(table, (permille << 32).div_ceil(1_000));
+        let at = |permille: u64| quantile(table, (permille << 32).div_ceil(1_000));
         for (permille, micros) in [(0, 1_000), (250, 2_000), (500, 3_000), (745, 11_500)] {
             assert_eq!(at(permille), micros, "{permille}");
         }
         let rows = Latency::measured(&[(100, 1.ms()), (200, 2.ms())]);
         let Latency::Percentiles(table) = &rows else { unreachable!("measured") };
-        assert_eq!([within(table, 0), within(table, u64::from(u32::MAX))], [1_000, 2_000]);
-        assert_eq!(within(&[], 7), 0, "no rows, no time");
+        assert_eq!([quantile(table, 0), quantile(table, u64::from(u32::MAX))], [1_000, 2_000]);
+        assert_eq!(quantile(&[], 7), 0, "no rows, no time");
     }
 
     #[test]
-    fn each_kind_says_what_it_is_and_what_is_wrong_with_it() {
-        let words = [
+    fn each_kind_is_displayed_and_validated() {
+        let expected = [
             "1ms",
             "1ms to 9ms, uniform",
             "1ms plus an exponential delay of 4ms on average",
@@ -327,8 +330,8 @@ mod tests {
             "10ms or more, Pareto with shape 3",
             "as measured, 0 % within 1ms, 50 % within 3ms, 99 % within 20ms, 100 % within 100ms",
         ];
-        for (latency, words) in each_kind().iter().zip(words) {
-            assert_eq!(latency.to_string(), words);
+        for (latency, expected) in each_kind().iter().zip(expected) {
+            assert_eq!(latency.to_string(), expected);
             assert_eq!(latency.error(), None, "{latency}");
         }
         for (latency, error) in [

@@ -1,19 +1,19 @@
 //! The plan of a run: its network, clocks, workload and timed faults.
 //!
-//! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `alive` keeps enough
+//! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `availability` keeps enough
 //!   nodes alive, and `preset` selects a campaign's plans. `pace` samples the faults of a paced run.
 //! - `compose` builds plans by hand, and `validate` checks them. `injectable` finds the requested
 //!   faults that cannot occur.
 //! - `script` reads and writes TOML, using `spans` for durations and `json` for line numbers.
 //! - `topology` describes networks and `networks` has the presets. `latency` samples delays with
-//!   `curves`.
-//! - `workload` describes clients, `operations` samples workloads, and `shares` samples by weight.
+//!   `fixed_point`.
+//! - `workload` describes clients, `operations` samples workloads, and `weighted` samples by weight.
 
-pub(crate) mod alive;
+pub(crate) mod availability;
 pub(crate) mod compose;
-pub(crate) mod curves;
 #[cfg(test)]
 mod figures;
+pub(crate) mod fixed_point;
 pub(crate) mod injectable;
 mod json;
 pub(crate) mod latency;
@@ -23,11 +23,11 @@ pub(crate) mod pace;
 pub(crate) mod patterns;
 pub(crate) mod preset;
 pub(crate) mod script;
-pub(crate) mod shares;
 pub(crate) mod spans;
 pub(crate) mod strategy;
 pub(crate) mod topology;
 pub(crate) mod validate;
+pub(crate) mod weighted;
 pub(crate) mod workload;
 
 use std::fmt;
@@ -43,7 +43,7 @@ use crate::simulate::plan::workload::Workload;
 /// The network, workload, clocks and faults of a run, fixed before it starts.
 ///
 /// A plan can be saved, printed as a timeline, and sampled or shrunk with
-/// [`Storms`](crate::simulate::Storms).
+/// [`PlanStrategy`](crate::simulate::PlanStrategy).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[doc(alias("nemesis", "fault schedule"))]
@@ -200,8 +200,8 @@ impl Fault {
             Fault::Bridge { side, bridge } => apart(side) && from != *bridge && to != *bridge,
             Fault::OneWay { from: source, to: target } => from == *source && to == *target,
             Fault::Circle { nodes, reach } => {
-                let place = |node: NodeId| nodes.iter().position(|other| *other == node);
-                let apart = place(from).zip(place(to)).map(|(from, to)| from.abs_diff(to));
+                let index = |node: NodeId| nodes.iter().position(|other| *other == node);
+                let apart = index(from).zip(index(to)).map(|(from, to)| from.abs_diff(to));
                 apart.is_some_and(|apart| apart.min(nodes.len() - apart) > usize::from(*reach))
             }
             Fault::SlowNode { .. }
@@ -356,10 +356,10 @@ impl fmt::Display for Plan {
             let (offset, drift) = (offset.unsigned_abs(), drift.unsigned_abs());
             writeln!(f, "{node}'s clock is {offset}us {apart} and {drift}ppm {pace}")?;
         }
-        for timed @ TimedFault { at, lasts, fault } in &self.faults {
+        for timed @ TimedFault { at, lasts: duration, fault } in &self.faults {
             match timed.is_permanent() {
                 true => writeln!(f, "from {at} on: {fault}")?,
-                false => writeln!(f, "{at} to {}: {fault}", *at + *lasts)?,
+                false => writeln!(f, "{at} to {}: {fault}", *at + *duration)?,
             }
         }
         Ok(())
@@ -371,7 +371,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_partition_cuts_the_links_it_says() {
+    fn each_partition_cuts_the_expected_links() {
         let [a, b, c] = [NodeId(0), NodeId(1), NodeId(2)];
         let all = || vec![(a, b), (a, c), (b, a), (b, c), (c, a), (c, b)];
         for (fault, cut) in [

@@ -21,7 +21,7 @@ impl Network {
     /// Returns the preset called `name`, if there is one. The figures are typical round numbers,
     /// not measurements.
     pub fn preset(name: &str) -> Option<Network> {
-        let log_normal = |median, spread| Link::taking(Latency::LogNormal { median, spread });
+        let log_normal = |median, spread| Link::with_latency(Latency::LogNormal { median, spread });
         let bursty = |begins, ends, within, between| Loss::Bursty { begins, ends, within, between };
         let (topology, link) = match name {
             "local" => (Topology::Mesh, log_normal(100.us(), 250)),
@@ -43,7 +43,7 @@ impl Network {
             "satellite" => {
                 let link = Latency::Normal { mean: 300.ms(), spread: 20.ms(), least: 250.ms() };
                 let loss = bursty(1_000, 100_000, 500_000, 2_000);
-                (Topology::Mesh, Link { loss, per_second: 500, ..Link::taking(link) })
+                (Topology::Mesh, Link { loss, per_second: 500, ..Link::with_latency(link) })
             }
             "3g" => {
                 let loss = bursty(5_000, 200_000, 400_000, 5_000);
@@ -61,7 +61,7 @@ impl Network {
             }
             "slow" => {
                 let link = Latency::Uniform { least: 500.ms(), most: 1_500.ms() };
-                (Topology::Mesh, Link { per_second: 20, fifo: true, ..Link::taking(link) })
+                (Topology::Mesh, Link { per_second: 20, fifo: true, ..Link::with_latency(link) })
             }
             _ => return None,
         };
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_preset_is_sound_and_says_what_it_is() {
+    fn each_preset_is_valid_and_described() {
         for name in Network::PRESETS {
             let network = Network::preset(name).expect("it is listed");
             assert_eq!(network.error(), None, "{name}");

@@ -2,52 +2,55 @@
 
 use rand::rand_core::Rng;
 
-use crate::lists::inserted;
+use crate::lists::collect_by_insert;
 use crate::protocol::Protocol;
 use crate::protocol::time::Units;
 use crate::random::{below, between};
-use crate::scenario::storm::{Operations, Storm};
+use crate::scenario::simulation::{Operations, SimulationConfig};
 use crate::simulate::plan::strategy::pick;
 use crate::simulate::plan::workload::{Arrivals, Keys, Retries, Spacing, Workload};
-use crate::words::many;
+use crate::words::pluralize;
 
-impl<P: Protocol> Storm<P> {
+impl<P: Protocol> SimulationConfig<P> {
     /// Returns the space of workloads to sample, if the scenario has operations.
-    pub(in crate::simulate) fn demand(&self) -> Option<Demand> {
-        self.operations.as_ref().map(|operations| Demand {
+    pub(in crate::simulate) fn workload_space(&self) -> Option<WorkloadSpace> {
+        self.operations.as_ref().map(|operations| WorkloadSpace {
             names: operations.names,
             keys: operations.keys,
             sessions: self.clients,
-            answers: self.answered.is_some(),
+            awaits_responses: self.answered.is_some(),
         })
     }
 }
 
 impl Workload {
     /// Returns an error message if the workload conflicts with the simulation settings.
-    pub(in crate::simulate) fn conflict<P: Protocol>(&self, storm: &Storm<P>) -> Option<String> {
-        let (open, again) = (self.arrivals.is_some(), self.retries.is_some());
-        if !storm.says_requests() && !self.is_plain() {
+    pub(in crate::simulate) fn conflict<P: Protocol>(
+        &self,
+        config: &SimulationConfig<P>,
+    ) -> Option<String> {
+        let (open, retries) = (self.arrivals.is_some(), self.retries.is_some());
+        if !config.generates_requests() && !self.is_plain() {
             let why = "the scenario's clients follow fixed scripts; leave out all but clients, \
              think, gives_up and repeats";
             return Some(why.to_string());
         }
-        if storm.says_requests() && self.repeats {
+        if config.generates_requests() && self.repeats {
             let why = "the scenario's clients generate their requests, and have no script to \
              repeat; leave out repeats";
             return Some(why.to_string());
         }
-        if storm.answered.is_none() && (again || self.waits.is_some()) {
+        if config.answered.is_none() && (retries || self.waits.is_some()) {
             let why = "the scenario's clients do not wait for responses, so they never retry; \
              leave out waits and retries";
             return Some(why.to_string());
         }
-        let Some(Operations { names, keys, .. }) = &storm.operations else {
+        let Some(Operations { names, keys, .. }) = &config.operations else {
             let chooses = self.keys.is_some() || !self.mix.is_empty();
             return chooses
                 .then_some("the scenario has neither keys nor operations; leave out keys and mix")
                 .map(str::to_string)
-                .or_else(|| self.crowd(storm.clients, open));
+                .or_else(|| self.session_error(config.clients, open));
         };
         if let Some(name) = self.mix.keys().find(|name| !names.contains(&name.as_str())) {
             let names = names.join(", ");
@@ -56,20 +59,20 @@ impl Workload {
         if let Some(of) = self.keys.map(Keys::of).filter(|of| of > keys) {
             return Some(format!("there are {of} keys, but the scenario has {keys}; use fewer"));
         }
-        self.crowd(storm.clients, open)
+        self.session_error(config.clients, open)
     }
 
     /// Returns an error message if the workload allows too many outstanding requests.
-    fn crowd(&self, most: u8, open: bool) -> Option<String> {
+    fn session_error(&self, max: u8, open: bool) -> Option<String> {
         let sessions = self.sessions();
         // Each session and each client's queue needs a client id.
-        let room = usize::from(most).min(255 - usize::from(self.clients));
-        (open && sessions > room).then(|| {
+        let capacity = usize::from(max).min(255 - usize::from(self.clients));
+        (open && sessions > capacity).then(|| {
             format!(
                 "{} with {} outstanding each need {sessions} sessions, but the scenario has \
-                 {room}; use fewer",
-                many(self.clients, "client"),
-                many(sessions / usize::from(self.clients.max(1)), "request")
+                 {capacity}; use fewer",
+                pluralize(self.clients, "client"),
+                pluralize(sessions / usize::from(self.clients.max(1)), "request")
             )
         })
     }
@@ -77,16 +80,16 @@ impl Workload {
 
 /// The space from which a workload's operations, keys, arrivals and retries are sampled.
 #[derive(Clone, Debug)]
-pub(in crate::simulate) struct Demand {
+pub(in crate::simulate) struct WorkloadSpace {
     names: &'static [&'static str],
     keys: u32,
     /// The maximum number of outstanding requests.
     sessions: u8,
     /// Whether clients wait for responses.
-    answers: bool,
+    awaits_responses: bool,
 }
 
-impl Demand {
+impl WorkloadSpace {
     /// Samples the keys, operation mix, arrivals and retry policy.
     pub(in crate::simulate) fn sample(&self, stream: &mut impl Rng, workload: &mut Workload) {
         let (of, every) = (self.keys, workload.think);
@@ -96,11 +99,12 @@ impl Demand {
             [Keys::One, Keys::Uniform { of }, Keys::Zipf { of, exponent }, Keys::Hot { of, share }];
         workload.keys = Some(pick(stream, &keys)).filter(|_| of > 1);
         let weights = self.names.iter().map(|name| (*name, pick(stream, &[1, 3, 10])));
-        workload.mix = inserted(weights.map(|(name, weight)| (name.to_string(), weight)));
-        let room = u64::from(self.sessions / workload.clients.max(1)).max(1);
-        let outstanding = if self.answers { between(stream, 1, room) as u8 } else { 1 };
-        let how = below(stream, 4);
-        workload.arrivals = match how {
+        workload.mix = collect_by_insert(weights.map(|(name, weight)| (name.to_string(), weight)));
+        let capacity = u64::from(self.sessions / workload.clients.max(1)).max(1);
+        let outstanding =
+            if self.awaits_responses { between(stream, 1, capacity) as u8 } else { 1 };
+        let choice = below(stream, 4);
+        workload.arrivals = match choice {
             _ if self.sessions > 127 => None,
             0 => Some(Arrivals::Constant { every, outstanding }),
             1 => Some(Arrivals::Poisson { every, outstanding }),
@@ -116,15 +120,15 @@ impl Demand {
             ],
         );
         let retries = pick(stream, &[0, 0, 1, 2, 3]);
-        if !self.answers {
+        if !self.awaits_responses {
             return;
         }
-        let forgets = workload.gives_up > 0;
-        workload.waits = Some(waits).filter(|_| forgets && retries != 1);
+        let gives_up = workload.gives_up > 0;
+        workload.waits = Some(waits).filter(|_| gives_up && retries != 1);
         workload.retries = match retries {
             1 => Some(Retries::Same(spacing)),
-            2 if forgets => Some(Retries::Anew(spacing)),
-            3 if forgets => Some(Retries::Never),
+            2 if gives_up => Some(Retries::Anew(spacing)),
+            3 if gives_up => Some(Retries::Never),
             _ => None,
         };
     }

@@ -9,19 +9,19 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::NodeId;
 use crate::protocol::time::{Span, Units};
 use crate::random::{below, exponential};
-use crate::simulate::plan::strategy::{FaultChoice, Storms, pick, whole_millis};
+use crate::simulate::plan::strategy::{FaultChoice, PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 
 /// The limits on the length of the fault phase, in steps.
-const LEAST_STEPS: u64 = 50;
-const MOST_STEPS: u64 = 1_500;
+const MIN_STEPS: u64 = 50;
+const MAX_STEPS: u64 = 1_500;
 
 /// The mean numbers of steps between two faults. Each run samples one.
 const STEPS_PER_FAULT: [u64; 4] = [3, 6, 12, 24];
 
 /// The mean think times, and the mean durations of faults, in percent of the run's time scale.
 const THINK_PERCENT: [u64; 4] = [12, 25, 50, 100];
-const LASTS_PERCENT: [u64; 4] = [40, 80, 100, 160];
+const DURATION_PERCENT: [u64; 4] = [40, 80, 100, 160];
 
 /// What a few timed runs show of a scenario.
 #[derive(Clone, Copy, Default)]
@@ -57,7 +57,7 @@ impl TimeScales {
 
 /// The source of a paced run's faults.
 pub(in crate::simulate) struct Pace<'a> {
-    storms: &'a Storms,
+    strategy: &'a PlanStrategy,
     stream: ChaCha8Rng,
     /// The number of steps after which faults stop.
     pub(in crate::simulate) steps: u64,
@@ -66,7 +66,7 @@ pub(in crate::simulate) struct Pace<'a> {
     choices: Vec<(FaultChoice, Span)>,
 }
 
-impl Storms {
+impl PlanStrategy {
     /// Returns whether any fault can be paced. Loss and duplication are sampled for each message.
     pub(in crate::simulate) fn has_paced_faults(&self) -> bool {
         !self.fault_choices(self.kinds).is_empty()
@@ -78,23 +78,23 @@ impl Storms {
         mut stream: ChaCha8Rng,
         profile: Profile,
     ) -> (Plan, Pace<'_>) {
-        let scale = profile.scales.sample(&mut stream, self.stormy);
+        let scale = profile.scales.sample(&mut stream, self.fault_phase);
         let think = (scale * pick(&mut stream, &THINK_PERCENT) / 100).max(2.ms());
         let (mut plan, _) = self.sample_conditions(&mut stream, Some(think));
-        plan.stormy = self.stormy;
+        plan.stormy = self.fault_phase;
         // Heavy loss on top of the faults would leave no progress for them to disrupt.
         plan.loss /= 2;
         // Some clients have a role of their own, such as that of an operator.
         if below(&mut stream, 4) > 0 {
             plan.workload.clients = self.clients;
         }
-        self.sample_demand(&mut stream, &mut plan);
-        let lasts = scale * pick(&mut stream, &LASTS_PERCENT) / 100;
+        self.sample_workload(&mut stream, &mut plan);
+        let duration = scale * pick(&mut stream, &DURATION_PERCENT) / 100;
         let pace = Pace {
-            storms: self,
-            steps: profile.steps.clamp(LEAST_STEPS, MOST_STEPS),
+            strategy: self,
+            steps: profile.steps.clamp(MIN_STEPS, MAX_STEPS),
             steps_per_fault: pick(&mut stream, &STEPS_PER_FAULT),
-            choices: self.sample_mix(&mut stream, lasts),
+            choices: self.sample_mix(&mut stream, duration),
             stream,
         };
         (plan, pace)
@@ -102,27 +102,27 @@ impl Storms {
 
     /// Samples the weight of each kind of fault. Most bugs need one kind several times, so the
     /// weights are uneven.
-    fn sample_mix(&self, stream: &mut ChaCha8Rng, lasts: Span) -> Vec<(FaultChoice, Span)> {
+    fn sample_mix(&self, stream: &mut ChaCha8Rng, duration: Span) -> Vec<(FaultChoice, Span)> {
         let (mut kinds, mut mix) = (self.fault_choices(self.kinds), Vec::new());
         kinds.dedup();
         while mix.is_empty() && !kinds.is_empty() {
             for &kind in &kinds {
-                let mut add = |weights: &[usize], lasts| {
-                    mix.extend(std::iter::repeat_n((kind, lasts), pick(stream, weights)));
+                let mut add = |weights: &[usize], duration| {
+                    mix.extend(std::iter::repeat_n((kind, duration), pick(stream, weights)));
                 };
                 match kind {
-                    FaultChoice::Isolate => add(&[0, 8, 8], lasts),
-                    FaultChoice::Pause => add(&[0, 1, 8], lasts),
-                    FaultChoice::Jump => add(&[0, 4, 4, 4], lasts),
+                    FaultChoice::Isolate => add(&[0, 8, 8], duration),
+                    FaultChoice::Pause => add(&[0, 1, 8], duration),
+                    FaultChoice::Jump => add(&[0, 4, 4, 4], duration),
                     FaultChoice::Crash | FaultChoice::PowerCut | FaultChoice::Wipe => {
-                        add(&[0, 0, 1, 2], lasts);
+                        add(&[0, 0, 1, 2], duration);
                         // A restart at once, in time for the replies to what the node has sent.
                         add(&[0, 0, 1, 2], Span::ZERO);
                     }
                     // Its rate depends on the end of the fault phase, which is not known yet.
                     // `Step` makes the same correction at once.
                     FaultChoice::Smear => {}
-                    _ => add(&[0, 0, 0, 0, 1], lasts),
+                    _ => add(&[0, 0, 0, 0, 1], duration),
                 }
             }
         }
@@ -130,7 +130,7 @@ impl Storms {
     }
 
     /// Moves a fault to `target`, if it affects a single node and `target` is eligible.
-    fn aim(&self, fault: &mut Fault, target: NodeId) {
+    fn retarget(&self, fault: &mut Fault, target: NodeId) {
         match fault {
             Fault::Isolate(node) | Fault::Pause(node) | Fault::SlowNode { node, .. } => {
                 *node = target
@@ -148,20 +148,21 @@ impl Storms {
 impl Pace<'_> {
     /// Samples the faults, usually none, that begin at `at` after a step of `node`.
     pub(in crate::simulate) fn after_step(&mut self, node: NodeId, at: Span) -> Vec<TimedFault> {
-        let (storms, stream) = (self.storms, &mut self.stream);
+        let (strategy, stream) = (self.strategy, &mut self.stream);
         if self.choices.is_empty() || below(stream, self.steps_per_fault) > 0 {
             return Vec::new();
         }
         let (kind, mean) = pick(stream, &self.choices);
-        let lasts = whole_millis(exponential(stream, mean.as_micros()));
-        let mut faults = storms.sample_pattern(stream, kind, at, lasts);
+        let duration = whole_millis(exponential(stream, mean.as_micros()));
+        let mut faults = strategy.sample_pattern(stream, kind, at, duration);
         // Later steps supply the repetitions of a pattern.
-        faults.retain(|it| it.at == at && !it.fault.is_empty_partition(usize::from(storms.nodes)));
+        faults
+            .retain(|it| it.at == at && !it.fault.is_empty_partition(usize::from(strategy.nodes)));
         // A few faults keep their random node, so that an idle one can fail too.
         if let [single] = &mut faults[..]
             && below(stream, 16) > 0
         {
-            storms.aim(&mut single.fault, node);
+            strategy.retarget(&mut single.fault, node);
         }
         faults
     }

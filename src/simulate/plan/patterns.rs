@@ -6,16 +6,20 @@ use rand::rand_core::Rng;
 use crate::protocol::NodeId;
 use crate::protocol::time::{Span, Units};
 use crate::random::{below, between, exponential};
-use crate::scenario::storm::FaultKinds;
-use crate::simulate::plan::strategy::{FaultChoice, Storms, either_way, pick, whole_millis};
+use crate::scenario::simulation::FaultKinds;
+use crate::simulate::plan::strategy::{
+    FaultChoice, PlanStrategy, pick, sample_signed, whole_millis,
+};
 use crate::simulate::plan::topology::{Link, Loss, Network, Topology};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 
-impl Storms {
+impl PlanStrategy {
     /// Returns the enabled choices beyond the basic faults.
     pub(in crate::simulate) fn patterns(&self, kinds: FaultKinds) -> Vec<FaultChoice> {
         let mut sampled = Vec::new();
-        let mut add = |on: bool, some: &[FaultChoice]| sampled.extend(some.iter().filter(|_| on));
+        let mut add = |enabled: bool, choices: &[FaultChoice]| {
+            sampled.extend(choices.iter().filter(|_| enabled))
+        };
         let patterns = kinds.patterns && self.nodes > 1;
         add(patterns, &[FaultChoice::Flapping]);
         add(patterns && self.nodes > 2, &[FaultChoice::Minority]);
@@ -35,22 +39,22 @@ impl Storms {
         stream: &mut impl Rng,
         kind: FaultChoice,
         at: Span,
-        lasts: Span,
+        duration: Span,
     ) -> Vec<TimedFault> {
-        let one = |fault: Fault| vec![TimedFault { at, lasts, fault }];
+        let one = |fault: Fault| vec![TimedFault { at, lasts: duration, fault }];
         let times = between(stream, 3, 10) as u32;
         let several = |plan: Plan| plan.faults;
-        let calm = Plan::calm(Span::ZERO);
+        let base = Plan::fault_free(Span::ZERO);
         match kind {
             FaultChoice::Minority => one(Fault::minority(self.nodes, self.sample_node(stream))),
             FaultChoice::Ring => one(Fault::ring_of_majorities(self.sample_ring(stream))),
             FaultChoice::Flapping => {
-                let partition = self.sample_fault(stream, FaultChoice::OneWay);
+                let partition = self.sample_fault(stream, FaultChoice::OnePath);
                 let partition = match (below(stream, 2), &partition) {
                     (0, Fault::OneWay { from, .. }) => Fault::Isolate(*from),
                     (_, _) => partition,
                 };
-                several(calm.flapping(
+                several(base.flapping(
                     at,
                     partition,
                     [sample_short(stream), sample_short(stream)],
@@ -63,32 +67,33 @@ impl Storms {
             }
             FaultChoice::SlowLink => {
                 let times = pick(stream, &[3, 10, 50]);
-                let Fault::OneWay { from, to } = self.sample_fault(stream, FaultChoice::OneWay)
+                let Fault::OneWay { from, to } = self.sample_fault(stream, FaultChoice::OnePath)
                 else {
                     unreachable!("a one-way fault was requested")
                 };
                 one(Fault::SlowLink { from, to, times })
             }
-            FaultChoice::AllCrash => several(calm.crash_of_all(at, &self.may_crash, lasts)),
+            FaultChoice::AllCrash => several(base.crash_of_all(at, &self.may_crash, duration)),
             FaultChoice::Rolling => {
-                let every = lasts + sample_short(stream);
-                several(calm.rolling_restart(at, &self.may_crash, lasts, every))
+                let every = duration + sample_short(stream);
+                several(base.rolling_restart(at, &self.may_crash, duration, every))
             }
             FaultChoice::CrashLoop => {
                 let (node, down) = (pick(stream, &self.may_crash), sample_short(stream));
-                several(calm.crash_loop(at, node, [down, sample_short(stream)], times))
+                several(base.crash_loop(at, node, [down, sample_short(stream)], times))
             }
             FaultChoice::Stuck => one(Fault::Stuck(pick(stream, &self.clocks))),
             FaultChoice::Smear | FaultChoice::Step => {
                 let node = pick(stream, &self.clocks);
-                let by = either_way(stream, 2 * self.clock_error);
-                let lasts = if matches!(kind, FaultChoice::Step) { Span::ZERO } else { lasts };
-                vec![TimedFault { at, lasts, fault: Fault::Smear { node, by } }]
+                let by = sample_signed(stream, 2 * self.clock_error);
+                let duration =
+                    if matches!(kind, FaultChoice::Step) { Span::ZERO } else { duration };
+                vec![TimedFault { at, lasts: duration, fault: Fault::Smear { node, by } }]
             }
             FaultChoice::Isolate
             | FaultChoice::Split
             | FaultChoice::Bridge
-            | FaultChoice::OneWay
+            | FaultChoice::OnePath
             | FaultChoice::Pause
             | FaultChoice::Crash
             | FaultChoice::Wipe
@@ -118,18 +123,18 @@ impl Storms {
         stream: &mut impl Rng,
         kinds: FaultKinds,
     ) -> Network {
-        let name = pick(stream, &DRAWN);
+        let name = pick(stream, &SAMPLED_PRESETS);
         let mut network = Network::preset(name).expect("it is listed");
-        let laid = match below(stream, 6) {
+        let layout = match below(stream, 6) {
             0 => Some(Topology::Ring),
             1 => Some(Topology::Star(self.sample_node(stream))),
             2 => Some(Topology::Tree(between(stream, 1, 3) as u8)),
             _ => None,
         };
-        if let Some(topology) = laid {
+        if let Some(topology) = layout {
             network.topology = topology;
         }
-        let calm = |link: &mut Link| {
+        let restrict = |link: &mut Link| {
             if !kinds.loss {
                 link.loss = Loss::default();
             }
@@ -137,17 +142,18 @@ impl Storms {
                 link.duplication = 0;
             }
         };
-        calm(&mut network.link);
+        restrict(&mut network.link);
         if let Topology::Racks { datacentre, between, .. } = &mut network.topology {
-            calm(datacentre);
-            calm(between);
+            restrict(datacentre);
+            restrict(between);
         }
         network
     }
 }
 
 /// The presets that are sampled.
-const DRAWN: [&str; 6] = ["local", "datacentre", "cross-region", "internet", "4g", "lossy"];
+const SAMPLED_PRESETS: [&str; 6] =
+    ["local", "datacentre", "cross-region", "internet", "4g", "lossy"];
 
 /// Samples a duration with a mean of half a second.
 fn sample_short(stream: &mut impl Rng) -> Span {

@@ -6,11 +6,11 @@ use std::str::FromStr;
 use crate::protocol::Protocol;
 use crate::random::{Purpose, stream};
 use crate::scenario::Scenario;
-use crate::scenario::storm::FaultKinds;
+use crate::scenario::simulation::FaultKinds;
 use crate::simulate::campaign::runner::paced_plan;
 use crate::simulate::campaign::sampler::RunId;
 use crate::simulate::plan::Plan;
-use crate::simulate::plan::strategy::Storms;
+use crate::simulate::plan::strategy::PlanStrategy;
 
 /// Where the plans of a campaign's runs come from.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -161,11 +161,11 @@ pub fn plan_under<P: Protocol>(
     seed: u64,
     run: u64,
 ) -> Result<Plan, String> {
-    let storms = Storms::of(scenario).under(plans, scenario)?;
+    let strategy = PlanStrategy::of(scenario).under(plans, scenario)?;
     if RunId::of(run).is_paced() && plans.allow_pacing() {
-        return Ok(paced_plan(&scenario.system(), &storms, (seed, run)));
+        return Ok(paced_plan(&scenario.erased(), &strategy, (seed, run)));
     }
-    Ok(storms.sample(&mut stream(seed, run, Purpose::Plan)))
+    Ok(strategy.sample(&mut stream(seed, run, Purpose::Plan)))
 }
 
 #[cfg(test)]
@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_preset_is_read_by_its_name() {
+    fn a_preset_is_parsed_from_its_name() {
         for preset in Preset::ALL {
             assert_eq!(preset.to_string().parse(), Ok(preset));
         }
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn no_preset_has_what_the_scenario_does_not_allow() {
+    fn presets_use_only_allowed_faults() {
         let networks = |preset| matches!(preset, Preset::Flaky | Preset::Storm);
         for preset in Preset::ALL {
             let kinds = preset.kinds(FaultKinds::NONE);

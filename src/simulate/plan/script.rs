@@ -14,11 +14,11 @@ use crate::scenario::Scenario;
 use crate::simulate::plan::json::Json;
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::topology::Network;
-use crate::simulate::plan::validate::{PlanError, PlanPart, most_clients};
+use crate::simulate::plan::validate::{PlanError, PlanPart, max_clients};
 use crate::simulate::plan::workload::Workload;
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault, spans};
 
-/// A plan as it is written. Omitted fields default to [`Plan::calm`].
+/// A plan as it is written. Omitted fields default to [`Plan::fault_free`].
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Script {
@@ -122,13 +122,13 @@ impl<'de> Visitor<'de> for NameOrNetwork {
 }
 
 /// The maximum number of faults in a plan.
-const MOST_FAULTS: usize = 10_000;
+const MAX_FAULTS: usize = 10_000;
 
 /// A parsed plan with the line numbers of its parts.
-struct Read {
+struct ParsedPlan {
     plan: Plan,
     /// Whether the text sets the number of clients.
-    says_clients: bool,
+    sets_clients: bool,
     latency: Option<usize>,
     network: Option<usize>,
     workload: Option<usize>,
@@ -136,9 +136,9 @@ struct Read {
     faults: Vec<usize>,
 }
 
-impl Read {
+impl ParsedPlan {
     #[inline]
-    fn of(text: &str) -> Result<Read, PlanError> {
+    fn parse(text: &str) -> Result<ParsedPlan, PlanError> {
         let invalid = |line: Option<usize>, why: &str| PlanError {
             line,
             why: format!(
@@ -158,17 +158,25 @@ impl Read {
                 if why == "expected value" { "expected a name, or one `name = …`" } else { why };
             invalid(Some(line), why)
         })?;
-        let Script { stormy, latency, loss, duplication, network, workload, clocks, faults } =
-            script;
-        let calm = Plan::calm(stormy);
-        let latency = latency.unwrap_or(calm.latency.clone());
-        let plan = Plan { latency, loss, duplication, network, workload, clocks, ..calm };
-        let says = |all: serde_json::Value| all["workload"].get("clients").is_some();
-        let says_clients = serde_json::from_str(&json.text).is_ok_and(says);
+        let Script {
+            stormy: fault_phase,
+            latency,
+            loss,
+            duplication,
+            network,
+            workload,
+            clocks,
+            faults,
+        } = script;
+        let base = Plan::fault_free(fault_phase);
+        let latency = latency.unwrap_or(base.latency.clone());
+        let plan = Plan { latency, loss, duplication, network, workload, clocks, ..base };
+        let has_clients = |all: serde_json::Value| all["workload"].get("clients").is_some();
+        let sets_clients = serde_json::from_str(&json.text).is_ok_and(has_clients);
         let mut line = |part: &str| json.take_lines_of(part).pop();
-        let mut read = Read {
+        let mut parsed = ParsedPlan {
             plan,
-            says_clients,
+            sets_clients,
             latency: line("latency"),
             network: line("network"),
             workload: line("workload"),
@@ -177,26 +185,26 @@ impl Read {
         };
         let mut all: Vec<(usize, TimedFault)> = Vec::new();
         for (line, repeated) in json.take_lines_of("faults").into_iter().zip(faults) {
-            let Repeated { at, lasts, fault, repeat } = repeated;
+            let Repeated { at, lasts: duration, fault, repeat } = repeated;
             let Repeat { times, every } = repeat.unwrap_or(Repeat { times: 1, every: Span::ZERO });
             if times == 0 {
                 let why = "it is repeated 0 times; leave it out".to_string();
                 return Err(PlanError { line: Some(line), why });
             }
-            if all.len() + times as usize > MOST_FAULTS {
-                let why = format!("a plan has at most {MOST_FAULTS} faults; repeat it less often");
+            if all.len() + times as usize > MAX_FAULTS {
+                let why = format!("a plan has at most {MAX_FAULTS} faults; repeat it less often");
                 return Err(PlanError { line: Some(line), why });
             }
-            let again = TimedFault { at, lasts, fault }.again(times, every);
-            all.extend(again.into_iter().map(|timed| (line, timed)));
+            let copies = TimedFault { at, lasts: duration, fault }.again(times, every);
+            all.extend(copies.into_iter().map(|timed| (line, timed)));
         }
         all.shared_sort_by_key(|(_, timed)| timed.at);
-        (read.faults, read.plan.faults) = all.into_iter().unzip();
-        read.checked(read.plan.error())?;
-        Ok(read)
+        (parsed.faults, parsed.plan.faults) = all.into_iter().unzip();
+        parsed.locate_error(parsed.plan.error())?;
+        Ok(parsed)
     }
 
-    fn checked(&self, found: Option<(PlanPart, String)>) -> Result<(), PlanError> {
+    fn locate_error(&self, found: Option<(PlanPart, String)>) -> Result<(), PlanError> {
         let Some((part, why)) = found else { return Ok(()) };
         let line = match part {
             PlanPart::Whole => None,
@@ -211,7 +219,7 @@ impl Read {
 }
 
 impl Plan {
-    /// Parses a plan from TOML. Omitted fields default to [`Plan::calm`].
+    /// Parses a plan from TOML. Omitted fields default to [`Plan::fault_free`].
     ///
     /// ```
     /// use splitbrain::simulate::Plan;
@@ -238,7 +246,7 @@ impl Plan {
     /// value.
     #[inline]
     pub fn from_toml(text: &str) -> Result<Plan, PlanError> {
-        Read::of(text).map(|read| read.plan)
+        ParsedPlan::parse(text).map(|parsed| parsed.plan)
     }
 
     /// Parses a plan and validates it for `scenario`. The default number of clients is capped at
@@ -246,24 +254,33 @@ impl Plan {
     ///
     /// # Errors
     ///
-    /// Returns the errors of [`Plan::from_toml`] and [`Plan::fits`].
+    /// Returns the errors of [`Plan::from_toml`] and [`Plan::validate_for`].
     pub fn from_toml_for<P: Protocol>(
         text: &str,
         scenario: &Scenario<P>,
     ) -> Result<Plan, PlanError> {
-        let mut read = Read::of(text)?;
-        if let Some(most) = most_clients(scenario).filter(|_| !read.says_clients) {
-            read.plan.workload.clients = read.plan.workload.clients.min(most);
+        let mut parsed = ParsedPlan::parse(text)?;
+        if let Some(max) = max_clients(scenario).filter(|_| !parsed.sets_clients) {
+            parsed.plan.workload.clients = parsed.plan.workload.clients.min(max);
         }
-        read.checked(read.plan.conflict(scenario))?;
-        Ok(read.plan)
+        parsed.locate_error(parsed.plan.conflict(scenario))?;
+        Ok(parsed.plan)
     }
 
     /// Returns the plan in TOML, as [`Plan::from_toml`] reads it.
     #[inline]
     pub fn to_toml(&self) -> String {
-        let Plan { stormy, latency, loss, duplication, network, workload, clocks, faults } = self;
-        let mut text = format!("stormy = \"{stormy}\"\nlatency = {}\n", inline(latency));
+        let Plan {
+            stormy: fault_phase,
+            latency,
+            loss,
+            duplication,
+            network,
+            workload,
+            clocks,
+            faults,
+        } = self;
+        let mut text = format!("stormy = \"{fault_phase}\"\nlatency = {}\n", inline(latency));
         text.push_str(&format!("loss = {loss}\nduplication = {duplication}\n"));
         if let Some(network) = network {
             text.push_str(&format!("network = {}\n", inline(network)));
@@ -274,10 +291,10 @@ impl Plan {
             text.push_str("\n[[clocks]]\n");
             text.push_str(&format!("node = \"{node}\"\noffset = {offset}\ndrift = {drift}\n"));
         }
-        for TimedFault { at, lasts, fault } in faults {
-            let lasts = spans::or_forever::text(*lasts);
+        for TimedFault { at, lasts: duration, fault } in faults {
+            let duration = spans::or_forever::text(*duration);
             text.push_str("\n[[faults]]\n");
-            text.push_str(&format!("at = \"{at}\"\nlasts = \"{lasts}\"\n"));
+            text.push_str(&format!("at = \"{at}\"\nlasts = \"{duration}\"\n"));
             text.push_str(&format!("fault = {}\n", inline(fault)));
         }
         text
@@ -313,7 +330,7 @@ mod tests {
             per_second: 6,
             fifo: true,
         };
-        let special = SpecialLink { from: A, to: B, link: Link::taking(latency.clone()) };
+        let special = SpecialLink { from: A, to: B, link: Link::with_latency(latency.clone()) };
         let faults = [
             Fault::Isolate(A),
             Fault::Split(vec![A, B]),
@@ -343,14 +360,14 @@ mod tests {
                 ..Workload::default()
             },
             clocks: vec![ClockError { node: B, offset: -3_000, drift: -200 }],
-            ..Plan::calm(20.s())
+            ..Plan::fault_free(20.s())
         }
         .with(faults.map(|fault| TimedFault { at: 1_250.ms(), lasts: 7.us(), fault }))
     }
 
     #[test]
-    fn a_plan_is_read_as_it_is_written() {
-        let link = || Box::new(Link::taking(Latency::Constant(9.ms())));
+    fn a_plan_round_trips() {
+        let link = || Box::new(Link::with_latency(Latency::Constant(9.ms())));
         let latencies = [
             Latency::Constant(1.ms()),
             Latency::Uniform { least: 1.ms(), most: 9.ms() },
@@ -381,8 +398,8 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_looks_as_one_would_write_it() {
-        let plan = Plan::calm(20.s()).fault(1_500.ms(), 2.s(), Fault::Isolate(A)).clock_step(
+    fn output_is_idiomatic_toml() {
+        let plan = Plan::fault_free(20.s()).fault(1_500.ms(), 2.s(), Fault::Isolate(A)).clock_step(
             3.s(),
             B,
             -2_000,
@@ -406,8 +423,8 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_is_calm_and_what_repeats_is_several() {
-        assert_eq!(Plan::from_toml("stormy = \"9s\""), Ok(Plan::calm(9.s())));
+    fn omitted_fields_default_and_repeats_expand() {
+        assert_eq!(Plan::from_toml("stormy = \"9s\""), Ok(Plan::fault_free(9.s())));
         let text = r#"
             stormy = "9s"
             network = "3g"
@@ -423,12 +440,12 @@ mod tests {
             repeat = { times = 2, every = "300ms" }
         "#;
         let plan = Plan::from_toml(text).expect("a plan");
-        let calm = Plan {
+        let base = Plan {
             network: Network::preset("3g"),
             workload: Workload { think: 5.ms(), ..Workload::default() },
-            ..Plan::calm(9.s())
+            ..Plan::fault_free(9.s())
         };
-        let flapping = calm.flapping(1.s(), Fault::Isolate(A), [100.ms(), 200.ms()], 2);
+        let flapping = base.flapping(1.s(), Fault::Isolate(A), [100.ms(), 200.ms()], 2);
         assert_eq!(plan, flapping.fault(5.s(), 1.s(), Fault::Pause(B)));
     }
 

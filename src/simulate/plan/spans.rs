@@ -7,14 +7,17 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::protocol::time::Span;
 
-pub(in crate::simulate) fn serialize<S: Serializer>(span: &Span, to: S) -> Result<S::Ok, S::Error> {
-    to.collect_str(span)
+pub(in crate::simulate) fn serialize<S: Serializer>(
+    span: &Span,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(span)
 }
 
 pub(in crate::simulate) fn deserialize<'de, D: Deserializer<'de>>(
-    from: D,
+    deserializer: D,
 ) -> Result<Span, D::Error> {
-    from.deserialize_any(SpanVisitor)
+    deserializer.deserialize_any(SpanVisitor)
 }
 
 struct SpanVisitor;
@@ -27,7 +30,7 @@ impl Visitor<'_> for SpanVisitor {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Span, E> {
-        read(text).ok_or_else(|| {
+        parse(text).ok_or_else(|| {
             E::custom(format!("`{text}` is not a duration: write \"150ms\" or \"1.5s\", with one of the units us, ms, s, m, h and d"))
         })
     }
@@ -51,18 +54,18 @@ fn unitless<E: Error>(number: impl fmt::Display) -> E {
 pub(crate) mod signed {
     use super::*;
 
-    pub(crate) fn serialize<S: Serializer>(micros: &i64, to: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(micros: &i64, serializer: S) -> Result<S::Ok, S::Error> {
         let sign = if *micros < 0 { "-" } else { "" };
-        to.collect_str(&format_args!("{sign}{}", Span::micros(micros.unsigned_abs())))
+        serializer.collect_str(&format_args!("{sign}{}", Span::micros(micros.unsigned_abs())))
     }
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
-        from.deserialize_any(EitherWay)
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i64, D::Error> {
+        deserializer.deserialize_any(SignedVisitor)
     }
 
-    struct EitherWay;
+    struct SignedVisitor;
 
-    impl Visitor<'_> for EitherWay {
+    impl Visitor<'_> for SignedVisitor {
         type Value = i64;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -71,7 +74,7 @@ pub(crate) mod signed {
 
         fn visit_str<E: Error>(self, text: &str) -> Result<i64, E> {
             let (sign, span) = text.strip_prefix('-').map_or((1, text), |span| (-1, span));
-            let micros = read(span).and_then(|span| i64::try_from(span.as_micros()).ok());
+            let micros = parse(span).and_then(|span| i64::try_from(span.as_micros()).ok());
             micros.map(|micros| sign * micros).ok_or_else(|| {
                 E::custom(format!("`{text}` is not a duration: write \"3ms\" or \"-3ms\""))
             })
@@ -99,12 +102,14 @@ pub(crate) mod or_forever {
         if span == TimedFault::FOREVER { FOREVER.to_string() } else { span.to_string() }
     }
 
-    pub(crate) fn serialize<S: Serializer>(span: &Span, to: S) -> Result<S::Ok, S::Error> {
-        to.serialize_str(&text(*span))
+    pub(crate) fn serialize<S: Serializer>(span: &Span, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&text(*span))
     }
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Span, D::Error> {
-        from.deserialize_any(OrForever)
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Span, D::Error> {
+        deserializer.deserialize_any(OrForever)
     }
 
     struct OrForever;
@@ -134,17 +139,20 @@ pub(crate) mod or_forever {
 pub(crate) mod optional {
     use super::*;
 
-    pub(crate) fn serialize<S: Serializer>(span: &Option<Span>, to: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(
+        span: &Option<Span>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
         match span {
-            Some(span) => to.collect_str(span),
-            None => to.serialize_none(),
+            Some(span) => serializer.collect_str(span),
+            None => serializer.serialize_none(),
         }
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
-        from: D,
+        deserializer: D,
     ) -> Result<Option<Span>, D::Error> {
-        super::deserialize(from).map(Some)
+        super::deserialize(deserializer).map(Some)
     }
 }
 
@@ -155,25 +163,28 @@ pub(crate) mod rows {
     #[derive(Serialize, Deserialize)]
     struct Cell(#[serde(with = "super")] Span);
 
-    pub(crate) fn serialize<S: Serializer>(rows: &[Vec<Span>], to: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(
+        rows: &[Vec<Span>],
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
         let cells = |row: &Vec<Span>| row.iter().copied().map(Cell).collect::<Vec<Cell>>();
-        to.collect_seq(rows.iter().map(cells))
+        serializer.collect_seq(rows.iter().map(cells))
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
-        from: D,
+        deserializer: D,
     ) -> Result<Vec<Vec<Span>>, D::Error> {
-        let rows: Vec<Vec<Cell>> = Deserialize::deserialize(from)?;
+        let rows: Vec<Vec<Cell>> = Deserialize::deserialize(deserializer)?;
         Ok(rows.into_iter().map(|row| row.into_iter().map(|Cell(span)| span).collect()).collect())
     }
 }
 
 /// Parses a duration as [`Span`] prints it, or in minutes, hours or days. Returns `None` if it is
 /// malformed or overflows.
-fn read(text: &str) -> Option<Span> {
-    let digits = text.find(|letter: char| letter.is_ascii_alphabetic())?;
+fn parse(text: &str) -> Option<Span> {
+    let digits = text.find(|ch: char| ch.is_ascii_alphabetic())?;
     let (number, unit) = text.split_at(digits);
-    let (unit, places) = match unit {
+    let (unit, decimals) = match unit {
         "s" => (1_000_000, 6),
         "ms" => (1_000, 3),
         "us" => (1, 0),
@@ -187,13 +198,13 @@ fn read(text: &str) -> Option<Span> {
         Some(_) => return None,
         None => (number, ""),
     };
-    let plain = |text: &str| text.bytes().all(|letter| letter.is_ascii_digit());
-    if whole.is_empty() || rest.len() > places || !plain(whole) || !plain(rest) {
+    let is_digits = |text: &str| text.bytes().all(|ch| ch.is_ascii_digit());
+    if whole.is_empty() || rest.len() > decimals || !is_digits(whole) || !is_digits(rest) {
         return None;
     }
     let whole: u64 = whole.parse().ok()?;
-    let rest: u64 = format!("{rest:0<places$}0").parse().ok()?;
-    let rest = rest / 10 * (unit / 10_u64.pow(places as u32));
+    let rest: u64 = format!("{rest:0<decimals$}0").parse().ok()?;
+    let rest = rest / 10 * (unit / 10_u64.pow(decimals as u32));
     Some(Span::micros(whole.checked_mul(unit)?.checked_add(rest)?))
 }
 
@@ -203,17 +214,17 @@ mod tests {
     use crate::protocol::time::Units;
 
     #[test]
-    fn a_span_is_read_as_it_is_printed() {
+    fn a_span_round_trips() {
         for span in [Span::ZERO, 7.us(), 1_002.us(), 150.ms(), 1_500.ms(), 2.s(), 86_400.s()] {
-            assert_eq!(read(&span.to_string()), Some(span));
+            assert_eq!(parse(&span.to_string()), Some(span));
         }
         for (text, seconds) in [("2m", 120), ("1.5m", 90), ("1h", 3_600), ("0.25d", 21_600)] {
-            assert_eq!(read(text), Some(Span::micros(seconds * 1_000_000)), "{text}");
+            assert_eq!(parse(text), Some(Span::micros(seconds * 1_000_000)), "{text}");
         }
     }
 
     #[test]
-    fn anything_else_is_no_span() {
+    fn malformed_spans_are_rejected() {
         for text in [
             "",
             "s",
@@ -231,7 +242,7 @@ mod tests {
             "99999999999999999999s",
             "18446744073709551615s",
         ] {
-            assert_eq!(read(text), None, "{text}");
+            assert_eq!(parse(text), None, "{text}");
         }
     }
 }

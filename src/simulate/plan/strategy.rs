@@ -9,10 +9,10 @@ use crate::protocol::time::{Span, Units};
 use crate::protocol::{NodeId, Protocol};
 use crate::random::{below, between, chance, exponential};
 use crate::scenario::Scenario;
-use crate::scenario::storm::{FaultKinds, Keeps};
-use crate::simulate::plan::alive::FaultFilter;
+use crate::scenario::simulation::{FaultKinds, MinAvailable};
+use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::latency::Latency;
-use crate::simulate::plan::operations::Demand;
+use crate::simulate::plan::operations::WorkloadSpace;
 use crate::simulate::plan::preset::{Plans, Preset};
 use crate::simulate::plan::workload::{Keys, Workload};
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault};
@@ -31,53 +31,53 @@ use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault};
 /// # }
 /// # let scenario = Scenario::new("idle", Idle, 3);
 /// use proptest::prelude::*;
-/// use splitbrain::simulate::{self, Storms};
+/// use splitbrain::simulate::{self, PlanStrategy};
 ///
-/// proptest!(ProptestConfig::with_cases(8), |(plan in Storms::of(&scenario), seed: u64)| {
+/// proptest!(ProptestConfig::with_cases(8), |(plan in PlanStrategy::of(&scenario), seed: u64)| {
 ///     prop_assert_eq!(simulate::run(&scenario, &plan, seed).violation, None);
 /// });
 /// ```
 #[derive(Clone, Debug)]
 #[doc(alias("strategy", "swarm testing"))]
-pub struct Storms {
+pub struct PlanStrategy {
     pub(in crate::simulate) nodes: u8,
     pub(in crate::simulate) may_crash: Vec<NodeId>,
     pub(in crate::simulate) clocks: Vec<NodeId>,
     /// The maximum clock offset in microseconds.
     pub(in crate::simulate) clock_error: u64,
-    pub(super) stormy: Span,
+    pub(super) fault_phase: Span,
     pub(in crate::simulate) kinds: FaultKinds,
-    pub(in crate::simulate) keeps: Keeps,
+    pub(in crate::simulate) min_available: MinAvailable,
     /// How many nodes may crash, if they never restart.
     permanent_crashes: Option<u16>,
     pub(super) clients: u8,
     /// The space of workloads, if the scenario has operations.
-    demand: Option<Demand>,
+    workloads: Option<WorkloadSpace>,
     /// Whether clients repeat their scripts.
     repeats: bool,
     /// The source of plans.
     plans: Plans,
 }
 
-impl Storms {
+impl PlanStrategy {
     /// Returns the strategy for `scenario`.
-    pub fn of<P: Protocol>(scenario: &Scenario<P>) -> Storms {
-        let storm = &scenario.storm;
+    pub fn of<P: Protocol>(scenario: &Scenario<P>) -> PlanStrategy {
+        let config = &scenario.storm;
         let nodes = scenario.nodes as u8;
-        Storms {
+        PlanStrategy {
             nodes,
             may_crash: scenario.node_ids().filter(|node| scenario.can_crash(*node)).collect(),
             clocks: scenario.clocks.of.clone(),
             clock_error: scenario.clocks.tick.as_micros() * scenario.clocks.apart.div_ceil(2),
-            stormy: storm.stormy,
-            kinds: scenario.storm_kinds(),
-            keeps: storm.keeps,
+            fault_phase: config.stormy,
+            kinds: scenario.simulated_faults(),
+            min_available: config.keeps,
             permanent_crashes: scenario.permanent_crashes(),
-            clients: match storm.says_requests() {
-                true => storm.clients,
+            clients: match config.generates_requests() {
+                true => config.clients,
                 false => scenario.lanes.len() as u8,
             },
-            demand: storm.demand(),
+            workloads: config.workload_space(),
             repeats: scenario.repeats(),
             plans: Plans::Drawn,
         }
@@ -93,12 +93,12 @@ impl Storms {
         mut self,
         plans: &Plans,
         scenario: &Scenario<P>,
-    ) -> Result<Storms, String> {
+    ) -> Result<PlanStrategy, String> {
         match plans {
             Plans::Drawn => {}
             Plans::Preset(preset) => {
                 self.kinds = preset.kinds(self.kinds);
-                if self.lacks_faults_of(*preset) && !scenario.names_kinds() {
+                if self.lacks_faults_of(*preset) && !scenario.has_explicit_kinds() {
                     return Err(format!(
                         "it allows no fault of the preset `{preset}`: allow some \
                          (Scenario::faults, Scenario::clocks, Storm::fault_kinds), or choose \
@@ -106,7 +106,7 @@ impl Storms {
                     ));
                 }
             }
-            Plans::Given(plan) => plan.fits(scenario).map_err(|error| error.to_string())?,
+            Plans::Given(plan) => plan.validate_for(scenario).map_err(|error| error.to_string())?,
         }
         let FaultKinds { loss, partitions, patterns, .. } = self.kinds;
         let is_sampled = !matches!(plans, Plans::Given(_));
@@ -127,7 +127,7 @@ impl Storms {
         }
         let (mut plan, kinds) = self.sample_conditions(stream, None);
         plan.faults = self.sample_faults(stream, kinds, plan.stormy);
-        self.sample_demand(stream, &mut plan);
+        self.sample_workload(stream, &mut plan);
         let mut filter = self.fault_filter(&plan);
         plan.faults.retain_mut(|timed| filter.admits(timed));
         plan
@@ -166,15 +166,16 @@ impl Storms {
         let gives_up = pick(stream, &[0, 1, 4]);
         let clients = 1 + below(stream, u64::from(self.clients.max(1))) as u8;
         // Without swarm testing, half the runs still use plain loss and duplication and no network.
-        let through = kinds.networks && (swarm || chance(stream, 500_000));
+        let routed = kinds.networks && (swarm || chance(stream, 500_000));
         // About 200 requests per client.
-        let stormy = (think * 200).clamp(shortest_fault_phase(self.stormy), self.stormy);
+        let fault_phase =
+            (think * 200).clamp(shortest_fault_phase(self.fault_phase), self.fault_phase);
         let plan = Plan {
-            stormy,
+            stormy: fault_phase,
             latency,
             loss: if kinds.loss { loss } else { 0 },
             duplication: if kinds.duplication { duplication } else { 0 },
-            network: through.then(|| self.sample_network(stream, kinds)),
+            network: routed.then(|| self.sample_network(stream, kinds)),
             workload: Workload {
                 clients: clients.min(self.clients),
                 think,
@@ -189,22 +190,22 @@ impl Storms {
     }
 
     /// Samples the operations of the workload, if the scenario has any.
-    pub(super) fn sample_demand(&self, stream: &mut impl Rng, plan: &mut Plan) {
-        if let Some(demand) = &self.demand {
-            demand.sample(stream, &mut plan.workload);
+    pub(super) fn sample_workload(&self, stream: &mut impl Rng, plan: &mut Plan) {
+        if let Some(workloads) = &self.workloads {
+            workloads.sample(stream, &mut plan.workload);
         }
     }
 
     /// Returns the filter for the sampled faults of `plan`.
     pub(in crate::simulate) fn fault_filter(&self, plan: &Plan) -> FaultFilter {
-        FaultFilter::new(plan, self.keeps, self.nodes, self.permanent_crashes)
+        FaultFilter::new(plan, self.min_available, self.nodes, self.permanent_crashes)
     }
 
     fn sample_clocks(&self, stream: &mut impl Rng) -> Vec<ClockError> {
         let mut error = |node: &NodeId| ClockError {
             node: *node,
-            offset: either_way(stream, self.clock_error),
-            drift: either_way(stream, 200_000),
+            offset: sample_signed(stream, self.clock_error),
+            drift: sample_signed(stream, 200_000),
         };
         self.clocks.iter().map(&mut error).collect()
     }
@@ -215,34 +216,34 @@ impl Storms {
         &self,
         stream: &mut impl Rng,
         kinds: FaultKinds,
-        stormy: Span,
+        fault_phase: Span,
     ) -> Vec<TimedFault> {
-        let lasts = pick(stream, &[100, 500, 2_000, 5_000]).ms();
-        let between_two = match chance(stream, 500_000) {
-            true => lasts.as_micros(),
-            false => stormy.as_micros() / pick(stream, &[3, 10, 30]),
+        let duration = pick(stream, &[100, 500, 2_000, 5_000]).ms();
+        let interval = match chance(stream, 500_000) {
+            true => duration.as_micros(),
+            false => fault_phase.as_micros() / pick(stream, &[3, 10, 30]),
         };
         let mut sampled = self.fault_choices(kinds);
         if self.plans == Plans::Preset(Preset::Jepsen) {
-            sampled.retain(|kind| !kind.goes_on());
-            return self.one_at_a_time(stream, &sampled, stormy);
+            sampled.retain(|kind| !kind.is_sequence());
+            return self.one_at_a_time(stream, &sampled, fault_phase);
         }
         let mut faults = Vec::new();
-        let mut at = exponential(stream, between_two);
-        while !sampled.is_empty() && at < stormy.as_micros() {
+        let mut at = exponential(stream, interval);
+        while !sampled.is_empty() && at < fault_phase.as_micros() {
             let kind = pick(stream, &sampled);
-            if kind.is_plain() {
+            if kind.is_basic() {
                 let fault = self.sample_fault(stream, kind);
-                let lasts = whole_millis(exponential(stream, lasts.as_micros()));
-                faults.push(TimedFault { at: whole_millis(at), lasts, fault });
+                let duration = whole_millis(exponential(stream, duration.as_micros()));
+                faults.push(TimedFault { at: whole_millis(at), lasts: duration, fault });
             } else {
-                let lasts = whole_millis(exponential(stream, lasts.as_micros()));
-                faults.extend(self.sample_pattern(stream, kind, whole_millis(at), lasts));
+                let duration = whole_millis(exponential(stream, duration.as_micros()));
+                faults.extend(self.sample_pattern(stream, kind, whole_millis(at), duration));
             }
-            at += exponential(stream, between_two).max(1);
+            at += exponential(stream, interval).max(1);
         }
         // Drop faults that rounding or repetition moved past the fault phase.
-        faults.retain(|timed: &TimedFault| timed.at < stormy);
+        faults.retain(|timed: &TimedFault| timed.at < fault_phase);
         // The parts of a compound fault interleave with later faults.
         faults.shared_sort_by_key(|timed| timed.at);
         faults
@@ -255,8 +256,9 @@ impl Storms {
         let jump = kinds.clocks && !self.clocks.is_empty();
         let partition = kinds.partitions && self.nodes > 1;
         let mut sampled: Vec<FaultChoice> = Vec::new();
-        let mut add = |on: bool, some: &[FaultChoice]| sampled.extend(some.iter().filter(|_| on));
-        add(partition, &[FaultChoice::Isolate, FaultChoice::Split, FaultChoice::OneWay]);
+        let mut add =
+            |on: bool, choices: &[FaultChoice]| sampled.extend(choices.iter().filter(|_| on));
+        add(partition, &[FaultChoice::Isolate, FaultChoice::Split, FaultChoice::OnePath]);
         add(partition && self.nodes > 2, &[FaultChoice::Bridge]);
         add(kinds.pauses, &[FaultChoice::Pause, FaultChoice::Pause]);
         add(crash, &[FaultChoice::Crash, FaultChoice::Crash]);
@@ -276,17 +278,17 @@ impl Storms {
         &self,
         stream: &mut impl Rng,
         kinds: &[FaultChoice],
-        stormy: Span,
+        fault_phase: Span,
     ) -> Vec<TimedFault> {
-        let lasts = whole_millis((stormy / 4).min(5.s()).as_micros());
-        let mut plan = Plan::calm(stormy);
-        let mut at = lasts;
-        while !kinds.is_empty() && at < stormy {
+        let duration = whole_millis((fault_phase / 4).min(5.s()).as_micros());
+        let mut plan = Plan::fault_free(fault_phase);
+        let mut at = duration;
+        while !kinds.is_empty() && at < fault_phase {
             let kind = pick(stream, kinds);
-            plan = plan.with(self.sample_pattern(stream, kind, at, lasts));
-            at = at + lasts * 2;
+            plan = plan.with(self.sample_pattern(stream, kind, at, duration));
+            at = at + duration * 2;
         }
-        plan.faults.retain(|timed| timed.at < stormy);
+        plan.faults.retain(|timed| timed.at < fault_phase);
         plan.faults
     }
 
@@ -303,9 +305,9 @@ impl Storms {
                 let (side, bridge) = (self.sample_side(stream), any(stream));
                 Fault::Bridge { side, bridge }
             }
-            FaultChoice::OneWay => {
-                let (from, far) = (any(stream), below(stream, u64::from(self.nodes) - 1) as u8);
-                Fault::OneWay { from, to: NodeId((from.0 + 1 + far) % self.nodes) }
+            FaultChoice::OnePath => {
+                let (from, offset) = (any(stream), below(stream, u64::from(self.nodes) - 1) as u8);
+                Fault::OneWay { from, to: NodeId((from.0 + 1 + offset) % self.nodes) }
             }
             FaultChoice::Pause => Fault::Pause(any(stream)),
             FaultChoice::Crash => Fault::Crash(pick(stream, &self.may_crash)),
@@ -313,7 +315,7 @@ impl Storms {
             FaultChoice::PowerCut => Fault::PowerCut(pick(stream, &self.may_crash)),
             FaultChoice::Jump => {
                 let (node, by) = (pick(stream, &self.clocks), 2 * self.clock_error);
-                Fault::Jump { node, by: either_way(stream, by) }
+                Fault::Jump { node, by: sample_signed(stream, by) }
             }
             FaultChoice::Minority
             | FaultChoice::Ring
@@ -346,7 +348,7 @@ pub(in crate::simulate) enum FaultChoice {
     Isolate,
     Split,
     Bridge,
-    OneWay,
+    OnePath,
     Pause,
     Crash,
     Wipe,
@@ -366,12 +368,12 @@ pub(in crate::simulate) enum FaultChoice {
 }
 
 impl FaultChoice {
-    fn is_plain(self) -> bool {
+    fn is_basic(self) -> bool {
         self <= FaultChoice::PowerCut
     }
 
     /// Returns whether the fault is a sequence of several.
-    fn goes_on(self) -> bool {
+    fn is_sequence(self) -> bool {
         matches!(self, FaultChoice::Flapping | FaultChoice::Rolling | FaultChoice::CrashLoop)
     }
 }
@@ -392,8 +394,8 @@ fn sample_latency(stream: &mut impl Rng) -> Latency {
     pick(stream, &[constant, uniform, exponential, spiky])
 }
 
-pub(in crate::simulate) fn pick<T: Clone>(stream: &mut impl Rng, among: &[T]) -> T {
-    among[below(stream, among.len() as u64) as usize].clone()
+pub(in crate::simulate) fn pick<T: Clone>(stream: &mut impl Rng, items: &[T]) -> T {
+    items[below(stream, items.len() as u64) as usize].clone()
 }
 
 /// Rounds up to the next millisecond, to keep plans readable.
@@ -401,12 +403,12 @@ pub(in crate::simulate) fn whole_millis(micros: u64) -> Span {
     Span::millis(micros / 1_000 + 1)
 }
 
-/// Samples a multiple of 1,000 in `-most..=most`.
-pub(in crate::simulate) fn either_way(stream: &mut impl Rng, most: u64) -> i64 {
-    (between(stream, 0, 2 * most) as i64 - most as i64) / 1_000 * 1_000
+/// Samples a multiple of 1,000 in `-most..=max`.
+pub(in crate::simulate) fn sample_signed(stream: &mut impl Rng, max: u64) -> i64 {
+    (between(stream, 0, 2 * max) as i64 - max as i64) / 1_000 * 1_000
 }
 
-impl Strategy for Storms {
+impl Strategy for PlanStrategy {
     type Tree = PlanTree;
     type Value = Plan;
 
@@ -430,11 +432,11 @@ pub struct PlanTree {
 /// A shrinking step.
 #[derive(Clone, Copy, Debug)]
 enum Simplification {
-    /// Removes `many` faults, starting at index `from`.
-    LeaveOut { from: usize, many: usize },
+    /// Removes `count` faults, starting at index `from`.
+    Remove { from: usize, count: usize },
     /// In turn: no loss, no duplication, exact clocks, constant latency, one client, no network, a
     /// plain workload, and no repetition.
-    Calm(u8),
+    Reset(u8),
     /// Halves the duration of a fault.
     Shorten { fault: usize, times: u8 },
     /// Nothing is left to try.
@@ -444,36 +446,36 @@ enum Simplification {
 impl PlanTree {
     /// Creates the tree with `plan` at its root.
     pub fn new(plan: Plan) -> PlanTree {
-        let many = plan.faults.len();
-        PlanTree { plan, before: None, next: Simplification::LeaveOut { from: 0, many } }
+        let count = plan.faults.len();
+        PlanTree { plan, before: None, next: Simplification::Remove { from: 0, count } }
     }
 
     /// Applies the current simplification. Returns `None` if it changes nothing.
-    fn tried(&self) -> Option<Plan> {
+    fn candidate(&self) -> Option<Plan> {
         let mut plan = self.plan.clone();
         match self.next {
-            Simplification::LeaveOut { from, many } => {
-                let end = (from + many).min(plan.faults.len());
+            Simplification::Remove { from, count } => {
+                let end = (from + count).min(plan.faults.len());
                 plan.faults.drain(from.min(end)..end);
             }
-            Simplification::Calm(0) => plan.loss = 0,
-            Simplification::Calm(1) => plan.duplication = 0,
-            Simplification::Calm(2) => plan.clocks.clear(),
-            Simplification::Calm(3) => plan.latency = Latency::Constant(1.ms()),
-            Simplification::Calm(4) => plan.workload.clients = plan.workload.clients.min(1),
-            Simplification::Calm(5) => plan.network = None,
-            Simplification::Calm(6) => plan.workload.arrivals = None,
-            Simplification::Calm(7) => (plan.workload.retries, plan.workload.waits) = (None, None),
-            Simplification::Calm(8) => plan.workload.mix.clear(),
-            Simplification::Calm(9) => {
+            Simplification::Reset(0) => plan.loss = 0,
+            Simplification::Reset(1) => plan.duplication = 0,
+            Simplification::Reset(2) => plan.clocks.clear(),
+            Simplification::Reset(3) => plan.latency = Latency::Constant(1.ms()),
+            Simplification::Reset(4) => plan.workload.clients = plan.workload.clients.min(1),
+            Simplification::Reset(5) => plan.network = None,
+            Simplification::Reset(6) => plan.workload.arrivals = None,
+            Simplification::Reset(7) => (plan.workload.retries, plan.workload.waits) = (None, None),
+            Simplification::Reset(8) => plan.workload.mix.clear(),
+            Simplification::Reset(9) => {
                 plan.workload.keys = plan.workload.keys.map(|_| Keys::One);
             }
-            Simplification::Calm(_) => plan.workload.repeats = false,
+            Simplification::Reset(_) => plan.workload.repeats = false,
             // A shorter crash would end in a restart, which the scenario may not allow.
             Simplification::Shorten { fault, .. } if plan.faults[fault].is_permanent() => {}
             Simplification::Shorten { fault, .. } => {
-                let lasts = &mut plan.faults[fault].lasts;
-                *lasts = Span::micros(lasts.as_micros() / 2);
+                let duration = &mut plan.faults[fault].lasts;
+                *duration = Span::micros(duration.as_micros() / 2);
             }
             Simplification::Done => {}
         }
@@ -484,19 +486,19 @@ impl PlanTree {
     fn advance(&mut self, kept: bool) {
         let faults = self.plan.faults.len();
         self.next = match self.next {
-            Simplification::LeaveOut { from, many } => {
-                let from = if kept { from } else { from + many };
-                match (from < faults, many > 1) {
-                    (true, _) => Simplification::LeaveOut { from, many },
-                    (false, true) => Simplification::LeaveOut { from: 0, many: many / 2 },
-                    (false, false) => Simplification::Calm(0),
+            Simplification::Remove { from, count } => {
+                let from = if kept { from } else { from + count };
+                match (from < faults, count > 1) {
+                    (true, _) => Simplification::Remove { from, count },
+                    (false, true) => Simplification::Remove { from: 0, count: count / 2 },
+                    (false, false) => Simplification::Reset(0),
                 }
             }
-            Simplification::Calm(10) if faults > 0 => {
+            Simplification::Reset(10) if faults > 0 => {
                 Simplification::Shorten { fault: 0, times: 0 }
             }
-            Simplification::Calm(10) => Simplification::Done,
-            Simplification::Calm(way) => Simplification::Calm(way + 1),
+            Simplification::Reset(10) => Simplification::Done,
+            Simplification::Reset(index) => Simplification::Reset(index + 1),
             Simplification::Shorten { fault, times } if kept && times < 12 => {
                 Simplification::Shorten { fault, times: times + 1 }
             }
@@ -530,7 +532,7 @@ impl ValueTree for PlanTree {
             self.advance(true);
         }
         while !matches!(self.next, Simplification::Done) {
-            match self.tried() {
+            match self.candidate() {
                 Some(simpler) => {
                     self.before = Some(std::mem::replace(&mut self.plan, simpler));
                     return true;
@@ -544,8 +546,8 @@ impl ValueTree for PlanTree {
     /// Undoes the last simplification and tries the next. Returns true even if there is none, since
     /// the value has changed back to a plan that is known to fail.
     fn complicate(&mut self) -> bool {
-        let goes_back = self.before.is_some();
+        let can_undo = self.before.is_some();
         self.try_another();
-        goes_back
+        can_undo
     }
 }

@@ -9,7 +9,7 @@ use crate::protocol::NodeId;
 use crate::protocol::time::Span;
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::spans;
-use crate::words::many;
+use crate::words::pluralize;
 
 /// A network: a topology and the properties of its links.
 ///
@@ -132,7 +132,7 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 impl Link {
     /// Returns a link with this latency, no loss and unlimited bandwidth.
-    pub fn taking(latency: Latency) -> Link {
+    pub fn with_latency(latency: Latency) -> Link {
         Link { latency, loss: Loss::default(), duplication: 0, per_second: 0, fifo: false }
     }
 
@@ -160,8 +160,8 @@ impl Network {
         if low == high {
             return None;
         }
-        let usual = |there: bool| there.then_some((&self.link, Span::ZERO));
-        let (link, on_top) = match &self.topology {
+        let usual = |linked: bool| linked.then_some((&self.link, Span::ZERO));
+        let (link, extra) = match &self.topology {
             Topology::Mesh => usual(true),
             Topology::Ring => usual(low + 1 == high || (low == 0 && high + 1 == nodes)),
             Topology::Star(centre) => usual(from == *centre || to == *centre),
@@ -184,7 +184,7 @@ impl Network {
             }
         }?;
         let special = self.special.iter().find(|special| (special.from, special.to) == (from, to));
-        Some((special.map_or(link, |special| &special.link), on_top))
+        Some((special.map_or(link, |special| &special.link), extra))
     }
 
     /// Returns the next hop, indexed by current node and destination.
@@ -194,9 +194,9 @@ impl Network {
             Topology::Mesh | Topology::Racks { .. } | Topology::Regions(_) => true,
             Topology::Ring | Topology::Star(_) | Topology::Tree(_) => false,
         };
-        let mut first: Vec<Vec<NodeId>> = vec![all().collect(); nodes];
+        let mut hops: Vec<Vec<NodeId>> = vec![all().collect(); nodes];
         if direct {
-            return first;
+            return hops;
         }
         let neighbours: Vec<Vec<NodeId>> = all()
             .map(|from| all().filter(|to| self.link(nodes, from, *to).is_some()).collect())
@@ -205,21 +205,21 @@ impl Network {
         for target in all() {
             let mut reached = vec![false; nodes];
             reached[target.index()] = true;
-            let mut next = VecDeque::from([target]);
-            while let Some(there) = next.pop_front() {
-                for &here in &neighbours[there.index()] {
-                    if !std::mem::replace(&mut reached[here.index()], true) {
-                        first[here.index()][target.index()] = there;
-                        next.push_back(here);
+            let mut queue = VecDeque::from([target]);
+            while let Some(node) = queue.pop_front() {
+                for &neighbour in &neighbours[node.index()] {
+                    if !std::mem::replace(&mut reached[neighbour.index()], true) {
+                        hops[neighbour.index()][target.index()] = node;
+                        queue.push_back(neighbour);
                     }
                 }
             }
         }
-        first
+        hops
     }
 
     /// Returns the nodes that the network names.
-    pub(in crate::simulate) fn named(&self) -> Vec<NodeId> {
+    pub(in crate::simulate) fn named_nodes(&self) -> Vec<NodeId> {
         let centre = match self.topology {
             Topology::Star(centre) => Some(centre),
             Topology::Mesh
@@ -234,8 +234,9 @@ impl Network {
 
     /// Returns an error message if a special link joins nodes that are not neighbours.
     pub(in crate::simulate) fn misplaced_special_link(&self, nodes: usize) -> Option<String> {
-        let nowhere = |special: &&SpecialLink| self.link(nodes, special.from, special.to).is_none();
-        self.special.iter().find(nowhere).map(|SpecialLink { from, to, .. }| {
+        let is_missing =
+            |special: &&SpecialLink| self.link(nodes, special.from, special.to).is_none();
+        self.special.iter().find(is_missing).map(|SpecialLink { from, to, .. }| {
             format!("{} has no link from {from} to {to}; name two neighbours", self.topology)
         })
     }
@@ -288,9 +289,9 @@ impl Network {
 
 fn regions_error(rows: &[Vec<Span>]) -> Option<String> {
     let regions = rows.len();
-    let crooked = rows.iter().find(|row| row.len() != regions);
+    let ragged = rows.iter().find(|row| row.len() != regions);
     let long = rows.iter().flatten().find(|span| **span > Latency::MOST);
-    match (regions, crooked, long) {
+    match (regions, ragged, long) {
         (0, ..) => Some("there is no region; write a row and a column for each".to_string()),
         (_, Some(row), _) => Some(format!(
             "a row of {} durations for {regions} regions; write a row and a column for each",
@@ -341,7 +342,7 @@ impl fmt::Display for Link {
             write!(f, ", duplication {} %", percent(self.duplication))?;
         }
         if self.per_second > 0 {
-            write!(f, ", {} a second", many(self.per_second, "message"))?;
+            write!(f, ", {} a second", pluralize(self.per_second, "message"))?;
         }
         f.write_str(if self.fifo { ", in order" } else { "" })
     }
@@ -357,25 +358,37 @@ impl fmt::Display for Network {
     }
 }
 
+// Former names.
+#[doc(hidden)]
+impl Link {
+    pub fn taking(latency: Latency) -> Link {
+        Self::with_latency(latency)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::protocol::time::Units;
 
     fn with(topology: Topology) -> Network {
-        Network { topology, link: Link::taking(Latency::Constant(1.ms())), special: Vec::new() }
+        Network {
+            topology,
+            link: Link::with_latency(Latency::Constant(1.ms())),
+            special: Vec::new(),
+        }
     }
 
     /// Returns the route between two nodes, including both.
-    fn way(network: &Network, nodes: usize, from: u8, to: u8) -> Vec<u8> {
+    fn route(network: &Network, nodes: usize, from: u8, to: u8) -> Vec<u8> {
         let next_hops = network.next_hops(nodes);
-        let mut way = vec![from];
-        while *way.last().expect("the first") != to {
-            let here = usize::from(*way.last().expect("the first"));
-            way.push(next_hops[here][usize::from(to)].0);
-            assert!(way.len() <= nodes, "{way:?} does not end");
+        let mut route = vec![from];
+        while *route.last().expect("the first") != to {
+            let current = usize::from(*route.last().expect("the first"));
+            route.push(next_hops[current][usize::from(to)].0);
+            assert!(route.len() <= nodes, "{route:?} does not end");
         }
-        way
+        route
     }
 
     #[test]
@@ -393,7 +406,7 @@ mod tests {
             (Topology::Tree(1), 4, 3, 0, vec![3, 2, 1, 0]),
         ] {
             let network = with(topology);
-            assert_eq!(way(&network, nodes, from, to), expected, "{network}");
+            assert_eq!(route(&network, nodes, from, to), expected, "{network}");
         }
     }
 
@@ -403,26 +416,26 @@ mod tests {
         for network in topologies.map(with) {
             for nodes in 1..9_u8 {
                 for (from, to) in (0..nodes).flat_map(|from| (0..nodes).map(move |to| (from, to))) {
-                    let way = way(&network, usize::from(nodes), from, to);
-                    let there = |pair: &[u8]| {
+                    let path = route(&network, usize::from(nodes), from, to);
+                    let linked = |pair: &[u8]| {
                         let [from, to] = [NodeId(pair[0]), NodeId(pair[1])];
                         network.link(usize::from(nodes), from, to).is_some()
                     };
-                    assert!(way.windows(2).all(there), "{network}: {way:?}");
+                    assert!(path.windows(2).all(linked), "{network}: {path:?}");
                 }
             }
         }
     }
 
     #[test]
-    fn racks_and_regions_say_which_link_is_which() {
-        let taking = |span| Box::new(Link::taking(Latency::Constant(span)));
-        let (datacentre, between) = (taking(5.ms()), taking(90.ms()));
+    fn racks_and_regions_select_their_links() {
+        let link_with = |span| Box::new(Link::with_latency(Latency::Constant(span)));
+        let (datacentre, between) = (link_with(5.ms()), link_with(90.ms()));
         let racks = with(Topology::Racks { nodes: 2, racks: 2, datacentre, between });
         let latency = |network: &Network, from, to| {
-            let (link, on_top) = network.link(8, NodeId(from), NodeId(to)).expect("a link");
+            let (link, extra) = network.link(8, NodeId(from), NodeId(to)).expect("a link");
             let Latency::Constant(span) = link.latency else { unreachable!("all are constant") };
-            span + on_top
+            span + extra
         };
         for (from, to, expected) in
             [(0, 1, 1.ms()), (1, 2, 5.ms()), (0, 3, 5.ms()), (3, 4, 90.ms()), (7, 0, 90.ms())]
@@ -435,20 +448,20 @@ mod tests {
         {
             assert_eq!(latency(&regions, from, to), expected, "{from} to {to}");
         }
-        let link = *taking(3.ms());
+        let link = *link_with(3.ms());
         regions.special.push(SpecialLink { from: NodeId(0), to: NodeId(1), link });
         assert_eq!(latency(&regions, 0, 1), 10.ms(), "the region's span comes on top");
         assert_eq!(latency(&regions, 1, 0), 10.ms(), "the other direction is as it was");
     }
 
     #[test]
-    fn what_is_wrong_is_said() {
-        let crooked = Topology::Regions(vec![vec![0.ms()], vec![0.ms(), 1.ms()]]);
-        let link = Link { duplication: 1_000_001, ..Link::taking(Latency::Constant(1.ms())) };
+    fn invalid_networks_are_reported() {
+        let ragged = Topology::Regions(vec![vec![0.ms()], vec![0.ms(), 1.ms()]]);
+        let link = Link { duplication: 1_000_001, ..Link::with_latency(Latency::Constant(1.ms())) };
         for (network, error) in [
             (with(Topology::Tree(0)), "at least 1 child"),
             (with(Topology::Regions(vec![])), "there is no region"),
-            (with(crooked), "a row of 1 durations for 2 regions"),
+            (with(ragged), "a row of 1 durations for 2 regions"),
             (with(Topology::Regions(vec![vec![3_601.s()]])), "too long"),
             (Network { link, ..with(Topology::Mesh) }, "1000001 in a million is too many"),
         ] {

@@ -5,10 +5,10 @@ use std::fmt;
 use crate::protocol::time::Span;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Scenario;
-use crate::scenario::storm::FaultKinds;
+use crate::scenario::simulation::FaultKinds;
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault};
-use crate::words::many;
+use crate::words::pluralize;
 
 /// An error in a plan.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -51,7 +51,7 @@ impl Plan {
     /// - violates the scenario's assumptions about the network or clocks;
     /// - has a kind of fault that the scenario does not allow; or
     /// - leaves fewer nodes alive than the scenario requires.
-    pub fn fits<P: Protocol>(&self, scenario: &Scenario<P>) -> Result<(), PlanError> {
+    pub fn validate_for<P: Protocol>(&self, scenario: &Scenario<P>) -> Result<(), PlanError> {
         match self.error().or_else(|| self.conflict(scenario)) {
             Some((_, why)) => Err(PlanError { line: None, why }),
             None => Ok(()),
@@ -64,14 +64,14 @@ impl Plan {
         let share = shares.map(|share| {
             (PlanPart::Whole, format!("{share} in a million is too many; write at most 1000000"))
         });
-        let lasting = (self.stormy > MAX_FAULT_PHASE).then(|| {
-            let (stormy, most) = (self.stormy, MAX_FAULT_PHASE);
+        let too_long = (self.stormy > MAX_FAULT_PHASE).then(|| {
+            let (fault_phase, max) = (self.stormy, MAX_FAULT_PHASE);
             (
                 PlanPart::Whole,
-                format!("a fault phase of {stormy} is too long; write at most {most}"),
+                format!("a fault phase of {fault_phase} is too long; write at most {max}"),
             )
         });
-        let share = share.or(lasting);
+        let share = share.or(too_long);
         let latency = || self.latency.error().map(|why| (PlanPart::Latency, why));
         let network = || Some((PlanPart::Network, self.network.as_ref()?.error()?));
         let workload = || self.workload.error().map(|why| (PlanPart::Workload, why));
@@ -96,10 +96,10 @@ impl Plan {
         scenario: &Scenario<P>,
     ) -> Option<(PlanPart, String)> {
         let (clients, kinds) = (self.workload.clients, kinds_of(scenario));
-        if let Some(most) = most_clients(scenario).filter(|most| clients > *most) {
+        if let Some(max) = max_clients(scenario).filter(|max| clients > *max) {
             let why = format!(
-                "the workload has {}, but the scenario allows {most}; use fewer",
-                many(clients, "client")
+                "the workload has {}, but the scenario allows {max}; use fewer",
+                pluralize(clients, "client")
             );
             return Some((PlanPart::Workload, why));
         }
@@ -107,8 +107,9 @@ impl Plan {
             return Some((PlanPart::Workload, why));
         }
         if let Some(network) = &self.network {
-            let strange = network.named().into_iter().find_map(|node| unknown_node(scenario, node));
-            let why = strange.or_else(|| network.misplaced_special_link(scenario.nodes));
+            let unknown =
+                network.named_nodes().into_iter().find_map(|node| unknown_node(scenario, node));
+            let why = unknown.or_else(|| network.misplaced_special_link(scenario.nodes));
             let why = why.or_else(|| forbidden_loss(scenario, network.loses()));
             let why = why.or_else(|| not_simulated(network.loses() && !kinds.loss, "message loss"));
             let why = why.or_else(|| {
@@ -137,7 +138,7 @@ impl Plan {
                 return Some((PlanPart::Fault(index), format!("{}: {why}", timed.fault)));
             }
         }
-        let too_many = self.takes_too_many(scenario.storm.keeps, scenario.nodes as u8);
+        let too_many = self.first_excess_fault(scenario.storm.keeps, scenario.nodes as u8);
         too_many.map(|(index, why)| (PlanPart::Fault(index), why))
     }
 }
@@ -146,38 +147,39 @@ impl Plan {
 const MAX_FAULT_PHASE: Span = Span::seconds(1_000 * 24 * 3_600);
 
 /// The maximum drift in parts per million. Much more would stop a slow clock.
-const MOST_DRIFT: u64 = 900_000;
+const MAX_DRIFT: u64 = 900_000;
 
 impl ClockError {
     fn error(&self) -> Option<String> {
         let drift = self.drift;
-        let drifts = (drift.unsigned_abs() > MOST_DRIFT)
-            .then(|| format!("a drift of {drift} is too much; write at most {MOST_DRIFT}"));
-        drifts.or_else(|| too_far(self.offset))
+        let drifts = (drift.unsigned_abs() > MAX_DRIFT)
+            .then(|| format!("a drift of {drift} is too much; write at most {MAX_DRIFT}"));
+        drifts.or_else(|| offset_error(self.offset))
     }
 }
 
 /// Returns an error if a clock offset of `by` microseconds is too large.
-fn too_far(by: i64) -> Option<String> {
-    let far = Span::micros(by.unsigned_abs());
-    (far > Latency::MOST).then(|| format!("{far} is too far; write at most {}", Latency::MOST))
+fn offset_error(by: i64) -> Option<String> {
+    let offset = Span::micros(by.unsigned_abs());
+    (offset > Latency::MOST)
+        .then(|| format!("{offset} is too far; write at most {}", Latency::MOST))
 }
 
 impl TimedFault {
     /// Returns an error if the fault would have no effect.
-    fn has_no_effect(&self, stormy: Span) -> Option<String> {
-        let TimedFault { at, lasts, fault } = self;
-        let is_over_at_once = *lasts == Span::ZERO && !matches!(fault, Fault::Smear { .. });
-        if *at >= stormy {
+    fn has_no_effect(&self, fault_phase: Span) -> Option<String> {
+        let TimedFault { at, lasts: duration, fault } = self;
+        let is_instant = *duration == Span::ZERO && !matches!(fault, Fault::Smear { .. });
+        if *at >= fault_phase {
             return Some(format!(
-                "{fault}, from {at} on, but the fault phase is over at {stormy}; begin earlier, \
+                "{fault}, from {at} on, but the fault phase is over at {fault_phase}; begin earlier, \
                  or increase `stormy`"
             ));
         }
-        if *lasts == TimedFault::FOREVER && !fault.is_crash() {
+        if *duration == TimedFault::FOREVER && !fault.is_crash() {
             return Some(format!("{fault}, forever, but only a crash can outlast the fault phase"));
         }
-        is_over_at_once.then(|| format!("{fault}, for no time at all; say how long it lasts"))
+        is_instant.then(|| format!("{fault}, for no time at all; say how long it lasts"))
     }
 }
 
@@ -190,7 +192,7 @@ impl Fault {
             Fault::SlowNode { times: 0, .. } | Fault::SlowLink { times: 0, .. } => {
                 Some("messages cannot take 0 times as long; write 2 or more".to_string())
             }
-            Fault::Jump { by, .. } | Fault::Smear { by, .. } => too_far(*by),
+            Fault::Jump { by, .. } | Fault::Smear { by, .. } => offset_error(*by),
             _ => None,
         }
     }
@@ -205,10 +207,11 @@ impl Fault {
             Fault::Crash(node) | Fault::Wipe(node) | Fault::PowerCut(node)
                 if !scenario.can_crash(*node) =>
             {
-                let may = scenario.node_ids().filter(|node| scenario.can_crash(*node));
-                let may: Vec<String> = may.map(|node| node.to_string()).collect();
-                let may = if may.is_empty() { "none may".to_string() } else { may.join(", ") };
-                Some(format!("the scenario does not let {node} crash; choose one of: {may}"))
+                let eligible = scenario.node_ids().filter(|node| scenario.can_crash(*node));
+                let eligible: Vec<String> = eligible.map(|node| node.to_string()).collect();
+                let eligible =
+                    if eligible.is_empty() { "none may".to_string() } else { eligible.join(", ") };
+                Some(format!("the scenario does not let {node} crash; choose one of: {eligible}"))
             }
             Fault::Jump { node, .. } | Fault::Stuck(node) | Fault::Smear { node, .. } => {
                 missing_clock(scenario, *node)
@@ -235,13 +238,13 @@ impl Fault {
 }
 
 /// Returns the scenario's maximum number of clients, if it has one.
-pub(in crate::simulate) fn most_clients<P: Protocol>(scenario: &Scenario<P>) -> Option<u8> {
-    scenario.storm.says_requests().then_some(scenario.storm.clients)
+pub(in crate::simulate) fn max_clients<P: Protocol>(scenario: &Scenario<P>) -> Option<u8> {
+    scenario.storm.generates_requests().then_some(scenario.storm.clients)
 }
 
 /// Returns the kinds of fault that a plan may have: those that the scenario names or samples.
 fn kinds_of<P: Protocol>(scenario: &Scenario<P>) -> FaultKinds {
-    let (named, sampled) = (scenario.storm.kinds, scenario.storm_kinds());
+    let (named, sampled) = (scenario.storm.kinds, scenario.simulated_faults());
     FaultKinds { wipes: named.wipes || sampled.wipes, power: named.power || sampled.power, ..named }
 }
 
@@ -253,16 +256,16 @@ fn unknown_node<P: Protocol>(scenario: &Scenario<P>, node: NodeId) -> Option<Str
 
 fn missing_clock<P: Protocol>(scenario: &Scenario<P>, node: NodeId) -> Option<String> {
     let names: Vec<String> = scenario.clocks.of.iter().map(NodeId::to_string).collect();
-    let those = match names.is_empty() {
+    let hint = match names.is_empty() {
         true => "no node has one; leave it out".to_string(),
         false => format!("choose one of: {}", names.join(", ")),
     };
-    (!scenario.clocks.of.contains(&node)).then(|| format!("{node} has no clock; {those}"))
+    (!scenario.clocks.of.contains(&node)).then(|| format!("{node} has no clock; {hint}"))
 }
 
 /// Rejects a fault that the scenario never simulates, since its invariants may depend on that.
-fn not_simulated(is_beyond: bool, faults: &str) -> Option<String> {
-    is_beyond.then(|| {
+fn not_simulated(is_disallowed: bool, faults: &str) -> Option<String> {
+    is_disallowed.then(|| {
         format!(
             "the scenario does not simulate {faults}, and its invariants may depend on that; \
              leave it out"
@@ -276,4 +279,12 @@ fn forbidden_loss<P: Protocol>(scenario: &Scenario<P>, loses: bool) -> Option<St
          and partitions"
             .to_string()
     })
+}
+
+// Former names.
+#[doc(hidden)]
+impl Plan {
+    pub fn fits<P: Protocol>(&self, scenario: &Scenario<P>) -> Result<(), PlanError> {
+        self.validate_for(scenario)
+    }
 }

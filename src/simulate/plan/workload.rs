@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::protocol::time::{Span, Units};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::spans;
-use crate::words::many;
+use crate::words::pluralize;
 
 /// The behaviour of the clients in a run. Omitted fields take their default when deserialized.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -208,7 +208,7 @@ impl Workload {
 
 impl Arrivals {
     /// The minimum interval. Queued requests take memory.
-    const LEAST: Span = Span::micros(100);
+    const MIN_INTERVAL: Span = Span::micros(100);
 
     /// Returns the mean interval between arrivals at one client.
     pub fn every(self) -> Span {
@@ -227,9 +227,9 @@ impl Arrivals {
     }
 
     fn error(self) -> Option<String> {
-        if self.every() < Arrivals::LEAST {
-            let (every, least) = (self.every(), Arrivals::LEAST);
-            return Some(format!("requests arrive every {every}; write {least} or more"));
+        if self.every() < Arrivals::MIN_INTERVAL {
+            let (every, min) = (self.every(), Arrivals::MIN_INTERVAL);
+            return Some(format!("requests arrive every {every}; write {min} or more"));
         }
         (self.outstanding() == 0)
             .then(|| "0 requests outstanding; write 1 or more for each client".to_string())
@@ -238,7 +238,7 @@ impl Arrivals {
 
 impl Keys {
     /// The maximum number of keys.
-    const MOST: u32 = 65_536;
+    const MAX: u32 = 65_536;
 
     /// Returns the number of keys.
     pub fn of(self) -> u32 {
@@ -257,8 +257,8 @@ impl Keys {
                 Some("the share is in parts per million; write at most 1000000".to_string())
             }
             _ if self.of() == 0 => Some("0 keys; write 1 or more".to_string()),
-            _ => (self.of() > Keys::MOST)
-                .then(|| format!("{} keys; write at most {}", self.of(), Keys::MOST)),
+            _ => (self.of() > Keys::MAX)
+                .then(|| format!("{} keys; write at most {}", self.of(), Keys::MAX)),
         }
     }
 }
@@ -278,23 +278,24 @@ impl Spacing {
     pub(in crate::simulate) fn after(self, tries: u32) -> Span {
         match self {
             Spacing::Fixed(span) => span,
-            Spacing::Backoff { first, most } => (first * (1 << (tries.clamp(1, 32) - 1))).min(most),
+            Spacing::Backoff { first, most: max } => {
+                (first * (1 << (tries.clamp(1, 32) - 1))).min(max)
+            }
         }
     }
 
     fn error(self) -> Option<String> {
-        let (first, most) = match self {
+        let (first, max) = match self {
             Spacing::Fixed(span) => (span, span),
-            Spacing::Backoff { first, most } => (first, most),
+            Spacing::Backoff { first, most: max } => (first, max),
         };
         if first == Span::ZERO {
             return Some("retries are 0us apart; write 1us or more".to_string());
         }
-        if first > most {
-            return Some(format!("first {first} is more than most {most}; swap them"));
+        if first > max {
+            return Some(format!("first {first} is more than most {max}; swap them"));
         }
-        (most > Latency::MOST)
-            .then(|| format!("{most} is too long; write at most {}", Latency::MOST))
+        (max > Latency::MOST).then(|| format!("{max} is too long; write at most {}", Latency::MOST))
     }
 }
 
@@ -303,7 +304,7 @@ impl fmt::Display for Workload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Workload { clients, think, gives_up, waits, arrivals, keys, mix, retries, repeats } =
             self;
-        write!(f, "{}, asking every {think} on average, ", many(clients, "client"))?;
+        write!(f, "{}, asking every {think} on average, ", pluralize(clients, "client"))?;
         match gives_up {
             0 => write!(f, "never giving up")?,
             1 => write!(f, "each giving up once")?,
@@ -340,12 +341,17 @@ impl fmt::Display for Keys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Keys::One => f.write_str("one key"),
-            Keys::Uniform { of } => write!(f, "{}, uniform", many(of, "key")),
+            Keys::Uniform { of } => write!(f, "{}, uniform", pluralize(of, "key")),
             Keys::Zipf { of, exponent } => {
-                write!(f, "{} by Zipf's law, exponent {exponent} thousandths", many(of, "key"))
+                write!(f, "{} by Zipf's law, exponent {exponent} thousandths", pluralize(of, "key"))
             }
             Keys::Hot { of, share } => {
-                write!(f, "{}, {} % for the first", many(of, "key"), f64::from(*share) / 10_000.0)
+                write!(
+                    f,
+                    "{}, {} % for the first",
+                    pluralize(of, "key"),
+                    f64::from(*share) / 10_000.0
+                )
             }
         }
     }
@@ -365,8 +371,8 @@ impl fmt::Display for Spacing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Spacing::Fixed(span) => write!(f, "after {span}"),
-            Spacing::Backoff { first, most } => {
-                write!(f, "after {first}, then twice as long each time, at most {most}")
+            Spacing::Backoff { first, most: max } => {
+                write!(f, "after {first}, then twice as long each time, at most {max}")
             }
         }
     }
@@ -377,13 +383,13 @@ mod tests {
     use super::*;
     use crate::simulate::Plan;
 
-    fn read(workload: &str) -> Result<Plan, crate::simulate::PlanError> {
+    fn parse(workload: &str) -> Result<Plan, crate::simulate::PlanError> {
         Plan::from_toml(&format!("stormy = \"9s\"\nworkload = {{ {workload} }}"))
     }
 
     #[test]
-    fn a_workload_is_read_as_it_is_written_and_says_what_it_is() {
-        for (text, expected, words) in [
+    fn a_workload_round_trips_and_is_displayed() {
+        for (text, expected, display) in [
             ("", Workload::default(), "never giving up\n"),
             (
                 "gives_up = 3, waits = \"1.5s\", retries = \"never\"",
@@ -438,9 +444,9 @@ mod tests {
                 "one key\n",
             ),
         ] {
-            let plan = read(text).unwrap_or_else(|error| panic!("{error}: {text}"));
+            let plan = parse(text).unwrap_or_else(|error| panic!("{error}: {text}"));
             assert_eq!(plan.workload, expected, "{text}");
-            assert!(plan.workload.to_string().ends_with(words), "{}", plan.workload);
+            assert!(plan.workload.to_string().ends_with(display), "{}", plan.workload);
             assert_eq!(Plan::from_toml(&plan.to_toml()).as_ref(), Ok(&plan), "{}", plan.to_toml());
         }
     }
@@ -469,14 +475,14 @@ mod tests {
             ("mix = { read = 0, write = 0 }", "all weights of the mix are 0"),
             ("mix = { read = -1 }", "-1"),
         ] {
-            let error = read(text).expect_err(text);
+            let error = parse(text).expect_err(text);
             assert!(error.why.contains(why), "{text}: {error}");
             assert_eq!(error.line, Some(2), "{text}: {error}");
         }
     }
 
     #[test]
-    fn tries_come_at_even_distances_or_twice_as_far_each_time() {
+    fn retry_delays_are_fixed_or_double() {
         let after = |spacing: Spacing| [1, 2, 3, 4, 99].map(|tries| spacing.after(tries));
         assert_eq!(after(Spacing::Fixed(7.ms())), [7.ms(); 5]);
         let backoff = Spacing::Backoff { first: 20.ms(), most: 100.ms() };

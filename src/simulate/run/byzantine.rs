@@ -26,12 +26,12 @@ impl Run<'_> {
     /// time its bound is the length of the fault phase, and otherwise a half, a quarter, and so on
     /// down to a thousandth of it.
     #[cold]
-    pub(in crate::simulate) fn schedule_forgery(&mut self, me: NodeId, lie: u32) {
+    pub(in crate::simulate) fn schedule_forgery(&mut self, me: NodeId, timer: u32) {
         let fault_phase = self.plan.stormy.as_micros();
         let halvings = below(&mut self.stream, 15).saturating_sub(4);
         let at = self.now + self.stream.between(0, fault_phase >> halvings);
         if chance(&mut self.stream, self.forgery_rate.unwrap_or(0)) && at < fault_phase {
-            self.set_alarm(me, lie, at);
+            self.schedule_timer(me, timer, at);
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::simulate::plan::Plan;
 #[derive(Clone, Debug)]
 pub(crate) struct Clock {
     /// The offset from true time in microseconds, excluding drift.
-    ahead: i64,
+    offset: i64,
     /// The drift in parts per million.
     drift: i64,
     /// The length of a tick in microseconds.
@@ -32,11 +32,11 @@ struct Smear {
 
 impl Smear {
     /// Returns the microseconds applied by `now`.
-    fn done(&self, now: u64) -> i64 {
-        let (way, length) = (now.min(self.until) - self.from, self.until - self.from);
+    fn applied(&self, now: u64) -> i64 {
+        let (elapsed, length) = (now.min(self.until) - self.from, self.until - self.from);
         match length {
             0 => self.by,
-            _ => (i128::from(self.by) * i128::from(way) / i128::from(length)) as i64,
+            _ => (i128::from(self.by) * i128::from(elapsed) / i128::from(length)) as i64,
         }
     }
 
@@ -50,12 +50,12 @@ impl Smear {
 impl Clock {
     pub(crate) fn new<P: Protocol>(scenario: &Scenario<P>, plan: &Plan, node: NodeId) -> Clock {
         let error = plan.clocks.iter().find(|error| error.node == node);
-        let apart = scenario.clocks.apart;
+        let max_skew = scenario.clocks.apart;
         Clock {
-            ahead: error.map_or(0, |error| error.offset),
+            offset: error.map_or(0, |error| error.offset),
             drift: error.map_or(0, |error| error.drift),
             tick: scenario.clocks.tick.as_micros().max(1),
-            bounds: (apart / 2, apart - apart / 2),
+            bounds: (max_skew / 2, max_skew - max_skew / 2),
             smears: Vec::new(),
             stuck: (0, 0),
         }
@@ -72,19 +72,19 @@ impl Clock {
 
     /// Moves the clock by `by` microseconds.
     pub(crate) fn jump(&mut self, by: i64) {
-        self.ahead += by;
+        self.offset += by;
     }
 
-    /// Freezes the clock until each call has been matched by `release`.
-    pub(crate) fn hold(&mut self, now: u64) {
+    /// Freezes the clock until each call has been matched by `unfreeze`.
+    pub(crate) fn freeze(&mut self, now: u64) {
         if self.stuck.0 == 0 {
             self.stuck.1 = self.local(now);
         }
         self.stuck.0 += 1;
     }
 
-    /// Undoes one `hold`.
-    pub(crate) fn release(&mut self) {
+    /// Undoes one `freeze`.
+    pub(crate) fn unfreeze(&mut self) {
         self.stuck.0 -= 1;
     }
 
@@ -95,20 +95,20 @@ impl Clock {
 
     /// Returns the local time in microseconds.
     fn local(&self, now: u64) -> i64 {
-        let corrected: i64 = self.smears.iter().map(|smear| smear.done(now)).sum();
-        now as i64 + self.gained(now) + self.ahead + corrected
+        let corrected: i64 = self.smears.iter().map(|smear| smear.applied(now)).sum();
+        now as i64 + self.drift_at(now) + self.offset + corrected
     }
 
     /// Returns the virtual time in which this clock, at its current rate, advances by `local`
     /// microseconds.
     pub(crate) fn virtual_span(&self, local: u64, now: u64) -> u64 {
-        let under_way = self.smears.iter().filter(|smear| (smear.from..smear.until).contains(&now));
-        let rate = self.drift + under_way.map(Smear::rate).sum::<i64>();
+        let ongoing = self.smears.iter().filter(|smear| (smear.from..smear.until).contains(&now));
+        let rate = self.drift + ongoing.map(Smear::rate).sum::<i64>();
         let rate = u128::from(1_000_000_u64.saturating_add_signed(rate).max(1));
         (u128::from(local) * 1_000_000 / rate) as u64
     }
 
-    fn gained(&self, now: u64) -> i64 {
+    fn drift_at(&self, now: u64) -> i64 {
         (i128::from(now) * i128::from(self.drift) / 1_000_000) as i64
     }
 }

@@ -6,9 +6,9 @@ use crate::protocol::time::Span;
 
 /// The base-2 logarithm of the number of buckets per doubling. A bucket's width is at most 1/32 of
 /// its values.
-const FINE: u32 = 5;
+const SUB_BUCKET_BITS: u32 = 5;
 /// Durations below this are exact to the microsecond.
-const EXACT: u64 = 1 << FINE;
+const EXACT: u64 = 1 << SUB_BUCKET_BITS;
 
 /// A histogram of durations.
 ///
@@ -68,12 +68,12 @@ impl Histogram {
     pub fn at_most(&self, of_100_000: u64) -> Option<Span> {
         let count = u128::from(self.count());
         // The rank of the quantile, from 1.
-        let place = (count * u128::from(of_100_000)).div_ceil(100_000).max(1);
+        let rank = (count * u128::from(of_100_000)).div_ceil(100_000).max(1);
         let mut below = 0;
         for (bucket, count) in self.buckets.iter().enumerate() {
             below += u128::from(*count);
-            if below >= place {
-                return Some(Span::micros(ends_at(bucket).min(self.most)));
+            if below >= rank {
+                return Some(Span::micros(upper_bound(bucket).min(self.most)));
             }
         }
         None
@@ -83,8 +83,8 @@ impl Histogram {
     pub fn buckets(&self) -> Vec<Bucket> {
         let filled = self.buckets.iter().enumerate().filter(|(_, count)| **count > 0);
         let bucket = |(bucket, count): (usize, &u64)| Bucket {
-            from: begins_at(bucket),
-            to: ends_at(bucket).min(self.most),
+            from: lower_bound(bucket),
+            to: upper_bound(bucket).min(self.most),
             count: *count,
         };
         filled.map(bucket).collect()
@@ -119,22 +119,22 @@ impl From<Histogram> for Vec<Bucket> {
 /// Returns the bucket of a duration. Durations below [`EXACT`] have their own. For the others, the
 /// highest bits select the power of two and the bucket within it.
 fn bucket_of(micros: u64) -> usize {
-    let doubling = (micros | EXACT).ilog2() - FINE;
-    let part = micros >> doubling;
-    (u64::from(doubling) * EXACT + part) as usize
+    let shift = (micros | EXACT).ilog2() - SUB_BUCKET_BITS;
+    let part = micros >> shift;
+    (u64::from(shift) * EXACT + part) as usize
 }
 
 /// Returns the lower bound of a bucket.
-fn begins_at(bucket: usize) -> u64 {
+fn lower_bound(bucket: usize) -> u64 {
     let bucket = bucket as u64;
-    let doubling = (bucket / EXACT).saturating_sub(1);
-    (bucket - doubling * EXACT) << doubling
+    let shift = (bucket / EXACT).saturating_sub(1);
+    (bucket - shift * EXACT) << shift
 }
 
 /// Returns the inclusive upper bound of a bucket.
-fn ends_at(bucket: usize) -> u64 {
-    let doubling = (bucket as u64 / EXACT).saturating_sub(1);
-    begins_at(bucket) + ((1 << doubling) - 1)
+fn upper_bound(bucket: usize) -> u64 {
+    let shift = (bucket as u64 / EXACT).saturating_sub(1);
+    lower_bound(bucket) + ((1 << shift) - 1)
 }
 
 #[cfg(test)]
@@ -145,33 +145,37 @@ mod tests {
     fn every_span_lies_in_its_bucket_and_the_buckets_leave_no_gap() {
         let mut next = 0;
         for bucket in 0..bucket_of(u64::MAX) {
-            let (first, last) = (begins_at(bucket), ends_at(bucket));
+            let (first, last) = (lower_bound(bucket), upper_bound(bucket));
             assert_eq!(first, next, "bucket {bucket}");
             assert_eq!((bucket_of(first), bucket_of(last)), (bucket, bucket));
             assert!((last - first) * EXACT <= last, "bucket {bucket} is narrow");
             next = last + 1;
         }
-        assert_eq!(ends_at(bucket_of(u64::MAX)), u64::MAX);
+        assert_eq!(upper_bound(bucket_of(u64::MAX)), u64::MAX);
     }
 
     #[test]
-    fn percentiles_are_those_of_the_spans_in_order() {
-        let mut seen = Histogram::default();
-        assert_eq!((seen.count(), seen.at_most(50_000)), (0, None));
+    fn percentiles_match_the_sorted_samples() {
+        let mut histogram = Histogram::default();
+        assert_eq!((histogram.count(), histogram.at_most(50_000)), (0, None));
         for millis in 1..=1_000 {
-            seen.add(Span::millis(millis));
+            histogram.add(Span::millis(millis));
         }
         for (of_100_000, exact) in [(0, 1), (50_000, 500), (90_000, 900), (99_000, 990)] {
-            let found = seen.at_most(of_100_000).expect("there are some").as_micros();
+            let found = histogram.at_most(of_100_000).expect("there are some").as_micros();
             let exact = exact * 1_000;
             assert!((exact..=exact + exact / EXACT).contains(&found), "{of_100_000}: {found}");
         }
-        assert_eq!(seen.at_most(100_000), Some(Span::seconds(1)), "no longer than the longest");
-        assert_eq!((seen.count(), seen.most()), (1_000, Span::seconds(1)));
+        assert_eq!(
+            histogram.at_most(100_000),
+            Some(Span::seconds(1)),
+            "no longer than the longest"
+        );
+        assert_eq!((histogram.count(), histogram.most()), (1_000, Span::seconds(1)));
     }
 
     #[test]
-    fn what_is_counted_apart_adds_up_and_comes_back_from_its_buckets() {
+    fn histograms_merge_and_round_trip() {
         let (mut all, mut odd, mut even) =
             (Histogram::default(), Histogram::default(), Histogram::default());
         for micros in (0..5_000_000).step_by(777) {

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::protocol::Protocol;
 use crate::protocol::time::Span;
-use crate::scenario::storm::Storm;
+use crate::scenario::simulation::SimulationConfig;
 use crate::simulate::run::histogram::Bucket;
 use crate::simulate::run::measures::{Measures, SLICE, Slice};
 
@@ -69,11 +69,11 @@ pub struct Availability {
 
 impl Measured {
     /// Summarizes `measures`, or returns `None` if the scenario measures nothing.
-    pub fn of<P: Protocol>(storm: &Storm<P>, measures: &Measures) -> Option<Measured> {
-        let counts = storm.counts.iter().zip(&measures.counts);
+    pub fn of<P: Protocol>(config: &SimulationConfig<P>, measures: &Measures) -> Option<Measured> {
+        let counts = config.counts.iter().zip(&measures.counts);
         let counts: Vec<(&'static str, u64)> =
             counts.map(|((name, _), count)| (*name, *count)).collect();
-        let requests = storm.answered.is_some().then(|| requests(measures));
+        let requests = config.answered.is_some().then(|| requests(measures));
         (requests.is_some() || !counts.is_empty()).then_some(Measured { requests, counts })
     }
 }

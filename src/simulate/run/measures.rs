@@ -1,20 +1,20 @@
 //! Client metrics of a run: latency, availability and message cost.
 //!
-//! Only clients that wait for a response ([`Storm::answered`](crate::simulate::Storm::answered))
+//! Only clients that wait for a response ([`SimulationConfig::answered`](crate::simulate::SimulationConfig::answered))
 //! are measured. Measuring consumes no randomness and does not affect the run.
 
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::time::Span;
 use crate::protocol::{ClientId, Protocol};
-use crate::scenario::storm::Storm;
+use crate::scenario::simulation::SimulationConfig;
 use crate::simulate::run::histogram::Histogram;
 
 /// The length of a time slice in availability metrics.
 pub const SLICE: Span = Span::seconds(1);
 
 /// The maximum number of slices per phase. Later times count towards the last slice.
-const MOST_SLICES: usize = 1_000;
+const MAX_SLICES: usize = 1_000;
 
 /// Client metrics of one run, or summed over several.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -35,7 +35,7 @@ pub struct Measures {
     pub stormy: Vec<Slice>,
     /// Slices of the healed phase, from its beginning.
     pub healed: Vec<Slice>,
-    /// The value of each of the [`Storm::counts`](crate::simulate::Storm::counts), in order.
+    /// The value of each of the [`SimulationConfig::counts`](crate::simulate::SimulationConfig::counts), in order.
     pub counts: Vec<u64>,
 }
 
@@ -81,7 +81,7 @@ impl Slice {
 impl Measures {
     /// Returns whether the clients of this run waited for at least a minute and were served in less
     /// than a tenth of that time.
-    pub(crate) fn is_hardly_served(&self) -> bool {
+    pub(crate) fn is_starved(&self) -> bool {
         let mut all = Slice::sum(&self.stormy);
         all.add(Slice::sum(&self.healed));
         all.wanted >= 60 && all.served * 10 < all.wanted
@@ -110,9 +110,9 @@ impl Measures {
 
 /// Collects the metrics of a run. It allocates nothing per message, but a response may grow the
 /// histogram.
-pub(in crate::simulate) struct Gauge {
+pub(in crate::simulate) struct MetricsRecorder {
     /// Whether clients wait for responses.
-    on: bool,
+    enabled: bool,
     /// The start time of each client's open request.
     since: Vec<Option<u64>>,
     /// The number of open requests, and since when there has been at least one.
@@ -122,36 +122,44 @@ pub(in crate::simulate) struct Gauge {
     healed_at: Option<u64>,
     /// For each slice of each phase, how long a request was open and whether one was answered.
     slices: [Vec<(u64, bool)>; 2],
-    pub(in crate::simulate) seen: Measures,
+    pub(in crate::simulate) measures: Measures,
 }
 
-impl Gauge {
+impl MetricsRecorder {
     /// Creates a gauge for `clients` clients.
-    pub(in crate::simulate) fn new<P: Protocol>(storm: &Storm<P>, clients: usize) -> Gauge {
-        Gauge {
-            on: storm.answered.is_some(),
+    pub(in crate::simulate) fn new<P: Protocol>(
+        config: &SimulationConfig<P>,
+        clients: usize,
+    ) -> MetricsRecorder {
+        MetricsRecorder {
+            enabled: config.answered.is_some(),
             since: vec![None; clients],
             open: 0,
             open_since: 0,
             healed_at: None,
             slices: [Vec::new(), Vec::new()],
-            seen: Measures::default(),
+            measures: Measures::default(),
         }
     }
 
     /// Records a request, unless the client already has an open one.
-    pub(in crate::simulate) fn asks(&mut self, client: ClientId, now: u64) {
-        self.asks_late(client, now, now);
+    pub(in crate::simulate) fn on_request(&mut self, client: ClientId, now: u64) {
+        self.on_queued_request(client, now, now);
     }
 
-    /// Records a request that has been in the client's queue since `wanted`.
-    pub(in crate::simulate) fn asks_late(&mut self, client: ClientId, wanted: u64, now: u64) {
+    /// Records a request that has been in the client's queue since `queued_at`.
+    pub(in crate::simulate) fn on_queued_request(
+        &mut self,
+        client: ClientId,
+        queued_at: u64,
+        now: u64,
+    ) {
         let since = &mut self.since[usize::from(client.0)];
-        if !self.on || since.is_some() {
+        if !self.enabled || since.is_some() {
             return;
         }
-        *since = Some(wanted);
-        self.seen.asked += 1;
+        *since = Some(queued_at);
+        self.measures.asked += 1;
         if self.open == 0 {
             self.open_since = now;
         }
@@ -159,30 +167,30 @@ impl Gauge {
     }
 
     /// Records that a client gave up its request.
-    pub(in crate::simulate) fn gives_up(&mut self, client: ClientId, now: u64) {
-        if self.closes(client, now).is_some() {
-            self.seen.given_up += 1;
+    pub(in crate::simulate) fn on_give_up(&mut self, client: ClientId, now: u64) {
+        if self.close(client, now).is_some() {
+            self.measures.given_up += 1;
         }
     }
 
     /// Records a response.
-    pub(in crate::simulate) fn answers(&mut self, client: ClientId, now: u64) {
-        if let Some(since) = self.closes(client, now) {
-            self.seen.answered += 1;
-            self.seen.latency.add(Span::micros(now - since));
+    pub(in crate::simulate) fn on_response(&mut self, client: ClientId, now: u64) {
+        if let Some(since) = self.close(client, now) {
+            self.measures.answered += 1;
+            self.measures.latency.add(Span::micros(now - since));
             self.slice(now).1 = true;
         }
     }
 
     /// Records the end of the fault phase.
-    pub(in crate::simulate) fn heals(&mut self, now: u64) {
-        self.note_open(now);
+    pub(in crate::simulate) fn on_heal(&mut self, now: u64) {
+        self.record_open_time(now);
         self.healed_at = Some(now);
     }
 
     /// Ends the run and returns its metrics.
-    pub(in crate::simulate) fn ends(mut self, now: u64) -> Measures {
-        self.note_open(now);
+    pub(in crate::simulate) fn finish(mut self, now: u64) -> Measures {
+        self.record_open_time(now);
         let half = SLICE.as_micros() / 2;
         let slices = |slices: &[(u64, bool)]| {
             let slice = |&(open, served): &(u64, bool)| Slice {
@@ -191,30 +199,30 @@ impl Gauge {
             };
             slices.iter().map(slice).collect()
         };
-        self.seen.stormy = slices(&self.slices[0]);
-        self.seen.healed = slices(&self.slices[1]);
-        self.seen
+        self.measures.stormy = slices(&self.slices[0]);
+        self.measures.healed = slices(&self.slices[1]);
+        self.measures
     }
 
     /// Closes the client's request, if any, and returns its start time.
-    fn closes(&mut self, client: ClientId, now: u64) -> Option<u64> {
+    fn close(&mut self, client: ClientId, now: u64) -> Option<u64> {
         let since = self.since[usize::from(client.0)].take()?;
         if self.open == 1 {
-            self.note_open(now);
+            self.record_open_time(now);
         }
         self.open -= 1;
         Some(since)
     }
 
     /// Adds the time for which a request has been open to the slices.
-    fn note_open(&mut self, now: u64) {
+    fn record_open_time(&mut self, now: u64) {
         if self.open == 0 {
             return;
         }
         let mut at = self.open_since;
         while at < now {
-            let begins = self.healed_at.unwrap_or(0);
-            let end = begins + ((at - begins) / SLICE.as_micros() + 1) * SLICE.as_micros();
+            let start = self.healed_at.unwrap_or(0);
+            let end = start + ((at - start) / SLICE.as_micros() + 1) * SLICE.as_micros();
             let until = end.min(now);
             self.slice(at).0 += until - at;
             at = until;
@@ -224,14 +232,14 @@ impl Gauge {
 
     /// Returns the slice that contains `at`.
     fn slice(&mut self, at: u64) -> &mut (u64, bool) {
-        let begins = self.healed_at.unwrap_or(0);
+        let start = self.healed_at.unwrap_or(0);
         let slices = &mut self.slices[usize::from(self.healed_at.is_some())];
-        let place = ((at - begins) / SLICE.as_micros()) as usize;
-        let place = place.min(MOST_SLICES - 1);
-        if slices.len() <= place {
-            slices.resize(place + 1, (0, false));
+        let index = ((at - start) / SLICE.as_micros()) as usize;
+        let index = index.min(MAX_SLICES - 1);
+        if slices.len() <= index {
+            slices.resize(index + 1, (0, false));
         }
-        &mut slices[place]
+        &mut slices[index]
     }
 }
 
@@ -242,15 +250,15 @@ mod tests {
     const A: ClientId = ClientId(0);
     const B: ClientId = ClientId(1);
 
-    fn gauge() -> Gauge {
-        Gauge {
-            on: true,
+    fn metrics() -> MetricsRecorder {
+        MetricsRecorder {
+            enabled: true,
             since: vec![None; 2],
             open: 0,
             open_since: 0,
             healed_at: None,
             slices: [Vec::new(), Vec::new()],
-            seen: Measures::default(),
+            measures: Measures::default(),
         }
     }
 
@@ -259,60 +267,60 @@ mod tests {
     }
 
     #[test]
-    fn a_request_is_measured_from_first_asking_and_slices_from_half_of_themselves() {
-        let mut gauge = gauge();
-        gauge.asks(A, 100_000);
-        gauge.asks(A, 300_000);
-        gauge.answers(A, 400_000);
+    fn latency_starts_at_first_attempt_and_demand_needs_half_a_slice() {
+        let mut gauge = metrics();
+        gauge.on_request(A, 100_000);
+        gauge.on_request(A, 300_000);
+        gauge.on_response(A, 400_000);
         // Open for the last 0.2 s of the second slice, too short to count as demand.
-        gauge.asks(A, 1_800_000);
-        gauge.asks(B, 1_900_000);
-        gauge.answers(A, 2_300_000);
+        gauge.on_request(A, 1_800_000);
+        gauge.on_request(B, 1_900_000);
+        gauge.on_response(A, 2_300_000);
         // Open throughout the fourth and fifth slices, without a response.
-        gauge.gives_up(B, 5_100_000);
-        gauge.answers(B, 5_200_000);
-        let seen = gauge.ends(9_000_000);
-        assert_eq!((seen.asked, seen.answered, seen.given_up), (3, 2, 1));
-        assert_eq!((seen.latency.count(), seen.latency.most()), (2, Span::millis(500)));
-        assert_eq!(slices(&seen.stormy), [(1, 1), (0, 0), (1, 1), (1, 0), (1, 0), (0, 0)]);
+        gauge.on_give_up(B, 5_100_000);
+        gauge.on_response(B, 5_200_000);
+        let measures = gauge.finish(9_000_000);
+        assert_eq!((measures.asked, measures.answered, measures.given_up), (3, 2, 1));
+        assert_eq!((measures.latency.count(), measures.latency.most()), (2, Span::millis(500)));
+        assert_eq!(slices(&measures.stormy), [(1, 1), (0, 0), (1, 1), (1, 0), (1, 0), (0, 0)]);
     }
 
     #[test]
     fn the_healed_phase_has_slices_of_its_own() {
-        let mut gauge = gauge();
-        gauge.asks(A, 600_000);
-        gauge.heals(1_500_000);
-        gauge.answers(A, 2_600_000);
-        let seen = gauge.ends(3_000_000);
-        assert_eq!(slices(&seen.stormy), [(0, 0), (1, 0)]);
-        assert_eq!(slices(&seen.healed), [(1, 0), (1, 1)]);
-        assert_eq!(Slice::sum(&seen.healed), Slice { wanted: 2, served: 1 });
+        let mut gauge = metrics();
+        gauge.on_request(A, 600_000);
+        gauge.on_heal(1_500_000);
+        gauge.on_response(A, 2_600_000);
+        let measures = gauge.finish(3_000_000);
+        assert_eq!(slices(&measures.stormy), [(0, 0), (1, 0)]);
+        assert_eq!(slices(&measures.healed), [(1, 0), (1, 1)]);
+        assert_eq!(Slice::sum(&measures.healed), Slice { wanted: 2, served: 1 });
     }
 
     #[test]
-    fn a_run_is_hardly_served_where_clients_wait_for_long_and_in_vain() {
-        for (seconds, answered, hardly) in [(100, 100, false), (100, 3, true), (30, 0, false)] {
-            let mut gauge = gauge();
+    fn a_run_is_starved_if_clients_wait_long_without_responses() {
+        for (seconds, answered, starved) in [(100, 100, false), (100, 3, true), (30, 0, false)] {
+            let mut gauge = metrics();
             for second in 0..seconds {
-                gauge.asks(A, second * 1_000_000);
+                gauge.on_request(A, second * 1_000_000);
                 if second < answered {
-                    gauge.answers(A, second * 1_000_000 + 500_000);
+                    gauge.on_response(A, second * 1_000_000 + 500_000);
                 }
             }
-            let seen = gauge.ends(seconds * 1_000_000);
-            assert_eq!(seen.is_hardly_served(), hardly, "{seconds} s, {answered} answered");
+            let measures = gauge.finish(seconds * 1_000_000);
+            assert_eq!(measures.is_starved(), starved, "{seconds} s, {answered} answered");
         }
     }
 
     #[test]
-    fn what_comes_late_counts_for_the_last_slice() {
-        let mut gauge = gauge();
+    fn late_requests_count_towards_the_last_slice() {
+        let mut gauge = metrics();
         for at in [1_500, 2_000] {
-            gauge.asks(A, at * 1_000_000);
-            gauge.answers(A, at * 1_000_000 + 1);
+            gauge.on_request(A, at * 1_000_000);
+            gauge.on_response(A, at * 1_000_000 + 1);
         }
-        let seen = gauge.ends(2_001_000_000);
-        assert_eq!(seen.stormy.len(), MOST_SLICES);
-        assert_eq!(Slice::sum(&seen.stormy), Slice { wanted: 1, served: 1 });
+        let measures = gauge.finish(2_001_000_000);
+        assert_eq!(measures.stormy.len(), MAX_SLICES);
+        assert_eq!(Slice::sum(&measures.stormy), Slice { wanted: 1, served: 1 });
     }
 }

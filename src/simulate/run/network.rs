@@ -1,12 +1,12 @@
 //! The network of a run: sends, drops, duplicates and delivers messages.
 
 use crate::protocol::NodeId;
-use crate::protocol::mail::Links;
+use crate::protocol::mailbox::Links;
 use crate::random::chance;
 use crate::simulate::run::Run;
-use crate::simulate::run::agenda::{Delivery, Due};
-use crate::simulate::run::wires::Trip;
-use crate::system::untyped::numbered_cluster::{ClusterEvent, Since};
+use crate::simulate::run::event_queue::{Delivery, SimEvent};
+use crate::simulate::run::routing::Trip;
+use crate::system::untyped::numbered_cluster::{ClusterEvent, LastChange};
 
 impl Run<'_> {
     /// Returns the index of a link in per-link tables.
@@ -17,22 +17,22 @@ impl Run<'_> {
     /// Sends a message. It arrives after a random latency, or is lost or duplicated.
     #[inline]
     pub(in crate::simulate) fn send(&mut self, from: NodeId, to: NodeId, slot: u32) {
-        let Trip { delivery, takes, double } = match self.network.wires.is_some() {
+        let Trip { delivery, delay, duplicate } = match self.network.router.is_some() {
             true => self.routed_trip(from, to),
             false => self.direct_trip(from, to),
         };
         if self.tracks_in_flight {
-            self.cluster.post(to, from, slot);
+            self.cluster.enqueue(to, from, slot);
         }
-        match double {
-            None => self.travel(from, to, slot, delivery, takes),
-            Some(later) => self.send_twice(from, to, slot, [takes, later]),
+        match duplicate {
+            None => self.schedule_arrival(from, to, slot, delivery, delay),
+            Some(copy_delay) => self.send_twice(from, to, slot, [delay, copy_delay]),
         }
     }
 
     /// Schedules a message and its copy. The step that duplicates it is taken later.
     #[cold]
-    fn send_twice(&mut self, from: NodeId, to: NodeId, slot: u32, takes: [u64; 2]) {
+    fn send_twice(&mut self, from: NodeId, to: NodeId, slot: u32, delays: [u64; 2]) {
         let copy = self.cluster.copy(slot);
         let delivery = match self.scenario.links {
             Links::Fifo => Delivery::Duplicated,
@@ -41,8 +41,8 @@ impl Run<'_> {
                 Delivery::Arrives
             }
         };
-        self.travel(from, to, slot, delivery, takes[0]);
-        self.travel(from, to, copy, Delivery::Arrives, takes[1]);
+        self.schedule_arrival(from, to, slot, delivery, delays[0]);
+        self.schedule_arrival(from, to, copy, Delivery::Arrives, delays[1]);
     }
 
     /// Takes the steps that duplicate the messages just sent, once the state without the copies has
@@ -61,7 +61,7 @@ impl Run<'_> {
         self.outcome.tally.duplicated += 1;
         self.cluster.duplicate(to, from, slot);
         if self.tracks_in_flight {
-            self.check_invariants(Since::Mail);
+            self.check_invariants(LastChange::Messages);
         }
     }
 
@@ -76,8 +76,8 @@ impl Run<'_> {
             false => Delivery::Arrives,
         };
         let twice = self.has_network_fault(plan.duplication) && delivery.arrives();
-        let takes = self.travel_time(from, to);
-        Trip { delivery, takes, double: twice.then(|| self.travel_time(from, to)) }
+        let delay = self.travel_time(from, to);
+        Trip { delivery, delay, duplicate: twice.then(|| self.travel_time(from, to)) }
     }
 
     /// Returns true with a probability of `millionths` during the fault phase, and false after it.
@@ -93,27 +93,34 @@ impl Run<'_> {
     #[inline(always)]
     fn count_in_flight(&mut self, to: NodeId) {
         let node = &mut self.nodes[to.index()];
-        node.waiting += 1;
-        self.awaiting += usize::from(node.waiting == 1 && node.up);
+        node.in_flight += 1;
+        self.pending_receivers += usize::from(node.in_flight == 1 && node.up);
     }
 
     #[inline(always)]
     fn count_arrived(&mut self, to: NodeId) {
         let node = &mut self.nodes[to.index()];
-        node.waiting -= 1;
-        self.awaiting -= usize::from(node.waiting == 0 && node.up);
+        node.in_flight -= 1;
+        self.pending_receivers -= usize::from(node.in_flight == 0 && node.up);
     }
 
     #[inline(always)]
-    fn travel(&mut self, from: NodeId, to: NodeId, slot: u32, delivery: Delivery, takes: u64) {
+    fn schedule_arrival(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        slot: u32,
+        delivery: Delivery,
+        delay: u64,
+    ) {
         self.count_in_flight(to);
-        let mut at = self.now + takes;
+        let mut at = self.now + delay;
         if self.scenario.links == Links::Fifo {
             let last = self.last_arrival.entry((from, to)).or_default();
             at = at.max(*last);
             *last = at;
         }
-        self.agenda.put(at, Due::Arrive { to, from, delivery, slot });
+        self.queue.push(at, SimEvent::Arrive { to, from, delivery, slot });
     }
 
     #[inline]
@@ -134,9 +141,9 @@ impl Run<'_> {
     /// Handles an arrival while some messages are deferred.
     #[cold]
     fn arrive_while_deferred(&mut self, to: NodeId, from: NodeId, delivery: Delivery, slot: u32) {
-        if self.nodes[to.index()].up && self.deferred.hold_back(to, from) {
-            self.deferred.put(to, from, (delivery, slot));
-            return self.check_invariants(Since::Mail);
+        if self.nodes[to.index()].up && self.deferred.is_blocked(to, from) {
+            self.deferred.insert(to, from, (delivery, slot));
+            return self.check_invariants(LastChange::Messages);
         }
         self.deliver_or_drop(to, from, delivery, slot);
         self.deliver_deferred(to);
@@ -144,17 +151,17 @@ impl Run<'_> {
 
     /// Returns whether a live node would now accept a message that it deferred.
     pub(in crate::simulate) fn can_deliver_deferred(&self) -> bool {
-        let taken = |to: NodeId, from, (delivery, slot): &(Delivery, u32)| {
+        let is_accepted = |to: NodeId, from, (delivery, slot): &(Delivery, u32)| {
             self.nodes[to.index()].up
-                && (!delivery.arrives() || self.cluster.takes(to, from, *slot))
+                && (!delivery.arrives() || self.cluster.can_receive(to, from, *slot))
         };
-        self.deferred.first(taken).is_some()
+        self.deferred.first_ready(is_accepted).is_some()
     }
 
     /// Returns the index of the first deferred message that `me` now accepts.
     fn first_not_deferred(&self, me: NodeId) -> Option<usize> {
-        self.deferred.first(|to, from, (delivery, slot)| {
-            to == me && (!delivery.arrives() || self.cluster.takes(to, from, *slot))
+        self.deferred.first_ready(|to, from, (delivery, slot)| {
+            to == me && (!delivery.arrives() || self.cluster.can_receive(to, from, *slot))
         })
     }
 
@@ -165,10 +172,10 @@ impl Run<'_> {
         while !self.is_over() {
             let next = match self.nodes[me.index()].up {
                 true => self.first_not_deferred(me),
-                false => self.deferred.first(|to, _, _| to == me && self.loses_when_down),
+                false => self.deferred.first_ready(|to, _, _| to == me && self.loses_when_down),
             };
-            let Some(place) = next else { return };
-            let (_, from, (delivery, slot)) = self.deferred.take(place);
+            let Some(index) = next else { return };
+            let (_, from, (delivery, slot)) = self.deferred.take(index);
             self.deliver_or_drop(me, from, delivery, slot);
         }
     }
@@ -196,8 +203,8 @@ impl Run<'_> {
                     if delivery == Delivery::Lost { &mut tally.lost } else { &mut tally.cut };
                 *count += 1;
                 tally.steps += 1;
-                self.cluster.lose(to, from, slot);
-                self.check_invariants(Since::Mail);
+                self.cluster.drop_message(to, from, slot);
+                self.check_invariants(LastChange::Messages);
             }
         }
     }

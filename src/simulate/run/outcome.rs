@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::time::Span;
 use crate::scenario::invariant::Violation;
-use crate::scenario::storm::FaultKinds;
+use crate::scenario::simulation::FaultKinds;
 use crate::simulate::run::measures::Measures;
 
 /// The result of a run.

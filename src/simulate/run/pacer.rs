@@ -9,9 +9,9 @@ use crate::protocol::{NodeId, Protocol};
 use crate::random::{Purpose, stream};
 use crate::scenario::invariant::NO_PANIC;
 use crate::simulate::plan::Plan;
-use crate::simulate::plan::alive::FaultFilter;
+use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::pace::{Pace, Profile};
-use crate::simulate::plan::strategy::Storms;
+use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::run::outcome::Outcome;
 use crate::simulate::run::{PreparedScenario, Run};
 use crate::system::untyped::numbered_cluster::RecordLevel;
@@ -29,12 +29,12 @@ pub(super) struct Pacer<'a> {
 impl PreparedScenario<'_> {
     /// Executes the start of a few timed runs. The result depends on neither the seed nor the
     /// invariants.
-    pub(in crate::simulate) fn profile(&self, storms: &Storms) -> Profile {
+    pub(in crate::simulate) fn profile(&self, strategy: &PlanStrategy) -> Profile {
         let Profile { mut scales, mut steps } = Profile::default();
         for number in 0..PILOT_RUNS {
             let (streams, only) = ((0, number), Some(NO_PANIC));
-            let plan = storms.sample(&mut stream(0, number, Purpose::Plan));
-            let mut cluster = self.clusters.begin(streams, only, RecordLevel::Nothing, None);
+            let plan = strategy.sample(&mut stream(0, number, Purpose::Plan));
+            let mut cluster = self.clusters.create(streams, only, RecordLevel::Nothing, None);
             let mut run = Run::new(self.scenario, &mut *cluster, &plan, streams, only);
             (run.step_limit, run.recovery_phase, run.scales) = (PILOT_STEPS, Span::ZERO, scales);
             run.execute();
@@ -50,15 +50,15 @@ impl PreparedScenario<'_> {
     /// Executes a paced run, and returns the plan that reproduces it.
     pub(in crate::simulate) fn paced(
         &self,
-        (storms, profile): (&Storms, Profile),
+        (strategy, profile): (&PlanStrategy, Profile),
         streams: (u64, u64),
         only: Option<&str>,
     ) -> (Plan, Outcome) {
         let (mut plan, pace) =
-            storms.sample_paced(stream(streams.0, streams.1, Purpose::Plan), profile);
-        let mut cluster = self.clusters.begin(streams, only, RecordLevel::Nothing, None);
+            strategy.sample_paced(stream(streams.0, streams.1, Purpose::Plan), profile);
+        let mut cluster = self.clusters.create(streams, only, RecordLevel::Nothing, None);
         let mut run = Run::new(self.scenario, &mut *cluster, &plan, streams, only);
-        run.pacer = Some(Box::new(Pacer { filter: storms.fault_filter(&plan), pace }));
+        run.pacer = Some(Box::new(Pacer { filter: strategy.fault_filter(&plan), pace }));
         run.execute();
         let (faults, fault_phase) = (std::mem::take(&mut run.faults).into_owned(), run.fault_phase);
         let (mut outcome, recovery) = run.finish();

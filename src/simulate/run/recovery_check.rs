@@ -1,19 +1,19 @@
 //! Checks the `recovers` and `converges` invariants of a run.
 
 use crate::protocol::NodeId;
-use crate::protocol::mail::Links;
+use crate::protocol::mailbox::Links;
+use crate::recovery::{MAX_STATES, Recovery};
 use crate::scenario::budget::Faults;
 use crate::scenario::invariant::{InvariantKind, Scope, Violation};
 use crate::simulate::RunId;
 use crate::simulate::run::Run;
-use crate::simulate::run::agenda::{Delivery, Due};
-use crate::system::calm::{MOST_STATES, Recovery};
-use crate::system::checks::asked_now;
-use crate::system::settle::converges_with_messages;
+use crate::simulate::run::event_queue::{Delivery, SimEvent};
+use crate::system::checks::check_invariant;
+use crate::system::convergence::converges_with_messages;
 use crate::system::untyped::AnyScenario;
-use crate::system::untyped::numbered_cluster::Since;
+use crate::system::untyped::numbered_cluster::LastChange;
 use crate::verdict::Omission;
-use crate::words::many;
+use crate::words::pluralize;
 
 /// When a run checks recovery.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,7 +30,7 @@ impl RecoveryCheck {
     /// Returns the state at the start of a run that checks the invariant `only`, or all.
     pub(in crate::simulate) fn of(scenario: &AnyScenario, only: Option<&str>) -> RecoveryCheck {
         let mut checked = scenario.invariants.iter().filter(|it| only.is_none_or(|n| n == it.name));
-        match checked.any(|it| matches!(it.scope, Scope::Recovers(..) | Scope::Settles(..))) {
+        match checked.any(|it| matches!(it.scope, Scope::Recovers(..) | Scope::Converges(..))) {
             true => RecoveryCheck::Due,
             false => RecoveryCheck::Done,
         }
@@ -40,18 +40,18 @@ impl RecoveryCheck {
 /// Returns how many states run number `run` may search for a short counterexample, once a sampled
 /// schedule has failed to recover. Beyond the limit, that schedule is the counterexample.
 pub(super) fn state_limit(run: u64) -> usize {
-    if RunId::of(run).is_paced() { 2_000 } else { MOST_STATES }
+    if RunId::of(run).is_paced() { 2_000 } else { MAX_STATES }
 }
 
 impl Run<'_> {
     /// Checks recovery at the end of the fault phase. `converges` may have to wait for quiescence.
     pub(in crate::simulate) fn begin_recovery(&mut self) {
         if self.scenario.has_invariant(InvariantKind::Converges) {
-            self.settling = true;
-            self.check_invariants(Since::Anything);
+            self.convergence_due = true;
+            self.check_invariants(LastChange::Anything);
         } else if self.scenario.has_invariant(InvariantKind::Recovers) {
             self.outcome.asked_to_settle += 1;
-            self.check_invariants(Since::Anything);
+            self.check_invariants(LastChange::Anything);
         }
         self.check_recovery(false);
         if self.recovery == RecoveryCheck::Due {
@@ -70,36 +70,39 @@ impl Run<'_> {
                 }
             }
         }
-        let settles = self.can_check_convergence();
+        let convergence = self.can_check_convergence();
         self.outcome.recovery_undecided |=
-            !settles && self.scenario.has_invariant(InvariantKind::Converges);
+            !convergence && self.scenario.has_invariant(InvariantKind::Converges);
         self.outcome.asked_to_settle += 1;
-        self.check_recovery(settles);
+        self.check_recovery(convergence);
     }
 
     /// Whether `converges` applies in this state: the messages in flight may be lost, or there are
     /// none. On set links, every message that was sent stays in flight.
     pub(in crate::simulate) fn can_check_convergence(&self) -> bool {
         let scenario = self.scenario;
-        let is_kept = scenario.links == Links::Set && self.gauge.seen.sent > 0;
+        let is_kept = scenario.links == Links::Set && self.metrics.measures.sent > 0;
         // The check would restart a node without the messages that wait for it.
         let awaits_restart = (scenario.delivers_after_restart()
             || scenario.faults.restarts > 0 && !self.loses_when_down)
-            && self.nodes.iter().any(|node| node.waiting > 0);
-        scenario.loses_freely()
-            || self.awaiting == 0 && self.deferred.is_empty() && !is_kept && !awaits_restart
+            && self.nodes.iter().any(|node| node.in_flight > 0);
+        scenario.allows_implicit_loss()
+            || self.pending_receivers == 0
+                && self.deferred.is_empty()
+                && !is_kept
+                && !awaits_restart
     }
 
     /// Checks `converges` at the end of a run that was never quiescent after faults stopped. A
     /// replay could not confirm a failure from this state, so that leaves the run unchecked.
     pub(in crate::simulate) fn check_convergence_at_end(&mut self) {
-        if !self.settling || self.is_over() {
+        if !self.convergence_due || self.is_over() {
             return;
         }
         let world = self.cluster.world(&self.in_flight());
         let converges = self.scenario.invariants.iter().all(|it| match &it.scope {
-            Scope::Settles(within, well) if self.only.is_none_or(|only| only == it.name) => {
-                converges_with_messages(self.scenario, &world, *within, &**well)
+            Scope::Converges(within, predicate) if self.only.is_none_or(|only| only == it.name) => {
+                converges_with_messages(self.scenario, &world, *within, &**predicate)
             }
             _ => true,
         });
@@ -111,7 +114,7 @@ impl Run<'_> {
     /// recover without it.
     pub(in crate::simulate) fn check_crash_stop(&mut self) {
         if self.may_stay_down() {
-            self.check_recovery(self.scenario.loses_freely());
+            self.check_recovery(self.scenario.allows_implicit_loss());
         }
     }
 
@@ -131,7 +134,7 @@ impl Run<'_> {
 
     /// Checks the `recovers` invariants as if faults stopped now, and on request those of
     /// `converges`.
-    fn check_recovery(&mut self, settles: bool) {
+    fn check_recovery(&mut self, convergence: bool) {
         let (scenario, only) = (self.scenario, self.only);
         let mut world = None;
         for invariant in
@@ -139,16 +142,17 @@ impl Run<'_> {
         {
             let reason = match &invariant.scope {
                 _ if self.outcome.violation.is_some() => return,
-                Scope::Recovers(rules, well) => {
+                Scope::Recovers(rules, predicate) => {
                     let world = world.get_or_insert_with(|| self.cluster.world(&self.in_flight()));
-                    let lost = Recovery::new(scenario, *rules, &**well)
-                        .seems_lost(world, self.recovery_states);
-                    self.outcome.recovery_undecided |= lost.is_err();
-                    lost.ok().flatten().map(|lost| lost.to_string())
+                    let failure = Recovery::new(scenario, *rules, &**predicate)
+                        .sample_failure(world, self.recovery_states);
+                    self.outcome.recovery_undecided |= failure.is_err();
+                    failure.ok().flatten().map(|failure| failure.to_string())
                 }
-                Scope::Settles(..) if settles => {
-                    let result = asked_now(invariant, scenario, &self.cluster.world(&[]), None);
-                    result.err().map(|broken| broken.to_string())
+                Scope::Converges(..) if convergence => {
+                    let result =
+                        check_invariant(invariant, scenario, &self.cluster.world(&[]), None);
+                    result.err().map(|error| error.to_string())
                 }
                 _ => None,
             };
@@ -164,21 +168,21 @@ impl Run<'_> {
         if self.scenario.links == Links::Set {
             return Vec::new();
         }
-        let deferred = self.deferred.letters().iter().copied();
-        let waiting = self.nodes.iter().flat_map(|node| &node.late).map(|(_, due)| *due);
-        let arriving = waiting.chain(self.agenda.all()).filter_map(|due| match due {
-            Due::Arrive { to, from, delivery, slot } => Some((to, from, (delivery, slot))),
+        let deferred = self.deferred.envelopes().iter().copied();
+        let waiting = self.nodes.iter().flat_map(|node| &node.suspended).map(|(_, event)| *event);
+        let arriving = waiting.chain(self.queue.all()).filter_map(|event| match event {
+            SimEvent::Arrive { to, from, delivery, slot } => Some((to, from, (delivery, slot))),
             _ => None,
         });
         // The links whose next message is a copy that no step has made yet.
-        let (mut in_flight, mut unmade) = (Vec::new(), Vec::new());
+        let (mut in_flight, mut pending_copies) = (Vec::new(), Vec::new());
         for (to, from, (delivery, slot)) in deferred.chain(arriving) {
-            if let Some(at) = unmade.iter().position(|link| *link == (to, from)) {
-                unmade.swap_remove(at);
+            if let Some(at) = pending_copies.iter().position(|link| *link == (to, from)) {
+                pending_copies.swap_remove(at);
                 continue;
             }
             if delivery == Delivery::Duplicated {
-                unmade.push((to, from));
+                pending_copies.push((to, from));
             }
             in_flight.push((to, from, slot));
         }
@@ -193,7 +197,7 @@ pub(in crate::simulate) fn unconverged(scenario: &AnyScenario, runs: u64) -> Opt
     let why = format!(
         "{} reached no quiescent state after faults stopped, and did not converge from the last \
          state, or panicked on the way; Invariant::recovers needs no quiescence",
-        many(runs, "run")
+        pluralize(runs, "run")
     );
     (runs > 0 && !invariant.is_empty()).then_some(Omission::Recovery { invariant, why })
 }

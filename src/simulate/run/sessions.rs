@@ -11,9 +11,9 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::ClientId;
 use crate::protocol::time::Span;
 use crate::random::{Purpose, chance, exponential, stream};
-use crate::scenario::storm::{Asked, Operations, Storm};
+use crate::scenario::simulation::{Operations, SampledOperation, SimulationConfig};
 use crate::simulate::plan::Plan;
-use crate::simulate::plan::shares::Shares;
+use crate::simulate::plan::weighted::WeightedIndex;
 use crate::simulate::plan::workload::{Arrivals, Keys, Retries};
 use crate::simulate::run::Run;
 use crate::system::untyped::AnyProtocol;
@@ -22,13 +22,13 @@ use crate::system::untyped::numbered_cluster::AnyRequest;
 /// The sessions of a run and their random distributions.
 pub(in crate::simulate) struct Sessions {
     stream: ChaCha8Rng,
-    keys: Shares,
+    keys: WeightedIndex,
     /// The weights of the operations.
-    mix: Shares,
+    mix: WeightedIndex,
     /// The sessions, grouped by client.
     sessions: Vec<Session>,
     /// The arrival times of each client's queued requests, in an open loop.
-    lines: Vec<VecDeque<u64>>,
+    queues: Vec<VecDeque<u64>>,
 }
 
 /// A session, which has at most one outstanding request.
@@ -56,19 +56,19 @@ struct OpenRequest {
     /// The number of attempts.
     tries: u32,
     /// When a node first accepted it.
-    taken: Option<u64>,
+    accepted_at: Option<u64>,
 }
 
 impl Sessions {
     /// Creates the sessions of a run, or returns `None` if the workload is plain.
     pub(in crate::simulate) fn of(
-        storm: &Storm<AnyProtocol>,
+        config: &SimulationConfig<AnyProtocol>,
         plan: &Plan,
         (seed, run): (u64, u64),
     ) -> Option<Sessions> {
         let workload = &plan.workload;
-        let operations = storm.operations.as_ref();
-        if !storm.says_requests() || operations.is_none() && workload.is_plain() {
+        let operations = config.operations.as_ref();
+        if !config.generates_requests() || operations.is_none() && workload.is_plain() {
             return None;
         }
         let all = operations.map_or(1, |operations| operations.keys);
@@ -79,10 +79,10 @@ impl Sessions {
         let names = operations.map_or(&[][..], |operations| operations.names);
         Some(Sessions {
             stream: stream(seed, run, Purpose::Workload),
-            keys: Shares::of_keys(workload.keys.unwrap_or(Keys::Uniform { of: all })),
-            mix: Shares::of(names.iter().map(weight)),
+            keys: WeightedIndex::of_keys(workload.keys.unwrap_or(Keys::Uniform { of: all })),
+            mix: WeightedIndex::of(names.iter().map(weight)),
             sessions: vec![Session::default(); workload.sessions()],
-            lines: match workload.arrivals {
+            queues: match workload.arrivals {
                 Some(_) => vec![VecDeque::new(); usize::from(workload.clients)],
                 None => Vec::new(),
             },
@@ -90,18 +90,18 @@ impl Sessions {
     }
 
     /// Returns the number of client ids in use: the sessions, then one arrival queue per client.
-    pub(in crate::simulate) fn many(&self) -> usize {
-        self.sessions.len() + self.lines.len()
+    pub(in crate::simulate) fn client_count(&self) -> usize {
+        self.sessions.len() + self.queues.len()
     }
 
-    /// Returns the queue that `who` stands for, or `None` if it is a session.
-    fn line(&self, who: ClientId) -> Option<usize> {
-        usize::from(who.0).checked_sub(self.sessions.len())
+    /// Returns the queue that `client` stands for, or `None` if it is a session.
+    fn queue(&self, client: ClientId) -> Option<usize> {
+        usize::from(client.0).checked_sub(self.sessions.len())
     }
 
     /// Returns the queue that a session serves.
-    fn line_of(&self, session: usize) -> usize {
-        session * self.lines.len() / self.sessions.len()
+    fn queue_of(&self, session: usize) -> usize {
+        session * self.queues.len() / self.sessions.len()
     }
 
     /// Gives a session a random request.
@@ -112,7 +112,7 @@ impl Sessions {
             let index = self.mix.sample(&mut self.stream);
             operation = operations.names.get(index).copied().unwrap_or("");
         }
-        let request = OpenRequest { operation, key, tries: 0, taken: None };
+        let request = OpenRequest { operation, key, tries: 0, accepted_at: None };
         let session = &mut self.sessions[session];
         (session.request, session.busy) = (Some(request), true);
     }
@@ -120,7 +120,7 @@ impl Sessions {
 
 impl Session {
     /// Ends the current request, whether answered or given up.
-    fn leaves(&mut self) -> Option<OpenRequest> {
+    fn end_request(&mut self) -> Option<OpenRequest> {
         self.number += 1;
         self.request.take()
     }
@@ -132,134 +132,137 @@ impl Run<'_> {
     }
 
     /// Schedules an idle client or an arrival queue, at the start of the run and when faults stop.
-    pub(in crate::simulate) fn think_in_session(&mut self, who: ClientId) {
+    pub(in crate::simulate) fn think_in_session(&mut self, client: ClientId) {
         let closed = self.plan.workload.arrivals.is_none();
-        if self.sessions().line(who).is_some() {
-            self.await_arrival(who);
-        } else if closed && self.sessions().sessions[usize::from(who.0)].request.is_none() {
-            self.rest(who);
+        if self.sessions().queue(client).is_some() {
+            self.await_arrival(client);
+        } else if closed && self.sessions().sessions[usize::from(client.0)].request.is_none() {
+            self.schedule_next(client);
         }
     }
 
     /// Samples an exponential delay. The mean is capped after faults stop.
     fn sample_pause(&mut self, mean: Span) -> u64 {
-        let mean = self.pace(mean);
+        let mean = self.cap_think_time(mean);
         exponential(&mut self.sessions().stream, mean.as_micros()).max(1)
     }
 
     /// Schedules the next request of a closed-loop client.
-    fn rest(&mut self, who: ClientId) {
+    fn schedule_next(&mut self, client: ClientId) {
         let pause = self.sample_pause(self.plan.workload.think);
-        self.schedule(who, self.now + pause);
+        self.schedule(client, self.now + pause);
     }
 
     /// Schedules the next arrival at an open-loop client.
-    fn await_arrival(&mut self, who: ClientId) {
+    fn await_arrival(&mut self, client: ClientId) {
         let pause = match self.plan.workload.arrivals {
             Some(Arrivals::Poisson { every, .. }) => self.sample_pause(every),
-            Some(Arrivals::Constant { every, .. }) => self.pace(every).as_micros(),
+            Some(Arrivals::Constant { every, .. }) => self.cap_think_time(every).as_micros(),
             None => return,
         };
-        self.schedule(who, self.now + pause);
+        self.schedule(client, self.now + pause);
     }
 
     /// Handles a due event of a session or an arrival queue.
-    pub(in crate::simulate) fn ask_in_session(&mut self, who: ClientId) {
-        if let Some(line) = self.sessions().line(who) {
+    pub(in crate::simulate) fn on_session_event(&mut self, client: ClientId) {
+        if let Some(queue) = self.sessions().queue(client) {
             let now = self.now;
             let sessions = self.sessions();
-            sessions.lines[line].push_back(now);
-            let each = sessions.sessions.len() / sessions.lines.len();
-            let own = line * each..(line + 1) * each;
-            if own.clone().all(|session| sessions.sessions[session].done) {
+            sessions.queues[queue].push_back(now);
+            let per_client = sessions.sessions.len() / sessions.queues.len();
+            let range = queue * per_client..(queue + 1) * per_client;
+            if range.clone().all(|session| sessions.sessions[session].done) {
                 return;
             }
-            self.await_arrival(who);
-            for session in own {
+            self.await_arrival(client);
+            for session in range {
                 self.take_next(session);
             }
             return;
         }
-        let session = usize::from(who.0);
-        if self.gives_up(session) && self.plan.workload.arrivals.is_some() {
-            return self.is_free(session);
+        let session = usize::from(client.0);
+        if self.try_give_up(session) && self.plan.workload.arrivals.is_some() {
+            return self.free_session(session);
         }
         let operations = self.scenario.storm.operations.as_ref();
         if self.sessions().sessions[session].request.is_none() {
             self.sessions().request(session, operations);
         }
-        self.try_in_session(who);
+        self.send_in_session(client);
     }
 
     /// Gives the next queued request to a session, if it is free.
     fn take_next(&mut self, session: usize) {
         let sessions = self.sessions.as_mut().expect("the workload has sessions");
-        let line = sessions.line_of(session);
-        let own = &mut sessions.sessions[session];
-        if own.busy || own.done || sessions.lines[line].is_empty() {
+        let queue = sessions.queue_of(session);
+        let state = &mut sessions.sessions[session];
+        if state.busy || state.done || sessions.queues[queue].is_empty() {
             return;
         }
-        own.busy = true;
-        own.arrived = sessions.lines[line].pop_front();
+        state.busy = true;
+        state.arrived = sessions.queues[queue].pop_front();
         // Not immediately: the step that freed the session may still be in progress.
         self.schedule(ClientId(session as u8), self.now + 1);
     }
 
     /// Gives up an accepted but unanswered request if it is time to. Returns whether the session is
     /// left without a request.
-    fn gives_up(&mut self, session: usize) -> bool {
+    fn try_give_up(&mut self, session: usize) -> bool {
         let (now, workload) = (self.now, &self.plan.workload);
         let sessions = self.sessions.as_mut().expect("the workload has sessions");
-        let own = &mut sessions.sessions[session];
-        let Some(OpenRequest { taken: Some(since), .. }) = own.request else { return false };
-        if own.given_up >= workload.gives_up {
+        let state = &mut sessions.sessions[session];
+        let Some(OpenRequest { accepted_at: Some(since), .. }) = state.request else {
+            return false;
+        };
+        if state.given_up >= workload.gives_up {
             return false;
         }
-        let gone = match (workload.retries, workload.waits) {
+        let abandoned = match (workload.retries, workload.waits) {
             (_, Some(waits)) if now >= since + waits.as_micros() => true,
             (Some(Retries::Anew(_)), _) => {
-                own.given_up += 1;
-                self.gauge.gives_up(ClientId(session as u8), now);
+                state.given_up += 1;
+                self.metrics.on_give_up(ClientId(session as u8), now);
                 // Retry the same operation under a new number.
-                let again = own.leaves().map(|request| OpenRequest { taken: None, ..request });
-                own.request = again;
+                let retry =
+                    state.end_request().map(|request| OpenRequest { accepted_at: None, ..request });
+                state.request = retry;
                 return false;
             }
             (_, Some(_)) => false,
             (_, None) => chance(&mut sessions.stream, 100_000),
         };
-        if gone {
-            self.gauge.gives_up(ClientId(session as u8), now);
-            own.given_up += 1;
-            own.leaves();
+        if abandoned {
+            self.metrics.on_give_up(ClientId(session as u8), now);
+            state.given_up += 1;
+            state.end_request();
         }
-        gone
+        abandoned
     }
 
     /// Sends a session's request and schedules the retry.
-    fn try_in_session(&mut self, who: ClientId) {
-        let session = usize::from(who.0);
-        if !self.build_request(who) {
-            let own = &mut self.sessions().sessions[session];
-            (own.request, own.done) = (None, true);
+    fn send_in_session(&mut self, client: ClientId) {
+        let session = usize::from(client.0);
+        if !self.build_request(client) {
+            let state = &mut self.sessions().sessions[session];
+            (state.request, state.done) = (None, true);
             return;
         }
         let now = self.now;
-        let wanted = self.sessions().sessions[session].arrived.take().unwrap_or(now);
-        self.gauge.asks_late(who, wanted, now);
+        let queued_at = self.sessions().sessions[session].arrived.take().unwrap_or(now);
+        self.metrics.on_queued_request(client, queued_at, now);
         let node = self.pick_acceptor();
-        let own = &mut self.sessions().sessions[session];
-        if let Some(request) = &mut own.request {
+        let state = &mut self.sessions().sessions[session];
+        if let Some(request) = &mut state.request {
             request.tries += 1;
-            request.taken = request.taken.or(node.map(|_| now));
+            request.accepted_at = request.accepted_at.or(node.map(|_| now));
         }
         let next = self.next_try(session);
-        self.schedule(who, next);
+        self.schedule(client, next);
         let Some(node) = node else { return };
         if self.scenario.storm.answered.is_none() {
-            self.is_done(session);
+            self.complete_request(session);
         }
-        self.take_request(who, node);
+        self.deliver_request(client, node);
     }
 
     /// Builds the session's request and finds the nodes that accept it. Returns false if the client
@@ -267,52 +270,52 @@ impl Run<'_> {
     fn build_request(&mut self, client: ClientId) -> bool {
         let Session { number, request, .. } = self.sessions().sessions[usize::from(client.0)];
         let Some(OpenRequest { operation, key, .. }) = request else { return false };
-        let asked = Asked { client, number, operation, key };
-        self.cluster.ask(AnyRequest::Drawn(asked), &mut self.acceptors)
+        let sampled = SampledOperation { client, number, operation, key };
+        self.cluster.generate_request(AnyRequest::Sampled(sampled), &mut self.acceptors)
     }
 
     /// Returns when the session retries or gives up, whichever is first.
     fn next_try(&mut self, session: usize) -> u64 {
         let (now, workload) = (self.now, &self.plan.workload);
-        let own = &self.sessions().sessions[session];
-        let request = own.request.expect("it has just tried");
-        let forgets = own.given_up < workload.gives_up;
-        let until = request.taken.filter(|_| forgets).zip(workload.waits);
+        let state = &self.sessions().sessions[session];
+        let request = state.request.expect("it has just tried");
+        let may_give_up = state.given_up < workload.gives_up;
+        let until = request.accepted_at.filter(|_| may_give_up).zip(workload.waits);
         let until = until.map(|(since, waits)| (since + waits.as_micros()).max(now + 1));
-        let again = match (workload.retries, until) {
+        let retry = match (workload.retries, until) {
             (Some(Retries::Never), Some(until)) => return until,
             (Some(Retries::Same(spacing) | Retries::Anew(spacing)), _) => {
                 now + spacing.after(request.tries).as_micros()
             }
             (Some(Retries::Never) | None, _) => now + self.sample_pause(workload.think),
         };
-        until.map_or(again, |until| until.min(again))
+        until.map_or(retry, |until| until.min(retry))
     }
 
     /// Completes a session's request and moves on to the next.
-    fn is_done(&mut self, session: usize) {
-        let own = &mut self.sessions().sessions[session];
-        own.leaves();
+    fn complete_request(&mut self, session: usize) {
+        let state = &mut self.sessions().sessions[session];
+        state.end_request();
         match self.plan.workload.arrivals {
-            None => self.rest(ClientId(session as u8)),
-            Some(_) => self.is_free(session),
+            None => self.schedule_next(ClientId(session as u8)),
+            Some(_) => self.free_session(session),
         }
     }
 
     /// Frees an open-loop session.
-    fn is_free(&mut self, session: usize) {
+    fn free_session(&mut self, session: usize) {
         self.sessions().sessions[session].busy = false;
         // Cancel the pending retry.
-        self.asked[session].scheduled = 0;
+        self.clients[session].scheduled = 0;
         self.take_next(session);
     }
 
     /// Advances a session whose request was just answered.
-    pub(in crate::simulate) fn note_answer_in_session(&mut self, client: ClientId, number: u32) {
-        let own = self.sessions().sessions.get(usize::from(client.0));
-        if own.is_some_and(|own| own.number == number && own.request.is_some()) {
-            self.gauge.answers(client, self.now);
-            self.is_done(usize::from(client.0));
+    pub(in crate::simulate) fn on_session_response(&mut self, client: ClientId, number: u32) {
+        let state = self.sessions().sessions.get(usize::from(client.0));
+        if state.is_some_and(|state| state.number == number && state.request.is_some()) {
+            self.metrics.on_response(client, self.now);
+            self.complete_request(usize::from(client.0));
         }
     }
 }

@@ -4,15 +4,15 @@
 //! stores it. A step that the specification does not allow marks the refinement's monitor as
 //! violated, and is then reported, shrunk and replayed like a violation of any history invariant.
 
-pub(crate) mod along_run;
+pub(crate) mod simulation;
 
-use splitbrain_invariants::{Broken, Held};
+use splitbrain_invariants::{InvariantError, InvariantResult};
 
 use crate::protocol::Protocol;
 use crate::protocol::cluster::World;
-use crate::protocol::node::{Panicked, asked};
+use crate::protocol::node::{Panicked, try_user_code};
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{Invariant, InvariantKind, Watch, held};
+use crate::scenario::invariant::{Invariant, InvariantKind, MonitorState, panic_as_violation};
 use crate::scenario::refinement::{AbstractState, RefinementKind};
 use crate::verdict::Evidence;
 
@@ -25,16 +25,20 @@ pub(crate) struct MappedStates(Vec<Result<Option<Box<dyn AbstractState>>, Panick
 #[derive(Default)]
 pub(crate) struct MappingResults {
     /// The monitors whose abstract state changed.
-    pub(crate) moved: Vec<usize>,
-    pub(crate) broken: Vec<(usize, Broken)>,
+    pub(crate) changed: Vec<usize>,
+    pub(crate) violations: Vec<(usize, InvariantError)>,
 }
 
 impl MappedStates {
-    pub(crate) fn of<P: Protocol>(protocol: &P, world: &World<P>, watches: &[Watch<P>]) -> Self {
-        let mut states = Vec::with_capacity(watches.len());
-        for Watch { monitor, broken } in watches {
-            states.push(match broken.is_none() && monitor.maps_states() {
-                true => asked(|| monitor.abstract_state(protocol, world)),
+    pub(crate) fn of<P: Protocol>(
+        protocol: &P,
+        world: &World<P>,
+        monitors: &[MonitorState<P>],
+    ) -> Self {
+        let mut states = Vec::with_capacity(monitors.len());
+        for MonitorState { monitor, violation } in monitors {
+            states.push(match violation.is_none() && monitor.maps_states() {
+                true => try_user_code(|| monitor.abstract_state(protocol, world)),
                 false => Ok(None),
             });
         }
@@ -45,9 +49,9 @@ impl MappedStates {
     /// that the rest can be cached.
     pub(crate) fn take_uncacheable(&mut self) -> MappedStates {
         let mut taken = Vec::new();
-        for (at, state) in self.0.iter_mut().enumerate() {
+        for (index, state) in self.0.iter_mut().enumerate() {
             if matches!(state, Ok(Some(state)) if state.sees_every_step()) {
-                taken.resize_with(at, || Ok(None));
+                taken.resize_with(index, || Ok(None));
                 taken.push(std::mem::replace(state, Ok(None)));
             }
         }
@@ -57,11 +61,11 @@ impl MappedStates {
     /// Checks that these are initial states of their specifications.
     pub(crate) fn check_initial(&self) -> MappingResults {
         let mut results = MappingResults::default();
-        for (at, state) in self.0.iter().enumerate() {
+        for (index, state) in self.0.iter().enumerate() {
             match state {
-                Ok(Some(state)) => results.add(at, asked(|| state.check_initial())),
+                Ok(Some(state)) => results.add(index, try_user_code(|| state.check_initial())),
                 Ok(None) => {}
-                Err(panicked) => results.add(at, Err(panicked.clone())),
+                Err(panicked) => results.add(index, Err(panicked.clone())),
             }
         }
         results
@@ -70,17 +74,17 @@ impl MappedStates {
     /// Checks that each specification stutters or takes one step from here to `next`.
     pub(crate) fn check_step(&self, next: &MappedStates) -> MappingResults {
         let mut results = MappingResults::default();
-        for (at, states) in self.0.iter().zip(&next.0).enumerate() {
+        for (index, states) in self.0.iter().zip(&next.0).enumerate() {
             match states {
                 (Ok(Some(before)), Ok(Some(after))) if before != after => {
-                    results.moved.push(at);
-                    results.add(at, asked(|| before.check_step(&**after)));
+                    results.changed.push(index);
+                    results.add(index, try_user_code(|| before.check_step(&**after)));
                 }
                 (Ok(Some(before)), Ok(Some(after))) if before.sees_every_step() => {
-                    results.add(at, asked(|| before.check_step(&**after)));
+                    results.add(index, try_user_code(|| before.check_step(&**after)));
                 }
                 (_, Ok(_)) => {}
-                (_, Err(panicked)) => results.add(at, Err(panicked.clone())),
+                (_, Err(panicked)) => results.add(index, Err(panicked.clone())),
             }
         }
         results
@@ -88,14 +92,15 @@ impl MappedStates {
 }
 
 impl MappingResults {
-    fn add(&mut self, at: usize, result: Result<Held, Panicked>) {
-        self.broken.extend(held(result).err().map(|broken| (at, broken)));
+    fn add(&mut self, index: usize, result: Result<InvariantResult, Panicked>) {
+        self.violations
+            .extend(panic_as_violation(result).err().map(|violation| (index, violation)));
     }
 
     /// Marks the monitors of the violated refinements.
-    pub(crate) fn mark<P: Protocol>(&self, watches: &mut [Watch<P>]) {
-        for (at, broken) in &self.broken {
-            watches[*at].broken.get_or_insert_with(|| broken.clone());
+    pub(crate) fn mark<P: Protocol>(&self, monitors: &mut [MonitorState<P>]) {
+        for (index, violation) in &self.violations {
+            monitors[*index].violation.get_or_insert_with(|| violation.clone());
         }
     }
 }
@@ -104,17 +109,18 @@ impl MappingResults {
 pub(crate) fn check_initial_state<P: Protocol>(
     scenario: &Scenario<P>,
     world: &World<P>,
-    watches: &mut [Watch<P>],
+    monitors: &mut [MonitorState<P>],
 ) {
     if scenario.maps_states() {
-        MappedStates::of(&scenario.protocol, world, watches).check_initial().mark(watches);
+        MappedStates::of(&scenario.protocol, world, monitors).check_initial().mark(monitors);
     }
 }
 
 /// Passes an action of a transition system to the monitors.
-pub(crate) fn see_action<P: Protocol>(watches: &mut [Watch<P>], action: &P::Timer) {
-    for watch in watches.iter_mut().filter(|watch| watch.broken.is_none()) {
-        watch.broken = held(asked(|| watch.monitor.see_action(action))).err();
+pub(crate) fn observe_action<P: Protocol>(monitors: &mut [MonitorState<P>], action: &P::Timer) {
+    for monitor in monitors.iter_mut().filter(|monitor| monitor.violation.is_none()) {
+        monitor.violation =
+            panic_as_violation(try_user_code(|| monitor.monitor.observe_action(action))).err();
     }
 }
 
@@ -141,17 +147,17 @@ pub(crate) fn is_safety_only<P: Protocol>(
     }
 }
 
-/// States in `evidence` what was checked of each refinement. One whose monitor is in `unmoved`
+/// States in `evidence` what was checked of each refinement. One whose monitor is in `unchanged`
 /// never changed its abstract state, which makes the verdict vacuous.
 pub(crate) fn qualify_refinements<P: Protocol>(
     scenario: &Scenario<P>,
-    (by, unmoved): (CheckedBy, &[usize]),
+    (by, unchanged): (CheckedBy, &[usize]),
     evidence: &mut Evidence,
 ) {
     let monitors = scenario.invariants.iter().filter(|it| it.kind() == InvariantKind::History);
-    for (at, invariant) in monitors.enumerate() {
+    for (index, invariant) in monitors.enumerate() {
         let (Some(_), name) = (invariant.refinement(), invariant.name) else { continue };
-        if unmoved.contains(&at) {
+        if unchanged.contains(&index) {
             evidence.unreached.push(format!("a step that changes the abstract state of `{name}`"));
         }
         if is_safety_only(scenario, invariant, by) {

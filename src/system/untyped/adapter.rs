@@ -4,7 +4,7 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use crate::protocol::Protocol;
-use crate::scenario::incremental::Begins;
+use crate::scenario::incremental::CheckFactory;
 use crate::scenario::invariant::{Goal, Invariant};
 use crate::scenario::{Scenario, TimerRule, Timers};
 use crate::system::untyped::saved_values::Files;
@@ -57,9 +57,9 @@ impl<P: Protocol> Adapter<P> {
     }
 
     /// Erases the type of a scenario's protocol.
-    pub(super) fn wrap(&self, scenario: Scenario<P>, files: Option<Arc<dyn Files>>) -> AnyProtocol {
+    pub(super) fn wrap(&self, scenario: Scenario<P>, codec: Option<Arc<dyn Files>>) -> AnyProtocol {
         let with_protocol = |old: &Scenario<P>, protocol| Scenario { protocol, ..old.clone() };
-        (self.protocol)(Typed { scenario, files, with_protocol })
+        (self.protocol)(Typed { scenario, codec, with_protocol })
     }
 }
 
@@ -84,8 +84,8 @@ impl<P: Protocol> Debug for Adapter<P> {
 }
 
 fn invariant<P: Protocol>(invariant: &Invariant<P>) -> AnyInvariant {
-    let still = invariant.still.clone().map(Begins::seen_through);
-    Invariant { still, ..invariant.clone().lifted(world::<P>) }
+    let incremental = invariant.incremental.clone().map(CheckFactory::lift);
+    Invariant { incremental, ..invariant.clone().lifted(world::<P>) }
 }
 
 fn timer_rule<P: Protocol>(rule: &TimerRule<P>) -> AnyTimerRule {

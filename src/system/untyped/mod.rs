@@ -2,7 +2,7 @@
 //!
 //! The engines are compiled for a single protocol, [`AnyProtocol`], which wraps any other. Its
 //! values are opaque pointers, and its handlers call the wrapped protocol's through
-//! [`Node::happen`]. Exploration, shrinking, rendering, files and reports are therefore compiled
+//! [`Node::try_handle`]. Exploration, shrinking, rendering, files and reports are therefore compiled
 //! once. A protocol adds only its handlers, its invariants and the adapters here.
 //!
 //! - `value` has the type-erased values.
@@ -25,7 +25,9 @@ mod value;
 pub use adapter::Adapter;
 pub(crate) use protocol::{AnyProtocol, ErasedProtocol};
 pub(crate) use saved_values::{EXPLICIT, Files, Of, ValueRole, decode};
-pub(crate) use scenario::{ConvertSteps, typed_steps, untyped_look, untyped_nodes, untyped_steps};
+pub(crate) use scenario::{
+    ConvertSteps, typed_steps, untyped_nodes, untyped_predicate, untyped_steps,
+};
 pub(crate) use value::SavedValue;
 pub use value::{AnyState, Value};
 
@@ -40,5 +42,5 @@ pub(crate) type AnyScenario = crate::scenario::Scenario<AnyProtocol>;
 pub(crate) type AnyStep = crate::protocol::step::Step<AnyProtocol>;
 pub(crate) type AnyTimerRule = crate::scenario::TimerRule<AnyProtocol>;
 pub(crate) type AnyTimers = crate::scenario::Timers<AnyProtocol>;
-pub(crate) type AnyWatch = crate::scenario::invariant::Watch<AnyProtocol>;
+pub(crate) type AnyWatch = crate::scenario::invariant::MonitorState<AnyProtocol>;
 pub(crate) type AnyWorld = crate::protocol::cluster::World<AnyProtocol>;

@@ -6,8 +6,8 @@ use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use crate::protocol::byzantine::ByzantineNodes;
 use crate::protocol::cluster::Rules;
-use crate::protocol::lying::Liars;
 use crate::protocol::node::{Node, Occurrence};
 use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
@@ -18,7 +18,7 @@ use crate::system::untyped::{
     AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, Files, Value, typed,
 };
 
-use crate::system::untyped::numbered_cluster::Clusters;
+use crate::system::untyped::numbered_cluster::ClusterFactory;
 
 /// A type-erased protocol. The engines are compiled for this type only.
 #[derive(Clone)]
@@ -28,7 +28,7 @@ pub struct AnyProtocol(pub(super) Arc<dyn ErasedProtocol>);
 pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     /// Returns the protocol's configuration.
     fn protocol(&self) -> &dyn Any;
-    fn compare(&self, other: &AnyProtocol) -> Ordering;
+    fn dyn_cmp(&self, other: &AnyProtocol) -> Ordering;
     fn digest(&self) -> u64;
     /// Returns the sizes of a node and of a message in bytes, excluding heap memory.
     fn sizes(&self) -> (usize, usize);
@@ -37,7 +37,7 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     /// Starts a node.
     fn start(&self, out: &mut AnyOutbox) -> AnyState;
     /// Calls the handler for an occurrence at a node.
-    fn happen(&self, node: &mut AnyState, what: AnyOccurrence, out: &mut AnyOutbox);
+    fn handle(&self, node: &mut AnyState, occurrence: AnyOccurrence, out: &mut AnyOutbox);
     /// Copies crashes and clock ticks to the typed node, because no handler is called for them.
     fn update(&self, node: &mut AnyNode);
     fn accepts(&self, me: NodeId, node: &AnyState, input: &Value) -> bool;
@@ -61,13 +61,13 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn affordable_states(&self) -> Option<usize>;
     fn scheduled_like(&self, saved: &AnyProtocol) -> Option<AnyProtocol>;
     fn as_transitions(&self) -> Option<&dyn Steps<AnyProtocol>>;
-    fn liars(&self) -> Option<&dyn Liars<AnyProtocol>>;
+    fn byzantine_nodes(&self) -> Option<&dyn ByzantineNodes<AnyProtocol>>;
 
     /// Returns the factory of simulated clusters for a scenario of this protocol.
-    fn clusters(&self, scenario: &AnyScenario) -> Box<dyn Clusters>;
+    fn clusters(&self, scenario: &AnyScenario) -> Box<dyn ClusterFactory>;
 
     /// Returns the serializer of its values, if the protocol can be saved in files.
-    fn files(&self) -> Option<&dyn Files>;
+    fn codec(&self) -> Option<&dyn Files>;
 }
 
 impl AnyProtocol {
@@ -82,7 +82,7 @@ impl AnyProtocol {
     }
 
     /// Returns the factory of simulated clusters for a scenario of this protocol.
-    pub(crate) fn clusters(&self, scenario: &AnyScenario) -> Box<dyn Clusters> {
+    pub(crate) fn clusters(&self, scenario: &AnyScenario) -> Box<dyn ClusterFactory> {
         self.0.clusters(scenario)
     }
 
@@ -98,16 +98,16 @@ impl AnyProtocol {
     }
 
     /// Returns whether its values can be saved in files.
-    pub(crate) fn has_files(&self) -> bool {
-        self.0.files().is_some()
+    pub(crate) fn has_codec(&self) -> bool {
+        self.0.codec().is_some()
     }
 
     /// Returns the serializer of its values.
     ///
     /// # Panics
     /// Panics if they cannot be saved in files.
-    pub(crate) fn files(&self) -> &dyn Files {
-        self.0.files().expect("a protocol that is saved in files")
+    pub(crate) fn codec(&self) -> &dyn Files {
+        self.0.codec().expect("a protocol that is saved in files")
     }
 }
 
@@ -130,15 +130,15 @@ impl Protocol for AnyProtocol {
         message: Value,
         out: &mut Outbox<Self>,
     ) {
-        self.0.happen(node, Occurrence::Message { from, message }, out);
+        self.0.handle(node, Occurrence::Message { from, message }, out);
     }
 
     fn on_timeout(&self, node: &mut AnyState, timer: Value, out: &mut Outbox<Self>) {
-        self.0.happen(node, Occurrence::Timeout(timer), out);
+        self.0.handle(node, Occurrence::Timeout(timer), out);
     }
 
     fn on_input(&self, node: &mut AnyState, input: Value, out: &mut Outbox<Self>) {
-        self.0.happen(node, Occurrence::Input(input), out);
+        self.0.handle(node, Occurrence::Input(input), out);
     }
 
     fn handles_crashes(&self) -> bool {
@@ -146,7 +146,7 @@ impl Protocol for AnyProtocol {
     }
 
     fn on_crash(&self, node: &mut AnyState, out: &mut Outbox<Self>) {
-        self.0.happen(node, Occurrence::Crash, out);
+        self.0.handle(node, Occurrence::Crash, out);
     }
 
     fn accepts(&self, me: NodeId, node: &AnyState, input: &Value) -> bool {
@@ -221,13 +221,13 @@ impl Protocol for AnyProtocol {
         self.0.as_transitions()
     }
 
-    fn liars(&self) -> Option<&dyn Liars<Self>> {
-        self.0.liars()
+    fn liars(&self) -> Option<&dyn ByzantineNodes<Self>> {
+        self.0.byzantine_nodes()
     }
 
     fn restart(&self, crashed: &AnyState, out: &mut Outbox<Self>) -> AnyState {
         let mut node = crashed.clone();
-        self.0.happen(&mut node, Occurrence::Restart, out);
+        self.0.handle(&mut node, Occurrence::Restart, out);
         node
     }
 
@@ -280,7 +280,7 @@ impl PartialOrd for AnyProtocol {
 
 impl Ord for AnyProtocol {
     fn cmp(&self, other: &AnyProtocol) -> Ordering {
-        self.0.compare(other)
+        self.0.dyn_cmp(other)
     }
 }
 

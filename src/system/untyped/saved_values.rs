@@ -33,11 +33,11 @@ pub enum ValueRole {
 
 /// Reads and writes the values of a protocol.
 pub trait Files: Send + Sync {
-    fn read(&self, sort: ValueRole, json: &str) -> Result<Value>;
+    fn read(&self, role: ValueRole, json: &str) -> Result<Value>;
     /// Returns plain JSON, as a real system would log it.
-    fn write(&self, sort: ValueRole, value: &Value) -> Result<String>;
+    fn write(&self, role: ValueRole, value: &Value) -> Result<String>;
     /// Returns JSON that [`read`](Self::read) turns into the same value.
-    fn save(&self, sort: ValueRole, value: &Value) -> Result<String>;
+    fn save(&self, role: ValueRole, value: &Value) -> Result<String>;
     /// Reads a protocol's configuration, without the functions of a scenario.
     fn read_protocol(&self, json: &str) -> Result<AnyProtocol>;
     fn write_protocol(&self, protocol: &AnyProtocol) -> Result<String>;
@@ -91,34 +91,34 @@ fn encode<T: Serialize + DeserializeOwned + Data>(value: &T, is_exact: bool) -> 
             false => Err(Error::custom(format!("it would be read back as {read:?}"))),
         }
     };
-    checked(to_string(value)).or_else(|why| {
+    checked(to_string(value)).or_else(|error| {
         checked(explicit(value)).map_err(|_| {
             let advice = "change its type or its serde attributes";
-            Error::custom(format!("{value:?} cannot be saved as JSON: {why}; {advice}"))
+            Error::custom(format!("{value:?} cannot be saved as JSON: {error}; {advice}"))
         })
     })
 }
 
 impl<P: Saved> Files for Of<P> {
-    fn read(&self, sort: ValueRole, json: &str) -> Result<Value> {
-        match sort {
+    fn read(&self, role: ValueRole, json: &str) -> Result<Value> {
+        match role {
             ValueRole::Message => decode(json).map(self.0.message),
             ValueRole::Timer => decode(json).map(self.0.timer),
             ValueRole::Input => decode(json).map(self.0.input),
         }
     }
 
-    fn write(&self, sort: ValueRole, value: &Value) -> Result<String> {
-        match sort {
+    fn write(&self, role: ValueRole, value: &Value) -> Result<String> {
+        match role {
             ValueRole::Message => write::<P::Message>(value),
             ValueRole::Timer => write::<P::Timer>(value),
             ValueRole::Input => write::<P::Input>(value),
         }
     }
 
-    fn save(&self, sort: ValueRole, value: &Value) -> Result<String> {
+    fn save(&self, role: ValueRole, value: &Value) -> Result<String> {
         // A replay finds a message or a timer by comparing it with those that are pending.
-        match sort {
+        match role {
             ValueRole::Message => encode::<P::Message>(value.as_typed(), true),
             ValueRole::Timer => encode::<P::Timer>(value.as_typed(), true),
             ValueRole::Input => encode::<P::Input>(value.as_typed(), false),
@@ -136,7 +136,7 @@ impl<P: Saved> Files for Of<P> {
 
 impl AnyProtocol {
     /// Wraps a protocol that has no scenario, such as one read from a file.
-    pub(crate) fn by_itself<P: Saved>(protocol: P) -> AnyProtocol {
+    pub(crate) fn standalone<P: Saved>(protocol: P) -> AnyProtocol {
         Of::new().wrap(protocol)
     }
 }

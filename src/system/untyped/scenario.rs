@@ -4,23 +4,26 @@ use std::any::{Any, TypeId};
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crate::invariants::Held;
-use crate::lists::each;
+use crate::invariants::InvariantResult;
+use crate::lists::map_vec;
 use crate::protocol::cluster::{Nodes, World};
 use crate::protocol::node::Node;
 use crate::protocol::shared::Shared;
 use crate::protocol::step::Step;
 use crate::protocol::{Data, Protocol, Saved};
-use crate::scenario::invariant::{OfNodes, look_through};
-use crate::scenario::storm::{Answered, ClientRequest, Count, Operations, Storm};
-use crate::scenario::{Boundary, Lane, Offered, Patience, Scenario, Waypoint, Within};
+use crate::scenario::invariant::{NodesFn, lift_check};
+use crate::scenario::simulation::{Answered, ClientRequest, Count, Operations, SimulationConfig};
+use crate::scenario::{
+    ClientScript, ConstraintPredicate, InputGuard, Scenario, StateConstraint, TimingAssumption,
+    Waypoint,
+};
 use crate::system::untyped::saved_values::{Files, Of};
 use crate::system::untyped::value::{AnyState, Value};
 use crate::system::untyped::{Adapter, AnyNode, AnyProtocol, AnyScenario, AnyStep, AnyWorld};
 
 impl<P: Protocol> Scenario<P> {
     /// Returns the type-erased scenario that the engines run.
-    pub(crate) fn system(&self) -> Cow<'_, AnyScenario> {
+    pub(crate) fn erased(&self) -> Cow<'_, AnyScenario> {
         let scenario: &dyn Any = self;
         match scenario.downcast_ref() {
             Some(system) => Cow::Borrowed(system),
@@ -31,16 +34,16 @@ impl<P: Protocol> Scenario<P> {
 
 impl<P: Saved> Scenario<P> {
     /// Like [`system`](Self::system), but the result can also read and write its values.
-    pub(crate) fn saved_system(&self) -> Cow<'_, AnyScenario> {
+    pub(crate) fn erased_saved(&self) -> Cow<'_, AnyScenario> {
         let scenario: &dyn Any = self;
         match scenario.downcast_ref() {
             Some(system) => Cow::Borrowed(system),
-            None => Cow::Owned(self.saved_system_via(Adapter::new())),
+            None => Cow::Owned(self.erased_saved_via(Adapter::new())),
         }
     }
 
-    /// Like [`saved_system`](Self::saved_system), with an adapter that another crate has compiled.
-    pub(crate) fn saved_system_via(&self, adapter: Adapter<P>) -> AnyScenario {
+    /// Like [`erased_saved`](Self::erased_saved), with an adapter that another crate has compiled.
+    pub(crate) fn erased_saved_via(&self, adapter: Adapter<P>) -> AnyScenario {
         untyped(self, adapter, Some(Arc::new(Of(adapter))))
     }
 }
@@ -57,7 +60,7 @@ macro_rules! via_rules {
 fn untyped<P: Protocol>(
     scenario: &Scenario<P>,
     adapter: Adapter<P>,
-    files: Option<Arc<dyn Files>>,
+    codec: Option<Arc<dyn Files>>,
 ) -> AnyScenario {
     let input = |input: &P::Input| (adapter.input)(input.clone());
     let step = |step: &Step<P>| Step {
@@ -74,47 +77,47 @@ fn untyped<P: Protocol>(
         name: scenario.name.clone(),
         bug: scenario.bug.clone(),
         parameters: scenario.parameters.clone(),
-        protocol: adapter.wrap(scenario.clone(), files),
+        protocol: adapter.wrap(scenario.clone(), codec),
         nodes: scenario.nodes,
         least_nodes: scenario.least_nodes,
         names: scenario.names.clone(),
         links: scenario.links,
         lengths_told: scenario.lengths_told,
-        timers: each(&scenario.timers, adapter.timer_rule),
-        patience: each(&scenario.patience, |assumed| Patience {
-            sentence: assumed.sentence,
+        timers: map_vec(&scenario.timers, adapter.timer_rule),
+        patience: map_vec(&scenario.patience, |assumption| TimingAssumption {
+            sentence: assumption.sentence,
             of: |_| via_rules!(),
             awaits: |_, _| via_rules!(),
         }),
-        lanes: each(&scenario.lanes, |lane| Lane {
-            inputs: each(&lane.inputs, |(to, it)| (*to, input(it))),
+        lanes: map_vec(&scenario.lanes, |script| ClientScript {
+            inputs: map_vec(&script.inputs, |(to, it)| (*to, input(it))),
         }),
         asked_once: scenario.asked_once,
         offered: scenario.offered.as_ref().map(|offered| match offered {
-            Offered::Nodes(_) => Offered::Nodes(|_, _, _| via_rules!()),
-            Offered::About(..) => Offered::About(|_| via_rules!(), |_, _| via_rules!()),
-            Offered::World(_) => Offered::World(|_, _, _| via_rules!()),
+            InputGuard::Nodes(_) => InputGuard::Nodes(|_, _, _| via_rules!()),
+            InputGuard::About(..) => InputGuard::About(|_| via_rules!(), |_, _| via_rules!()),
+            InputGuard::World(_) => InputGuard::World(|_, _, _| via_rules!()),
         }),
         faults: scenario.faults,
         may_crash: scenario.may_crash.clone(),
         lost_only_when_down: scenario.lost_only_when_down,
         clocks: scenario.clocks.clone(),
-        invariants: each(&scenario.invariants, adapter.invariant),
-        goals: each(&scenario.goals, adapter.goal),
+        invariants: map_vec(&scenario.invariants, adapter.invariant),
+        goals: map_vec(&scenario.goals, adapter.goal),
         depth: scenario.depth,
-        boundary: scenario.boundary.as_ref().map(|boundary| Boundary {
-            sentence: boundary.sentence,
-            within: match boundary.within {
-                Within::World(_) => Within::World(|_, _| via_rules!()),
-                Within::Nodes(_) => Within::Nodes(|_, _, _| via_rules!()),
+        boundary: scenario.boundary.as_ref().map(|constraint| StateConstraint {
+            sentence: constraint.sentence,
+            within: match constraint.within {
+                ConstraintPredicate::World(_) => ConstraintPredicate::World(|_, _| via_rules!()),
+                ConstraintPredicate::Nodes(_) => ConstraintPredicate::Nodes(|_, _, _| via_rules!()),
             },
         }),
-        prefix: scenario.prefix.as_ref().map(|(name, steps)| (*name, each(steps, step))),
-        waypoints: each(&scenario.waypoints, |way| Waypoint {
-            sentence: way.sentence,
+        prefix: scenario.prefix.as_ref().map(|(name, steps)| (*name, map_vec(steps, step))),
+        waypoints: map_vec(&scenario.waypoints, |waypoint| Waypoint {
+            sentence: waypoint.sentence,
             reached: |_, _| via_rules!(),
         }),
-        storm: storm(&scenario.storm, adapter),
+        storm: untyped_config(&scenario.storm, adapter),
     }
 }
 
@@ -123,12 +126,12 @@ pub(crate) fn untyped_nodes<P: Protocol>(nodes: &Nodes<P>) -> Vec<Shared<AnyNode
     let cast = |node: &Shared<Node<P>>| match (node as &dyn Any).downcast_ref::<Shared<AnyNode>>() {
         Some(same) => same.clone(),
         None => {
-            let timers = each(&node.timers, |(timer, delay)| (value(timer), *delay));
+            let timers = map_vec(&node.timers, |(timer, delay)| (value(timer), *delay));
             let (up, clock) = (node.up, node.clock);
             Shared::new(Node { state: AnyState::of(Node::clone(node)), timers, up, clock })
         }
     };
-    each(nodes, cast)
+    map_vec(nodes, cast)
 }
 
 /// Erases the type of a global state.
@@ -137,46 +140,49 @@ pub(crate) fn untyped_world<P: Protocol>(world: &World<P>) -> AnyWorld {
         Some(same) => same.clone(),
         None => AnyWorld {
             nodes: untyped_nodes(&world.nodes),
-            mail: each(&world.mail, |mail| Arc::new(mail.map(value))),
+            mail: map_vec(&world.mail, |mailbox| Arc::new(mailbox.map(value))),
         },
     }
 }
 
 /// Erases the type of a predicate on nodes.
-pub(crate) fn untyped_look<P: Protocol>(
-    look: &Arc<OfNodes<P, Held>>,
-) -> Arc<OfNodes<AnyProtocol, Held>> {
-    match (look as &dyn Any).downcast_ref::<Arc<OfNodes<AnyProtocol, Held>>>() {
+pub(crate) fn untyped_predicate<P: Protocol>(
+    predicate: &Arc<NodesFn<P, InvariantResult>>,
+) -> Arc<NodesFn<AnyProtocol, InvariantResult>> {
+    match (predicate as &dyn Any).downcast_ref::<Arc<NodesFn<AnyProtocol, InvariantResult>>>() {
         Some(same) => Arc::clone(same),
-        None => look_through(Arc::clone(look)),
+        None => lift_check(Arc::clone(predicate)),
     }
 }
 
 /// Restores the type of a client script.
-pub(super) fn typed_lane<P: Protocol>(lane: &Lane<AnyProtocol>) -> Lane<P> {
-    Lane { inputs: each(&lane.inputs, |(to, input)| (*to, typed(input))) }
+pub(super) fn typed_script<P: Protocol>(script: &ClientScript<AnyProtocol>) -> ClientScript<P> {
+    ClientScript { inputs: map_vec(&script.inputs, |(to, input)| (*to, typed(input))) }
 }
 
-fn storm<P: Protocol>(storm: &Storm<P>, adapter: Adapter<P>) -> Storm<AnyProtocol> {
-    let operations = storm.operations.as_ref().map(|operations| Operations {
+fn untyped_config<P: Protocol>(
+    config: &SimulationConfig<P>,
+    adapter: Adapter<P>,
+) -> SimulationConfig<AnyProtocol> {
+    let operations = config.operations.as_ref().map(|operations| Operations {
         names: operations.names,
         keys: operations.keys,
         request: |_, _| via_rules!(),
     });
-    Storm {
-        stormy: storm.stormy,
-        healed: storm.healed,
-        steps: storm.steps,
-        kinds: storm.kinds,
-        named: storm.named,
-        keeps: storm.keeps,
-        clients: storm.clients,
-        repeats: storm.repeats,
-        request: storm.request.map(|_| -> ClientRequest<AnyProtocol> { |_, _, _| via_rules!() }),
+    SimulationConfig {
+        stormy: config.stormy,
+        healed: config.healed,
+        steps: config.steps,
+        kinds: config.kinds,
+        named: config.named,
+        keeps: config.keeps,
+        clients: config.clients,
+        repeats: config.repeats,
+        request: config.request.map(|_| -> ClientRequest<AnyProtocol> { |_, _, _| via_rules!() }),
         operations,
-        answered: storm.answered.map(|_| -> Answered<AnyProtocol> { |_| via_rules!() }),
-        progress: storm.progress.as_ref().map(adapter.goal),
-        counts: each(&storm.counts, |(name, _)| -> Count<AnyProtocol> {
+        answered: config.answered.map(|_| -> Answered<AnyProtocol> { |_| via_rules!() }),
+        progress: config.progress.as_ref().map(adapter.goal),
+        counts: map_vec(&config.counts, |(name, _)| -> Count<AnyProtocol> {
             (*name, |_| via_rules!())
         }),
     }
@@ -200,9 +206,9 @@ pub(crate) fn untyped_steps<P: Protocol>(steps: &[Step<P>]) -> Vec<AnyStep> {
         act: step.act.map(value, value, value),
         choices: step.choices.clone(),
     };
-    match as_they_are(steps) {
+    match cast_steps(steps) {
         Some(same) => same,
-        None => each(steps, convert),
+        None => map_vec(steps, convert),
     }
 }
 
@@ -213,14 +219,14 @@ pub(crate) fn typed_steps<P: Protocol>(steps: &[AnyStep]) -> Vec<Step<P>> {
         act: step.act.map(typed, typed, typed),
         choices: step.choices.clone(),
     };
-    match as_they_are(steps) {
+    match cast_steps(steps) {
         Some(same) => same,
-        None => each(steps, convert),
+        None => map_vec(steps, convert),
     }
 }
 
 /// Returns a copy of the steps if `P` and `Q` are the same type.
-fn as_they_are<P: Protocol, Q: Protocol>(steps: &[Step<P>]) -> Option<Vec<Step<Q>>> {
+fn cast_steps<P: Protocol, Q: Protocol>(steps: &[Step<P>]) -> Option<Vec<Step<Q>>> {
     let same = |step: &Step<P>| (step as &dyn Any).downcast_ref().cloned().expect("the same");
-    (TypeId::of::<P>() == TypeId::of::<Q>()).then(|| each(steps, same))
+    (TypeId::of::<P>() == TypeId::of::<Q>()).then(|| map_vec(steps, same))
 }

@@ -5,21 +5,21 @@ use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
-use crate::lists::each;
-use crate::protocol::cluster::{Flight, Rules, World};
-use crate::protocol::lying::Liars;
-use crate::protocol::mail::Mailbox;
+use crate::lists::map_vec;
+use crate::protocol::byzantine::ByzantineNodes;
+use crate::protocol::cluster::{InFlightRef, Rules, World};
+use crate::protocol::mailbox::Mailbox;
 use crate::protocol::node::{Node, Occurrence};
 use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
 use crate::protocol::transitions::state_expander::StateExpander;
 use crate::protocol::{ClientId, Embeds, NodeId, Outbox, Protocol, Summary, Terms};
 use crate::scenario::function_id::FunctionId;
-use crate::scenario::storm::Asked;
-use crate::scenario::{Scenario, To, Within};
-use crate::system::untyped::numbered_cluster::Clusters;
+use crate::scenario::simulation::SampledOperation;
+use crate::scenario::{ConstraintPredicate, Scenario, To};
+use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::saved_values::Files;
-use crate::system::untyped::typed_cluster::{TypedClusters, typed};
+use crate::system::untyped::typed_cluster::{TypedClusterFactory, typed};
 use crate::system::untyped::value::{AnyState, Value, digest};
 use crate::system::untyped::{
     AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld, ErasedProtocol,
@@ -28,7 +28,7 @@ use crate::system::untyped::{
 /// A protocol with its scenario, as wrapped by [`AnyProtocol`].
 pub(super) struct Typed<P: Protocol> {
     pub(super) scenario: Scenario<P>,
-    pub(super) files: Option<Arc<dyn Files>>,
+    pub(super) codec: Option<Arc<dyn Files>>,
     /// Copies a scenario with another protocol. It is a pointer so that this large and rarely used
     /// function is not compiled with the [`Adapter`](super::Adapter).
     pub(super) with_protocol: fn(&Scenario<P>, P) -> Scenario<P>,
@@ -43,33 +43,33 @@ impl<P: Protocol> Debug for Typed<P> {
 /// Returns the typed node, updated for crashes and clock ticks, which change only the outer node.
 pub(super) fn node<P: Protocol>(outer: &AnyNode) -> Shared<Node<P>> {
     let inner = outer.state.shared::<P>();
-    let now = (outer.up, outer.clock);
-    if (inner.up, inner.clock) == now {
+    let status = (outer.up, outer.clock);
+    if (inner.up, inner.clock) == status {
         return inner;
     }
     let mut inner = Node::clone(&inner);
-    catch_up(&mut inner, now);
+    sync_status(&mut inner, status);
     Shared::new(inner)
 }
 
 /// Sets whether a typed node is up, and its clock.
-fn catch_up<P: Protocol>(inner: &mut Node<P>, now: (bool, Option<u64>)) {
-    (inner.up, inner.clock) = now;
+fn sync_status<P: Protocol>(inner: &mut Node<P>, status: (bool, Option<u64>)) {
+    (inner.up, inner.clock) = status;
     if !inner.up {
         inner.timers.clear();
     }
 }
 
 fn nodes<P: Protocol>(outer: &AnyNodes) -> Vec<Shared<Node<P>>> {
-    each(outer, |outer| node(outer))
+    map_vec(outer, |outer| node(outer))
 }
 
 /// Returns the typed global state, including the messages in flight.
 pub(super) fn world<P: Protocol>(outer: &AnyWorld) -> World<P> {
-    let mail = |mail: &Arc<Mailbox<Value>>| {
-        Arc::new(mail.map(|message| message.as_typed::<P::Message>().clone()))
+    let mailbox = |mailbox: &Arc<Mailbox<Value>>| {
+        Arc::new(mailbox.map(|message| message.as_typed::<P::Message>().clone()))
     };
-    World { nodes: nodes(&outer.nodes), mail: each(&outer.mail, mail) }
+    World { nodes: nodes(&outer.nodes), mail: map_vec(&outer.mail, mailbox) }
 }
 
 impl<P: Protocol> ErasedProtocol for Typed<P> {
@@ -77,7 +77,7 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         &self.scenario.protocol
     }
 
-    fn compare(&self, other: &AnyProtocol) -> Ordering {
+    fn dyn_cmp(&self, other: &AnyProtocol) -> Ordering {
         self.scenario.protocol.cmp(Embeds::<P>::inner(other))
     }
 
@@ -91,20 +91,22 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
 
     fn constraint_id(&self) -> Option<FunctionId> {
         Some(FunctionId::at(match self.scenario.boundary.as_ref()?.within {
-            Within::World(within) => within as usize,
-            Within::Nodes(within) => within as usize,
+            ConstraintPredicate::World(predicate) => predicate as usize,
+            ConstraintPredicate::Nodes(predicate) => predicate as usize,
         }))
     }
 
     fn start(&self, out: &mut AnyOutbox) -> AnyState {
         let (me, clock) = (out.me(), out.clock());
-        AnyState::of(self.through(out, |out| Node::begin(&self.scenario.protocol, me, clock, out)))
+        AnyState::of(
+            self.with_typed_outbox(out, |out| Node::init(&self.scenario.protocol, me, clock, out)),
+        )
     }
 
-    fn happen(&self, node: &mut AnyState, what: AnyOccurrence, out: &mut AnyOutbox) {
+    fn handle(&self, node: &mut AnyState, occurrence: AnyOccurrence, out: &mut AnyOutbox) {
         let node = node.as_typed_mut::<P>();
         let (me, clock) = (out.me(), out.clock());
-        let what = match what {
+        let occurrence = match occurrence {
             Occurrence::Message { from, message } => {
                 Occurrence::Message { from, message: message.into_typed() }
             }
@@ -120,14 +122,16 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
             }
         };
         (node.up, node.clock) = (true, clock);
-        self.through(out, |out| node.react(&self.scenario.protocol, me, what, out));
+        self.with_typed_outbox(out, |out| {
+            node.handle(&self.scenario.protocol, me, occurrence, out)
+        });
     }
 
     fn update(&self, outer: &mut AnyNode) {
-        let now = (outer.up, outer.clock);
+        let status = (outer.up, outer.clock);
         let inner = outer.state.as_typed::<P>();
-        if (inner.up, inner.clock) != now {
-            catch_up(outer.state.as_typed_mut::<P>(), now);
+        if (inner.up, inner.clock) != status {
+            sync_status(outer.state.as_typed_mut::<P>(), status);
         }
     }
 
@@ -160,20 +164,23 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
     }
 
     fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)> {
-        let Scenario { protocol, storm, .. } = &self.scenario;
+        let Scenario { protocol, storm: config, .. } = &self.scenario;
         let mut requests = Vec::new();
         let mut add = |request: Option<(To, P::Input)>| {
             requests.extend(request.map(|(to, input)| (to, Value::of(input))));
         };
-        match &storm.operations {
-            Some(all) => {
-                for at in 0..all.names.len() * all.keys as usize {
-                    let (operation, key) = (all.names[at % all.names.len()], at / all.names.len());
-                    let asked = Asked { client, number, operation, key: key as u32 };
-                    add((all.request)(protocol, &asked));
+        match &config.operations {
+            Some(operations) => {
+                for index in 0..operations.names.len() * operations.keys as usize {
+                    let (operation, key) = (
+                        operations.names[index % operations.names.len()],
+                        index / operations.names.len(),
+                    );
+                    let sampled = SampledOperation { client, number, operation, key: key as u32 };
+                    add((operations.request)(protocol, &sampled));
                 }
             }
-            None => add(storm.request.and_then(|request| request(protocol, client, number))),
+            None => add(config.request.and_then(|request| request(protocol, client, number))),
         }
         requests
     }
@@ -193,7 +200,7 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
 
     fn optional_timers(&self, node: &AnyState) -> Vec<Value> {
         let timers = self.scenario.protocol.optional_timers(&node.as_typed::<P>().state);
-        each(&timers, |timer| Value::of(timer.clone()))
+        map_vec(&timers, |timer| Value::of(timer.clone()))
     }
 
     fn is_work(&self, timer: &Value) -> bool {
@@ -233,33 +240,37 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.scenario.protocol.as_transitions().map(|_| self as &dyn Steps<AnyProtocol>)
     }
 
-    fn liars(&self) -> Option<&dyn Liars<AnyProtocol>> {
-        self.scenario.protocol.liars().map(|_| self as &dyn Liars<AnyProtocol>)
+    fn byzantine_nodes(&self) -> Option<&dyn ByzantineNodes<AnyProtocol>> {
+        self.scenario.protocol.liars().map(|_| self as &dyn ByzantineNodes<AnyProtocol>)
     }
 
-    fn clusters(&self, scenario: &AnyScenario) -> Box<dyn Clusters> {
-        Box::new(TypedClusters(typed(&self.scenario, scenario)))
+    fn clusters(&self, scenario: &AnyScenario) -> Box<dyn ClusterFactory> {
+        Box::new(TypedClusterFactory(typed(&self.scenario, scenario)))
     }
 
-    fn files(&self) -> Option<&dyn Files> {
-        self.files.as_deref()
+    fn codec(&self) -> Option<&dyn Files> {
+        self.codec.as_deref()
     }
 }
 
 impl<P: Protocol> Typed<P> {
     /// Runs a handler with a typed outbox, and copies its output to the type-erased one.
-    fn through<T>(&self, out: &mut AnyOutbox, handler: impl FnOnce(&mut Outbox<P>) -> T) -> T {
+    fn with_typed_outbox<T>(
+        &self,
+        out: &mut AnyOutbox,
+        handler: impl FnOnce(&mut Outbox<P>) -> T,
+    ) -> T {
         let constrained = |out: &mut Outbox<P>| {
             out.constraint = self.scenario.constraint_predicate();
             handler(out)
         };
-        out.embed_telling(out.cluster(), constrained, |out, event| out.emit(Value::of(event)))
+        out.embed_with(out.cluster(), constrained, |out, event| out.emit(Value::of(event)))
     }
 
     /// Returns a copy that wraps another configuration of the protocol.
     fn with(&self, protocol: P) -> AnyProtocol {
         let scenario = (self.with_protocol)(&self.scenario, protocol);
-        AnyProtocol(Arc::new(Typed { scenario, files: self.files.clone(), ..*self }))
+        AnyProtocol(Arc::new(Typed { scenario, codec: self.codec.clone(), ..*self }))
     }
 
     fn transitions(&self) -> &dyn Steps<P> {
@@ -273,21 +284,21 @@ impl<P: Protocol> Steps<AnyProtocol> for Typed<P> {
     }
 
     fn node(&self, node: &AnyState) -> AnyNode {
-        let whole = self.transitions().node(&node.as_typed::<P>().state);
-        let timers = each(&whole.timers, |(action, delay)| (Value::of(action.clone()), *delay));
-        let (up, clock) = (whole.up, whole.clock);
-        Node { state: AnyState::of(whole), timers, up, clock }
+        let typed = self.transitions().node(&node.as_typed::<P>().state);
+        let timers = map_vec(&typed.timers, |(action, delay)| (Value::of(action.clone()), *delay));
+        let (up, clock) = (typed.up, typed.clock);
+        Node { state: AnyState::of(typed), timers, up, clock }
     }
 }
 
-impl<P: Protocol> Liars<AnyProtocol> for Typed<P> {
+impl<P: Protocol> ByzantineNodes<AnyProtocol> for Typed<P> {
     fn include(&self, node: NodeId) -> bool {
-        self.scenario.is_liar(node)
+        self.scenario.is_byzantine_node(node)
     }
 
-    fn messages_of(&self, liar: NodeId) -> Vec<Value> {
-        let Some(liars) = self.scenario.protocol.liars() else { return Vec::new() };
-        each(&liars.messages_of(liar), |message| Value::of(message.clone()))
+    fn messages_of(&self, node: NodeId) -> Vec<Value> {
+        let Some(byzantine) = self.scenario.protocol.liars() else { return Vec::new() };
+        map_vec(&byzantine.messages_of(node), |message| Value::of(message.clone()))
     }
 
     fn lie_in(&self, timer: &Value) -> Option<(NodeId, Value)> {
@@ -305,26 +316,26 @@ impl<P: Protocol> Rules<AnyProtocol> for Typed<P> {
         self.scenario.is_held_back(assumption, timer.as_typed())
     }
 
-    fn awaits(&self, assumption: usize, me: NodeId, flight: &Flight<'_, AnyProtocol>) -> bool {
-        let Flight { from, to, message } = *flight;
-        self.scenario.awaits(assumption, me, &Flight { from, to, message: message.as_typed() })
+    fn awaits(&self, assumption: usize, me: NodeId, flight: &InFlightRef<'_, AnyProtocol>) -> bool {
+        let InFlightRef { from, to, message } = *flight;
+        self.scenario.awaits(assumption, me, &InFlightRef { from, to, message: message.as_typed() })
     }
 
     fn about(&self, input: &Value) -> Option<NodeId> {
-        self.scenario.about(input.as_typed())
+        self.scenario.input_subject(input.as_typed())
     }
 
     fn offers_about(&self, input: &Value, about: &AnyNode) -> bool {
-        self.scenario.offers_about(input.as_typed(), &node(about))
+        self.scenario.guard_allows_about(input.as_typed(), &node(about))
     }
 
     fn offers(&self, outer: &AnyWorld, me: NodeId, input: &Value) -> bool {
         // Copy the messages only if the function reads them.
-        let inner = match self.scenario.offers_by_mail() {
+        let inner = match self.scenario.guard_reads_messages() {
             true => world(outer),
             false => World { nodes: nodes(&outer.nodes), mail: Vec::new() },
         };
-        self.scenario.offers(&inner, me, input.as_typed())
+        self.scenario.guard_allows(&inner, me, input.as_typed())
     }
 
     fn includes_node(&self, me: NodeId, outer: &AnyNode) -> bool {

@@ -23,34 +23,34 @@ use crate::protocol::{Data, Protocol};
 
 /// A type-erased message, timer, input or event.
 #[derive(Clone)]
-pub struct Value(Arc<dyn ErasedValue>, Digest);
+pub struct Value(Arc<dyn ErasedValue>, CachedHash);
 
 /// The operations on a value of unknown type.
 trait ErasedValue: Any + Debug + Send + Sync {
-    fn compare(&self, other: &Value) -> Ordering;
-    fn same(&self, other: &Value) -> bool;
+    fn dyn_cmp(&self, other: &Value) -> Ordering;
+    fn dyn_eq(&self, other: &Value) -> bool;
     fn digest(&self) -> u64;
-    fn is_alike(&self, other: &Value) -> bool;
+    fn is_same_variant(&self, other: &Value) -> bool;
 }
 
 impl<T: Data> ErasedValue for T {
-    fn compare(&self, other: &Value) -> Ordering {
+    fn dyn_cmp(&self, other: &Value) -> Ordering {
         self.cmp(other.as_typed())
     }
-    fn same(&self, other: &Value) -> bool {
+    fn dyn_eq(&self, other: &Value) -> bool {
         self == other.as_typed::<T>()
     }
     fn digest(&self) -> u64 {
         digest(self)
     }
-    fn is_alike(&self, other: &Value) -> bool {
+    fn is_same_variant(&self, other: &Value) -> bool {
         discriminant(self) == discriminant(other.as_typed::<T>())
     }
 }
 
 impl Value {
     pub(crate) fn of<T: Data>(value: T) -> Value {
-        Value(Arc::new(value), Digest::default())
+        Value(Arc::new(value), CachedHash::default())
     }
 
     /// Downcasts to the value's type.
@@ -67,14 +67,14 @@ impl Value {
     }
 
     /// Returns whether both values are the same enum variant.
-    pub(crate) fn is_alike(&self, other: &Value) -> bool {
-        self.0.is_alike(other)
+    pub(crate) fn is_same_variant(&self, other: &Value) -> bool {
+        self.0.is_same_variant(other)
     }
 }
 
 impl PartialEq for Value {
     fn eq(&self, other: &Value) -> bool {
-        Arc::ptr_eq(&self.0, &other.0) || self.0.same(other)
+        Arc::ptr_eq(&self.0, &other.0) || self.0.dyn_eq(other)
     }
 }
 
@@ -88,13 +88,13 @@ impl PartialOrd for Value {
 
 impl Ord for Value {
     fn cmp(&self, other: &Value) -> Ordering {
-        self.0.compare(other)
+        self.0.dyn_cmp(other)
     }
 }
 
 impl Hash for Value {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        hasher.write_u64(self.1.or_else(|| self.0.digest()));
+        hasher.write_u64(self.1.get_or_init(|| self.0.digest()));
     }
 }
 
@@ -115,25 +115,25 @@ pub(super) fn digest(value: &impl Hash) -> u64 {
 
 /// A lazily cached hash. Whole states are hashed repeatedly, and a step changes little of them.
 #[derive(Default)]
-struct Digest(AtomicU64);
+struct CachedHash(AtomicU64);
 
-impl Digest {
+impl CachedHash {
     #[inline]
-    fn or_else(&self, work_out: impl FnOnce() -> u64) -> u64 {
-        let known = self.0.load(Relaxed);
-        if known != 0 {
-            return known;
+    fn get_or_init(&self, compute: impl FnOnce() -> u64) -> u64 {
+        let cached = self.0.load(Relaxed);
+        if cached != 0 {
+            return cached;
         }
-        let digest = work_out();
+        let digest = compute();
         self.0.store(digest, Relaxed);
         digest
     }
 }
 
-impl Clone for Digest {
+impl Clone for CachedHash {
     #[inline]
-    fn clone(&self) -> Digest {
-        Digest(AtomicU64::new(self.0.load(Relaxed)))
+    fn clone(&self) -> CachedHash {
+        CachedHash(AtomicU64::new(self.0.load(Relaxed)))
     }
 }
 
@@ -143,19 +143,19 @@ pub(crate) struct SavedValue(pub(crate) String);
 
 /// Writes a value that its protocol has already converted to JSON.
 impl Serialize for Value {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let value: &dyn Any = &*self.0;
         let Some(SavedValue(json)) = value.downcast_ref() else {
             return Err(S::Error::custom(format!("only its protocol can write {self:?}")));
         };
-        RawValue::from_string(json.clone()).map_err(S::Error::custom)?.serialize(to)
+        RawValue::from_string(json.clone()).map_err(S::Error::custom)?.serialize(serializer)
     }
 }
 
 /// Keeps the raw JSON for the value's protocol to parse.
 impl<'de> Deserialize<'de> for Value {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Value, D::Error> {
-        let json = Box::<RawValue>::deserialize(from).map_err(D::Error::custom)?;
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Value, D::Error> {
+        let json = Box::<RawValue>::deserialize(deserializer).map_err(D::Error::custom)?;
         Ok(Value::of(SavedValue(String::from(Box::<str>::from(json)))))
     }
 }
@@ -167,38 +167,38 @@ impl<'de> Deserialize<'de> for Value {
 /// whether the node is up: the copies in here may be stale, because no handler is called on a crash
 /// or a clock tick.
 #[derive(Clone)]
-pub struct AnyState(Arc<dyn ErasedNode>, Digest);
+pub struct AnyState(Arc<dyn ErasedNode>, CachedHash);
 
 /// A typed node.
 trait ErasedNode: Any + Send + Sync {
     fn state(&self) -> &dyn Debug;
-    fn compare(&self, other: &AnyState) -> Ordering;
-    fn same(&self, other: &AnyState) -> bool;
+    fn dyn_cmp(&self, other: &AnyState) -> Ordering;
+    fn dyn_eq(&self, other: &AnyState) -> bool;
     fn digest(&self) -> u64;
-    fn copied(&self) -> Arc<dyn ErasedNode>;
+    fn clone_arc(&self) -> Arc<dyn ErasedNode>;
 }
 
 impl<P: Protocol> ErasedNode for Node<P> {
     fn state(&self) -> &dyn Debug {
         &self.state
     }
-    fn compare(&self, other: &AnyState) -> Ordering {
+    fn dyn_cmp(&self, other: &AnyState) -> Ordering {
         self.state.cmp(&other.as_typed::<P>().state)
     }
-    fn same(&self, other: &AnyState) -> bool {
+    fn dyn_eq(&self, other: &AnyState) -> bool {
         self.state == other.as_typed::<P>().state
     }
     fn digest(&self) -> u64 {
         digest(&self.state)
     }
-    fn copied(&self) -> Arc<dyn ErasedNode> {
+    fn clone_arc(&self) -> Arc<dyn ErasedNode> {
         Arc::new(self.clone())
     }
 }
 
 impl AnyState {
     pub(super) fn of<P: Protocol>(node: Node<P>) -> AnyState {
-        AnyState(Arc::new(node), Digest::default())
+        AnyState(Arc::new(node), CachedHash::default())
     }
 
     pub(super) fn as_typed<P: Protocol>(&self) -> &Node<P> {
@@ -220,9 +220,9 @@ impl AnyState {
     #[inline]
     pub(crate) fn as_any_mut(&mut self) -> &mut dyn Any {
         if Arc::get_mut(&mut self.0).is_none() {
-            self.0 = self.0.copied();
+            self.0 = self.0.clone_arc();
         }
-        self.1 = Digest::default();
+        self.1 = CachedHash::default();
         Arc::<dyn ErasedNode>::get_mut(&mut self.0).expect("held by nobody else")
     }
 
@@ -234,7 +234,7 @@ impl AnyState {
 
 impl PartialEq for AnyState {
     fn eq(&self, other: &AnyState) -> bool {
-        Arc::ptr_eq(&self.0, &other.0) || self.0.same(other)
+        Arc::ptr_eq(&self.0, &other.0) || self.0.dyn_eq(other)
     }
 }
 
@@ -248,13 +248,13 @@ impl PartialOrd for AnyState {
 
 impl Ord for AnyState {
     fn cmp(&self, other: &AnyState) -> Ordering {
-        self.0.compare(other)
+        self.0.dyn_cmp(other)
     }
 }
 
 impl Hash for AnyState {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        hasher.write_u64(self.1.or_else(|| self.0.digest()));
+        hasher.write_u64(self.1.get_or_init(|| self.0.digest()));
     }
 }
 

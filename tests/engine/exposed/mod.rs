@@ -11,7 +11,7 @@ use splitbrain::catalog::{Model, build};
 use splitbrain::simulate::{Fault, FaultKinds, Latency, Plan, plan_of, run};
 use splitbrain::{Protocol, Scenario, Units};
 
-use rows::{calm, faults, kinds};
+use rows::{baseline, faults, kinds};
 
 use crate::golden::golden;
 
@@ -26,18 +26,18 @@ const RUNS: u64 = 8;
 type Failure = Option<(u64, String)>;
 
 /// Finds the first failure in a campaign, with or without the bug.
-type Look = dyn Fn(bool, &Campaign) -> Failure + Send + Sync;
+type FindFailure = dyn Fn(bool, &Campaign) -> Failure + Send + Sync;
 
 /// A bug and the way to search for it.
 struct Subject {
     /// The protocol that has the bug.
-    whose: String,
+    protocol: String,
     /// A description of the bug.
-    mistake: String,
+    description: String,
     /// The invariant that it violates.
-    breaks: String,
+    expected: String,
     /// Finds its first failure.
-    first: Box<Look>,
+    first: Box<FindFailure>,
 }
 
 /// The source of a row's plans.
@@ -47,7 +47,7 @@ enum Campaign {
     Given(Box<Plan>),
     /// Each run samples a plan with these fault kinds. Latency is fixed at one millisecond, so that
     /// nothing else can cause the failure.
-    Drawn(FaultKinds),
+    Sampled(FaultKinds),
 }
 
 fn first_failure<P: Protocol>(
@@ -57,10 +57,10 @@ fn first_failure<P: Protocol>(
     (0..RUNS).find_map(|number| {
         let plan = match campaign {
             Campaign::Given(plan) => {
-                assert_eq!(plan.fits(scenario), Ok(()), "{}: {plan}", scenario.name);
+                assert_eq!(plan.validate_for(scenario), Ok(()), "{}: {plan}", scenario.name);
                 (**plan).clone()
             }
-            Campaign::Drawn(kinds) => {
+            Campaign::Sampled(kinds) => {
                 let mut only = scenario.clone();
                 only.storm = only.storm.fault_kinds(*kinds).repeats(false);
                 Plan { latency: Latency::Constant(1.ms()), ..plan_of(&only, 1, number) }
@@ -72,83 +72,84 @@ fn first_failure<P: Protocol>(
 }
 
 fn subject<P: Protocol>(
-    whose: &str,
-    mistake: &str,
-    breaks: &str,
+    protocol: &str,
+    description: &str,
+    expected: &str,
     faulty: Scenario<P>,
-    sound: Scenario<P>,
+    correct: Scenario<P>,
 ) -> Subject {
     let first = move |is_faulty: bool, campaign: &Campaign| {
-        first_failure(if is_faulty { &faulty } else { &sound }, campaign)
+        first_failure(if is_faulty { &faulty } else { &correct }, campaign)
     };
-    let (whose, mistake, breaks) = (whose.to_string(), mistake.to_string(), breaks.to_string());
-    Subject { whose, mistake, breaks, first: Box::new(first) }
+    let (protocol, description, expected) =
+        (protocol.to_string(), description.to_string(), expected.to_string());
+    Subject { protocol, description, expected, first: Box::new(first) }
 }
 
 /// A bug in a toy protocol, given the scenario with and without it.
-fn toy<P: Protocol>(mistake: &str, faulty: Scenario<P>, sound: Scenario<P>) -> Subject {
-    let breaks = faulty.invariants[0].name;
-    subject(&format!("toy `{}`", faulty.name), mistake, breaks, faulty, sound)
+fn toy<P: Protocol>(description: &str, faulty: Scenario<P>, correct: Scenario<P>) -> Subject {
+    let expected = faulty.invariants[0].name;
+    subject(&format!("toy `{}`", faulty.name), description, expected, faulty, correct)
 }
 
 /// A bug of the catalog, in the scenario whose simulation exposes it.
-fn known<M: Model>(model: &M, bug: &str) -> Subject {
+fn catalog_bug<M: Model>(model: &M, bug: &str) -> Subject {
     let info = model.bugs().iter().find(|info| info.name == bug).expect("it is listed");
     let (scenario, settings) = info.simulated;
     let given: BTreeMap<String, u64> =
         settings.iter().map(|(name, value)| ((*name).to_string(), *value)).collect();
     let built = |bug| build(model, scenario, bug, &given).expect("it is listed");
-    let whose = format!("`{}`: {bug}", model.name());
-    subject(&whose, info.about, info.invariant, built(Some(bug)), built(None))
+    let protocol = format!("`{}`: {bug}", model.name());
+    subject(&protocol, info.about, info.invariant, built(Some(bug)), built(None))
 }
 
 /// A kind of fault, and a bug that it exposes.
 struct Row {
     kind: &'static str,
-    does: &'static str,
+    effect: &'static str,
     with: Campaign,
     without: Campaign,
     subject: Subject,
 }
 
 /// Checks a row, and returns the first failing run.
-fn found(row: &Row) -> Result<u64, String> {
+fn check_row(row: &Row) -> Result<u64, String> {
     let Row { kind, with, without, subject, .. } = row;
-    let Subject { whose, breaks, first, .. } = subject;
+    let Subject { protocol, expected, first, .. } = subject;
     if let Some((run, invariant)) = first(true, without) {
-        return Err(format!("{kind}: without it, run {run} of {whose} breaks {invariant}"));
+        return Err(format!("{kind}: without it, run {run} of {protocol} breaks {invariant}"));
     }
     if let Some((run, invariant)) = first(false, with) {
         return Err(format!(
-            "{kind}: without the mistake, run {run} of {whose} breaks {invariant}"
+            "{kind}: without the mistake, run {run} of {protocol} breaks {invariant}"
         ));
     }
     match first(true, with) {
-        Some((run, invariant)) if invariant == *breaks => Ok(run),
-        other => Err(format!("{kind}: in {whose} not {breaks} is found, but {other:?}")),
+        Some((run, invariant)) if invariant == *expected => Ok(run),
+        other => Err(format!("{kind}: in {protocol} not {expected} is found, but {other:?}")),
     }
 }
 
 fn table(page: &mut String, rows: &[Row]) -> Vec<String> {
     page.push_str("| kind | what it does | the bug it exposes | what is wrong there | breaks | found in run |\n");
     page.push_str("|---|---|---|---|---|---|\n");
-    let mut untrue = Vec::new();
+    let mut errors = Vec::new();
     // The rows are independent, so they run in parallel.
     let runs: Vec<Result<u64, String>> = thread::scope(|threads| {
-        let begun: Vec<_> = rows.iter().map(|row| threads.spawn(|| found(row))).collect();
-        begun.into_iter().map(|row| row.join().expect("a campaign does not panic")).collect()
+        let handles: Vec<_> = rows.iter().map(|row| threads.spawn(|| check_row(row))).collect();
+        handles.into_iter().map(|row| row.join().expect("a campaign does not panic")).collect()
     });
     for (row, run) in rows.iter().zip(runs) {
-        let Subject { whose, mistake, breaks, .. } = &row.subject;
-        let (kind, does) = (row.kind, row.does);
-        let run = run.unwrap_or_else(|why| {
-            untrue.push(why);
+        let Subject { protocol, description, expected, .. } = &row.subject;
+        let (kind, effect) = (row.kind, row.effect);
+        let run = run.unwrap_or_else(|error| {
+            errors.push(error);
             0
         });
-        writeln!(page, "| {kind} | {does} | {whose} | {mistake} | {breaks} | {run} |")
+        writeln!(page, "| {kind} | {effect} | {protocol} | {description} | {expected} | {run} |")
             .expect("text");
     }
-    untrue
+    errors
 }
 
 fn page() -> String {
@@ -159,17 +160,17 @@ fn page() -> String {
          Each row names a bug that {RUNS} runs with only that kind of fault find. The same runs \
          without the fault find nothing, and the protocol without the bug passes with it. The \
          bugs come from the catalog ([bugs.md](bugs.md)) or are planted in toy protocols \
-         (`tests/engine/mistakes.rs`, `mishaps.rs`).\n\n\
+         (`tests/engine/network_bugs.rs`, `crash_bugs.rs`).\n\n\
          ## Faults in an explicit plan\n\n"
     );
-    let mut untrue = table(&mut page, &faults());
+    let mut errors = table(&mut page, &faults());
     page.push_str(
         "\n## Randomly sampled fault kinds\n\n\
          Each run samples a plan with only that kind of fault. Messages take one millisecond, \
          unless the network is sampled too.\n\n",
     );
-    untrue.extend(table(&mut page, &kinds()));
-    assert!(untrue.is_empty(), "{}", untrue.join("\n"));
+    errors.extend(table(&mut page, &kinds()));
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
     page
 }
 
@@ -212,33 +213,33 @@ fn every_fault_and_every_kind_has_a_row_that_isolates_it() {
         assert!(own.len() <= 1 && without.faults.is_empty(), "{}", row.kind);
         names.extend(own);
         // Exactly one thing differs.
-        let calm = Plan { stormy: with.stormy, ..calm() };
+        let recovery = Plan { stormy: with.stormy, ..baseline() };
         let differs = [
             !with.faults.is_empty(),
-            with.loss != calm.loss,
-            with.duplication != calm.duplication,
-            with.latency != calm.latency,
-            with.network != calm.network,
-            with.clocks != calm.clocks,
-            with.workload != calm.workload,
+            with.loss != recovery.loss,
+            with.duplication != recovery.duplication,
+            with.latency != recovery.latency,
+            with.network != recovery.network,
+            with.clocks != recovery.clocks,
+            with.workload != recovery.workload,
         ];
         assert_eq!(differs.iter().filter(|differs| **differs).count(), 1, "{}", row.kind);
     }
     assert_eq!(names.len(), 14, "{names:?}");
     assert!(names.iter().all(|name| rows.iter().any(|row| row.kind == *name)), "{names:?}");
     for row in kinds() {
-        let Campaign::Drawn(kinds) = row.with else { panic!("{}: drawn", row.kind) };
-        let on = switched_on(kinds);
+        let Campaign::Sampled(kinds) = row.with else { panic!("{}: drawn", row.kind) };
+        let on = enabled_kinds(kinds);
         assert_eq!(on, [row.kind], "{}", row.kind);
     }
     let every = FaultKinds { wipes: true, patterns: true, slow: true, ..FaultKinds::ALL };
     let every = FaultKinds { waves: true, corrections: true, networks: true, power: true, ..every };
     let rows: Vec<&str> = kinds().iter().map(|row| row.kind).collect();
-    assert_eq!(switched_on(every), rows, "every kind");
+    assert_eq!(enabled_kinds(every), rows, "every kind");
 }
 
 /// Returns the enabled kinds. A new kind does not compile until it is listed here.
-fn switched_on(kinds: FaultKinds) -> Vec<&'static str> {
+fn enabled_kinds(kinds: FaultKinds) -> Vec<&'static str> {
     let FaultKinds {
         loss,
         duplication,

@@ -23,12 +23,12 @@ fn the_level_is_that_of_the_normal_tail() {
         (40, 4_499, 240),
         (50, 6_543, 760),
     ];
-    for (tenths, exact, apart) in table {
+    for (tenths, exact, tolerance) in table {
         let Phi(level) = phi_of(tenths, 10);
         let found = (level / 1_000) as i64;
-        assert!((found - exact).abs() <= apart, "{tenths}: {found} for {exact}");
-        assert!(exact > 1_800 || apart <= 2, "up to 1.8 it is within 0.002");
-        assert!(exact > 2_000 || apart <= 5, "up to 2 it is within 0.005");
+        assert!((found - exact).abs() <= tolerance, "{tenths}: {found} for {exact}");
+        assert!(exact > 1_800 || tolerance <= 2, "up to 1.8 it is within 0.002");
+        assert!(exact > 2_000 || tolerance <= 5, "up to 2 it is within 0.005");
         assert!(tenths < 30 || found > exact, "far out it is on the side of suspicion");
     }
 }

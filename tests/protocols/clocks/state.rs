@@ -18,9 +18,9 @@ fn each_kind_of_timestamp_has_its_own_order() {
         ("an earlier physical time", hybrid(1, 9), hybrid(2, 0), true),
         ("an earlier event of one physical time", hybrid(2, 0), hybrid(2, 1), true),
     ];
-    for (sentence, one, other, is_before) in table {
-        assert_eq!(one.is_before(&other), is_before, "{sentence}");
-        assert!(!other.is_before(&one), "{sentence}, the other way round");
-        assert!(!one.is_before(&one), "{sentence}, with itself");
+    for (description, one, other, is_before) in table {
+        assert_eq!(one.is_before(&other), is_before, "{description}");
+        assert!(!other.is_before(&one), "{description}, the other way round");
+        assert!(!one.is_before(&one), "{description}, with itself");
     }
 }

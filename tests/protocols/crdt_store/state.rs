@@ -27,9 +27,9 @@ fn a_digest_shows_which_keys_are_behind() {
         ("what is missing in a gap is", &[2, 3], &[0]),
         ("unknown keys are ignored", &[1, 2, 3, 4], &[]),
     ];
-    for (sentence, seen, missing) in table {
+    for (description, seen, missing) in table {
         let seen: DotContext = seen.iter().map(|number| dot(*number)).collect();
         let keys: Vec<u8> = store.unseen_by(&seen).keys().map(|key| key.0).collect();
-        assert_eq!(keys, missing, "{sentence}");
+        assert_eq!(keys, missing, "{description}");
     }
 }

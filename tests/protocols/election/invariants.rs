@@ -14,9 +14,9 @@ fn a_message_passes_a_node_once_in_an_epoch() {
         ("but once", 0, 2, 2, false),
     ];
     let mut passed = Passed::default();
-    for (sentence, node, epoch, candidate, held) in table {
-        let now = passed.pass(NodeId(node), Epoch(epoch), NodeId(candidate));
-        assert_eq!(now.is_ok(), held, "{sentence}");
+    for (description, node, epoch, candidate, expected) in table {
+        let result = passed.pass(NodeId(node), Epoch(epoch), NodeId(candidate));
+        assert_eq!(result.is_ok(), expected, "{description}");
     }
     let mut last = Passed::default();
     for (node, epoch) in [(1, 1), (0, 2)] {

@@ -20,9 +20,9 @@ fn a_client_trusts_a_lease_only_while_it_holds_it_and_until_it_ends() {
         ("a client that waits does not", Stance::Waiting, 0, false),
         ("a client that has nothing does not", Stance::Idle, 0, false),
     ];
-    for (sentence, stance, now, believes) in table {
+    for (description, stance, now, believes) in table {
         let client = Client { token: Token(1), stance };
-        assert_eq!(client.believes(now), believes, "{sentence}");
+        assert_eq!(client.believes(now), believes, "{description}");
     }
 }
 

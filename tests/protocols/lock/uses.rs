@@ -17,7 +17,7 @@ fn a_fenced_register_accepts_only_newer_requests() {
         ("a read finds the newest", Read, Holds(fence(2, 1))),
     ];
     let mut register = FencedRegister::default();
-    for (sentence, operation, output) in table {
-        assert_eq!(register.apply(&operation), output, "{sentence}");
+    for (description, operation, output) in table {
+        assert_eq!(register.apply(&operation), output, "{description}");
     }
 }

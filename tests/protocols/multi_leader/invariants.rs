@@ -50,16 +50,16 @@ fn every_write_is_accounted_for() {
             Some("n2 has n0.1 again, which n1.1 has replaced"),
         ),
     ];
-    for (sentence, [shown, kept], reported, there, expected) in table {
+    for (description, [shown, kept], report, stored, expected) in table {
         let mut accounts = Accounts::default();
-        accounts.shows((NodeId(0), 0), Shown::default());
+        accounts.record_open((NodeId(0), 0), Shown::default());
         accounts.writes((NodeId(0), 0), a, &[]);
-        accounts.shows(user, Shown { versions: shown.to_vec(), words: shown.to_vec() });
+        accounts.record_open(user, Shown { versions: shown.to_vec(), words: shown.to_vec() });
         accounts.writes(user, b, kept);
-        if reported {
-            accounts.tells(a);
+        if report {
+            accounts.record_loss(a);
         }
-        let held = accounts.balance(NodeId(2), &leader(there));
-        assert_eq!(held.as_ref().err().map(|b| b.reason()), expected, "{sentence}");
+        let result = accounts.balance(NodeId(2), &leader(stored));
+        assert_eq!(result.as_ref().err().map(|b| b.reason()), expected, "{description}");
     }
 }

@@ -32,10 +32,10 @@ fn a_write_replaces_what_its_user_saw_and_nothing_else() {
         ("it saw one", &[1, 0], &[dot(1, 1), dot(2, 1)]),
         ("it saw none", &[], &[dot(0, 1), dot(1, 1), dot(2, 1)]),
     ];
-    for (sentence, context, expected) in table {
+    for (description, context, expected) in table {
         let mut leader = leader(&[1, 1], &[&version(0, 1), &version(1, 1)]);
         leader.put(0, version(2, 1), &seen(context));
-        assert_eq!(shown(&leader.values[0]), expected, "{sentence}");
+        assert_eq!(shown(&leader.values[0]), expected, "{description}");
     }
 }
 
@@ -49,16 +49,16 @@ fn stores_merge_by_what_the_other_has_seen() {
         ("what was replaced here stays away", leader(&[1], &[]), leader(&[1], &[&a]), 0),
         ("both may be new", leader(&[1], &[&a]), leader(&[0, 1], &[&b]), 2),
     ];
-    for (sentence, one, other, versions) in table {
+    for (description, one, other, versions) in table {
         let mut merged = one.clone();
         merged.merge(&other.seen, &other.values);
-        assert_eq!(merged.values[0].len(), versions, "{sentence}");
-        let mut turned = other.clone();
-        turned.merge(&one.seen, &one.values);
-        assert_eq!(turned, merged, "{sentence}, the other way round");
+        assert_eq!(merged.values[0].len(), versions, "{description}");
+        let mut reversed = other.clone();
+        reversed.merge(&one.seen, &one.values);
+        assert_eq!(reversed, merged, "{description}, the other way round");
         let mut again = merged.clone();
         again.merge(&other.seen, &other.values);
-        assert_eq!(again, merged, "{sentence}, and again");
+        assert_eq!(again, merged, "{description}, and again");
     }
 }
 

@@ -24,14 +24,14 @@ fn chosen_values_follow_from_accepted_ones() {
         ("another earlier", &[(1, 2, 8), (2, 2, 8), (0, 1, 7), (1, 1, 7)], false),
         ("two in one ballot", &[(0, 1, 7), (1, 1, 7), (1, 1, 8), (2, 1, 8)], false),
     ];
-    for (sentence, accepted, agrees) in table {
+    for (description, accepted, agrees) in table {
         let mut votes = Votes::new(QuorumSystem::majority(3));
-        let held = accepted.iter().try_for_each(|&(acceptor, round, client)| {
+        let result = accepted.iter().try_for_each(|&(acceptor, round, client)| {
             let ballot = Ballot { round, proposer: NodeId(0) };
             let proposal = Proposal { ballot, value: command(client) };
             votes.accept(NodeId(acceptor), Slot(1), &proposal)
         });
-        assert_eq!(held.is_ok(), *agrees, "{sentence}: {held:?}");
+        assert_eq!(result.is_ok(), *agrees, "{description}: {result:?}");
     }
 }
 
@@ -62,15 +62,15 @@ fn executions_are_in_order_and_agree() {
         ("once more", &[(0, 1, 7), (0, 1, 7)], Some("n0 executes slot 1 when slot 2 is next")),
         ("another", &[(0, 1, 7), (1, 1, 8)], Some("where another executed")),
     ];
-    for (sentence, executed, expected) in table {
+    for (description, executed, expected) in table {
         let mut executions = Executions::new();
-        let held = executed.iter().try_for_each(|&(node, slot, client)| {
+        let result = executed.iter().try_for_each(|&(node, slot, client)| {
             executions.execute(NodeId(node), Slot(slot), &command(client))
         });
-        match (held, expected) {
+        match (result, expected) {
             (Ok(()), None) => {}
-            (Err(broken), Some(reason)) if broken.reason().contains(reason) => {}
-            (held, _) => panic!("{sentence}: {held:?}"),
+            (Err(error), Some(reason)) if error.reason().contains(reason) => {}
+            (result, _) => panic!("{description}: {result:?}"),
         }
     }
 }
@@ -79,6 +79,6 @@ fn executions_are_in_order_and_agree() {
 fn only_its_proposer_leads_a_ballot() {
     let ballot = Ballot { round: 3, proposer: NodeId(1) };
     assert_eq!(is_led_by(ballot, NodeId(1)), Ok(()));
-    let broken = is_led_by(ballot, NodeId(0)).expect_err("another's");
-    assert_eq!(broken.reason(), "n0 leads ballot 3.n1, which is n1's");
+    let error = is_led_by(ballot, NodeId(0)).expect_err("another's");
+    assert_eq!(error.reason(), "n0 leads ballot 3.n1, which is n1's");
 }

@@ -27,14 +27,14 @@ fn votes_count_within_a_ballot() {
             &[1],
         ),
     ];
-    for (sentence, cast, chosen) in table {
+    for (description, cast, chosen) in table {
         let mut votes = Votes::new(QuorumSystem::majority(3));
         for (voter, round, value) in *cast {
             let ballot = Ballot { round: *round, proposer: NodeId(3) };
             votes.cast(NodeId(*voter), Vote { ballot, value: Value(*value) });
         }
         let chosen: Vec<Value> = chosen.iter().copied().map(Value).collect();
-        assert_eq!(votes.chosen(), chosen, "{sentence}");
+        assert_eq!(votes.chosen(), chosen, "{description}");
     }
 }
 

@@ -5,7 +5,7 @@ use splitbrain::{ClientId, Node, NodeId, Observed};
 use splitbrain_models::parts::machine::{Add, Applied, Request, Serial, Total};
 use splitbrain_models::raft::{
     Configuration, Entry, Event, Index, Leader, Log, Payload, Raft, Role, State, Stored, Term,
-    can_commit, is_stored_alike, only_followers_remove,
+    can_commit, check_log_matching, only_followers_remove,
 };
 
 fn log(terms: &[(u32, u32)]) -> Log<Add> {
@@ -35,17 +35,17 @@ fn entries_with_the_same_index_and_term_are_equal() {
         ("one term, one request", &[(1, 1)], &[(1, 2)], false),
         ("one term, one entry before", &[(1, 1), (3, 3)], &[(2, 1), (3, 3)], false),
     ];
-    for (sentence, one, other, matches) in table {
+    for (description, one, other, matches) in table {
         let mut stored = Stored::<Total>::new();
-        let held = [one, other].into_iter().try_for_each(|terms| {
-            (1..=terms.len() as u32).try_for_each(|place| {
-                let event = Event::Stored { index: Index(place) };
+        let result = [one, other].into_iter().try_for_each(|terms| {
+            (1..=terms.len() as u32).try_for_each(|index| {
+                let event = Event::Stored { index: Index(index) };
                 let state = state(log(terms), Role::Follower);
                 let observed = Observed::Event { node: NodeId(0), event: &event, state: &state };
-                is_stored_alike(&mut stored, &observed)
+                check_log_matching(&mut stored, &observed)
             })
         });
-        assert_eq!(held.is_ok(), *matches, "{sentence}: {held:?}");
+        assert_eq!(result.is_ok(), *matches, "{description}: {result:?}");
     }
 }
 
@@ -63,7 +63,7 @@ fn a_leader_can_commit_if_a_majority_would_answer_it() {
         ("the others are down", &[(1, true, true), (1, false, false), (1, false, false)], false),
         ("the leader is down", &[(1, true, false), (1, false, true), (1, false, true)], false),
     ];
-    for (sentence, servers, can) in table {
+    for (description, servers, expected) in table {
         let server = |&(term, leads, up): &(u32, bool, bool)| {
             let leader = || Role::Leader(Leader::new(servers.len(), Index(0)));
             let mut state = state(log(&[]), if leads { leader() } else { Role::Follower });
@@ -72,17 +72,22 @@ fn a_leader_can_commit_if_a_majority_would_answer_it() {
             Shared::new(Node { state, timers: Vec::new(), up, clock: None })
         };
         let nodes: Vec<Shared<Node<Raft<Total>>>> = servers.iter().map(server).collect();
-        assert_eq!(can_commit(&nodes).is_ok(), *can, "{sentence}: {:?}", can_commit(&nodes));
+        assert_eq!(
+            can_commit(&nodes).is_ok(),
+            *expected,
+            "{description}: {:?}",
+            can_commit(&nodes)
+        );
     }
 }
 
 #[test]
 fn only_a_leader_that_removes_entries_breaks_append_only() {
     let leader = Role::Leader(Leader::new(1, Index(0)));
-    for (role, breaks) in [(Role::Follower, false), (leader, true)] {
+    for (role, violates) in [(Role::Follower, false), (leader, true)] {
         let state = state(log(&[]), role);
         let event = Event::Truncated { from: Index(1) };
         let observed = Observed::Event { node: NodeId(0), event: &event, state: &state };
-        assert_eq!(only_followers_remove(&observed).is_err(), breaks, "{:?}", state.role);
+        assert_eq!(only_followers_remove(&observed).is_err(), violates, "{:?}", state.role);
     }
 }

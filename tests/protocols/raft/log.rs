@@ -16,7 +16,7 @@ fn indices_in_a_log() {
     assert_eq!(log.term_at(Index(0)), Some(Term(0)), "all logs agree before the first entry");
     assert_eq!(log.term_at(Index(3)), Some(Term(3)), "places count from 1");
     assert_eq!(
-        (log.up_to(Index(9)).count(), log.behind(Index(9)).count()),
+        (log.up_to(Index(9)).count(), log.after(Index(9)).count()),
         (3, 0),
         "cut at the end"
     );
@@ -33,10 +33,10 @@ fn indices_after_a_base() {
     let mut other = log.clone();
     log.rebase(log.base_at(Index(2)));
     assert_eq!((log.last(), log.last_term()), (Index(3), Term(2)), "places stay what they are");
-    let terms = [0, 1, 2, 3, 4].map(|place| log.term_at(Index(place)));
+    let terms = [0, 1, 2, 3, 4].map(|index| log.term_at(Index(index)));
     let expected = [None, None, Some(Term(1)), Some(Term(2)), None];
     assert_eq!(terms, expected, "the base has a term, what is before it has none");
-    assert_eq!((log.up_to(Index(2)).count(), log.behind(Index(2)).count()), (0, 1));
+    assert_eq!((log.up_to(Index(2)).count(), log.after(Index(2)).count()), (0, 1));
     log.rebase(log.base_at(Index(3)));
     assert_eq!((log.last(), log.last_term()), (Index(3), Term(2)), "nothing is kept");
     other.rebase(Base { index: Index(2), term: Term(2), members: None });

@@ -24,9 +24,9 @@ fn votes_decide() {
         ("a non-member does not count", 3, &[0, 7], false),
         ("a repeated vote counts once", 3, &[1, 1], false),
     ];
-    for (sentence, count, votes, decided) in table {
+    for (description, count, votes, decided) in table {
         let votes: Vec<NodeId> = votes.iter().copied().map(NodeId).collect();
-        assert_eq!(members(*count).decided_by(&votes), *decided, "{sentence}");
+        assert_eq!(members(*count).decided_by(&votes), *decided, "{description}");
     }
 }
 
@@ -39,15 +39,15 @@ fn logs_are_held_by_a_majority() {
         ("of four, the third counts", &[5, 4, 3, 0], 3),
         ("what a minority has is not held", &[9, 9, 1, 1, 1], 1),
     ];
-    for (sentence, held, expected) in table {
-        let members = members(held.len() as u8);
-        let held = members.held_by_majority(|node| Index(held[node.index()]));
-        assert_eq!(held, Index(*expected), "{sentence}");
+    for (description, matched, expected) in table {
+        let members = members(matched.len() as u8);
+        let matched = members.quorum_index(|node| Index(matched[node.index()]));
+        assert_eq!(matched, Index(*expected), "{description}");
     }
 }
 
-fn nodes(of: &[u8]) -> Vec<NodeId> {
-    of.iter().copied().map(NodeId).collect()
+fn nodes(ids: &[u8]) -> Vec<NodeId> {
+    ids.iter().copied().map(NodeId).collect()
 }
 
 fn joint(old: &[u8], new: &[u8]) -> Configuration {
@@ -65,11 +65,11 @@ fn in_joint_consensus_both_majorities_decide() {
         ("whoever is in both counts in both", &joint(&[0, 1], &[0, 2]), &[0, 1, 2], true),
         ("a single old voter has a veto", &joint(&[0], &[1, 2, 3]), &[1, 2, 3], false),
     ];
-    for (sentence, members, votes, decided) in table {
-        assert_eq!(members.decided_by(&nodes(votes)), *decided, "{sentence}");
+    for (description, members, votes, decided) in table {
+        assert_eq!(members.decided_by(&nodes(votes)), *decided, "{description}");
     }
-    let held = five.held_by_majority(|node| Index([4, 1, 0, 7, 9][node.index()]));
-    assert_eq!(held, Index(1), "the old hold up to 1, the new up to 7");
+    let matched = five.quorum_index(|node| Index([4, 1, 0, 7, 9][node.index()]));
+    assert_eq!(matched, Index(1), "the old hold up to 1, the new up to 7");
 }
 
 #[test]
@@ -84,20 +84,20 @@ fn learners_get_the_log_but_do_not_vote() {
 
 #[test]
 fn configurations_intersect_if_no_two_quorums_are_disjoint() {
-    let of = |voters: &[u8]| Configuration::of(nodes(voters));
+    let config = |voters: &[u8]| Configuration::of(nodes(voters));
     let table = [
-        ("one more of three", of(&[0, 1, 2]), of(&[0, 1, 2, 3]), true),
-        ("one less of four", of(&[0, 1, 2, 3]), of(&[0, 1, 3]), true),
-        ("one less of two", of(&[0, 1]), of(&[1]), true),
-        ("two more of three: Figure 10", of(&[0, 1, 2]), of(&[0, 1, 2, 3, 4]), false),
-        ("one for another of three", of(&[0, 1, 2]), of(&[0, 1, 3]), false),
-        ("one for another of two", of(&[0, 1]), of(&[0, 2]), true),
-        ("others altogether", of(&[0, 1, 2]), of(&[3, 4]), false),
-        ("by joint consensus, in", of(&[0, 1, 2]), joint(&[0, 1, 2], &[3, 4]), true),
-        ("by joint consensus, out", joint(&[0, 1, 2], &[3, 4]), of(&[3, 4]), true),
+        ("one more of three", config(&[0, 1, 2]), config(&[0, 1, 2, 3]), true),
+        ("one less of four", config(&[0, 1, 2, 3]), config(&[0, 1, 3]), true),
+        ("one less of two", config(&[0, 1]), config(&[1]), true),
+        ("two more of three: Figure 10", config(&[0, 1, 2]), config(&[0, 1, 2, 3, 4]), false),
+        ("one for another of three", config(&[0, 1, 2]), config(&[0, 1, 3]), false),
+        ("one for another of two", config(&[0, 1]), config(&[0, 2]), true),
+        ("others altogether", config(&[0, 1, 2]), config(&[3, 4]), false),
+        ("by joint consensus, in", config(&[0, 1, 2]), joint(&[0, 1, 2], &[3, 4]), true),
+        ("by joint consensus, out", joint(&[0, 1, 2], &[3, 4]), config(&[3, 4]), true),
     ];
-    for (sentence, one, other, meet) in table {
-        assert_eq!(one.meets(&other), meet, "{sentence}");
-        assert_eq!(other.meets(&one), meet, "{sentence}, the other way round");
+    for (description, one, other, intersect) in table {
+        assert_eq!(one.meets(&other), intersect, "{description}");
+        assert_eq!(other.meets(&one), intersect, "{description}, the other way round");
     }
 }

@@ -15,13 +15,13 @@ fn a_round_is_confirmed_by_a_majority() {
         ("the last of several", 5, &[(1, 4), (2, 4), (3, 7), (1, 7)], Some(7)),
         ("an old answer takes nothing back", 3, &[(1, 7), (2, 4)], Some(7)),
     ];
-    for (sentence, servers, answers, confirmed) in table {
+    for (description, servers, answers, confirmed) in table {
         let members = Configuration::of((0..*servers).map(NodeId));
         let mut rounds = Rounds::default();
         for (from, round) in *answers {
             rounds.note(NodeId(*from), Round(*round), &members, NodeId(0));
         }
-        assert_eq!(rounds.confirmed, confirmed.map(Round), "{sentence}");
+        assert_eq!(rounds.confirmed, confirmed.map(Round), "{description}");
         assert!(rounds.answers.iter().all(|(_, round)| Some(*round) > rounds.confirmed));
     }
 }

@@ -51,8 +51,8 @@ fn changes() {
         ("nothing changes", &three, Change::Joint(nodes(&[0, 1, 2])), None),
         ("somebody must vote", &three, Change::Joint(nodes(&[])), None),
     ];
-    for (sentence, before, change, after) in table {
-        assert_eq!(before.after(&change), after, "{sentence}");
+    for (description, before, change, after) in table {
+        assert_eq!(before.after(&change), after, "{description}");
     }
 }
 

@@ -25,8 +25,8 @@ fn the_lock_is_held_until_it_is_released_or_its_last_lease_ends() {
         ("a holder gives it back", Release(Token(2)), Done),
     ];
     let mut lock = LockMachine::default();
-    for (sentence, command, answer) in table {
-        assert_eq!(lock.apply(&command), answer, "{sentence}");
+    for (description, command, answer) in table {
+        assert_eq!(lock.apply(&command), answer, "{description}");
     }
     assert_eq!(lock, LockMachine { issued: Token(2), begun: Stretch(3), lease: None });
 }

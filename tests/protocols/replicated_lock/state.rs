@@ -21,8 +21,8 @@ fn a_client_trusts_a_lease_only_while_it_holds_it_and_until_it_ends() {
         ("a holder at the end does not", holding, 3, false),
         ("a client that has nothing does not", None, 0, false),
     ];
-    for (sentence, holding, now, believes) in table {
-        assert_eq!(Client { holding, ..idle }.believes(now), believes, "{sentence}");
+    for (description, holding, now, believes) in table {
+        assert_eq!(Client { holding, ..idle }.believes(now), believes, "{description}");
     }
 }
 
@@ -37,12 +37,12 @@ fn a_client_ignores_what_it_no_longer_waits_for() {
         ("one's of a lease that it gave up", None, (2, 1), true),
         ("one's that it may send yet", Some((1, None)), (2, 2), false),
     ];
-    for (sentence, holding, (token, number), past) in table {
+    for (description, holding, (token, number), past) in table {
         let holding =
             holding.map(|(requests, open)| Holding { ends: 3, requests, open, value: None });
         let (serial, server) = (Serial(1), NodeId(0));
         let client = Client { serial, server, token: Token(2), asked: None, holding };
         let fence = Fence { token: Token(token), number };
-        assert_eq!(client.is_past(fence), past, "{sentence}");
+        assert_eq!(client.is_past(fence), past, "{description}");
     }
 }

@@ -14,9 +14,9 @@ fn a_record_is_applied_once_however_often_it_is_redone() {
         ("the first one once more", record(1, 10), (2, 20)),
         ("the next one once more", record(2, 20), (2, 20)),
     ];
-    for (sentence, record, (lsn, value)) in table {
+    for (description, record, (lsn, value)) in table {
         store.apply(&record);
         let values = BTreeMap::from([(Key(0), Value(value))]);
-        assert_eq!(store, Store { lsn: Lsn(lsn), values }, "{sentence}");
+        assert_eq!(store, Store { lsn: Lsn(lsn), values }, "{description}");
     }
 }

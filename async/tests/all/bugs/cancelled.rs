@@ -4,8 +4,8 @@
 //! A messenger could lose incoming messages this way:
 //! <https://github.com/marmot-protocol/mdk/issues/712>.
 
-use splitbrain::settings::Firing;
-use splitbrain::{Invariant, NodeId, Nothing, Scenario, broken, data};
+use splitbrain::settings::TimerBound;
+use splitbrain::{Invariant, NodeId, Nothing, Scenario, data, violated};
 use splitbrain_async::tokio::{self, time::sleep};
 use splitbrain_async::{Async, Net, Service};
 
@@ -54,12 +54,12 @@ async fn server(net: Net<Messenger>) {
     }
 }
 
-async fn reader(this: Messenger, net: Net<Messenger>) {
+async fn reader(config: Messenger, net: Net<Messenger>) {
     loop {
         tokio::select! {
-            () = read_next(&net), if !this.fixed => {}
+            () = read_next(&net), if !config.fixed => {}
             // Here only the receiving can be cancelled.
-            (_, Message::Letter) = net.recv(), if this.fixed => read(&net).await,
+            (_, Message::Letter) = net.recv(), if config.fixed => read(&net).await,
             () = sleep(ms(100)) => net.emit(StillHere),
         }
     }
@@ -80,13 +80,13 @@ async fn read(net: &Net<Messenger>) {
 fn scenario(fixed: bool) -> Scenario<Async<Messenger>> {
     Async::scenario("messenger", Messenger { fixed }, 2)
         .names(&["server", "reader"])
-        .timer("timeouts", |_| true, Firing::Times(2))
+        .timer("timeouts", |_| true, TimerBound::Times(2))
         .invariant(Invariant::quiescent(
             "messages-are-read",
             "Once no message is in flight, the message has been read.",
             |_, nodes| match nodes[1].state.disk() {
                 true => Ok(()),
-                false => broken("the message was not read"),
+                false => violated("the message was not read"),
             },
         ))
 }

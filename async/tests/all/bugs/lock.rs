@@ -36,35 +36,35 @@ impl Service for Replicas {
 
     async fn run(self, net: Net<Replicas>, (): ()) {
         let version = Arc::new(Mutex::new(net.me().0));
-        let (answered, answers) = mpsc::unbounded_channel();
-        tokio::spawn(catch_up(self, net.clone(), version.clone(), answers));
+        let (response_tx, responses) = mpsc::unbounded_channel();
+        tokio::spawn(catch_up(self, net.clone(), version.clone(), responses));
         loop {
             match net.recv().await {
                 (other, Message::HowNew) => net.send(other, Message::SoNew(*version.lock().await)),
-                (_, Message::SoNew(version)) => answered.send(version).unwrap(),
+                (_, Message::SoNew(version)) => response_tx.send(version).unwrap(),
             }
         }
     }
 }
 
 async fn catch_up(
-    this: Replicas,
+    config: Replicas,
     net: Net<Replicas>,
     version: Arc<Mutex<u8>>,
-    mut answers: mpsc::UnboundedReceiver<u8>,
+    mut responses: mpsc::UnboundedReceiver<u8>,
 ) {
     loop {
         let CatchUp = net.input().await;
-        let ask = async {
+        let request = async {
             net.broadcast(Message::HowNew);
-            answers.recv().await.unwrap()
+            responses.recv().await.unwrap()
         };
-        let (theirs, mut ours) = if this.fixed {
-            (ask.await, version.lock().await)
+        let (theirs, mut ours) = if config.fixed {
+            (request.await, version.lock().await)
         } else {
             // The task that brings the answer may be waiting for this lock.
             let ours = version.lock().await;
-            (ask.await, ours)
+            (request.await, ours)
         };
         *ours = theirs.max(*ours);
         net.emit(*ours);
@@ -72,10 +72,10 @@ async fn catch_up(
 }
 
 fn scenario(fixed: bool) -> Scenario<Async<Replicas>> {
-    let asks = |node| [(To::Node(NodeId(node)), CatchUp)];
+    let script = |node| [(To::Node(NodeId(node)), CatchUp)];
     Async::scenario("replicas", Replicas { fixed }, 2)
-        .client(asks(0))
-        .client(asks(1))
+        .client(script(0))
+        .client(script(1))
         .goal(Goal::event("caught-up", "A replica has caught up.", |version| *version == 1))
 }
 

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use splitbrain::{Invariant, NodeId, Nothing, Scenario, broken, data};
+use splitbrain::{Invariant, NodeId, Nothing, Scenario, data, violated};
 use splitbrain_async::tokio::sync::{mpsc, watch};
 use splitbrain_async::{Async, Net, Service, tokio};
 
@@ -51,31 +51,31 @@ async fn controller(net: Net<Storage>) {
     }
 }
 
-async fn keeper(this: Storage, net: Net<Storage>) {
+async fn keeper(config: Storage, net: Net<Storage>) {
     let active = Arc::new(watch::Sender::new(false));
-    let (plans, planned) = mpsc::unbounded_channel();
-    tokio::spawn(compact(this, net.clone(), active.clone(), planned));
+    let (plan_tx, plan_rx) = mpsc::unbounded_channel();
+    tokio::spawn(compact(config, net.clone(), active.clone(), plan_rx));
     loop {
         match net.recv().await {
             (_, Message::Activate) => {
                 active.send_replace(true);
             }
-            (_, Message::Plan) => plans.send(()).unwrap(),
+            (_, Message::Plan) => plan_tx.send(()).unwrap(),
             (_, Message::GetPlan) => {}
         }
     }
 }
 
 async fn compact(
-    this: Storage,
+    config: Storage,
     net: Net<Storage>,
     active: Arc<watch::Sender<bool>>,
-    mut planned: mpsc::UnboundedReceiver<()>,
+    mut plan_rx: mpsc::UnboundedReceiver<()>,
 ) {
     let too_early = !*active.borrow();
     net.send(CONTROLLER, Message::GetPlan);
-    planned.recv().await;
-    if this.fixed {
+    plan_rx.recv().await;
+    if config.fixed {
         active.subscribe().wait_for(|is_active| *is_active).await.unwrap();
     } else if too_early {
         // This marks the current value as seen.
@@ -91,7 +91,7 @@ fn scenario(fixed: bool) -> Scenario<Async<Storage>> {
             "Once no message is in flight, the keeper compacts.",
             |_, nodes| match nodes[1].state.disk() {
                 true => Ok(()),
-                false => broken("it has not begun"),
+                false => violated("it has not begun"),
             },
         ),
     )

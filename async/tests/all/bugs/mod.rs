@@ -1,15 +1,15 @@
 //! Async bugs from real projects, each as a small service with a one-line fix.
 
 mod cancelled;
-mod late_answer;
-mod leftover;
+mod late_response;
+mod leaked_task;
 mod lock;
 mod lost_wakeup;
 mod queues;
 mod restarted_timer;
 mod retry;
 mod stale_check;
-mod unnoticed;
+mod task_panic;
 
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ where
     Async<S>: Saved,
 {
     let explored = scenario.explore();
-    println!("{}", explored.story().expect("a counterexample").steps_in_words().join("\n"));
+    println!("{}", explored.render().expect("a counterexample").steps_in_words().join("\n"));
     assert_eq!(explored.assert_violates(invariant).length(), steps);
     scenario.simulate(200, 1).assert_violates(invariant);
 }

@@ -51,11 +51,11 @@ async fn proposer(net: Net<Chain>) {
     }
 }
 
-async fn validator(this: Chain, net: Net<Chain>) {
-    let room = if this.fixed { 3 } else { 1 };
-    let (blocks, to_commit) = mpsc::channel(room);
-    let (parts, arrived) = mpsc::channel(room);
-    tokio::spawn(commit(net.clone(), to_commit, arrived));
+async fn validator(config: Chain, net: Net<Chain>) {
+    let capacity = if config.fixed { 3 } else { 1 };
+    let (blocks, block_rx) = mpsc::channel(capacity);
+    let (parts, part_rx) = mpsc::channel(capacity);
+    tokio::spawn(commit(net.clone(), block_rx, part_rx));
     loop {
         match net.recv().await {
             (_, Message::Block(block)) => blocks.send(block).await.unwrap(),

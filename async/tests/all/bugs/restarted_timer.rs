@@ -4,8 +4,8 @@
 //! Other work could starve the ticks of a storage engine this way:
 //! <https://github.com/slatedb/slatedb/issues/705>.
 
-use splitbrain::settings::Firing;
-use splitbrain::{Goal, Invariant, Nothing, Observed, Scenario, broken, data};
+use splitbrain::settings::TimerBound;
+use splitbrain::{Goal, Invariant, Nothing, Observed, Scenario, data, violated};
 use splitbrain_async::tokio::sync::mpsc;
 use splitbrain_async::tokio::{
     self,
@@ -59,14 +59,14 @@ impl Service for Meter {
 
 fn scenario(fixed: bool) -> Scenario<Async<Meter>> {
     Async::scenario("meter", Meter { fixed }, 1)
-        .timer("timeouts", |_| true, Firing::Times(6))
+        .timer("timeouts", |_| true, TimerBound::Times(6))
         .invariant(Invariant::history(
             "readings-are-sent",
             "At most three readings are unsent.",
             (),
-            |(), seen: &Observed<'_, Async<Meter>>| match seen {
-                Observed::Event { event: Unsent(many), .. } if *many > 3 => {
-                    broken(format!("{many} are unsent"))
+            |(), observed: &Observed<'_, Async<Meter>>| match observed {
+                Observed::Event { event: Unsent(count), .. } if *count > 3 => {
+                    violated(format!("{count} are unsent"))
                 }
                 _ => Ok(()),
             },

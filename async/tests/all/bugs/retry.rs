@@ -3,8 +3,8 @@
 //! In a Raft-based database, one `Add(1)` added 2 this way:
 //! <https://github.com/fluree/db/pull/1839>.
 
-use splitbrain::settings::Firing;
-use splitbrain::{Goal, Invariant, NodeId, Nothing, Observed, Scenario, broken, data};
+use splitbrain::settings::TimerBound;
+use splitbrain::{Goal, Invariant, NodeId, Nothing, Observed, Scenario, data, violated};
 use splitbrain_async::tokio::time::timeout;
 use splitbrain_async::{Async, Net, Service};
 
@@ -63,10 +63,10 @@ async fn saver(net: Net<Savings>) {
     }
 }
 
-async fn bank(this: Savings, net: Net<Savings>, mut account: Account) {
+async fn bank(config: Savings, net: Net<Savings>, mut account: Account) {
     loop {
         if let (saver, Message::PayIn(coin)) = net.recv().await {
-            if coin > account.last || !this.fixed {
+            if coin > account.last || !config.fixed {
                 account = Account { balance: account.balance + 1, last: coin };
                 net.save(account);
                 net.emit(Balance { coin, balance: account.balance });
@@ -79,14 +79,14 @@ async fn bank(this: Savings, net: Net<Savings>, mut account: Account) {
 fn scenario(fixed: bool) -> Scenario<Async<Savings>> {
     Async::scenario("savings", Savings { fixed }, 2)
         .names(&["saver", "bank"])
-        .timer("timeouts", |_| true, Firing::Times(2))
+        .timer("timeouts", |_| true, TimerBound::Times(2))
         .invariant(Invariant::history(
             "no-coin-from-nothing",
             "After the k-th coin the bank has at most k.",
             (),
-            |(), seen: &Observed<'_, Async<Savings>>| match seen {
+            |(), observed: &Observed<'_, Async<Savings>>| match observed {
                 Observed::Event { event: Balance { coin, balance }, .. } if balance > coin => {
-                    broken(format!("after coin {coin} it has {balance}"))
+                    violated(format!("after coin {coin} it has {balance}"))
                 }
                 _ => Ok(()),
             },

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use splitbrain::{Goal, Invariant, NodeId, Observed, Scenario, To, broken, data};
+use splitbrain::{Goal, Invariant, NodeId, Observed, Scenario, To, data, violated};
 use splitbrain_async::tokio::sync::Mutex;
 use splitbrain_async::{Async, Net, Service, tokio};
 
@@ -49,9 +49,9 @@ impl Service for Files {
     }
 }
 
-async fn keeper(this: Files, net: Net<Files>) {
+async fn keeper(config: Files, net: Net<Files>) {
     let is_open = Arc::new(Mutex::new(false));
-    tokio::spawn(tidy(this, net.clone(), is_open.clone()));
+    tokio::spawn(offload(config, net.clone(), is_open.clone()));
     loop {
         let Open = net.input().await;
         *is_open.lock().await = true;
@@ -59,11 +59,11 @@ async fn keeper(this: Files, net: Net<Files>) {
     }
 }
 
-async fn tidy(this: Files, net: Net<Files>, is_open: Arc<Mutex<bool>>) {
+async fn offload(config: Files, net: Net<Files>, is_open: Arc<Mutex<bool>>) {
     if !*is_open.lock().await {
         net.send(ARCHIVE, Message::Copy);
         net.recv().await;
-        if !this.fixed || !*is_open.lock().await {
+        if !config.fixed || !*is_open.lock().await {
             net.emit(Event::Removed);
         }
     }
@@ -84,9 +84,9 @@ fn scenario(fixed: bool) -> Scenario<Async<Files>> {
             "open-files-stay",
             "A file that is open is not removed.",
             false,
-            |is_open: &mut bool, seen: &Observed<'_, Async<Files>>| match seen {
+            |is_open: &mut bool, observed: &Observed<'_, Async<Files>>| match observed {
                 Observed::Event { event: Event::Removed, .. } if *is_open => {
-                    broken("it was opened before")
+                    violated("it was opened before")
                 }
                 Observed::Event { event, .. } => {
                     *is_open = matches!(event, Event::Opened);

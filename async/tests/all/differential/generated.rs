@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
-use splitbrain::engine::{Replay, Undisturbed, replay};
+use splitbrain::engine::{NoObserver, Replay, replay};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::simulate::{Campaign, Plan, Plans, simulate};
-use splitbrain::{Invariant, Observed, Scenario, Units, Verdict, broken};
+use splitbrain::{Invariant, Observed, Scenario, Units, Verdict, violated};
 use splitbrain_async::Async;
 use tokio::sync::Notify;
 
@@ -86,24 +86,24 @@ pub type Outcome = Vec<(u8, u8)>;
 pub struct Log {
     entries: Arc<Mutex<Outcome>>,
     /// The outcome that a search looks for. Tasks stop when they depart from it.
-    sought: Option<Arc<Outcome>>,
-    pub has_departed: Arc<Notify>,
+    target: Option<Arc<Outcome>>,
+    pub diverged: Arc<Notify>,
 }
 
 impl Log {
-    pub fn seeking(sought: Option<Outcome>) -> Log {
-        Log { sought: sought.map(Arc::new), ..Log::default() }
+    pub fn with_target(target: Option<Outcome>) -> Log {
+        Log { target: target.map(Arc::new), ..Log::default() }
     }
 
     /// Adds an entry, and returns whether the task should go on.
-    pub fn put(&self, task: u8, result: u8) -> bool {
+    pub fn push(&self, task: u8, result: u8) -> bool {
         let entries = &mut *self.entries.lock().unwrap();
         entries.push((task, result));
-        let fits = self.sought.as_ref().is_none_or(|sought| sought.starts_with(entries));
-        if !fits {
-            self.has_departed.notify_one();
+        let is_prefix = self.target.as_ref().is_none_or(|target| target.starts_with(entries));
+        if !is_prefix {
+            self.diverged.notify_one();
         }
-        fits
+        is_prefix
     }
 }
 
@@ -116,12 +116,12 @@ fn on_tokio(seed: u64) -> Outcome {
 }
 
 /// Returns a scenario that violates `unfinished` when the program finishes.
-fn scenario(seed: u64, sought: Option<Outcome>) -> Scenario<Async<Program>> {
-    let unfinished = |(): &mut (), seen: &Observed<'_, Async<Program>>| match seen {
-        Observed::Event { .. } => broken("it has finished"),
+fn scenario(seed: u64, target: Option<Outcome>) -> Scenario<Async<Program>> {
+    let unfinished = |(): &mut (), observed: &Observed<'_, Async<Program>>| match observed {
+        Observed::Event { .. } => violated("it has finished"),
         _ => Ok(()),
     };
-    Async::scenario("generated", Program::Generated(seed, sought), 1).invariant(Invariant::history(
+    Async::scenario("generated", Program::Generated(seed, target), 1).invariant(Invariant::history(
         "unfinished",
         "The program does not finish.",
         (),
@@ -143,7 +143,7 @@ fn a_search_reaches_every_outcome_of_a_generated_program_on_tokio() {
             // The small bounds come first because they are much faster.
             let reaches = (0..12).any(|bound| {
                 (scenario.protocol.orders, scenario.protocol.delays) = (bound, bound);
-                match explore(&scenario, &Limits::default(), &mut Undisturbed).unwrap().verdict {
+                match explore(&scenario, &Limits::default(), &mut NoObserver).unwrap().verdict {
                     Verdict::Violated { invariant, .. } if invariant == "unfinished" => true,
                     Verdict::Holds { .. } | Verdict::Vacuous { .. } => false,
                     other => panic!("seed {seed}: {other}\n{:?}", program(seed)),
@@ -160,9 +160,9 @@ fn a_simulated_run_of_a_generated_program_keeps_tokios_guarantees_and_replays() 
         let mut scenario = scenario(seed, None);
         scenario.protocol.preemptions = seed as u32 % 2;
         for run in 0..10 {
-            let plans = Plans::Given(Box::new(Plan::calm(1.s())));
+            let plans = Plans::Given(Box::new(Plan::fault_free(1.s())));
             let campaign = Campaign { plans, ..Campaign::new(1, run) };
-            let simulated = simulate(&scenario, &campaign, &mut Undisturbed).unwrap();
+            let simulated = simulate(&scenario, &campaign, &mut NoObserver).unwrap();
             let failure = simulated.failure.expect("the program finishes");
             let replayed = replay(&scenario, &failure.trace, None);
             assert!(

@@ -8,12 +8,12 @@ use tokio::task::{JoinSet, yield_now};
 use tokio::time::{Duration, Instant, sleep, sleep_until, timeout};
 
 use super::tokio;
-use crate::differential::Boxed;
+use crate::differential::BoxFuture;
 use crate::differential::generated::{Log, Op};
 
 /// What the tasks of a program share.
 struct Shared {
-    began: Instant,
+    start: Instant,
     sum: Mutex<u8>,
     sender: mpsc::Sender<u8>,
     receiver: Mutex<mpsc::Receiver<u8>>,
@@ -26,18 +26,18 @@ fn ms(millis: u8) -> Duration {
 
 pub async fn run(program: Vec<Op>, log: Log) {
     let (sender, receiver) = mpsc::channel(1);
-    let (began, sum, receiver) = (Instant::now(), Mutex::new(0), Mutex::new(receiver));
-    task(1, program, Arc::new(Shared { began, sum, sender, receiver, log })).await;
+    let (start, sum, receiver) = (Instant::now(), Mutex::new(0), Mutex::new(receiver));
+    task(1, program, Arc::new(Shared { start, sum, sender, receiver, log })).await;
 }
 
 /// Runs operations, logs the result of each, and joins the tasks that they spawn.
-fn task(id: u8, ops: Vec<Op>, shared: Arc<Shared>) -> Boxed<()> {
+fn task(id: u8, ops: Vec<Op>, shared: Arc<Shared>) -> BoxFuture<()> {
     Box::pin(async move {
         let mut children = JoinSet::new();
         for (index, op) in (0..).zip(ops) {
             if let Op::Spawn(ops) = op {
                 children.spawn(task(id * 5 + index, ops, shared.clone()));
-            } else if !shared.log.put(id, apply(id, op, &shared).await) {
+            } else if !shared.log.push(id, apply(id, op, &shared).await) {
                 pending::<()>().await;
             }
         }
@@ -50,17 +50,17 @@ async fn apply(id: u8, op: Op, shared: &Arc<Shared>) -> u8 {
     match op {
         Op::Sleep(millis) => sleep(ms(millis)).await,
         Op::TimedSleep(millis) => {
-            let began = Instant::now();
+            let start = Instant::now();
             sleep(ms(millis)).await;
-            assert!(began.elapsed() >= ms(millis), "a sleep ended early");
+            assert!(start.elapsed() >= ms(millis), "a sleep ended early");
         }
         Op::SleepUntil(millis) => {
-            sleep_until(shared.began + ms(millis)).await;
-            assert!(shared.began.elapsed() >= ms(millis), "a sleep ended before its deadline");
+            sleep_until(shared.start + ms(millis)).await;
+            assert!(shared.start.elapsed() >= ms(millis), "a sleep ended before its deadline");
         }
         Op::ShortSleep(millis) => {
             let short = async {
-                let _began = Instant::now();
+                let _start = Instant::now();
                 sleep(ms(millis)).await;
             };
             timeout(ms(millis + 2), short).await.expect("the shorter sleep ends first");
@@ -93,6 +93,6 @@ async fn apply(id: u8, op: Op, shared: &Arc<Shared>) -> u8 {
     0
 }
 
-fn boxed(id: u8, op: Op, shared: Arc<Shared>) -> Boxed<u8> {
+fn boxed(id: u8, op: Op, shared: Arc<Shared>) -> BoxFuture<u8> {
     Box::pin(async move { apply(id, op, &shared).await })
 }

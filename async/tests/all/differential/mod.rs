@@ -36,13 +36,13 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Invariant, NodeId, Nothing, Observed, Scenario, data};
 use splitbrain_async::{Async, Net, Service};
 use tokio::runtime::Builder;
 use tokio::sync::Semaphore;
 
-type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Where a program receives messages.
 #[derive(Clone)]
@@ -84,15 +84,15 @@ impl Service for Program {
                 (0..messages).for_each(|_| net.send(NodeId(0), ()));
             }
             Program::Named(name, _) => {
-                let outcome = ours::programs::named(&name, Inbox::Net(net.clone())).await;
+                let outcome = ours::programs::by_name(&name, Inbox::Net(net.clone())).await;
                 net.emit((name, outcome));
             }
-            Program::Generated(seed, sought) => {
-                let log = generated::Log::seeking(sought);
+            Program::Generated(seed, target) => {
+                let log = generated::Log::with_target(target);
                 let run = ours::interpreter::run(generated::program(seed), log.clone());
                 tokio::select! {
                     biased;
-                    () = log.has_departed.notified() => {}
+                    () = log.diverged.notified() => {}
                     () = run => net.emit(Default::default()),
                 }
             }
@@ -104,15 +104,15 @@ impl Service for Program {
 static SEEN: Mutex<BTreeMap<String, BTreeSet<String>>> = Mutex::new(BTreeMap::new());
 
 fn scenario(name: &str, messages: usize) -> Scenario<Async<Program>> {
-    let note = |(): &mut (), seen: &Observed<'_, Async<Program>>| {
-        if let Observed::Event { event: (name, outcome), .. } = seen {
+    let record = |(): &mut (), observed: &Observed<'_, Async<Program>>| {
+        if let Observed::Event { event: (name, outcome), .. } = observed {
             SEEN.lock().unwrap().entry(name.clone()).or_default().insert(outcome.clone());
         }
         Ok(())
     };
     Async::scenario(name, Program::Named(name.to_string(), messages), 1 + messages.min(1))
-        .invariant(Invariant::history("note", "Notes each outcome.", (), note))
-        .storm(Storm::default().fault_kinds(FaultKinds::NONE).repeats(false))
+        .invariant(Invariant::history("note", "Notes each outcome.", (), record))
+        .simulation(SimulationConfig::default().fault_kinds(FaultKinds::NONE).repeats(false))
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -122,7 +122,7 @@ enum Clock {
 }
 
 /// Runs a program outside a check: on the current-thread runtime if `workers` is 0.
-fn run(program: impl FnOnce(Inbox) -> Boxed<String>, case: &Case, workers: usize) -> String {
+fn run(program: impl FnOnce(Inbox) -> BoxFuture<String>, case: &Case, workers: usize) -> String {
     let mut builder = match workers {
         0 => Builder::new_current_thread(),
         _ => Builder::new_multi_thread(),
@@ -154,34 +154,34 @@ fn case(name: &'static str, clock: Clock, messages: usize) -> Case {
 impl Case {
     /// Asserts that the program has exactly these outcomes.
     #[track_caller]
-    fn has(&self, outcomes: &[&str]) {
-        self.has_apart_from(outcomes, &[]);
+    fn assert_outcomes(&self, outcomes: &[&str]) {
+        self.assert_outcomes_with_rare(outcomes, &[]);
     }
 
     /// The same, where a simulation need not reach the outcomes in `rare`.
     #[track_caller]
-    fn has_apart_from(&self, common: &[&str], rare: &[&str]) {
+    fn assert_outcomes_with_rare(&self, common: &[&str], rare: &[&str]) {
         let name = self.name;
         let set = |outcomes: &[&str]| outcomes.iter().map(|it| it.to_string()).collect();
         let (common, rare): (BTreeSet<_>, BTreeSet<_>) = (set(common), set(rare));
         let allowed = &common | &rare;
         for workers in if self.clock == Clock::Paused { [0; 3] } else { [0, 1, 2] } {
-            for named in [real::programs::named, ours::programs::named] {
+            for named in [real::programs::by_name, ours::programs::by_name] {
                 let outcome = run(|inbox| named(name, inbox), self, workers);
                 assert!(common.contains(&outcome), "{name} on {workers} workers: {outcome}");
             }
         }
-        let seen = || SEEN.lock().unwrap().remove(name).unwrap_or_default();
+        let observed = || SEEN.lock().unwrap().remove(name).unwrap_or_default();
         let mut scenario = scenario(name, self.messages);
         scenario.simulate(self.runs, 1).assert_holds();
-        let simulated = seen();
+        let simulated = observed();
         assert!(common.is_subset(&simulated), "{name}, simulated: {simulated:?}");
         assert!(simulated.is_subset(&allowed), "{name}, simulated: {simulated:?}");
         scenario.protocol.orders = self.orders;
         scenario.protocol.delays = self.delays;
         scenario.protocol.preemptions = self.preemptions;
         scenario.explore().assert_holds();
-        assert_eq!(seen(), allowed, "{name}, explored");
+        assert_eq!(observed(), allowed, "{name}, explored");
     }
 }
 
@@ -189,21 +189,21 @@ use Clock::{Paused, Real};
 
 #[test]
 fn a_task_that_only_peeks_receives_messages() {
-    case("peeks", Paused, 1).has_apart_from(&["received"], &["nothing"]);
+    case("peeks", Paused, 1).assert_outcomes_with_rare(&["received"], &["nothing"]);
 }
 
 #[test]
 fn timers_are_as_coarse_as_on_tokio() {
-    case("chain_of_sleeps", Paused, 0).has(&["in time", "elapsed"]);
-    case("deadline_just_passed", Paused, 0).has(&["ready", "pending"]);
-    case("unpolled_sleep", Paused, 0).has(&["false true"]);
+    case("chain_of_sleeps", Paused, 0).assert_outcomes(&["in time", "elapsed"]);
+    case("deadline_just_passed", Paused, 0).assert_outcomes(&["ready", "pending"]);
+    case("unpolled_sleep", Paused, 0).assert_outcomes(&["false true"]);
 }
 
 #[test]
 fn sleeps_end_in_the_order_of_their_deadlines() {
-    case("short_sleep_after_idling", Paused, 1).has(&["in time"]);
+    case("short_sleep_after_idling", Paused, 1).assert_outcomes(&["in time"]);
     // In the rare orders a timer fires late, or the message is very fast or slow.
-    case("timer_order", Paused, 1).has_apart_from(
+    case("timer_order", Paused, 1).assert_outcomes_with_rare(
         &["message tick short long", "tick short message long"],
         &["message long tick short", "message tick long short", "tick message short long"],
     );
@@ -211,41 +211,41 @@ fn sleeps_end_in_the_order_of_their_deadlines() {
 
 #[test]
 fn equal_and_endless_deadlines_behave_as_on_tokio() {
-    case("same_deadline", Real, 0).has(&["in time", "elapsed"]);
-    case("same_deadline_sleep_first", Paused, 0).has(&["in time"]);
-    case("endless_timeouts", Paused, 1).has(&["in time"]);
-    case("endless_interval", Paused, 1).has(&["message"]);
+    case("same_deadline", Real, 0).assert_outcomes(&["in time", "elapsed"]);
+    case("same_deadline_sleep_first", Paused, 0).assert_outcomes(&["in time"]);
+    case("endless_timeouts", Paused, 1).assert_outcomes(&["in time"]);
+    case("endless_interval", Paused, 1).assert_outcomes(&["message"]);
 }
 
 #[test]
 fn events_arrive_during_blocking_work_yields_and_empty_sleeps() {
     for name in ["blocking_race", "yield_race", "empty_sleep_race"] {
-        case(name, Real, 2).has(&["sold 1", "sold 2"]);
+        case(name, Real, 2).assert_outcomes(&["sold 1", "sold 2"]);
     }
-    case("blocking_timeout", Real, 0).has(&["in time", "elapsed"]);
+    case("blocking_timeout", Real, 0).assert_outcomes(&["in time", "elapsed"]);
 }
 
 #[test]
 fn a_blocking_function_can_wait_for_a_task() {
-    case("blocking_send", Real, 0).has(&["(Some(0), Some(1))"]);
-    Case { orders: 1, ..case("blocking_worker", Real, 1) }.has(&["sum 13"]);
+    case("blocking_send", Real, 0).assert_outcomes(&["(Some(0), Some(1))"]);
+    Case { orders: 1, ..case("blocking_worker", Real, 1) }.assert_outcomes(&["sum 13"]);
 }
 
 #[test]
 fn a_preemption_does_not_make_a_sleep_pending_that_is_polled_once() {
-    Case { preemptions: 1, ..case("polled_once", Paused, 1) }.has(&["ready"]);
+    Case { preemptions: 1, ..case("polled_once", Paused, 1) }.assert_outcomes(&["ready"]);
 }
 
 #[test]
 fn a_loop_that_never_waits_does_not_starve_timers() {
-    Case { delays: 1, ..case("yield_spin", Real, 0) }.has(&["done"]);
-    Case { delays: 1, ..case("empty_sleep_spin", Real, 0) }.has(&["done"]);
-    Case { delays: 1, ..case("busy_timeout", Real, 0) }.has(&["elapsed"]);
+    Case { delays: 1, ..case("yield_spin", Real, 0) }.assert_outcomes(&["done"]);
+    Case { delays: 1, ..case("empty_sleep_spin", Real, 0) }.assert_outcomes(&["done"]);
+    Case { delays: 1, ..case("busy_timeout", Real, 0) }.assert_outcomes(&["elapsed"]);
 }
 
 #[test]
 fn a_task_can_lose_its_turn_at_a_ready_await() {
-    Case { preemptions: 1, ..case("lock_race", Real, 0) }.has(&["none lost", "lost"]);
+    Case { preemptions: 1, ..case("lock_race", Real, 0) }.assert_outcomes(&["none lost", "lost"]);
     // Here tokio's own budget runs out, so the default bounds are enough.
     let long = scenario("long_lock_race", 0);
     for check in [Scenario::explore, |it: &Scenario<_>| it.simulate(10, 1)] {
@@ -257,25 +257,25 @@ fn a_task_can_lose_its_turn_at_a_ready_await() {
 #[test]
 fn messages_can_queue_up_before_a_task_runs() {
     Case { preemptions: 1, runs: 1_000, ..case("batch", Real, 2) }
-        .has(&["batch of 1", "batch of 2"]);
-    Case { preemptions: 1, ..case("queued_message", Paused, 1) }.has(&["one", "none"]);
+        .assert_outcomes(&["batch of 1", "batch of 2"]);
+    Case { preemptions: 1, ..case("queued_message", Paused, 1) }.assert_outcomes(&["one", "none"]);
 }
 
 #[test]
 fn a_woken_task_can_overtake_a_runnable_one() {
-    Case { orders: 1, ..case("overtaking", Real, 1) }.has(&["A B C", "A C B", "B A C"]);
+    Case { orders: 1, ..case("overtaking", Real, 1) }.assert_outcomes(&["A B C", "A C B", "B A C"]);
 }
 
 #[test]
 fn select_evaluates_its_branches_in_order_and_is_fair() {
     Case { orders: 1, ..case("select_evaluates_in_order", Real, 1) }
-        .has(&["if-a if-b a b A", "if-a if-b a b B"]);
-    case("select_is_fair", Real, 1).has(&["stopped"]);
+        .assert_outcomes(&["if-a if-b a b A", "if-a if-b a b B"]);
+    case("select_is_fair", Real, 1).assert_outcomes(&["stopped"]);
 }
 
 #[test]
 fn handles_and_timers_have_tokios_methods() {
-    case("abort_blocking", Real, 0).has(&["Ok(())"]);
-    case("deadline", Paused, 1).has(&["true"]);
-    case("other_methods", Paused, 0).has(&["40ms true true 7 8 0"]);
+    case("abort_blocking", Real, 0).assert_outcomes(&["Ok(())"]);
+    case("deadline", Paused, 1).assert_outcomes(&["true"]);
+    case("other_methods", Paused, 0).assert_outcomes(&["40ms true true 7 8 0"]);
 }

@@ -10,7 +10,7 @@ use tokio::task::{JoinSet, spawn_blocking, yield_now};
 use tokio::time::{Duration, Instant, interval, sleep, sleep_until, timeout};
 
 use super::tokio;
-use crate::differential::{Boxed, Inbox};
+use crate::differential::{BoxFuture, Inbox};
 
 fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
@@ -20,7 +20,7 @@ fn ms(millis: u64) -> Duration {
 struct Log(Arc<Mutex<Vec<&'static str>>>);
 
 impl Log {
-    fn put(&self, entry: &'static str) {
+    fn push(&self, entry: &'static str) {
         self.0.lock().unwrap().push(entry);
     }
 
@@ -36,7 +36,7 @@ fn in_time<T, E>(result: Result<T, E>) -> String {
 async fn short_sleep_after_idling(inbox: Inbox) -> String {
     inbox.recv().await;
     let work = async {
-        let _began = Instant::now();
+        let _start = Instant::now();
         sleep(ms(10)).await;
     };
     in_time(timeout(ms(100), work).await)
@@ -44,17 +44,17 @@ async fn short_sleep_after_idling(inbox: Inbox) -> String {
 
 /// A tick at 300 ms starts a sleep of 10 ms, and a message starts one of 100 ms.
 async fn timer_order(inbox: Inbox) -> String {
-    let (log, own) = twice(Log::default());
+    let (log, shared) = clone_pair(Log::default());
     let ticks = tokio::spawn(async move {
         sleep(ms(300)).await;
-        own.put("tick");
+        shared.push("tick");
         sleep(ms(10)).await;
-        own.put("short");
+        shared.push("short");
     });
     inbox.recv().await;
-    log.put("message");
+    log.push("message");
     sleep(ms(100)).await;
-    log.put("long");
+    log.push("long");
     ticks.await.unwrap();
     log.all()
 }
@@ -84,10 +84,10 @@ async fn chain_of_sleeps(_: Inbox) -> String {
 
 async fn deadline_just_passed(_: Inbox) -> String {
     sleep(ms(3)).await;
-    let passed = sleep_until(Instant::now() - Duration::from_micros(1));
+    let expired = sleep_until(Instant::now() - Duration::from_micros(1));
     tokio::select! {
         biased;
-        () = passed => "ready".to_string(),
+        () = expired => "ready".to_string(),
         () = ready(()) => "pending".to_string(),
     }
 }
@@ -99,7 +99,7 @@ async fn unpolled_sleep(_: Inbox) -> String {
     format!("{} {}", unpolled.is_elapsed(), reset.is_elapsed())
 }
 
-fn twice<T: Clone>(value: T) -> (T, T) {
+fn clone_pair<T: Clone>(value: T) -> (T, T) {
     (value.clone(), value)
 }
 
@@ -150,37 +150,37 @@ async fn abort_blocking(_: Inbox) -> String {
 
 /// The second `blocking_send` has to wait for the receiver.
 async fn blocking_send(_: Inbox) -> String {
-    let (queue, mut queued) = mpsc::channel(1);
+    let (queue, mut receiver) = mpsc::channel(1);
     spawn_blocking(move || (0..2).for_each(|n| queue.blocking_send(n).unwrap()));
-    format!("{:?}", (queued.recv().await, queued.recv().await))
+    format!("{:?}", (receiver.recv().await, receiver.recv().await))
 }
 
 /// A blocking worker adds up jobs that arrive in later steps, under a lock that a task holds.
 async fn blocking_worker(inbox: Inbox) -> String {
-    let (sum, own) = twice(Arc::new(tokio::sync::Mutex::new(0)));
-    let (jobs, mut queued) = mpsc::unbounded_channel();
-    let mut held = sum.lock().await;
+    let (sum, shared) = clone_pair(Arc::new(tokio::sync::Mutex::new(0)));
+    let (jobs, mut receiver) = mpsc::unbounded_channel();
+    let mut guard = sum.lock().await;
     let worker = spawn_blocking(move || {
-        while let Some(job) = queued.blocking_recv() {
-            *own.blocking_lock() += job;
+        while let Some(job) = receiver.blocking_recv() {
+            *shared.blocking_lock() += job;
         }
     });
     jobs.send(1).unwrap();
     inbox.recv().await;
     jobs.send(2).unwrap();
-    *held = 10;
-    drop((held, jobs));
+    *guard = 10;
+    drop((guard, jobs));
     worker.await.unwrap();
     format!("sum {}", sum.lock().await)
 }
 
 /// Polls a sleep once, long after its deadline.
 async fn polled_once(inbox: Inbox) -> String {
-    let mut passed = Box::pin(sleep(ms(1)));
+    let mut expired = Box::pin(sleep(ms(1)));
     inbox.recv().await;
-    (&mut passed).await;
-    passed.as_mut().reset(Instant::now() - ms(5));
-    passed.now_or_never().map_or("pending", |()| "ready").to_string()
+    (&mut expired).await;
+    expired.as_mut().reset(Instant::now() - ms(5));
+    expired.now_or_never().map_or("pending", |()| "ready").to_string()
 }
 
 /// Two tasks read under a lock, release it, and write under the lock.
@@ -205,14 +205,14 @@ async fn long_lock_race(_: Inbox) -> String {
 }
 
 async fn batch(inbox: Inbox) -> String {
-    let (queue, mut queued) = mpsc::unbounded_channel();
+    let (queue, mut receiver) = mpsc::unbounded_channel();
     tokio::spawn(async move {
         for _ in 0..2 {
             inbox.recv().await;
             let _ = queue.send(());
         }
     });
-    format!("batch of {}", queued.recv_many(&mut Vec::new(), 8).await)
+    format!("batch of {}", receiver.recv_many(&mut Vec::new(), 8).await)
 }
 
 /// Looks for a message that arrived while nothing awaited one.
@@ -223,7 +223,7 @@ async fn queued_message(inbox: Inbox) -> String {
 
 /// Awaits in a loop until a timer has fired.
 async fn spin<F: Future>(wait: impl Fn() -> F) -> String {
-    let (done, set) = twice(Arc::new(AtomicBool::new(false)));
+    let (done, set) = clone_pair(Arc::new(AtomicBool::new(false)));
     tokio::spawn(async move {
         sleep(ms(2)).await;
         set.store(true, SeqCst);
@@ -262,7 +262,7 @@ async fn overtaking(inbox: Inbox) -> String {
         let log = log.clone();
         tasks.spawn(async move {
             woken.await.unwrap();
-            log.put(name);
+            log.push(name);
             wakes.into_iter().for_each(|next| next.send(()).unwrap());
         });
     }
@@ -285,13 +285,13 @@ async fn select_is_fair(_: Inbox) -> String {
 
 async fn select_evaluates_in_order(_: Inbox) -> String {
     let log = Log::default();
-    let note = |entry| {
-        log.put(entry);
+    let record = |entry| {
+        log.push(entry);
         true
     };
     tokio::select! {
-        _ = ready(note("a")), if note("if-a") => log.put("A"),
-        _ = ready(note("b")), if note("if-b") => log.put("B"),
+        _ = ready(record("a")), if record("if-a") => log.push("A"),
+        _ = ready(record("b")), if record("if-b") => log.push("B"),
     }
     log.all()
 }
@@ -332,9 +332,9 @@ async fn deadline(inbox: Inbox) -> String {
 
 async fn other_methods(_: Inbox) -> String {
     let mut ticks = interval(ms(1_000));
-    let began = Instant::now();
+    let start = Instant::now();
     ticks.reset_after(ms(40));
-    let due = poll_fn(|context| ticks.poll_tick(context)).await - began;
+    let due = poll_fn(|context| ticks.poll_tick(context)).await - start;
 
     let mut set = JoinSet::new();
     set.spawn(pending::<u8>());
@@ -354,7 +354,7 @@ async fn other_methods(_: Inbox) -> String {
     format!("{due:?} {is_running} {is_cancelled} {output} {inner} {}", set.len())
 }
 
-pub fn named(name: &str, inbox: Inbox) -> Boxed<String> {
+pub fn by_name(name: &str, inbox: Inbox) -> BoxFuture<String> {
     macro_rules! one_of {
         ($($program:ident)*) => {
             match name {

@@ -18,9 +18,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use ::tokio;
-use splitbrain::engine::Undisturbed;
-use splitbrain::simulate::{Campaign, Latency, Plan, Plans, Storm, simulate};
-use splitbrain::{Invariant, NodeId, Nothing, Observed, Units, broken, data};
+use splitbrain::engine::NoObserver;
+use splitbrain::simulate::{Campaign, Latency, Plan, Plans, SimulationConfig, simulate};
+use splitbrain::{Invariant, NodeId, Nothing, Observed, Units, data, violated};
 use splitbrain_process::{Host, Output, Process, Program};
 use tokio::net::UdpSocket;
 
@@ -47,8 +47,8 @@ impl Program for Workload {
         let socket = UdpSocket::bind(("0.0.0.0", PORT)).await.expect("the port is free");
         let net = Net { socket: Arc::new(socket), host: host.clone() };
         let node = |name: &str| {
-            let at = host.names().iter().position(|it| it == name).expect("the host is known");
-            Node::from((host.address(NodeId::at(at)), PORT))
+            let index = host.names().iter().position(|it| it == name).expect("the host is known");
+            Node::parent((host.address(NodeId::at(index)), PORT))
         };
         match (self, host.name()) {
             (Workload::Shop { orders, .. }, "customer") => {
@@ -88,10 +88,13 @@ impl Net {
     }
 }
 
-fn once(sold: &mut BTreeSet<u16>, seen: &Observed<'_, Process<Workload>>) -> splitbrain::Held {
-    match seen {
+fn once(
+    sold: &mut BTreeSet<u16>,
+    observed: &Observed<'_, Process<Workload>>,
+) -> splitbrain::InvariantResult {
+    match observed {
         Observed::Event { event: Output::Event(ticket), .. } if !sold.insert(*ticket) => {
-            broken(format!("ticket {ticket} is sold again"))
+            violated(format!("ticket {ticket} is sold again"))
         }
         _ => Ok(()),
     }
@@ -103,7 +106,7 @@ fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let [seed, runs, workload @ ..] = &arguments[..] else { panic!("{USAGE}") };
-    let uniform = |most: u64| Latency::Uniform { least: 1.ms(), most: most.ms() };
+    let uniform = |max: u64| Latency::Uniform { least: 1.ms(), most: max.ms() };
     let (workload, hosts, latency, loss) = match workload {
         ["shop", orders, careful] => {
             let (orders, careful) = (orders.parse().expect(USAGE), careful.parse().expect(USAGE));
@@ -119,12 +122,12 @@ fn main() {
     let invariant =
         Invariant::history("sold-once", "No ticket is sold twice.", BTreeSet::new(), once);
     let scenario = Process::scenario("bench", workload, &hosts)
-        .storm(Storm::default().repeats(false))
+        .simulation(SimulationConfig::default().repeats(false))
         .invariant(invariant);
-    let plans = Plans::Given(Box::new(Plan { latency, loss, ..Plan::calm(1_000_000.s()) }));
+    let plans = Plans::Given(Box::new(Plan { latency, loss, ..Plan::fault_free(1_000_000.s()) }));
     let (runs, seed) = (runs.parse().expect(USAGE), seed.parse().expect(USAGE));
     let campaign = Campaign { plans, ..Campaign::new(runs, seed) };
-    let simulation = simulate(&scenario, &campaign, &mut Undisturbed).expect("the plan fits");
+    let simulation = simulate(&scenario, &campaign, &mut NoObserver).expect("the plan fits");
     assert_eq!(simulation.cut_short, 0, "every run finishes");
     let sold_twice = match &simulation.failure {
         Some(failure) => {

@@ -1,59 +1,59 @@
 //! The coverage report of an exploration: handler calls, states by depth, and what makes the state
 //! space large.
 
-mod happened;
-mod large;
+mod calls;
+mod size;
 
 use splitbrain::NodeId;
 use splitbrain::report::ExploreReport;
 
-use super::{INDENT, LABEL, Mood, Page, WIDTH, count, of};
+use super::{INDENT, LABEL_WIDTH, Page, Tone, WIDTH, count, quantity};
 
 /// The maximum number of depths whose counts are listed.
-const DEPTHS: usize = 40;
+const MAX_DEPTHS: usize = 40;
 
 /// Prints the coverage, or why it is not available.
-pub(crate) fn covered(page: &mut Page, report: &ExploreReport) {
+pub(crate) fn print(page: &mut Page, report: &ExploreReport) {
     page.gap();
     let Some(coverage) = &report.coverage else {
         page.row("coverage", "not available: only the packed search collects it");
         return;
     };
-    page.headline(Mood::Plain, "handler calls, by node state");
-    happened::happened(page, report, coverage);
+    page.headline(Tone::Plain, "handler calls, by node state");
+    calls::print(page, report, coverage);
     page.gap();
-    page.headline(Mood::Plain, "states by depth");
+    page.headline(Tone::Plain, "states by depth");
     depths(page, &report.levels);
     page.gap();
-    page.headline(Mood::Plain, "why the state space is large");
-    large::large(page, report, coverage);
+    page.headline(Tone::Plain, "why the state space is large");
+    size::print(page, report, coverage);
 }
 
 /// Prints a sparkline of the states per depth, and the counts if there are few.
 fn depths(page: &mut Page, levels: &[usize]) {
-    let (picture, each) = picture(levels, WIDTH - INDENT - LABEL);
+    let (picture, per_column) = sparkline(levels, WIDTH - INDENT - LABEL_WIDTH);
     page.row(&format!("0 to {}", levels.len().saturating_sub(1)), &picture);
-    let most = levels.iter().copied().max().unwrap_or(0);
-    let at = levels.iter().position(|&states| states == most).unwrap_or(0);
-    let each = match each {
+    let max = levels.iter().copied().max().unwrap_or(0);
+    let depth = levels.iter().position(|&states| states == max).unwrap_or(0);
+    let per_column = match per_column {
         1 => String::new(),
-        _ => format!("; {each} depths per column"),
+        _ => format!("; {per_column} depths per column"),
     };
-    page.row("most", &format!("{} at depth {at}{each}", of(most as u64, "state")));
-    if levels.len() <= DEPTHS {
+    page.row("most", &format!("{} at depth {depth}{per_column}", quantity(max as u64, "state")));
+    if levels.len() <= MAX_DEPTHS {
         let shown: Vec<String> = levels.iter().map(|states| count(*states as u64)).collect();
         page.list("each", &shown, " · ");
     }
 }
 
-/// Returns a sparkline of at most `room` columns, and the number of depths per column.
-fn picture(levels: &[usize], room: usize) -> (String, usize) {
-    const MARKS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-    let each = levels.len().div_ceil(room).max(1);
-    let sums: Vec<usize> = levels.chunks(each).map(|levels| levels.iter().sum()).collect();
-    let most = sums.iter().copied().max().unwrap_or(0).max(1);
-    let height = |states: &usize| (states * MARKS.len()).div_ceil(most).max(1) - 1;
-    (sums.iter().map(|states| MARKS[height(states)]).collect(), each)
+/// Returns a sparkline of at most `max_width` columns, and the number of depths per column.
+fn sparkline(levels: &[usize], max_width: usize) -> (String, usize) {
+    const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
+    let per_column = levels.len().div_ceil(max_width).max(1);
+    let sums: Vec<usize> = levels.chunks(per_column).map(|levels| levels.iter().sum()).collect();
+    let max = sums.iter().copied().max().unwrap_or(0).max(1);
+    let height = |states: &usize| (states * BARS.len()).div_ceil(max).max(1) - 1;
+    (sums.iter().map(|states| BARS[height(states)]).collect(), per_column)
 }
 
 /// Formats nodes with ranges collapsed: `n0–n2 n4`.
@@ -73,8 +73,8 @@ fn nodes(nodes: &[NodeId]) -> String {
     shown.collect::<Vec<_>>().join(" ")
 }
 
-fn many(number: usize, one: &str, several: &str) -> String {
-    format!("{} {}", count(number as u64), if number == 1 { one } else { several })
+fn pluralize(number: usize, singular: &str, plural: &str) -> String {
+    format!("{} {}", count(number as u64), if number == 1 { singular } else { plural })
 }
 
 #[cfg(test)]
@@ -83,11 +83,11 @@ mod tests {
     use std::collections::BTreeMap;
 
     use splitbrain::Verdict;
-    use splitbrain::explore::Searched;
+    use splitbrain::explore::SearchStats;
     use splitbrain::explore::coverage::Coverage;
     use splitbrain::report::SystemReport;
 
-    fn printed(coverage: Option<Coverage>) -> String {
+    fn render(coverage: Option<Coverage>) -> String {
         let system = SystemReport {
             model: "toy".to_string(),
             scenario: "small".to_string(),
@@ -117,34 +117,35 @@ mod tests {
             recovery: Vec::new(),
             untested: Vec::new(),
             waypoints: Vec::new(),
-            searched: Searched::default(),
+            searched: SearchStats::default(),
             coverage,
             counterexamples: Vec::new(),
         };
         let mut page = Page::new(false);
-        covered(&mut page, &report);
-        page.done()
+        print(&mut page, &report);
+        page.finish()
     }
 
     #[test]
     fn the_reference_search_has_no_coverage() {
-        let page = printed(None);
+        let page = render(None);
         assert!(page.contains("not available: only the packed search"), "{page}");
         assert!(!page.contains("handler calls"), "{page}");
     }
 
     #[test]
-    fn where_nothing_happened_it_says_so() {
-        let page = printed(Some(Coverage::default()));
-        for words in ["none: nothing happened", "nothing: every part is small", "0 to 0        █"]
+    fn empty_coverage_is_reported() {
+        let page = render(Some(Coverage::default()));
+        for expected in
+            ["none: nothing happened", "nothing: every part is small", "0 to 0        █"]
         {
-            assert!(page.contains(words), "no `{words}` in {page}");
+            assert!(page.contains(expected), "no `{expected}` in {page}");
         }
     }
 
     #[test]
     fn levels_are_drawn_in_eight_heights() {
-        for (levels, room, expected) in [
+        for (levels, max_width, expected) in [
             (vec![1, 2, 4, 8], 10, ("▁▂▄█".to_string(), 1)),
             (vec![1, 1_000], 10, ("▁█".to_string(), 1)),
             (vec![7], 10, ("█".to_string(), 1)),
@@ -152,21 +153,21 @@ mod tests {
             (vec![0, 0], 10, ("▁▁".to_string(), 1)),
             (vec![], 10, (String::new(), 1)),
         ] {
-            assert_eq!(picture(&levels, room), expected, "{levels:?}");
+            assert_eq!(sparkline(&levels, max_width), expected, "{levels:?}");
         }
     }
 
     #[test]
     fn runs_of_nodes_are_shortened() {
-        for (given, expected) in [
+        for (ids, expected) in [
             (vec![0], "n0"),
             (vec![0, 1], "n0 n1"),
             (vec![0, 1, 2, 4], "n0–n2 n4"),
             (vec![254, 255], "n254 n255"),
             (vec![], ""),
         ] {
-            let given: Vec<NodeId> = given.into_iter().map(NodeId).collect();
-            assert_eq!(nodes(&given), expected);
+            let ids: Vec<NodeId> = ids.into_iter().map(NodeId).collect();
+            assert_eq!(nodes(&ids), expected);
         }
     }
 }

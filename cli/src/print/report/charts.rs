@@ -6,7 +6,7 @@ use splitbrain::simulate::{Availability, Percentiles, Slice};
 
 use super::put;
 use crate::print::count;
-use crate::print::measures::short;
+use crate::print::metrics::format_micros;
 
 /// The size of a chart, and the edges of its plot area.
 const WIDTH: f64 = 840.0;
@@ -19,42 +19,42 @@ const BOTTOM: f64 = HEIGHT - 46.0;
 /// The number of columns in the latency chart.
 const COLUMNS: usize = 72;
 /// The maximum number of columns in the availability chart.
-const MOST_COLUMNS: usize = 140;
+const MAX_COLUMNS: usize = 140;
 
 /// Returns the latency histogram on a logarithmic scale, with the percentiles marked.
 pub(super) fn latency(latency: &Percentiles) -> String {
-    let least = latency.buckets.first().map_or(1, |bucket| bucket.from.max(1)) as f64;
-    let most = (latency.max as f64).max(least * 1.5);
-    let (low, high) = (least.log10() - 0.02, most.log10() + 0.02);
+    let min = latency.buckets.first().map_or(1, |bucket| bucket.from.max(1)) as f64;
+    let max = (latency.max as f64).max(min * 1.5);
+    let (low, high) = (min.log10() - 0.02, max.log10() + 0.02);
     let x = |micros: f64| LEFT + (micros.max(1.0).log10() - low) / (high - low) * (RIGHT - LEFT);
-    let wide = (RIGHT - LEFT) / COLUMNS as f64;
+    let width = (RIGHT - LEFT) / COLUMNS as f64;
     let mut columns = [0.0_f64; COLUMNS];
     for bucket in &latency.buckets {
         // Spread each bucket over the columns that it overlaps.
         let (from, to) = (x(bucket.from as f64), x(bucket.to as f64 + 1.0));
-        for (place, column) in columns.iter_mut().enumerate() {
-            let begins = LEFT + place as f64 * wide;
-            let common = (to.min(begins + wide) - from.max(begins)).max(0.0);
-            *column += bucket.count as f64 * common / (to - from).max(f64::MIN_POSITIVE);
+        for (index, column) in columns.iter_mut().enumerate() {
+            let start = LEFT + index as f64 * width;
+            let overlap = (to.min(start + width) - from.max(start)).max(0.0);
+            *column += bucket.count as f64 * overlap / (to - from).max(f64::MIN_POSITIVE);
         }
     }
     let highest = columns.iter().copied().fold(0.0, f64::max).max(f64::MIN_POSITIVE);
-    let y = |many: f64| BOTTOM - many / highest * (BOTTOM - TOP);
+    let y = |value: f64| BOTTOM - value / highest * (BOTTOM - TOP);
 
-    let mut svg = begun(&format!(
+    let mut svg = open_svg(&format!(
         "Histogram of {} latencies: median {}, longest {}",
         count(latency.count),
-        short(latency.p50),
-        short(latency.max)
+        format_micros(latency.p50),
+        format_micros(latency.max)
     ));
     let step = round_step(highest);
-    for many in (1..=4).map(|place| step * f64::from(place)).filter(|many| *many <= highest) {
-        line(&mut svg, "grid", (LEFT, y(many)), (RIGHT, y(many)));
-        text(&mut svg, "tick end", (LEFT - 8.0, y(many) + 4.0), &count(many as u64));
+    for value in (1..=4).map(|index| step * f64::from(index)).filter(|value| *value <= highest) {
+        line(&mut svg, "grid", (LEFT, y(value)), (RIGHT, y(value)));
+        text(&mut svg, "tick end", (LEFT - 8.0, y(value) + 4.0), &count(value as u64));
     }
-    for (place, many) in columns.iter().enumerate().filter(|(_, many)| **many > 0.0) {
-        let (left, top) = (LEFT + place as f64 * wide, y(*many).min(BOTTOM - 1.0));
-        rectangle(&mut svg, "column", (left + 0.5, top), (wide - 1.0, BOTTOM - top), 1.0);
+    for (index, value) in columns.iter().enumerate().filter(|(_, value)| **value > 0.0) {
+        let (left, top) = (LEFT + index as f64 * width, y(*value).min(BOTTOM - 1.0));
+        rectangle(&mut svg, "column", (left + 0.5, top), (width - 1.0, BOTTOM - top), 1.0);
     }
     axis(&mut svg);
     for (micros, label) in ticks(low, high) {
@@ -67,33 +67,33 @@ pub(super) fn latency(latency: &Percentiles) -> String {
         ("p99", latency.p99),
         ("p99.9", latency.p99_9),
     ];
-    let mut free = LEFT;
+    let mut next_x = LEFT;
     for (name, micros) in marks {
-        let at = x(micros as f64);
-        line(&mut svg, "mark", (at, TOP - 8.0), (at, BOTTOM));
+        let pos = x(micros as f64);
+        line(&mut svg, "mark", (pos, TOP - 8.0), (pos, BOTTOM));
         // Skip a label that would overlap the previous one. The table lists them all.
         let half = name.len() as f64 * 3.6;
-        if at - half >= free {
-            text(&mut svg, "marked middle", (at, TOP - 13.0), name);
-            free = at + half + 6.0;
+        if pos - half >= next_x {
+            text(&mut svg, "marked middle", (pos, TOP - 13.0), name);
+            next_x = pos + half + 6.0;
         }
     }
     titles(&mut svg, "requests", "how long their clients waited");
-    ended(svg)
+    close_svg(svg)
 }
 
 /// Returns the ticks of a logarithmic scale: powers of ten, and steps between them if there are
 /// few.
 fn ticks(low: f64, high: f64) -> Vec<(f64, String)> {
     let parts: &[f64] = match high - low {
-        wide if wide > 3.0 => &[1.0],
-        wide if wide > 1.2 => &[1.0, 3.0],
+        width if width > 3.0 => &[1.0],
+        width if width > 1.2 => &[1.0, 3.0],
         _ => &[1.0, 1.5, 2.0, 3.0, 5.0, 7.0],
     };
     let powers = low.floor() as i32..=high.ceil() as i32;
     let all = powers.flat_map(|power| parts.iter().map(move |part| part * 10_f64.powi(power)));
     let inside = all.filter(|micros| (low..=high).contains(&micros.log10()));
-    inside.map(|micros| (micros, round_span(micros))).collect()
+    inside.map(|micros| (micros, format_duration(micros))).collect()
 }
 
 /// Returns a round step that gives two to four grid lines below `highest`.
@@ -104,7 +104,7 @@ fn round_step(highest: f64) -> f64 {
 }
 
 /// Formats a round duration: `30 ms`.
-fn round_span(micros: f64) -> String {
+fn format_duration(micros: f64) -> String {
     match micros {
         second if second >= 1e6 => format!("{} s", second / 1e6),
         milli if milli >= 1e3 => format!("{} ms", milli / 1e3),
@@ -117,72 +117,72 @@ pub(super) fn availability(availability: &Availability) -> String {
     let seconds = |slices: usize| slices as u64 * availability.slice_micros / 1_000_000;
     let phases = [("stormy", &availability.stormy), ("healed", &availability.healed)];
     let slices: usize = phases.iter().map(|(_, slices)| slices.len()).sum();
-    let group = slices.div_ceil(MOST_COLUMNS).max(1);
+    let group = slices.div_ceil(MAX_COLUMNS).max(1);
     let columns =
         |slices: &[Slice]| -> Vec<Slice> { slices.chunks(group).map(Slice::sum).collect() };
-    let all: usize = phases.iter().map(|(_, slices)| columns(slices).len()).sum();
+    let total: usize = phases.iter().map(|(_, slices)| columns(slices).len()).sum();
     let gap = 44.0;
-    let wide = ((RIGHT - LEFT - gap) / all.max(1) as f64).min(28.0);
+    let width = ((RIGHT - LEFT - gap) / total.max(1) as f64).min(28.0);
 
     let sums = phases.map(|(_, slices)| Slice::sum(slices));
-    let phrases =
-        |sum: Slice| super::share(sum.served, sum.wanted).unwrap_or("nothing".to_string());
-    let mut svg = begun(&format!(
+    let format_share =
+        |sum: Slice| super::percentage(sum.served, sum.wanted).unwrap_or("nothing".to_string());
+    let mut svg = open_svg(&format!(
         "Share of runs served, by second: {} during faults, {} afterwards",
-        phrases(sums[0]),
-        phrases(sums[1])
+        format_share(sums[0]),
+        format_share(sums[1])
     ));
     let y = |share: f64| BOTTOM - share * (BOTTOM - TOP);
     for (share, label) in [(0.0, "0 %"), (0.5, "50 %"), (1.0, "100 %")] {
         line(&mut svg, "grid", (LEFT, y(share)), (RIGHT, y(share)));
         text(&mut svg, "tick end", (LEFT - 8.0, y(share) + 4.0), label);
     }
-    let (mut left, mut free) = (LEFT, LEFT);
+    let (mut left, mut next_x) = (LEFT, LEFT);
     for ((phase, slices), sum) in phases.into_iter().zip(sums) {
         let columns = columns(slices);
         if columns.is_empty() {
             continue;
         }
-        let most = columns.iter().map(|column| column.wanted).max().unwrap_or(0).max(1);
+        let max = columns.iter().map(|column| column.wanted).max().unwrap_or(0).max(1);
         let label = match phase {
-            "stormy" => format!("during faults, {}", phrases(sum)),
-            _ => format!("after faults, {}", phrases(sum)),
+            "stormy" => format!("during faults, {}", format_share(sum)),
+            _ => format!("after faults, {}", format_share(sum)),
         };
         // Keep the label of a narrow phase inside the chart and clear of the previous label.
-        let begins = left.max(free);
-        let (at, side) = match begins + label.len() as f64 * 8.0 > RIGHT {
+        let start = left.max(next_x);
+        let (pos, side) = match start + label.len() as f64 * 8.0 > RIGHT {
             true => (RIGHT, " end"),
-            false => (begins, ""),
+            false => (start, ""),
         };
-        free = begins + label.len() as f64 * 8.0 + 8.0;
-        text(&mut svg, &format!("phase {phase}{side}"), (at, TOP - 13.0), &label);
-        for (place, column) in columns.iter().enumerate().filter(|(_, column)| column.wanted > 0) {
+        next_x = start + label.len() as f64 * 8.0 + 8.0;
+        text(&mut svg, &format!("phase {phase}{side}"), (pos, TOP - 13.0), &label);
+        for (index, column) in columns.iter().enumerate().filter(|(_, column)| column.wanted > 0) {
             let share = column.served as f64 / column.wanted as f64;
-            let sure = 0.25 + 0.75 * column.wanted as f64 / most as f64;
-            let at = left + place as f64 * wide;
-            let size = ((wide - 1.0).max(0.8), y(0.0) - y(share));
-            rectangle(&mut svg, &format!("served {phase}"), (at, y(share)), size, sure);
+            let opacity = 0.25 + 0.75 * column.wanted as f64 / max as f64;
+            let pos = left + index as f64 * width;
+            let size = ((width - 1.0).max(0.8), y(0.0) - y(share));
+            rectangle(&mut svg, &format!("served {phase}"), (pos, y(share)), size, opacity);
             let missing = (size.0, y(share) - y(1.0));
-            rectangle(&mut svg, "missing", (at, y(1.0)), missing, sure);
+            rectangle(&mut svg, "missing", (pos, y(1.0)), missing, opacity);
         }
-        let every = [1, 2, 5, 10, 20, 60, 120, 300, 600].into_iter().find(|every| {
-            let apart = *every as f64 / seconds(group).max(1) as f64 * wide;
-            apart >= 44.0
+        let interval = [1, 2, 5, 10, 20, 60, 120, 300, 600].into_iter().find(|interval| {
+            let spacing = *interval as f64 / seconds(group).max(1) as f64 * width;
+            spacing >= 44.0
         });
-        let every = every.unwrap_or(1_000);
+        let interval = interval.unwrap_or(1_000);
         let end = seconds(slices.len());
-        for second in (0..=end).step_by(every) {
-            let at = left + second as f64 / seconds(group).max(1) as f64 * wide;
-            if at <= RIGHT {
-                line(&mut svg, "axis", (at, BOTTOM), (at, BOTTOM + 4.0));
-                text(&mut svg, "tick middle", (at, BOTTOM + 18.0), &format!("{second} s"));
+        for second in (0..=end).step_by(interval) {
+            let pos = left + second as f64 / seconds(group).max(1) as f64 * width;
+            if pos <= RIGHT {
+                line(&mut svg, "axis", (pos, BOTTOM), (pos, BOTTOM + 4.0));
+                text(&mut svg, "tick middle", (pos, BOTTOM + 18.0), &format!("{second} s"));
             }
         }
-        left += columns.len() as f64 * wide + gap;
+        left += columns.len() as f64 * width + gap;
     }
     axis(&mut svg);
     titles(&mut svg, "runs served", "virtual time since the phase began");
-    ended(svg)
+    close_svg(svg)
 }
 
 /// Returns a small bar that shows `part` of `whole`.
@@ -196,23 +196,23 @@ pub(super) fn bar(part: u64, whole: u64) -> String {
     )
 }
 
-fn begun(description: &str) -> String {
-    let description = super::escaped(description);
+fn open_svg(description: &str) -> String {
+    let description = super::escape(description);
     format!(
         "<svg class=\"chart\" viewBox=\"0 0 {WIDTH} {HEIGHT}\" role=\"img\" \
          aria-label=\"{description}\">\n"
     )
 }
 
-fn ended(mut svg: String) -> String {
+fn close_svg(mut svg: String) -> String {
     svg.push_str("</svg>\n");
     svg
 }
 
 /// Draws the axis titles.
-fn titles(svg: &mut String, counted: &str, along: &str) {
-    text(svg, "tick", (4.0, 12.0), counted);
-    text(svg, "tick end", (RIGHT, HEIGHT - 8.0), along);
+fn titles(svg: &mut String, y_title: &str, x_title: &str) {
+    text(svg, "tick", (4.0, 12.0), y_title);
+    text(svg, "tick end", (RIGHT, HEIGHT - 8.0), x_title);
 }
 
 fn axis(svg: &mut String) {
@@ -241,7 +241,7 @@ fn rectangle(
 }
 
 fn text(svg: &mut String, class: &str, (x, y): (f64, f64), text: &str) {
-    let text = super::escaped(text);
+    let text = super::escape(text);
     put!(svg, "<text class=\"{class}\" x=\"{x:.1}\" y=\"{y:.1}\">{text}</text>");
 }
 
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_few_round_numbers_mark_the_height() {
+    fn grid_steps_are_round() {
         for (highest, step) in
             [(23_227.0, 5_000.0), (9.0, 2.0), (1.0, 1.0), (480.0, 100.0), (120.0, 50.0)]
         {
@@ -272,13 +272,13 @@ mod tests {
     #[test]
     fn charts_of_one_value_or_none_stay_within_their_bounds() {
         let one = Bucket { from: 0, to: 0, count: 1 };
-        let alone =
+        let single =
             Percentiles { count: 1, p50: 0, p90: 0, p99: 0, p99_9: 0, max: 0, buckets: vec![one] };
         let empty =
             Availability { slice_micros: 1_000_000, stormy: Vec::new(), healed: Vec::new() };
         let long = vec![Slice { wanted: 3, served: 2 }; 1_000];
         let long = Availability { slice_micros: 1_000_000, stormy: long, healed: Vec::new() };
-        for svg in [latency(&alone), availability(&empty), availability(&long)] {
+        for svg in [latency(&single), availability(&empty), availability(&long)] {
             assert!(!svg.contains("NaN") && !svg.contains("inf"), "{svg}");
             for part in svg.split(" x=\"").skip(1) {
                 let x: f64 = part.split('"').next().unwrap_or("").parse().expect("a number");

@@ -5,10 +5,10 @@ use std::fmt::Write;
 use splitbrain::report::{CounterexampleReport, FailureReport};
 use splitbrain::simulate::RunId;
 
-use super::{Contents, escaped, put};
+use super::{Contents, escape, put};
 use crate::print::command::Command;
-use crate::print::measures::alike;
-use crate::print::of;
+use crate::print::metrics::describe_similar;
+use crate::print::quantity;
 use crate::print::simulate::steps;
 
 /// Appends every failure that was kept.
@@ -16,63 +16,69 @@ pub(super) fn failures(body: &mut String, contents: &Contents<'_>) {
     let report = contents.report;
     let failures: Vec<&FailureReport> =
         report.failure.iter().chain(&report.other_failures).collect();
-    for (place, failure) in failures.iter().enumerate() {
+    for (index, failure) in failures.iter().enumerate() {
         put!(body, "<section class=\"failure\">");
         let number = match failures.len() {
             1 => "The failure".to_string(),
-            all => format!("Failure {} of {all}", place + 1),
+            total => format!("Failure {} of {total}", index + 1),
         };
-        let invariant = escaped(&failure.invariant);
+        let invariant = escape(&failure.invariant);
         put!(body, "<h2>{number}: <code>{invariant}</code></h2>");
-        put!(body, "<p class=\"reason\">{}</p>", escaped(reason_of(failure)));
-        let alike = alike(failure);
+        put!(body, "<p class=\"reason\">{}</p>", escape(reason_of(failure)));
+        let similar = describe_similar(failure);
         let (run, seed, steps) = (RunId::of(failure.run), failure.seed, steps(failure));
-        let run = format!("Found in {run} of seed {seed}{steps}, {alike}.");
-        put!(body, "<p class=\"note\">{}</p>", escaped(&run));
-        commands(body, contents, place);
-        if let Some(one) = &failure.counterexample {
-            if let Some(left) = one.plan.as_ref().filter(|left| **left != failure.plan) {
-                put!(body, "<p>Shrunk fault plan:</p><pre>{}</pre>", escaped(left));
+        let run = format!("Found in {run} of seed {seed}{steps}, {similar}.");
+        put!(body, "<p class=\"note\">{}</p>", escape(&run));
+        commands(body, contents, index);
+        if let Some(counterexample) = &failure.counterexample {
+            if let Some(shrunk) =
+                counterexample.plan.as_ref().filter(|shrunk| **shrunk != failure.plan)
+            {
+                put!(body, "<p>Shrunk fault plan:</p><pre>{}</pre>", escape(shrunk));
             }
-            diagram(body, one);
+            diagram(body, counterexample);
         }
         if !failure.plan.is_empty() {
             put!(
                 body,
                 "<details><summary>Original fault plan</summary><pre>{}</pre></details>",
-                escaped(&failure.plan)
+                escape(&failure.plan)
             );
         }
         put!(body, "</section>");
     }
 }
 
-fn commands(body: &mut String, contents: &Contents<'_>, place: usize) {
-    let saved = contents.saved.get(place).and_then(Option::as_ref);
+fn commands(body: &mut String, contents: &Contents<'_>, index: usize) {
+    let saved = contents.saved.get(index).and_then(Option::as_ref);
     let replay = saved.map(|path| Command::new(contents.program, "replay").file(path).to_string());
-    let commands = replay.iter().chain(contents.again.get(place)).map(|command| escaped(command));
+    let commands = replay.iter().chain(contents.reruns.get(index)).map(|command| escape(command));
     put!(body, "<pre class=\"commands\">{}</pre>", commands.collect::<Vec<_>>().join("\n"));
 }
 
-fn diagram(body: &mut String, one: &CounterexampleReport) {
-    let (steps, nodes) = (of(one.steps as u64, "step"), of(one.nodes as u64, "node"));
-    let steps_in_words = one.story.steps_in_words();
-    let last = match one.story.left_out {
+fn diagram(body: &mut String, counterexample: &CounterexampleReport) {
+    let (steps, nodes) = (
+        quantity(counterexample.steps as u64, "step"),
+        quantity(counterexample.nodes as u64, "node"),
+    );
+    let step_texts = counterexample.story.steps_in_words();
+    let last = match counterexample.story.left_out {
         0 => String::new(),
-        _ => format!(", the last {} of them shown", one.story.steps.len()),
+        _ => format!(", the last {} of them shown", counterexample.story.steps.len()),
     };
-    let later = one.later.map_or(String::new(), |later| format!("; {}", later.in_words()));
+    let outlook =
+        counterexample.later.map_or(String::new(), |outlook| format!("; {}", outlook.in_words()));
     // Embed it as an image, so that its CSS classes do not clash with the page or other diagrams.
     put!(
         body,
-        "<figure><img class=\"diagram\" alt=\"{}\" src=\"data:image/svg+xml,{}\"><figcaption>{steps}, {nodes}{last}{later}</figcaption></figure>",
-        escaped(&steps_in_words.join("\n")),
-        percent_encoded(&one.story.to_svg())
+        "<figure><img class=\"diagram\" alt=\"{}\" src=\"data:image/svg+xml,{}\"><figcaption>{steps}, {nodes}{last}{outlook}</figcaption></figure>",
+        escape(&step_texts.join("\n")),
+        percent_encoded(&counterexample.story.to_svg())
     );
     put!(
         body,
         "<details><summary>Step by step</summary><pre>{}</pre></details>",
-        escaped(&steps_in_words.join("\n"))
+        escape(&step_texts.join("\n"))
     );
 }
 
@@ -105,7 +111,7 @@ mod tests {
     use super::percent_encoded;
 
     #[test]
-    fn no_byte_of_an_address_is_markup() {
+    fn markup_is_percent_encoded() {
         assert_eq!(percent_encoded("<a b='ü#\"%\">"), "%3Ca%20b=%27%C3%BC%23%22%25%22%3E");
     }
 }

@@ -11,9 +11,9 @@ use splitbrain::catalog::Parameter;
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Requests, Slice};
 
-use super::measures::{lasted, share, short, tenths_in_words};
-use super::simulate::{MEANT_FOR_EXPLORING, RunCounts, covered, fault_kinds};
-use super::{changed_parameters, count, of, progress_in_words};
+use super::metrics::{format_micros, format_tenths, format_virtual_time, percentage};
+use super::simulate::{EXPLORATION_ONLY, RunCounts, describe_extent, fault_kinds};
+use super::{changed_parameters, count, describe_progress, quantity};
 
 const STYLE: &str = include_str!("style.css");
 
@@ -27,9 +27,9 @@ pub(crate) struct Contents<'a> {
     pub(crate) program: &'a str,
     /// For each kept failure: the path of its counterexample, and the command that repeats its run.
     pub(crate) saved: &'a [Option<String>],
-    pub(crate) again: &'a [String],
+    pub(crate) reruns: &'a [String],
     /// The commands to suggest if a scenario that is meant for exploration fails in simulation.
-    pub(crate) instead: &'a [String],
+    pub(crate) suggestions: &'a [String],
 }
 
 /// Returns the page.
@@ -40,15 +40,15 @@ pub(crate) fn page(contents: &Contents<'_>) -> String {
     tiles(&mut body, report, contents.runs);
     if let Some(requests) = report.measured.as_ref().and_then(|measured| measured.requests.as_ref())
     {
-        pictures(&mut body, requests);
+        chart_sections(&mut body, requests);
     }
     failures::failures(&mut body, contents);
     body.push_str("<div class=\"columns\">\n");
     goals(&mut body, report);
-    tallies(&mut body, report, contents.runs);
+    fault_table(&mut body, report, contents.runs);
     body.push_str("</div>\n");
     system(&mut body, report, contents.parameters);
-    let title = escaped(&format!("{} {}", report.system.model, report.system.scenario));
+    let title = escape(&format!("{} {}", report.system.model, report.system.scenario));
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta \
          name=\"viewport\" content=\"width=device-width,initial-scale=1\">\n<meta \
@@ -66,10 +66,10 @@ macro_rules! put {
 use put;
 
 /// Escapes `text` for use in elements and attributes.
-fn escaped(text: &str) -> String {
+fn escape(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
+    for ch in text.chars() {
+        match ch {
             '&' => safe.push_str("&amp;"),
             '<' => safe.push_str("&lt;"),
             '>' => safe.push_str("&gt;"),
@@ -84,7 +84,7 @@ fn escaped(text: &str) -> String {
 fn head(body: &mut String, contents: &Contents<'_>) {
     let report = contents.report;
     let system = &report.system;
-    let (mood, sign, word) = match (&report.verdict, &system.bug) {
+    let (tone, sign, word) = match (&report.verdict, &system.bug) {
         (Verdict::Holds { .. }, None) => ("good", "✓", "holds"),
         (Verdict::Holds { .. }, Some(_)) => ("unsure", "?", "not reached within these bounds"),
         (Verdict::Violated { .. }, _) => ("bad", "✗", "violated"),
@@ -92,60 +92,57 @@ fn head(body: &mut String, contents: &Contents<'_>) {
         (Verdict::Vacuous { .. }, _) => ("unsure", "∅", "vacuous"),
     };
     let bug = system.bug.as_ref().map_or(String::new(), |bug| format!(" with bug {bug}"));
-    let name = escaped(&format!("{} {}{bug}", system.model, system.scenario));
-    put!(body, "<header class=\"{mood}\">");
-    put!(body, "<p class=\"kicker\">{} · simulation</p>", escaped(contents.program));
+    let name = escape(&format!("{} {}{bug}", system.model, system.scenario));
+    put!(body, "<header class=\"{tone}\">");
+    put!(body, "<p class=\"kicker\">{} · simulation</p>", escape(contents.program));
     put!(body, "<h1>{name} <span class=\"verdict\">{sign} {word}</span></h1>");
-    let why = match &report.verdict {
+    let message = match &report.verdict {
         Verdict::Holds { .. } => None,
         Verdict::Violated { invariant, reason } => {
             let reason = report.failure.as_ref().map_or(&reason[..], failures::reason_of);
             Some(format!("{invariant}: {reason}"))
         }
-        Verdict::Inconclusive { why, .. } => Some(why.clone()),
+        Verdict::Inconclusive { why: message, .. } => Some(message.clone()),
         Verdict::Vacuous { missing } => Some(format!("never reached: {}", missing.join(", "))),
     };
-    if let Some(why) = why {
-        put!(body, "<p class=\"why\">{}</p>", escaped(&why));
+    if let Some(message) = message {
+        put!(body, "<p class=\"why\">{}</p>", escape(&message));
     }
-    if !contents.instead.is_empty() {
-        put!(
-            body,
-            "<p class=\"why\">The scenario is meant for {MEANT_FOR_EXPLORING}. Instead:</p>"
-        );
-        put!(body, "<pre class=\"commands\">{}</pre>", escaped(&contents.instead.join("\n")));
+    if !contents.suggestions.is_empty() {
+        put!(body, "<p class=\"why\">The scenario is meant for {EXPLORATION_ONLY}. Instead:</p>");
+        put!(body, "<pre class=\"commands\">{}</pre>", escape(&contents.suggestions.join("\n")));
     }
-    put!(body, "<p class=\"covered\">{}</p>", escaped(&covered(report, contents.runs)));
+    put!(body, "<p class=\"covered\">{}</p>", escape(&describe_extent(report, contents.runs)));
     put!(body, "</header>");
 }
 
 fn tiles(body: &mut String, report: &SimulateReport, runs: RunCounts) {
     let (all_runs, measured_run) =
         (runs.timed + runs.paced, if runs.timed > 0 { "timed run" } else { "run" });
-    let mut all = vec![
+    let mut tiles = vec![
         Tile(
             count(all_runs),
             if all_runs == 1 { "run" } else { "runs" }.to_string(),
             format!("{} failed", count(report.failures)),
         ),
         Tile(
-            lasted(report.virtual_micros),
+            format_virtual_time(report.virtual_micros),
             "virtual time".to_string(),
-            of(report.tally.steps, "step"),
+            quantity(report.tally.steps, "step"),
         ),
     ];
     if let Some(measured) = &report.measured {
-        all.extend(measured.requests.iter().flat_map(of_requests));
+        tiles.extend(measured.requests.iter().flat_map(request_tiles));
         for (name, times) in &measured.counts {
-            let each = (times * 10).checked_div(report.runs).unwrap_or(0);
-            let each = format!("{} per {measured_run}", tenths_in_words(each));
-            all.push(Tile(count(*times), (*name).to_string(), each));
+            let per_run = (times * 10).checked_div(report.runs).unwrap_or(0);
+            let per_run = format!("{} per {measured_run}", format_tenths(per_run));
+            tiles.push(Tile(count(*times), (*name).to_string(), per_run));
         }
     }
     put!(body, "<div class=\"tiles\">");
-    for Tile(value, what, more) in &all {
-        let (value, what, more) = (escaped(value), escaped(what), escaped(more));
-        put!(body, "<div><b>{value}</b><span>{what}</span><small>{more}</small></div>");
+    for Tile(value, label, detail) in &tiles {
+        let (value, label, detail) = (escape(value), escape(label), escape(detail));
+        put!(body, "<div><b>{value}</b><span>{label}</span><small>{detail}</small></div>");
     }
     put!(body, "</div>");
 }
@@ -154,44 +151,45 @@ fn tiles(body: &mut String, report: &SimulateReport, runs: RunCounts) {
 struct Tile(String, String, String);
 
 /// Returns the tiles about requests.
-fn of_requests(requests: &Requests) -> Vec<Tile> {
-    let mut all = vec![Tile(
+fn request_tiles(requests: &Requests) -> Vec<Tile> {
+    let mut tiles = vec![Tile(
         count(requests.answered),
         "requests answered".to_string(),
         format!("of {} asked", count(requests.asked)),
     )];
     if let Some(latency) = &requests.latency {
-        all.push(Tile(
-            short(latency.p50),
+        tiles.push(Tile(
+            format_micros(latency.p50),
             "median wait".to_string(),
-            format!("p99 {}", short(latency.p99)),
+            format!("p99 {}", format_micros(latency.p99)),
         ));
     }
     let available = |slices: &[Slice]| {
         let sum = Slice::sum(slices);
-        share(sum.served, sum.wanted)
+        percentage(sum.served, sum.wanted)
     };
     let availability = &requests.availability;
-    if let Some(stormy) = available(&availability.stormy) {
-        let healed = available(&availability.healed);
-        let healed = healed.map_or(String::new(), |healed| format!("{healed} after faults stop"));
-        all.push(Tile(stormy, "available during faults".to_string(), healed));
+    if let Some(during_faults) = available(&availability.stormy) {
+        let after_faults = available(&availability.healed);
+        let after_faults = after_faults
+            .map_or(String::new(), |after_faults| format!("{after_faults} after faults stop"));
+        tiles.push(Tile(during_faults, "available during faults".to_string(), after_faults));
     }
     if let Some(tenths) = requests.tenths_of_messages_each {
-        let given_up = format!("{} abandoned", count(requests.given_up));
-        all.push(Tile(tenths_in_words(tenths), "messages per answer".to_string(), given_up));
+        let abandoned = format!("{} abandoned", count(requests.given_up));
+        tiles.push(Tile(format_tenths(tenths), "messages per answer".to_string(), abandoned));
     }
-    all
+    tiles
 }
 
-fn pictures(body: &mut String, requests: &Requests) {
+fn chart_sections(body: &mut String, requests: &Requests) {
     if let Some(latency) = &requests.latency {
         put!(body, "<section>\n<h2>How long clients waited</h2>");
         put!(
             body,
             "<p class=\"note\">The time from a request’s first attempt to its answer; \
              {}, on a logarithmic scale.</p>",
-            of(latency.count, "request")
+            quantity(latency.count, "request")
         );
         body.push_str(&charts::latency(latency));
         put!(body, "<table class=\"percentiles\"><tr>");
@@ -204,7 +202,7 @@ fn pictures(body: &mut String, requests: &Requests) {
         ];
         columns.iter().for_each(|(name, _)| put!(body, "<th>{name}</th>"));
         put!(body, "</tr><tr>");
-        columns.iter().for_each(|(_, micros)| put!(body, "<td>{}</td>", short(*micros)));
+        columns.iter().for_each(|(_, micros)| put!(body, "<td>{}</td>", format_micros(*micros)));
         put!(body, "</tr></table>\n</section>");
     }
     let availability = &requests.availability;
@@ -226,32 +224,32 @@ fn goals(body: &mut String, report: &SimulateReport) {
     }
     put!(body, "<section>\n<h2>Goals reached</h2>\n<table>");
     for (name, runs) in &report.goals {
-        let of_all = share(*runs, report.runs).unwrap_or_default();
-        let sentence = report.system.goals.iter().find(|(goal, _)| goal == name);
-        let sentence = sentence.map_or("", |(_, sentence)| sentence);
+        let percent = percentage(*runs, report.runs).unwrap_or_default();
+        let description = report.system.goals.iter().find(|(goal, _)| goal == name);
+        let description = description.map_or("", |(_, description)| description);
         let bar = charts::bar(*runs, report.runs);
         put!(
             body,
             "<tr title=\"{}\"><th>{}</th><td class=\"bar\">{bar}</td><td class=\"number\">{}</td>\
-             <td class=\"number\">{of_all}</td></tr>",
-            escaped(sentence),
-            escaped(name),
+             <td class=\"number\">{percent}</td></tr>",
+            escape(description),
+            escape(name),
             count(*runs),
         );
     }
     put!(body, "</table>\n</section>");
 }
 
-fn tallies(body: &mut String, report: &SimulateReport, runs: RunCounts) {
+fn fault_table(body: &mut String, report: &SimulateReport, runs: RunCounts) {
     let kinds = fault_kinds(&report.tally);
     put!(body, "<section>\n<h2>Faults</h2>\n<table>");
-    for (times, _, many) in kinds.iter().filter(|(times, ..)| *times > 0) {
-        let each = runs.tenths_per_run(*times);
+    for (times, _, label) in kinds.iter().filter(|(times, ..)| *times > 0) {
+        let per_run = runs.tenths_per_run(*times);
         put!(
             body,
-            "<tr><th>{many}</th><td class=\"number\">{}</td><td class=\"number\">{} per run</td></tr>",
+            "<tr><th>{label}</th><td class=\"number\">{}</td><td class=\"number\">{} per run</td></tr>",
             count(*times),
-            tenths_in_words(each)
+            format_tenths(per_run)
         );
     }
     if kinds.iter().all(|(times, ..)| *times == 0) {
@@ -263,25 +261,26 @@ fn tallies(body: &mut String, report: &SimulateReport, runs: RunCounts) {
 fn system(body: &mut String, report: &SimulateReport, parameters: &[Parameter]) {
     let system = &report.system;
     put!(body, "<section>\n<h2>What was checked</h2>\n<dl>");
-    for (name, sentence, _) in &system.invariants {
-        put!(body, "<dt>{}</dt><dd>{}</dd>", escaped(name), escaped(sentence));
+    for (name, description, _) in &system.invariants {
+        put!(body, "<dt>{}</dt><dd>{}</dd>", escape(name), escape(description));
     }
-    if let Some((name, sentence)) = progress_in_words(system) {
-        put!(body, "<dt>{}</dt><dd>{}</dd>", escaped(&name), escaped(&sentence));
+    if let Some((name, description)) = describe_progress(system) {
+        put!(body, "<dt>{}</dt><dd>{}</dd>", escape(&name), escape(&description));
     }
     put!(body, "</dl>");
     if system.only.is_some() {
         put!(body, "<p class=\"note\">No other invariant was checked.</p>");
     }
     let set = changed_parameters(system, parameters);
-    put!(body, "<p class=\"note\">{}</p>", escaped(&system.assumptions.join(" · ")));
+    put!(body, "<p class=\"note\">{}</p>", escape(&system.assumptions.join(" · ")));
     if !set.is_empty() {
-        put!(body, "<p class=\"note\">{}</p>", escaped(&set.join(", ")));
+        put!(body, "<p class=\"note\">{}</p>", escape(&set.join(", ")));
     }
     if !report.marks.is_empty() {
         put!(body, "<h3>Lines of the bug</h3>\n<table>");
         for (mark, (runs, times)) in &report.marks {
-            let (mark, runs, times) = (escaped(mark), of(*runs, "run"), of(*times, "time"));
+            let (mark, runs, times) =
+                (escape(mark), quantity(*runs, "run"), quantity(*times, "time"));
             put!(
                 body,
                 "<tr><th>{mark}</th><td class=\"number\">{times}</td><td class=\"number\">in \
@@ -295,16 +294,16 @@ fn system(body: &mut String, report: &SimulateReport, parameters: &[Parameter]) 
         body,
         "<footer>seed {} · fingerprint <code>{}</code></footer>",
         report.seed,
-        escaped(&report.digest)
+        escape(&report.digest)
     );
 }
 
 #[cfg(test)]
 mod tests {
-    use super::escaped;
+    use super::escape;
 
     #[test]
-    fn nothing_in_a_text_is_markup() {
-        assert_eq!(escaped("<b a=\"1\">'&"), "&lt;b a=&quot;1&quot;&gt;&#39;&amp;");
+    fn markup_is_escaped() {
+        assert_eq!(escape("<b a=\"1\">'&"), "&lt;b a=&quot;1&quot;&gt;&#39;&amp;");
     }
 }

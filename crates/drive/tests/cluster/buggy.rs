@@ -38,7 +38,7 @@ pub struct Buggy {
 }
 
 impl Buggy {
-    fn makes(&self, bug: Bug) -> bool {
+    fn has_bug(&self, bug: Bug) -> bool {
         self.bug == Some(bug)
     }
 
@@ -56,12 +56,12 @@ impl Buggy {
         let votes = sent.iter().any(|(_, it)| matches!(it, Message::Vote { granted: true, .. }));
         let is_elected = events.iter().any(|event| matches!(event, Event::Elected { .. }));
         for (timer, delay) in
-            timers.into_iter().filter(|_| !(votes && self.makes(Bug::VoterDoesNotWait)))
+            timers.into_iter().filter(|_| !(votes && self.has_bug(Bug::VoterDoesNotWait)))
         {
             out.set_timer(timer, delay);
         }
         for timer in cancelled {
-            if !(timer == Timer::Heartbeat && self.makes(Bug::HeartbeatsGoOn)) {
+            if !(timer == Timer::Heartbeat && self.has_bug(Bug::HeartbeatsGoOn)) {
                 out.cancel_timer(timer);
             }
         }
@@ -97,7 +97,7 @@ impl Protocol for Buggy {
 
     fn restart(&self, crashed: &State<Total>, out: &mut Outbox<Self>) -> State<Total> {
         let (mut state, _) = out.embed(out.cluster(), |out| self.raft.restart(crashed, out));
-        if self.makes(Bug::RestartRaisesTerm) {
+        if self.has_bug(Bug::RestartRaisesTerm) {
             (state.term, state.voted_for) = (state.term.next(), None);
         }
         state
@@ -111,13 +111,13 @@ impl Protocol for Buggy {
         out: &mut Outbox<Self>,
     ) {
         let is_rival = matches!((&state.role, &message), (Role::Candidate { .. }, Message::Append { term, .. }) if *term == state.term);
-        if !(is_rival && self.makes(Bug::CandidateIsDeaf)) {
+        if !(is_rival && self.has_bug(Bug::CandidateIsDeaf)) {
             self.call(state, out, |node| node.on_message(from, message));
         }
     }
 
     fn on_timeout(&self, state: &mut State<Total>, timer: Timer, out: &mut Outbox<Self>) {
-        if timer == Timer::Election && self.makes(Bug::TermSkips) {
+        if timer == Timer::Election && self.has_bug(Bug::TermSkips) {
             state.term = state.term.next();
         }
         if timer != Timer::Heartbeat || state.leads() {

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use splitbrain::catalog::build;
-use splitbrain::conformance::{Followed, Handlers, Log, cover, log_of};
+use splitbrain::conformance::{Handlers, Log, LogReport, generate_tests, log_of};
 use splitbrain::engine::{Replay, replay, walk};
-use splitbrain::settings::Firing;
+use splitbrain::settings::TimerBound;
 use splitbrain::{ClientId, Faults, Scenario, To, Units};
 use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{self, Input, Raft, RaftModel, Timer, Timing};
@@ -27,9 +27,9 @@ fn server(bug: Option<Bug>) -> Buggy {
 }
 
 /// Runs three servers on sockets and files. One after the other crashes, and then all do.
-fn check_real_logs(bug: Option<Bug>, folder: &Path) -> Followed {
+fn check_real_logs(bug: Option<Bug>, dir: &Path) -> LogReport {
     let (ports, addresses) = ports();
-    let start = || Cluster::of(&server(bug), &ports, &addresses, folder);
+    let start = || Cluster::with_protocol(&server(bug), &ports, &addresses, dir);
     for crashed in 0..3 {
         let mut cluster = start();
         // With two commands, a leader sends an append after a commit even if it then crashes.
@@ -38,29 +38,26 @@ fn check_real_logs(bug: Option<Bug>, folder: &Path) -> Followed {
         drop(cluster.servers.remove(crashed as usize));
         assert_eq!(cluster.add(3 * crashed + 2, 1), 3 * crashed + 3);
     }
-    let log = Log::read(["n0", "n1", "n2"].map(|node| folder.join(node).with_extension("jsonl")));
-    model("storm", 0).follow(&log.expect("the logs").always("all"))
+    let log = Log::read(["n0", "n1", "n2"].map(|node| dir.join(node).with_extension("jsonl")));
+    model("storm", 0).check_log(&log.expect("the logs").always("all"))
 }
 
 #[test]
-fn the_logs_of_nodes_that_crash_fit_their_model() {
-    let followed = check_real_logs(None, tempfile::tempdir().expect("a folder").path());
-    followed.assert_fits();
-    assert!(
-        followed.steps > 30 && followed.guessed.is_empty() && followed.notes.is_empty(),
-        "{followed}"
-    );
+fn logs_of_crashing_nodes_conform() {
+    let report = check_real_logs(None, tempfile::tempdir().expect("a folder").path());
+    report.assert_conforms();
+    assert!(report.steps > 30 && report.guessed.is_empty() && report.notes.is_empty(), "{report}");
 }
 
 #[test]
-fn those_of_nodes_with_a_bug_do_not() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let followed = check_real_logs(Some(Bug::CommitIsNotSent), folder.path());
-    let differs = &followed.assert_does_not_fit().could[0].differences[0];
+fn logs_of_buggy_nodes_do_not_conform() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let report = check_real_logs(Some(Bug::CommitIsNotSent), dir.path());
+    let difference = &report.assert_does_not_conform().could[0].differences[0];
     assert_eq!(
-        (differs.field.as_str(), differs.system.as_str()),
+        (difference.field.as_str(), difference.system.as_str()),
         ("append.commit", "0"),
-        "{followed}"
+        "{report}"
     );
 }
 
@@ -76,33 +73,33 @@ fn system(bug: Option<Bug>) -> Scenario<Buggy> {
         raft::state_machine_safety(),
     ];
     let scenario = Scenario::new("buggy", server(bug), 3)
-        .timer("elections", |timer| *timer == Timer::Election, Firing::Times(5))
-        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, Firing::Times(4))
+        .timer("elections", |timer| *timer == Timer::Election, TimerBound::Times(5))
+        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, TimerBound::Times(4))
         .client((0..4).map(|serial| (To::Any, Input::Command(command(serial)))))
         .faults(Faults { crashes: 1, restarts: 1, drops: 2, ..Faults::NONE });
     invariants.into_iter().fold(scenario, |scenario, it| scenario.invariant(it.seen_through()))
 }
 
 /// Returns whether the log of some random walk fails to conform.
-fn shows_in_a_log(bug: Option<Bug>) -> bool {
+fn is_detected_in_logs(bug: Option<Bug>) -> bool {
     let (system, model) = (system(bug), model("storm", 0));
     (0..150).any(|seed| {
         let run = walk(&system, (seed, 0), 60);
-        let followed =
-            model.follow(&Log::new("log", log_of(&system, &run).expect("a run")).always("all"));
-        !followed.verdict.holds() && followed.assert_does_not_fit().line > 0
+        let report =
+            model.check_log(&Log::new("log", log_of(&system, &run).expect("a run")).always("all"));
+        !report.verdict.holds() && report.assert_does_not_conform().line > 0
     })
 }
 
 #[test]
 fn ten_bugs_that_break_no_invariant_are_found() {
     let scenarios = [model("election", 0), model("replication", 2), model("takeover", 2)];
-    let suite = cover(&scenarios, 5_000, &mut |_, _| None).expect("tests").suite;
-    let replayed = |bug| suite.replay(|test| Handlers::new(server(bug), test.nodes));
-    assert_eq!(replayed(None), []);
-    assert!(!shows_in_a_log(None));
+    let suite = generate_tests(&scenarios, 5_000, &mut |_, _| None).expect("tests").suite;
+    let run_suite = |bug| suite.replay(|test| Handlers::new(server(bug), test.nodes));
+    assert_eq!(run_suite(None), []);
+    assert!(!is_detected_in_logs(None));
     // A log does not say which timers are set, and a follower seldom lacks only some entries.
-    for (bug, field, by_a_log) in [
+    for (bug, field, found_by_log) in [
         (Bug::VoterDoesNotWait, "one of sets", false),
         (Bug::HeartbeatsGoOn, "one of timers", true),
         (Bug::SilentToOldCandidates, "one of sends", true),
@@ -118,9 +115,9 @@ fn ten_bugs_that_break_no_invariant_are_found() {
         for run in (0..20).map(|seed| walk(&system, (seed, 0), 60)) {
             assert_eq!(replay(&system, &run, None), Replay::RanToEnd, "{bug:?}");
         }
-        let found = replayed(Some(bug));
+        let found = run_suite(Some(bug));
         let mut differences = found.iter().flat_map(|divergence| &divergence.differences);
         assert!(differences.any(|it| it.field.contains(field)), "{bug:?}: {found:?}");
-        assert!(!by_a_log || shows_in_a_log(Some(bug)), "{bug:?}");
+        assert!(!found_by_log || is_detected_in_logs(Some(bug)), "{bug:?}");
     }
 }

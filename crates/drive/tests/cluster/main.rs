@@ -30,27 +30,32 @@ fn ports() -> (Vec<TcpListener>, Vec<SocketAddr>) {
 /// A cluster that runs, and the answers it gives.
 struct Cluster {
     servers: Vec<Running<Buggy>>,
-    answers: Receiver<(u32, u32)>,
+    replies: Receiver<(u32, u32)>,
 }
 
 impl Cluster {
-    fn start(ports: &[TcpListener], addresses: &[SocketAddr], folder: &Path) -> Cluster {
-        Cluster::of(&Buggy { raft: Raft::new(Total(0)), bug: None }, ports, addresses, folder)
+    fn start(ports: &[TcpListener], addresses: &[SocketAddr], dir: &Path) -> Cluster {
+        Cluster::with_protocol(
+            &Buggy { raft: Raft::new(Total(0)), bug: None },
+            ports,
+            addresses,
+            dir,
+        )
     }
 
-    fn of(
+    fn with_protocol(
         server: &Buggy,
         ports: &[TcpListener],
         addresses: &[SocketAddr],
-        folder: &Path,
+        dir: &Path,
     ) -> Cluster {
-        let (sender, answers) = channel();
-        let server = |(at, port): (usize, &TcpListener)| {
+        let (sender, replies) = channel();
+        let server = |(index, port): (usize, &TcpListener)| {
             let (me, port, sender) =
-                (NodeId::at(at), port.try_clone().expect("it"), sender.clone());
+                (NodeId::at(index), port.try_clone().expect("it"), sender.clone());
             let driver = Driver::new(server.clone(), me, port, addresses).expect("its place");
-            let driver = driver.log(folder.join(format!("{me}.jsonl"))).expect("its own log");
-            let driver = driver.file(folder.join(me.to_string())).expect("its own file");
+            let driver = driver.log(dir.join(format!("{me}.jsonl"))).expect("its own log");
+            let driver = driver.file(dir.join(me.to_string())).expect("its own file");
             let started = driver.start(move |event| {
                 if let Event::Replied { serial, output, .. } = event {
                     // The test may already have finished.
@@ -59,7 +64,7 @@ impl Cluster {
             });
             started.expect("a thread")
         };
-        Cluster { servers: ports.iter().enumerate().map(server).collect(), answers }
+        Cluster { servers: ports.iter().enumerate().map(server).collect(), replies }
     }
 
     /// Adds a number, and returns the total.
@@ -70,9 +75,8 @@ impl Cluster {
             for server in &self.servers {
                 server.input(Input::Command(request.clone()));
             }
-            while let Ok((answered, total)) = self.answers.recv_timeout(Duration::from_millis(250))
-            {
-                if answered == serial {
+            while let Ok((replied, total)) = self.replies.recv_timeout(Duration::from_millis(250)) {
+                if replied == serial {
                     return total;
                 }
             }
@@ -82,50 +86,50 @@ impl Cluster {
 }
 
 #[test]
-fn a_cluster_that_was_stopped_goes_on_from_its_files() {
-    let ((ports, addresses), folder) = (ports(), tempfile::tempdir().expect("a folder"));
-    let cluster = Cluster::start(&ports, &addresses, folder.path());
+fn stopped_cluster_restarts_from_its_files() {
+    let ((ports, addresses), dir) = (ports(), tempfile::tempdir().expect("a folder"));
+    let cluster = Cluster::start(&ports, &addresses, dir.path());
     assert_eq!(cluster.add(0, 5), 5);
     cluster.servers.into_iter().for_each(|server| server.stop().expect("it ran until now"));
 
-    let cluster = Cluster::start(&ports, &addresses, folder.path());
+    let cluster = Cluster::start(&ports, &addresses, dir.path());
     assert_eq!(cluster.add(1, 1), 6);
     drop(cluster);
 
-    std::fs::write(folder.path().join("cut"), "[[\"n0\",3],{\"term\":").expect("a file");
-    for (file, wrong) in [
+    std::fs::write(dir.path().join("cut"), "[[\"n0\",3],{\"term\":").expect("a file");
+    for (file, expected) in [
         ("n1", "n1 belongs to n1 of 3 nodes, not to n0 of 3"),
         ("cut", "cut has no state: EOF while parsing"),
         ("", "cannot be read: "),
     ] {
         let port = ports[0].try_clone().expect("it");
         let driver = Driver::new(Raft::new(Total(0)), NodeId(0), port, &addresses);
-        let error = driver.expect("its place").file(folder.path().join(file)).expect_err(wrong);
-        assert!(error.to_string().contains(wrong), "{error}");
+        let error = driver.expect("its place").file(dir.path().join(file)).expect_err(expected);
+        assert!(error.to_string().contains(expected), "{error}");
     }
 }
 
 #[test]
-fn a_cluster_minds_nobody_who_speaks_nonsense() {
-    let ((ports, addresses), folder) = (ports(), tempfile::tempdir().expect("a folder"));
-    let cluster = Cluster::start(&ports, &addresses, folder.path());
-    for nonsense in ["GET / HTTP/1.1\r\n", "[\"n9\",{\"vote\":{\"term\":1,\"granted\":true}}]\n"] {
+fn cluster_ignores_malformed_messages() {
+    let ((ports, addresses), dir) = (ports(), tempfile::tempdir().expect("a folder"));
+    let cluster = Cluster::start(&ports, &addresses, dir.path());
+    for garbage in ["GET / HTTP/1.1\r\n", "[\"n9\",{\"vote\":{\"term\":1,\"granted\":true}}]\n"] {
         let mut stream = TcpStream::connect(addresses[0]).expect("it listens");
-        stream.write_all(nonsense.as_bytes()).expect("it reads");
+        stream.write_all(garbage.as_bytes()).expect("it reads");
         assert_eq!(stream.read(&mut [0]).unwrap_or(0), 0, "it closes the connection");
     }
     assert_eq!(cluster.add(0, 5), 5);
 }
 
 #[test]
-fn addresses_have_to_be_near_and_in_their_place() {
+fn addresses_must_be_loopback_and_match_the_listener() {
     let ((mut ports, mut addresses), protocol) = (ports(), Raft::new(Total(0)));
     let misplaced = Driver::new(protocol.clone(), NodeId(1), ports.remove(0), &addresses);
     assert!(misplaced.unwrap_err().to_string().starts_with("n1 listens at 127.0.0.1:"));
     // The only non-loopback address that refers to this machine.
     addresses[2].set_ip([0, 0, 0, 0].into());
-    let far = Driver::new(protocol, NodeId(1), ports.remove(0), &addresses);
-    assert!(far.unwrap_err().to_string().contains("is not a loopback address"));
+    let remote = Driver::new(protocol, NodeId(1), ports.remove(0), &addresses);
+    assert!(remote.unwrap_err().to_string().contains("is not a loopback address"));
 }
 
 /// Sends itself a message every five milliseconds, and emits the send and receive times.
@@ -209,34 +213,34 @@ fn a_message_that_a_node_defers_waits_for_its_state() {
 }
 
 #[test]
-fn a_node_that_cannot_remember_ends() {
-    let ((mut ports, addresses), folder) = (ports(), tempfile::tempdir().expect("a folder"));
-    let file = folder.path().join("n0");
+fn node_stops_if_it_cannot_save_its_state() {
+    let ((mut ports, addresses), dir) = (ports(), tempfile::tempdir().expect("a folder"));
+    let file = dir.path().join("n0");
     let driver = Driver::new(Raft::new(Total(0)), NodeId(0), ports.remove(0), &addresses);
     let driver = driver.expect("its place").file(&file).expect("there is no file yet");
     std::fs::create_dir(&file).expect("something in its place");
     let server = driver.start(|_| {}).expect("a thread");
-    let says_no = |_| {
+    let rejects_input = |_| {
         std::thread::sleep(Duration::from_millis(10));
         !server.input(Input::Transfer(NodeId(1)))
     };
-    assert!((0..6_000).any(says_no), "it goes on for a minute");
+    assert!((0..6_000).any(rejects_input), "it goes on for a minute");
     let error = server.stop().expect_err("it cannot write");
     assert!(error.to_string().contains(&file.display().to_string()), "{error}");
 }
 
 /// `cargo test -p splitbrain-drive` builds the example and runs this.
 #[test]
-fn three_processes_lose_their_leader_and_no_command() {
+fn committed_command_survives_a_killed_leader() {
     let test = std::env::current_exe().expect("this test");
     let profile = test.ancestors().nth(2).expect("target/PROFILE/deps/THIS");
     let program = profile.join("examples/three_processes");
     let output = Command::new(program.with_extension(std::env::consts::EXE_EXTENSION)).output();
     let output = output.expect("`cargo test` builds examples");
-    let printed = String::from_utf8_lossy(&output.stdout);
-    let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{printed}{errors}");
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{stdout}{stderr}");
     for part in ["leads term", "answers: 0 + 5 = 5", "is killed", "answers: 5 + 1 = 6"] {
-        assert!(printed.contains(part), "{part} is not in:\n{printed}");
+        assert!(stdout.contains(part), "{part} is not in:\n{stdout}");
     }
 }

@@ -52,7 +52,7 @@ impl Protocol for Acceptor {
 }
 
 /// The driver of a cluster of one node.
-fn alone() -> Driver<Acceptor> {
+fn single_node() -> Driver<Acceptor> {
     let (mut ports, addresses) = ports();
     Driver::new(Acceptor, NodeId(0), ports.remove(0), &addresses[..1]).expect("its place")
 }
@@ -63,7 +63,7 @@ fn start(driver: Driver<Acceptor>) -> (Running<Acceptor>, Receiver<Vote>) {
 }
 
 fn restarts_with(file: &Path) -> Vote {
-    let (_node, events) = start(alone().file(file).expect("its file"));
+    let (_node, events) = start(single_node().file(file).expect("its file"));
     events.recv().expect("a restart")
 }
 
@@ -82,9 +82,9 @@ fn an_accepted_no_op_survives_the_wire() {
 
 #[test]
 fn an_accepted_no_op_survives_a_restart() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("state");
-    let (node, _events) = start(alone().file(&file).expect("no file yet"));
+    let dir = tempfile::tempdir().expect("a folder");
+    let file = dir.path().join("state");
+    let (node, _events) = start(single_node().file(&file).expect("no file yet"));
     node.input(Some(None));
     node.stop().expect("it ran until now");
     assert_eq!(restarts_with(&file), Some(None));
@@ -92,12 +92,12 @@ fn an_accepted_no_op_survives_a_restart() {
 
 #[test]
 fn a_file_in_plain_json_opens_and_one_of_an_older_type_suggests_an_attribute() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("state");
+    let dir = tempfile::tempdir().expect("a folder");
+    let file = dir.path().join("state");
     fs::write(&file, r#"[["n0",1],{"vote":7}]"#).expect("written");
     assert_eq!(restarts_with(&file), Some(Some(7)));
     fs::write(&file, r#"[["n0",1],[]]"#).expect("written");
-    let error = alone().file(&file).expect_err("a field was added");
+    let error = single_node().file(&file).expect_err("a field was added");
     assert!(error.to_string().contains("#[serde(default)]"), "{error}");
 }
 
@@ -108,23 +108,23 @@ fn the_state_and_the_log_survive_every_error() {
     use disk_errors::{EACCES, EBUSY, ENOSPC, Errors, FAILURES, FailingDisk};
 
     if let Ok(file) = std::env::var("FAILING_FILE") {
-        let driver = if file == "log" { alone().log(file) } else { alone().file(file) };
+        let driver = if file == "log" { single_node().log(file) } else { single_node().file(file) };
         let (node, _events) = start(driver.expect("its file"));
         node.input(Some(Some(200)));
         return assert!(node.stop().is_err());
     }
-    let (disk, folder) = (FailingDisk::compile(), tempfile::tempdir().expect("a folder"));
+    let (disk, dir) = (FailingDisk::compile(), tempfile::tempdir().expect("a folder"));
     // Other files would be overwritten in place after these.
     let irreplaceable: [Errors; 2] = [&[("FAIL_RENAME", EBUSY)], &[("FAIL_CREATE", EACCES)]];
-    let of_state = FAILURES.into_iter().chain(irreplaceable).map(|errors| ("state", errors));
+    let state_cases = FAILURES.into_iter().chain(irreplaceable).map(|errors| ("state", errors));
     let full: Errors = &[("FAIL_WRITE", ENOSPC)];
-    for (file, errors) in of_state.chain([("log", full)]) {
-        let (path, old) = (folder.path().join(file), "[[\"n0\",1],{\"vote\":7}]\n");
+    for (file, errors) in state_cases.chain([("log", full)]) {
+        let (path, old) = (dir.path().join(file), "[[\"n0\",1],{\"vote\":7}]\n");
         fs::write(&path, old).expect("written");
         let mut child = disk.command(std::env::current_exe().expect("this program"), errors);
         child.args(["--exact", "saved::the_state_and_the_log_survive_every_error"]);
-        let ran = child.env("FAILING_FILE", file).current_dir(folder.path()).output();
-        let out = String::from_utf8(ran.expect("it runs").stdout).expect("text");
+        let output = child.env("FAILING_FILE", file).current_dir(dir.path()).output();
+        let out = String::from_utf8(output.expect("it runs").stdout).expect("text");
         assert_eq!(fs::read_to_string(&path).expect("text"), old, "{file}, {errors:?}");
         assert!(out.contains("ok. 1 passed"), "{file}, {errors:?}: {out}");
     }

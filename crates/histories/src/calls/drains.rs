@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::{Call, Calls, End};
-use crate::Misread;
+use super::{Call, Calls, Completion};
+use crate::ParseError;
 use crate::datum::Datum;
 use crate::function::Function;
 
@@ -22,41 +22,50 @@ pub(crate) struct Turn {
     pub(crate) is_last: bool,
 }
 
-/// Returns the dequeues of a drain. If its outcome is unknown, it may have taken up to `most`
+/// Returns the dequeues of a drain. If its outcome is unknown, it may have taken up to `max_values`
 /// values.
-fn dequeues(call: &Call, drain: usize, most: usize) -> Result<Vec<Call>, Misread> {
-    let wrong = |what: String| Err(Misread::at(call.ended.unwrap_or(call.begun), what));
-    let dequeue = Call { function: Function::Dequeue, end: End::Unknown, ..call.clone() };
-    let (values, are_ordered) = match &call.end {
-        End::Fail | End::Refused => return Ok(vec![Call { end: End::Fail, ..dequeue }]),
-        End::Unknown => {
-            let more = (1..most).map(|_| Call { unchecked: None, ..dequeue.clone() });
+fn dequeues(call: &Call, drain: usize, max_values: usize) -> Result<Vec<Call>, ParseError> {
+    let error = |message: String| {
+        Err(ParseError::at(call.completed_at.unwrap_or(call.invoked_at), message))
+    };
+    let dequeue =
+        Call { function: Function::Dequeue, outcome: Completion::Unknown, ..call.clone() };
+    let (values, are_ordered) = match &call.outcome {
+        Completion::Fail | Completion::Refused => {
+            return Ok(vec![Call { outcome: Completion::Fail, ..dequeue }]);
+        }
+        Completion::Unknown => {
+            let more = (1..max_values).map(|_| Call { unchecked: None, ..dequeue.clone() });
             return Ok(std::iter::once(dequeue.clone()).chain(more).collect());
         }
-        End::Ok(Some(Datum::Nil)) => (&[][..], true),
-        End::Ok(Some(Datum::List(values))) => (&values[..], true),
-        End::Ok(Some(Datum::Set(values))) => (&values[..], false),
-        End::Ok(other) => {
+        Completion::Ok(Some(Datum::Nil)) => (&[][..], true),
+        Completion::Ok(Some(Datum::List(values))) => (&values[..], true),
+        Completion::Ok(Some(Datum::Set(values))) => (&values[..], false),
+        Completion::Ok(other) => {
             let found = other.as_ref().map_or("no value".to_string(), Datum::to_string);
-            return wrong(format!(
+            return error(format!(
                 "a drain must return a list of the dequeued values; found {found}"
             ));
         }
     };
     if values.contains(&Datum::Nil) {
-        return wrong("a drain returned nil among its values, and nil means empty".to_string());
+        return error("a drain returned nil among its values, and nil means empty".to_string());
     }
-    let one = |(at, value): (usize, &Datum)| {
-        let is_last = at == values.len();
-        let turn = Turn { drain, after: if are_ordered || is_last { at } else { 0 }, is_last };
-        Call { end: End::Ok(Some(value.clone())), turn: Some(turn), ..dequeue.clone() }
+    let to_call = |(index, value): (usize, &Datum)| {
+        let is_last = index == values.len();
+        let step = Turn { drain, after: if are_ordered || is_last { index } else { 0 }, is_last };
+        Call {
+            outcome: Completion::Ok(Some(value.clone())),
+            drain_step: Some(step),
+            ..dequeue.clone()
+        }
     };
-    Ok(values.iter().chain([&Datum::Nil]).enumerate().map(one).collect())
+    Ok(values.iter().chain([&Datum::Nil]).enumerate().map(to_call).collect())
 }
 
 impl Calls {
     /// Replaces each drain with its dequeues.
-    pub(super) fn without_drains(self) -> Result<Calls, Misread> {
+    pub(super) fn expand_drains(self) -> Result<Calls, ParseError> {
         // By key: how many values the first drain of unknown outcome may have taken. It may take
         // them at any later time, so later drains of unknown outcome add nothing.
         let mut enqueued: BTreeMap<&Option<Datum>, usize> = BTreeMap::new();
@@ -65,23 +74,24 @@ impl Calls {
         }
         let mut numbers: BTreeMap<usize, Range<usize>> = BTreeMap::new();
         let mut calls = Calls { calls: Vec::new(), events: Vec::new(), ..self };
-        for (at, &event) in self.events.iter().enumerate() {
+        for (index, &event) in self.events.iter().enumerate() {
             if let Some(numbers) = numbers.get(&event) {
                 calls.events.extend(numbers.clone());
                 continue;
             }
             let (first, call) = (calls.calls.len(), &self.calls[event]);
             if call.function == Function::Drain {
-                let most = (call.end == End::Unknown).then(|| enqueued.remove(&call.key));
-                calls.calls.extend(dequeues(call, event, most.flatten().unwrap_or(0))?);
+                let max_values =
+                    (call.outcome == Completion::Unknown).then(|| enqueued.remove(&call.key));
+                calls.calls.extend(dequeues(call, event, max_values.flatten().unwrap_or(0))?);
             } else {
                 calls.calls.push(call.clone());
             }
             let added = first..calls.calls.len();
             // If nothing else starts or ends during a drain, its dequeues need not be open
             // together, which keeps the search linear.
-            if matches!(call.end, End::Ok(Some(Datum::List(_))))
-                && self.events.get(at + 1) == Some(&event)
+            if matches!(call.outcome, Completion::Ok(Some(Datum::List(_))))
+                && self.events.get(index + 1) == Some(&event)
             {
                 calls.events.extend(added.flat_map(|number| [number, number]));
                 numbers.insert(event, 0..0);

@@ -2,25 +2,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Looked, Object, Told};
-use crate::calls::{Call, Calls, End};
+use super::{HistoryReport, HistoryVerdict, Object};
+use crate::calls::{Call, Calls, Completion};
 use crate::datum::Datum;
 use crate::function::Function;
 
 /// The number of values that are described.
-const SHOWN: usize = 3;
+const MAX_SHOWN: usize = 3;
 
 /// Describes the elements that a read of a set lost, and the values that no operation stored.
-pub(super) fn cause(calls: &Calls, looked: &Looked) -> Option<String> {
-    let Told::Violated { operation, own, .. } = &looked.told else { return None };
-    let (call, times) = (&calls.calls[*operation], &looked.operations[*operation]);
-    let End::Ok(Some(answer)) = &call.end else { return None };
-    let earlier = own.iter().filter(|at| Some(looked.operations[**at].from) < times.to);
-    let earlier = earlier.map(|at| (&calls.calls[*at], looked.operations[*at].to));
-    let is_set = looked.object == Object::Set;
+pub(super) fn likely_cause(calls: &Calls, report: &HistoryReport) -> Option<String> {
+    let HistoryVerdict::Violated { operation, own, .. } = &report.told else { return None };
+    let (call, times) = (&calls.calls[*operation], &report.operations[*operation]);
+    let Completion::Ok(Some(answer)) = &call.outcome else { return None };
+    let earlier = own.iter().filter(|index| Some(report.operations[**index].from) < times.to);
+    let earlier = earlier.map(|index| (&calls.calls[*index], report.operations[*index].to));
+    let is_set = report.object == Object::Set;
     let has_elements = is_set || earlier.clone().any(|(it, _)| it.function == Function::Append);
     let returned: BTreeSet<&Datum> = match answer {
-        _ if !call.function.fetches() || looked.object == Object::Counter => return None,
+        _ if !call.function.is_fetch() || report.object == Object::Counter => return None,
         Datum::List(values) | Datum::Set(values) if has_elements => values.iter().collect(),
         value => [value].into(),
     };
@@ -30,39 +30,42 @@ pub(super) fn cause(calls: &Calls, looked: &Looked) -> Option<String> {
         let value = match other.function {
             Function::Write | Function::Append | Function::Add | Function::Enqueue => &other.value,
             Function::Cas => other.value.pair().map_or(&other.value, |(_, new)| new),
-            Function::Remove | Function::Delete if other.end != End::Fail => {
+            Function::Remove | Function::Delete if other.outcome != Completion::Fail => {
                 removed.insert(&other.value);
                 continue;
             }
             _ => continue,
         };
-        if matches!(other.end, End::Fail | End::Refused) {
+        if matches!(other.outcome, Completion::Fail | Completion::Refused) {
             failed.insert(value, other);
         } else {
             stored.insert(value);
         }
-        if is_set && other.function == Function::Add && ended.is_some_and(|at| at < times.from) {
+        if is_set
+            && other.function == Function::Add
+            && ended.is_some_and(|index| index < times.from)
+        {
             added.insert(value, other);
         }
     }
     let lost = added.iter().filter(|(it, _)| !returned.contains(*it) && !removed.contains(*it));
-    let lost =
-        lost.map(|(value, add)| format!("{value} is missing, although {} completed", of(add)));
+    let lost = lost
+        .map(|(value, add)| format!("{value} is missing, although {} completed", describe(add)));
     let unexplained = returned.iter().filter(|value| !stored.contains(*value));
     let unexplained = unexplained.filter_map(|value| match failed.get(value) {
         Some(write) => Some(format!(
             "{value} comes only from {}, which failed (if it may have taken effect, as after a \
              timeout, record it as `info`)",
-            of(write)
+            describe(write)
         )),
         None => is_set.then(|| format!("{value} had not been added")),
     });
     let mut all = lost.chain(unexplained);
-    let mut shown: Vec<String> = all.by_ref().take(SHOWN).collect();
+    let mut shown: Vec<String> = all.by_ref().take(MAX_SHOWN).collect();
     shown.extend(Some(all.count()).filter(|more| *more > 0).map(|more| format!("{more} more")));
     (!shown.is_empty()).then(|| shown.join("; "))
 }
 
-fn of(call: &Call) -> String {
-    format!("the {} of process {} in line {}", call.f, call.process, call.begun.line)
+fn describe(call: &Call) -> String {
+    format!("the {} of process {} in line {}", call.f, call.process, call.invoked_at.line)
 }

@@ -2,11 +2,11 @@
 
 use std::borrow::Cow;
 
-use super::cause::cause;
-use super::look::{Answers, Looked, Told, look_and_count};
+use super::cause::likely_cause;
+use super::report::{Answers, HistoryReport, HistoryVerdict, check_and_count};
 use super::{Object, has_keys_before_versions};
-use crate::Misread;
-use crate::calls::{Call, Calls, End};
+use crate::ParseError;
+use crate::calls::{Call, Calls, Completion};
 use crate::datum::Datum;
 use crate::function::Function;
 use crate::intervals::OkUsage;
@@ -38,7 +38,7 @@ pub struct Options {
 #[non_exhaustive]
 pub struct Checked {
     /// The operations, and the result of the search.
-    pub looked: Looked,
+    pub looked: HistoryReport,
     /// How many answers were checked and ignored.
     pub answers: Answers,
     /// The number of operations, where a drain counts once for each value that it returned.
@@ -54,18 +54,18 @@ pub struct Checked {
 
 /// Reads a history and checks it for linearizability.
 ///
-/// `may_go_on` is called often, with `None` while the history is read and with the number of
+/// `should_continue` is called often, with `None` while the history is read and with the number of
 /// visited states during the search. If it returns `false`, the result is `None` in the first case
-/// and [`Told::Inconclusive`] in the second.
+/// and [`HistoryVerdict::Inconclusive`] in the second.
 ///
 /// # Errors
 /// The text is not a history of the object.
 pub fn check(
     text: &str,
     options: &Options,
-    may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
-) -> Result<Option<Checked>, Misread> {
-    check_text(Cow::Borrowed(text), options, may_go_on)
+    should_continue: &mut dyn FnMut(Option<u64>) -> bool,
+) -> Result<Option<Checked>, ParseError> {
+    check_text(Cow::Borrowed(text), options, should_continue)
 }
 
 /// Like [`check`], but frees the text before the search if no other reading can need it.
@@ -75,34 +75,37 @@ pub fn check(
 pub fn check_owned(
     text: String,
     options: &Options,
-    may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
-) -> Result<Option<Checked>, Misread> {
-    check_text(Cow::Owned(text), options, may_go_on)
+    should_continue: &mut dyn FnMut(Option<u64>) -> bool,
+) -> Result<Option<Checked>, ParseError> {
+    check_text(Cow::Owned(text), options, should_continue)
 }
 
 fn check_text(
     mut text: Cow<'_, str>,
     options: &Options,
-    may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
-) -> Result<Option<Checked>, Misread> {
-    let Some((mut checked, readings)) =
-        Misread::or_stopped(check_as(&mut text, options, may_go_on))?
+    should_continue: &mut dyn FnMut(Option<u64>) -> bool,
+) -> Result<Option<Checked>, ParseError> {
+    let Some((mut checked, interpretations)) =
+        ParseError::or_stopped(check_as(&mut text, options, should_continue))?
     else {
         return Ok(None);
     };
-    for Reading { options, condition, flag, blocks_pass } in readings {
-        let verdict =
-            match Misread::or_stopped(check_as(&mut Cow::Borrowed(&text), &options, may_go_on)) {
-                Ok(Some((other, _))) => word(&other.looked.told),
-                Ok(None) => UNDECIDED,
-                // The file cannot be read in that way.
-                Err(_) => continue,
-            };
+    for Interpretation { options, condition, flag, blocks_pass } in interpretations {
+        let verdict = match ParseError::or_stopped(check_as(
+            &mut Cow::Borrowed(&text),
+            &options,
+            should_continue,
+        )) {
+            Ok(Some((other, _))) => word(&other.looked.told),
+            Ok(None) => UNDECIDED,
+            // The file cannot be read in that way.
+            Err(_) => continue,
+        };
         if verdict == word(&checked.looked.told) || verdict == VACUOUS {
             continue;
         }
         let note = format!("{condition} it {verdict}; if that is what it is: {flag}");
-        match blocks_pass && checked.looked.told == Told::Holds {
+        match blocks_pass && checked.looked.told == HistoryVerdict::Holds {
             true => checked.ambiguity = Some(format!("{note}; otherwise: --ok-false unknown")),
             false => checked.notes.push(note),
         }
@@ -113,17 +116,17 @@ fn check_text(
 const UNDECIDED: &str = "was not decided";
 const VACUOUS: &str = "is vacuous";
 
-fn word(told: &Told) -> &'static str {
-    match told {
-        Told::Holds => "holds",
-        Told::Violated { .. } => "is violated",
-        Told::Inconclusive { .. } => UNDECIDED,
-        Told::Vacuous { .. } => VACUOUS,
+fn word(verdict: &HistoryVerdict) -> &'static str {
+    match verdict {
+        HistoryVerdict::Holds => "holds",
+        HistoryVerdict::Violated { .. } => "is violated",
+        HistoryVerdict::Inconclusive { .. } => UNDECIDED,
+        HistoryVerdict::Vacuous { .. } => VACUOUS,
     }
 }
 
 /// Another way to read a file.
-struct Reading {
+struct Interpretation {
     options: Options,
     /// Describes it at the start of a sentence.
     condition: String,
@@ -136,27 +139,27 @@ struct Reading {
 fn check_as(
     text: &mut Cow<'_, str>,
     options: &Options,
-    may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
-) -> Result<(Checked, Vec<Reading>), Misread> {
+    should_continue: &mut dyn FnMut(Option<u64>) -> bool,
+) -> Result<(Checked, Vec<Interpretation>), ParseError> {
     let dialect = Dialect {
         ok_false: options.ok_false,
         fail_is_refusal: options.fail_is_refusal,
         op_names: options.op_names.clone(),
         prefers_client: false,
     };
-    let mut records = Records::read_operations(text, dialect, &mut || may_go_on(None))?;
+    let mut records = Records::read_operations(text, dialect, &mut || should_continue(None))?;
     let skew = if options.sort { records.sort().map(|()| None) } else { records.in_order() }?;
     let mut notes: Vec<String> = skew.into_iter().chain(records.notes()).collect();
     let (errors, zero) = (records.errors(), records.zero.take());
     let (unanswered, usage) = (records.unanswered(), records.ok_usage);
     let may_sort = !options.sort && records.depends_on_sorting();
     let object = options.object.map_or_else(|| Object::of(&records), Ok)?;
-    let has_alike = options.object.is_none() && object.alike().is_some();
+    let has_alternative = options.object.is_none() && object.alternative().is_some();
     let zero = zero.filter(|_| {
         matches!(object, Object::Register | Object::KeyValue) && options.initial.is_none()
     });
     let needs_text =
-        may_sort || has_alike || usage.on_conditional || usage.on_completed || usage.on_fetch;
+        may_sort || has_alternative || usage.on_conditional || usage.on_completed || usage.on_fetch;
     if object == Object::Lock {
         records.check_holders()?;
     }
@@ -187,14 +190,18 @@ fn check_as(
     }
     let object = if object == Object::Register && calls.keyed { Object::KeyValue } else { object };
     let (initial, nil_is_unknown) = (options.initial.as_ref(), options.nil_is_unknown);
-    let (looked, answers) = look_and_count(object, &calls, initial, nil_is_unknown, may_go_on)?;
-    notes.extend(unanswered.filter(|_| looked.told == Told::Holds));
-    notes.extend(errors.filter(|_| matches!(looked.told, Told::Vacuous { .. })));
-    let cause = cause(&calls, &looked);
-    let ends =
-        calls.calls.iter().filter_map(|call| call.turn).filter(|it| it.is_last && it.after > 0);
+    let (report, answers) =
+        check_and_count(object, &calls, initial, nil_is_unknown, should_continue)?;
+    notes.extend(unanswered.filter(|_| report.told == HistoryVerdict::Holds));
+    notes.extend(errors.filter(|_| matches!(report.told, HistoryVerdict::Vacuous { .. })));
+    let cause = likely_cause(&calls, &report);
+    let ends = calls
+        .calls
+        .iter()
+        .filter_map(|call| call.drain_step)
+        .filter(|it| it.is_last && it.after > 0);
     let operations = calls.calls.len() - ends.count();
-    if let (Some(zero), Told::Violated { .. }) = (&zero, &looked.told)
+    if let (Some(zero), HistoryVerdict::Violated { .. }) = (&zero, &report.told)
         && calls.calls.iter().any(|call| call.function == Function::Delete)
     {
         notes.push(format!(
@@ -202,14 +209,14 @@ fn check_as(
              missing key with \"found\": false"
         ));
     }
-    let readings = readings(options, &looked, usage, may_sort, zero);
-    Ok((Checked { looked, answers, operations, ambiguity: None, cause, notes }, readings))
+    let readings = interpretations(options, &report, usage, may_sort, zero);
+    Ok((Checked { looked: report, answers, operations, ambiguity: None, cause, notes }, readings))
 }
 
 /// Returns whether a read returns nil, or a write or a cas has nil as an argument.
 fn uses_nil(call: &Call) -> bool {
     match call.function {
-        Function::Read => call.end == End::Ok(Some(Datum::Nil)),
+        Function::Read => call.outcome == Completion::Ok(Some(Datum::Nil)),
         Function::Cas if call.value.pair().is_some_and(|(old, _)| *old == Datum::Nil) => true,
         _ => writes(call, &Datum::Nil),
     }
@@ -225,21 +232,21 @@ fn writes(call: &Call, value: &Datum) -> bool {
 }
 
 /// Returns the other readings. `zero` is a written value that may also stand for a missing key.
-fn readings(
+fn interpretations(
     options: &Options,
-    looked: &Looked,
+    report: &HistoryReport,
     usage: OkUsage,
     may_sort: bool,
     zero: Option<Datum>,
-) -> Vec<Reading> {
-    let is_violated = match looked.told {
-        Told::Inconclusive { .. } => return Vec::new(),
-        Told::Violated { .. } => true,
-        Told::Holds | Told::Vacuous { .. } => false,
+) -> Vec<Interpretation> {
+    let is_violated = match report.told {
+        HistoryVerdict::Inconclusive { .. } => return Vec::new(),
+        HistoryVerdict::Violated { .. } => true,
+        HistoryVerdict::Holds | HistoryVerdict::Vacuous { .. } => false,
     };
-    let mut readings = Vec::new();
+    let mut interpretations = Vec::new();
     let mut add = |options, condition: &str, flag: &str, blocks_pass| {
-        readings.push(Reading {
+        interpretations.push(Interpretation {
             options,
             condition: condition.into(),
             flag: flag.into(),
@@ -247,8 +254,8 @@ fn readings(
         });
     };
     // A history of a queue is also one of an unordered queue.
-    let may_differ = options.object.is_none() && (is_violated || looked.object != Object::Queue);
-    if let Some(object) = looked.object.alike().filter(|_| may_differ) {
+    let may_differ = options.object.is_none() && (is_violated || report.object != Object::Queue);
+    if let Some(object) = report.object.alternative().filter(|_| may_differ) {
         let other = Options { object: Some(object), ..options.clone() };
         add(other, &format!("as a {}", object.words()), &format!("--as {}", object.name()), false);
     }
@@ -276,5 +283,5 @@ fn readings(
             add(with(OkFalse::Missing), condition, "--ok-false missing", false);
         }
     }
-    readings
+    interpretations
 }

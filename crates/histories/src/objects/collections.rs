@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Object, Operation};
-use crate::calls::{Call, End};
+use crate::calls::{Call, Completion};
 use crate::datum::Datum;
 use crate::function::Function;
 
@@ -33,7 +33,9 @@ impl<'a> Collections<'a> {
             return None;
         }
         let (mut keys, mut enqueued) = (BTreeMap::<_, Vec<usize>>::new(), BTreeSet::new());
-        for (number, call) in calls.iter().enumerate().filter(|(_, it)| it.end != End::Fail) {
+        for (number, call) in
+            calls.iter().enumerate().filter(|(_, it)| it.outcome != Completion::Fail)
+        {
             match call.function {
                 Function::Remove | Function::Delete => return None,
                 Function::Enqueue if !enqueued.insert((&call.key, &call.value)) => return None,
@@ -47,35 +49,35 @@ impl<'a> Collections<'a> {
     /// value that some dequeue returns is never given to a dequeue of unknown outcome.
     pub(super) fn order(&self, until: usize) -> Option<Vec<usize>> {
         let mut schedule = Schedule::new();
-        for own in self.keys.values() {
+        for indices in self.keys.values() {
             match self.object {
-                Object::Set => self.set(own, until, &mut schedule)?,
-                _ => self.queue(own, until, &mut schedule)?,
+                Object::Set => self.set(indices, until, &mut schedule)?,
+                _ => self.queue(indices, until, &mut schedule)?,
             }
         }
         schedule.sort_by_key(|(time, _)| *time);
         Some(schedule.into_iter().map(|(_, number)| number).collect())
     }
 
-    fn begun(&self, number: usize) -> usize {
+    fn start(&self, number: usize) -> usize {
         self.operations[number].from
     }
 
-    fn ended(&self, number: usize) -> usize {
+    fn end(&self, number: usize) -> usize {
         self.operations[number].to.unwrap_or(NEVER)
     }
 
     /// Each read contains the previous one, so their sizes order them. The earliest add of an
     /// element precedes the first read that has it, and every add follows the reads that lack it.
-    fn set(&self, own: &[usize], until: usize, schedule: &mut Schedule) -> Option<()> {
+    fn set(&self, indices: &[usize], until: usize, schedule: &mut Schedule) -> Option<()> {
         let (mut adds, mut reads) =
             (BTreeMap::<_, Vec<usize>>::new(), BTreeMap::<_, Vec<_>>::new());
-        for &number in own.iter().filter(|it| self.begun(**it) < until) {
+        for &number in indices.iter().filter(|it| self.start(**it) < until) {
             let call = &self.calls[number];
-            match (call.function, &call.end) {
+            match (call.function, &call.outcome) {
                 (Function::Add, _) => adds.entry(&call.value).or_default().push(number),
-                (_, End::Ok(Some(Datum::Set(members) | Datum::List(members))))
-                    if self.ended(number) < until =>
+                (_, Completion::Ok(Some(Datum::Set(members) | Datum::List(members))))
+                    if self.end(number) < until =>
                 {
                     reads.entry(members.len()).or_default().push((number, members));
                 }
@@ -83,10 +85,10 @@ impl<'a> Collections<'a> {
                 _ => {}
             }
         }
-        let mut place = |number: usize, earliest: usize| {
-            let time = earliest.max(self.begun(number));
+        let mut assign = |number: usize, earliest: usize| {
+            let time = earliest.max(self.start(number));
             schedule.push((time, number));
-            (time < self.ended(number)).then_some(time)
+            (time < self.end(number)).then_some(time)
         };
         let (mut present, mut last_read) = (BTreeSet::new(), 0);
         for (size, reads) in reads {
@@ -94,9 +96,9 @@ impl<'a> Collections<'a> {
             for (_, members) in &reads {
                 let distinct: BTreeSet<&Datum> = members.iter().collect();
                 for &member in distinct.iter().filter(|it| present.insert(**it)) {
-                    for (at, add) in adds.remove(member)?.into_iter().enumerate() {
-                        let time = place(add, last_read)?;
-                        last_add = if at == 0 { last_add.max(time) } else { last_add };
+                    for (index, add) in adds.remove(member)?.into_iter().enumerate() {
+                        let time = assign(add, last_read)?;
+                        last_add = if index == 0 { last_add.max(time) } else { last_add };
                     }
                 }
                 if distinct.len() != size || present.len() != size {
@@ -104,106 +106,107 @@ impl<'a> Collections<'a> {
                 }
             }
             for (read, _) in reads {
-                last_read = last_read.max(place(read, last_add)?);
+                last_read = last_read.max(assign(read, last_add)?);
             }
         }
-        adds.into_values().flatten().try_for_each(|add| place(add, last_read).map(drop))
+        adds.into_values().flatten().try_for_each(|add| assign(add, last_read).map(drop))
     }
 
     /// Returns the dequeues with their enqueues, or with `None` if they found the queue empty.
     ///
     /// Dequeues of unknown outcome take the values that no dequeue returns. The enqueue that ends
     /// first blocks the queue first, so it gets the earliest of them.
-    fn pairs(&self, own: &[usize], until: usize) -> Vec<(Option<usize>, usize)> {
+    fn pairs(&self, indices: &[usize], until: usize) -> Vec<(Option<usize>, usize)> {
         let is_enqueue = |it: &usize| self.calls[*it].function == Function::Enqueue;
         let (enqueues, mut dequeues): (Vec<usize>, Vec<usize>) =
-            own.iter().copied().partition(is_enqueue);
+            indices.iter().copied().partition(is_enqueue);
         let mut waiting: BTreeMap<&Datum, usize> =
             enqueues.into_iter().map(|it| (&self.calls[it].value, it)).collect();
         // If two dequeues return one value, one that has completed gets it.
-        dequeues.sort_by_key(|it| self.ended(*it) >= until);
+        dequeues.sort_by_key(|it| self.end(*it) >= until);
         let (mut pairs, mut unknown) = (Vec::new(), Vec::new());
         for dequeue in dequeues {
-            match &self.calls[dequeue].end {
-                End::Ok(Some(Datum::Nil)) if self.ended(dequeue) >= until => {}
-                End::Ok(Some(Datum::Nil)) => pairs.push((None, dequeue)),
-                End::Ok(Some(value)) => {
+            match &self.calls[dequeue].outcome {
+                Completion::Ok(Some(Datum::Nil)) if self.end(dequeue) >= until => {}
+                Completion::Ok(Some(Datum::Nil)) => pairs.push((None, dequeue)),
+                Completion::Ok(Some(value)) => {
                     pairs.extend(waiting.remove(value).map(|it| (Some(it), dequeue)))
                 }
                 _ => unknown.push(dequeue),
             }
         }
         let mut lost: Vec<usize> = waiting.into_values().collect();
-        lost.sort_unstable_by_key(|it| self.ended(*it));
+        lost.sort_unstable_by_key(|it| self.end(*it));
         pairs.extend(lost.into_iter().map(Some).zip(unknown));
         pairs
     }
 
     /// Repeatedly takes an empty dequeue if one can be next, or else the value that can leave the
     /// queue earliest. Neither choice delays another operation beyond its response.
-    fn queue(&self, own: &[usize], until: usize, schedule: &mut Schedule) -> Option<()> {
+    fn queue(&self, indices: &[usize], until: usize, schedule: &mut Schedule) -> Option<()> {
         let is_fifo = self.object == Object::Queue;
         let deadlines = |function| -> BTreeSet<(usize, usize)> {
-            let all = own.iter().filter(|it| self.calls[**it].function == function);
-            all.map(|it| (self.ended(*it), *it)).filter(|(end, _)| *end < until).collect()
+            let all = indices.iter().filter(|it| self.calls[**it].function == function);
+            all.map(|it| (self.end(*it), *it)).filter(|(end, _)| *end < until).collect()
         };
         let (mut enqueues, mut dequeues) =
             (deadlines(Function::Enqueue), deadlines(Function::Dequeue));
-        let mut pairs = self.pairs(own, until);
+        let mut pairs = self.pairs(indices, until);
         pairs.sort_unstable();
         let mut pairs = pairs.into_iter().peekable();
         // The candidates by their earliest time, and those that wait for their turn in a drain.
         let (mut values, mut empties) = (BTreeSet::new(), BTreeSet::new());
         let (mut blocked, mut drained) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
         let (mut released, mut last_in, mut last_out) = (Vec::new(), 0, 0);
-        while let Some(&(out_by, _)) = dequeues.first() {
-            let in_by = enqueues.first().map_or(NEVER, |(end, _)| *end);
+        while let Some(&(out_deadline, _)) = dequeues.first() {
+            let in_deadline = enqueues.first().map_or(NEVER, |(end, _)| *end);
             let can_enter = |(enqueue, _): &(Option<usize>, usize)| {
-                !is_fifo || enqueue.is_none_or(|it| self.begun(it) < in_by)
+                !is_fifo || enqueue.is_none_or(|it| self.start(it) < in_deadline)
             };
             while let Some((enqueue, dequeue)) = released.pop().or_else(|| pairs.next_if(can_enter))
             {
-                let turn = self.calls[dequeue].turn;
-                match (turn.filter(|it| drained.get(&it.drain).unwrap_or(&0) < &it.after), enqueue)
+                let step = self.calls[dequeue].drain_step;
+                match (step.filter(|it| drained.get(&it.drain).unwrap_or(&0) < &it.after), enqueue)
                 {
-                    (Some(turn), _) => blocked
-                        .entry((turn.drain, turn.after))
+                    (Some(step), _) => blocked
+                        .entry((step.drain, step.after))
                         .or_default()
                         .push((enqueue, dequeue)),
                     (None, Some(it)) => {
-                        values.insert((self.begun(it.max(dequeue)), it, dequeue));
+                        values.insert((self.start(it.max(dequeue)), it, dequeue));
                     }
                     (None, None) => {
-                        empties.insert((self.begun(dequeue), dequeue));
+                        empties.insert((self.start(dequeue), dequeue));
                     }
                 }
             }
             let dequeue = match empties.first() {
-                Some(&(time, dequeue)) if time.max(last_out) < in_by.min(out_by) => {
+                Some(&(time, dequeue)) if time.max(last_out) < in_deadline.min(out_deadline) => {
                     empties.pop_first();
                     last_out = last_out.max(time);
                     last_in = last_out;
                     dequeue
                 }
                 _ => {
-                    let (time, enqueue, dequeue) = values.pop_first().filter(|it| it.0 < out_by)?;
-                    let entered = last_in.max(self.begun(enqueue));
+                    let (time, enqueue, dequeue) =
+                        values.pop_first().filter(|it| it.0 < out_deadline)?;
+                    let entered = last_in.max(self.start(enqueue));
                     schedule.push((entered, enqueue));
-                    enqueues.remove(&(self.ended(enqueue), enqueue));
+                    enqueues.remove(&(self.end(enqueue), enqueue));
                     last_in = if is_fifo { entered } else { last_in };
                     last_out = last_out.max(time);
-                    if let Some(turn) = self.calls[dequeue].turn {
-                        let count = drained.entry(turn.drain).or_insert(0);
+                    if let Some(step) = self.calls[dequeue].drain_step {
+                        let count = drained.entry(step.drain).or_insert(0);
                         *count += 1;
-                        released = blocked.remove(&(turn.drain, *count)).unwrap_or_default();
+                        released = blocked.remove(&(step.drain, *count)).unwrap_or_default();
                     }
                     dequeue
                 }
             };
             schedule.push((last_out, dequeue));
-            dequeues.remove(&(self.ended(dequeue), dequeue));
+            dequeues.remove(&(self.end(dequeue), dequeue));
         }
-        schedule.extend(enqueues.into_iter().map(|(_, it)| (last_in.max(self.begun(it)), it)));
+        schedule.extend(enqueues.into_iter().map(|(_, it)| (last_in.max(self.start(it)), it)));
         Some(())
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use splitbrain_invariants::{Anomaly, Isolation, IsolationChecker, Serialization};
 
 use super::Transactions;
-use crate::Misread;
+use crate::ParseError;
 
 /// The result at one level.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -43,16 +43,16 @@ impl Findings {
     /// and read committed are preferred over the other levels.
     pub fn at(&self, level: Isolation) -> &Finding {
         use Isolation::{ReadAtomic, ReadUncommitted, RepeatableRead};
-        let violated = self.checked.iter().filter(|(other, found)| {
-            matches!(found, Finding::Violated(_)) && level.implies(**other)
+        let violated = self.checked.iter().filter(|(other, result)| {
+            matches!(result, Finding::Violated(_)) && level.implies(**other)
         });
-        let is_aside = |other| {
+        let is_secondary = |other| {
             other != level && matches!(other, ReadUncommitted | ReadAtomic | RepeatableRead)
         };
-        let violated = violated.min_by_key(|(other, _)| (is_aside(**other), **other));
+        let violated = violated.min_by_key(|(other, _)| (is_secondary(**other), **other));
         let mut stronger = self.checked.iter().filter(|(other, _)| other.implies(level));
-        let implied = violated.or_else(|| stronger.find(|(_, found)| **found == Finding::Holds));
-        implied.map(|(_, found)| found).or(self.checked.get(&level)).unwrap_or(&Finding::Stopped)
+        let implied = violated.or_else(|| stronger.find(|(_, result)| **result == Finding::Holds));
+        implied.map(|(_, result)| result).or(self.checked.get(&level)).unwrap_or(&Finding::Stopped)
     }
 
     /// Follows [`Isolation::weaker`] from the requested level down to the first level that holds.
@@ -82,17 +82,18 @@ impl Findings {
 impl Transactions {
     /// Checks `level`, and then the other levels whose results do not follow.
     ///
-    /// `may_go_on` is that of [`IsolationChecker`]. The steps count from 0 at each level.
+    /// `should_continue` is that of [`IsolationChecker`]. The steps count from 0 at each level.
     ///
     /// # Errors
     /// The history does not show whose write a read saw.
     pub fn check(
         &self,
         level: Isolation,
-        may_go_on: &mut dyn FnMut(Option<u64>) -> bool,
-    ) -> Result<Findings, Misread> {
+        should_continue: &mut dyn FnMut(Option<u64>) -> bool,
+    ) -> Result<Findings, ParseError> {
         let mut findings = Findings { level, checked: BTreeMap::new() };
-        let Some(checker) = IsolationChecker::new(&self.transactions, &self.timings, may_go_on)
+        let Some(checker) =
+            IsolationChecker::new(&self.transactions, &self.timings, should_continue)
         else {
             return Ok(findings);
         };
@@ -102,16 +103,17 @@ impl Transactions {
             if findings.is_decided(next) {
                 continue;
             }
-            let found = checker.check(next, may_go_on).map_err(|unfit| self.misread(&unfit))?;
-            let Some(found) = found else { break };
-            let found = match self.confirm(next, found, may_go_on)? {
+            let result =
+                checker.check(next, should_continue).map_err(|error| self.to_error(&error))?;
+            let Some(result) = result else { break };
+            let result = match self.confirm(next, result, should_continue)? {
                 None => break,
                 Some((_, Some(reason))) => Finding::Unchecked(reason),
                 Some((Serialization::Violated(anomaly), _)) => Finding::Violated(anomaly),
                 Some((Serialization::Open { keys }, _)) => Finding::Open(keys),
                 Some((Serialization::Holds { .. }, _)) => Finding::Holds,
             };
-            findings.checked.insert(next, found);
+            findings.checked.insert(next, result);
         }
         Ok(findings)
     }

@@ -79,28 +79,29 @@ fn sets_and_queues_get_the_verdict_of_the_general_search() {
 
 #[test]
 fn long_sets_and_queues_need_no_search() {
-    let did =
-        |f: &str, asked: &str, got: &str| format!("0 :invoke :{f} {asked}\n0 :ok :{f} {got}\n");
+    let completed = |f: &str, input: &str, output: &str| {
+        format!("0 :invoke :{f} {input}\n0 :ok :{f} {output}\n")
+    };
     let members: Vec<usize> = (0..2_000).collect();
-    let adds: String = members.iter().map(|it| did("add", &it.to_string(), "nil")).collect();
-    let pair = |at: usize| {
-        let (one, other) = (2 * at, 2 * at + 1);
+    let adds: String = members.iter().map(|it| completed("add", &it.to_string(), "nil")).collect();
+    let pair = |index: usize| {
+        let (one, other) = (2 * index, 2 * index + 1);
         format!(
             "1 :invoke :enqueue {one}\n{}1 :ok :enqueue nil\n",
-            did("enqueue", &other.to_string(), "nil")
+            completed("enqueue", &other.to_string(), "nil")
         )
     };
     let enqueues: String = (0..1_000).map(pair).collect();
     let dequeues = |flip: usize| -> String {
-        members.iter().map(|it| did("dequeue", "nil", &(it ^ flip).to_string())).collect()
+        members.iter().map(|it| completed("dequeue", "nil", &(it ^ flip).to_string())).collect()
     };
     for (text, expected) in [
-        (adds.clone() + &did("read", "nil", &format!("{members:?}")), "holds"),
-        (adds + &did("read", "nil", &format!("{:?}", &members[1..])), "violated"),
+        (adds.clone() + &completed("read", "nil", &format!("{members:?}")), "holds"),
+        (adds + &completed("read", "nil", &format!("{:?}", &members[1..])), "violated"),
         (enqueues.clone() + &dequeues(1), "holds"),
         (enqueues + &dequeues(2), "violated"),
     ] {
-        let found = checked(&text, &Options::default());
-        assert_eq!((verdict(&found), found.looked.states), (expected, 0));
+        let result = checked(&text, &Options::default());
+        assert_eq!((verdict(&result), result.looked.states), (expected, 0));
     }
 }

@@ -6,14 +6,14 @@ use splitbrain_histories::{MAX_DEPTH, value};
 
 use super::{checked, verdict};
 
-fn did(f: &str, asked: &str, answered: &str) -> String {
-    format!("0 :invoke :{f} {asked}\n0 :ok :{f} {answered}\n")
+fn completed(f: &str, input: &str, output: &str) -> String {
+    format!("0 :invoke :{f} {input}\n0 :ok :{f} {output}\n")
 }
 
 /// Returns whole operations of one client, one after the other. Each is a request and a response.
-fn wholes(operations: &[(&str, &str)]) -> String {
-    let line = |(at, (input, output)): (usize, &(&str, &str))| {
-        let (call, end) = (10 * at, 10 * at + 5);
+fn intervals(operations: &[(&str, &str)]) -> String {
+    let line = |(index, (input, output)): (usize, &(&str, &str))| {
+        let (call, end) = (10 * index, 10 * index + 5);
         format!(
             r#"{{"ClientId": 0, "Input": {{{input}}}, "Output": {{{output}}}, "Call": {call}, "Return": {end}}}"#
         )
@@ -27,12 +27,12 @@ const GET: &str = r#""op": "get""#;
 
 #[test]
 fn a_drain_dequeues_in_order_until_the_queue_is_empty() {
-    let queue = [did("enqueue", "1", "1"), did("enqueue", "2", "2")].concat();
+    let queue = [completed("enqueue", "1", "1"), completed("enqueue", "2", "2")].concat();
     let during = |others: &str, drained: &str| {
         format!("1 :invoke :drain nil\n{others}1 :ok :drain {drained}\n")
     };
-    let (dequeue, enqueue) = (did("dequeue", "nil", "2"), did("enqueue", "3", "3"));
-    let both = |one, other| during(&did("drain", "nil", other), one);
+    let (dequeue, enqueue) = (completed("dequeue", "nil", "2"), completed("enqueue", "3", "3"));
+    let both = |one, other| during(&completed("drain", "nil", other), one);
     for (rest, ordered, unordered) in [
         (during("", "[1 2]"), "holds", "holds"),
         (during("", "[2 1]"), "violated", "holds"),
@@ -67,10 +67,11 @@ fn a_drain_dequeues_in_order_until_the_queue_is_empty() {
 
 #[test]
 fn drains_of_unknown_outcome_expand_to_a_linear_number_of_operations() {
-    let enqueues: String = (0..50).map(|it| did("enqueue", &it.to_string(), "nil")).collect();
+    let enqueues: String = (0..50).map(|it| completed("enqueue", &it.to_string(), "nil")).collect();
     let drains: String = (1..=50).map(|it| format!("{it} :invoke :drain nil\n")).collect();
-    let found = checked(&(enqueues + &drains + &did("dequeue", "nil", "nil")), &Options::default());
-    assert_eq!((verdict(&found), found.operations), ("holds", 50 + 50 + 49 + 1));
+    let result =
+        checked(&(enqueues + &drains + &completed("dequeue", "nil", "nil")), &Options::default());
+    assert_eq!((verdict(&result), result.operations), ("holds", 50 + 50 + 49 + 1));
 }
 
 #[test]
@@ -78,39 +79,45 @@ fn an_answer_is_checked_or_counted_with_its_reason() {
     let put = (PUT, "");
     let open = r#"{"op": "get", "output": 7, "start": 50}"#;
     for (text, expected, answers, reason) in [
-        (wholes(&[put, (GET, r#""value": 7, "error": "eof""#)]), "vacuous", 0, Unchecked::Error),
+        (intervals(&[put, (GET, r#""value": 7, "error": "eof""#)]), "vacuous", 0, Unchecked::Error),
         (
-            wholes(&[put, (GET, r#""value": 1"#), (CAS, r#""error": {}"#)]),
+            intervals(&[put, (GET, r#""value": 1"#), (CAS, r#""error": {}"#)]),
             "holds",
             1,
             Unchecked::Error,
         ),
-        (wholes(&[put, (GET, r#""ok": false"#)]), "vacuous", 0, Unchecked::OkFalse),
-        (wholes(&[put, (CAS, r#""status": "failed""#)]), "vacuous", 0, Unchecked::Failed),
-        (wholes(&[put]) + open, "vacuous", 0, Unchecked::NoEnd),
+        (intervals(&[put, (GET, r#""ok": false"#)]), "vacuous", 0, Unchecked::OkFalse),
+        (intervals(&[put, (CAS, r#""status": "failed""#)]), "vacuous", 0, Unchecked::Failed),
+        (intervals(&[put]) + open, "vacuous", 0, Unchecked::NoEnd),
         ("0 :invoke :dequeue nil\n0 :fail :dequeue nil".into(), "vacuous", 0, Unchecked::Failed),
-        (did("add", "1", "7") + &did("read", "nil", "1"), "holds", 1, Unchecked::Undefined),
-        (did("enqueue", "1", "7"), "vacuous", 0, Unchecked::Undefined),
+        (
+            completed("add", "1", "7") + &completed("read", "nil", "1"),
+            "holds",
+            1,
+            Unchecked::Undefined,
+        ),
+        (completed("enqueue", "1", "7"), "vacuous", 0, Unchecked::Undefined),
     ] {
-        let found = checked(&text, &Options::default());
-        assert_eq!((verdict(&found), found.answers.checked), (expected, answers), "{text}");
-        assert_eq!(found.answers.unchecked, [(reason, 1)].into(), "{text}");
+        let result = checked(&text, &Options::default());
+        assert_eq!((verdict(&result), result.answers.checked), (expected, answers), "{text}");
+        assert_eq!(result.answers.unchecked, [(reason, 1)].into(), "{text}");
     }
 }
 
 #[test]
 fn versions_of_writes_are_answers() {
-    let text = did("write", "[nil 7]", "[1 7]") + &did("write", "[nil 8]", "[1 8]");
+    let text = completed("write", "[nil 7]", "[1 7]") + &completed("write", "[nil 8]", "[1 8]");
     assert_eq!(verdict(&checked(&text, &Options::default())), "violated");
 }
 
 #[test]
-fn another_reading_with_another_verdict_is_named_with_its_flag() {
-    let no = r#""ok": false"#;
+fn alternative_verdict_is_reported_with_its_flag() {
+    let not_ok = r#""ok": false"#;
     // In Porcupine's model of etcd, only a cas sets `ok`.
-    let etcd = wholes(&[(PUT, no), (CAS, r#""ok": true"#), (GET, r#""ok": false, "value": 1"#)]);
-    let refused = wholes(&[(PUT, ""), (CAS, no), (GET, r#""value": 1"#)]);
-    let missing = wholes(&[(PUT, r#""ok": true"#), (GET, r#""value": 1"#), (GET, no)]);
+    let etcd =
+        intervals(&[(PUT, not_ok), (CAS, r#""ok": true"#), (GET, r#""ok": false, "value": 1"#)]);
+    let refused = intervals(&[(PUT, ""), (CAS, not_ok), (GET, r#""value": 1"#)]);
+    let missing = intervals(&[(PUT, r#""ok": true"#), (GET, r#""value": 1"#), (GET, not_ok)]);
     for (text, by_default, flag, meaning, with_flag) in [
         (&etcd, "inconclusive", "--ok-false unused", OkFalse::Unused, "violated"),
         (&etcd, "inconclusive", "--ok-false unknown", OkFalse::Unknown, "holds"),
@@ -118,15 +125,15 @@ fn another_reading_with_another_verdict_is_named_with_its_flag() {
         (&missing, "holds", "--ok-false missing", OkFalse::Missing, "violated"),
     ] {
         let mut options = Options::default();
-        let found = checked(text, &options);
-        assert_eq!(verdict(&found), by_default, "{text}");
+        let result = checked(text, &options);
+        assert_eq!(verdict(&result), by_default, "{text}");
         assert!(
-            found.notes.iter().chain(&found.ambiguity).any(|it| it.contains(flag)),
-            "{found:?}"
+            result.notes.iter().chain(&result.ambiguity).any(|it| it.contains(flag)),
+            "{result:?}"
         );
         options.ok_false = Some(meaning);
-        let found = checked(text, &options);
-        assert_eq!((verdict(&found), found.notes.len()), (with_flag, 0), "{text}");
+        let result = checked(text, &options);
+        assert_eq!((verdict(&result), result.notes.len()), (with_flag, 0), "{text}");
     }
 }
 
@@ -149,49 +156,49 @@ fn sorting_orders_only_the_events_of_one_process_at_one_time() {
     let (write, written) = ("1 :invoke :w 1 0", "1 :ok :w 1 10");
     let reads = ["0 :invoke :r nil 0", "0 :ok :r nil 10", "0 :invoke :r nil 10", "0 :ok :r nil 20"];
     let touching = timed(&[&[write, reads[0], written], &reads[1..]].concat());
-    let found = checked(&touching, &Options::default());
-    assert!(verdict(&found) == "violated" && found.notes[0].ends_with("--sort"), "{found:?}");
+    let result = checked(&touching, &Options::default());
+    assert!(verdict(&result) == "violated" && result.notes[0].ends_with("--sort"), "{result:?}");
     assert_eq!(verdict(&checked(&touching, &sorted)), "holds");
     let own = [write, written, "1 :invoke :r nil 10", "1 :ok :r nil 20"];
     assert_eq!(verdict(&checked(&timed(&own), &sorted)), "violated");
-    let found = checked(&timed(&[own, reads].concat()), &sorted);
-    assert!(verdict(&found) == "holds" && found.notes[0].contains("(2 here)"), "{found:?}");
+    let result = checked(&timed(&[own, reads].concat()), &sorted);
+    assert!(verdict(&result) == "holds" && result.notes[0].contains("(2 here)"), "{result:?}");
 }
 
 #[test]
-fn fields_of_whole_operations_that_nothing_reads_are_named() {
-    let found = checked(&wholes(&[(CAS, r#""applied": false"#)]), &Options::default());
-    assert_eq!(found.notes, ["ignored fields: applied"]);
+fn ignored_interval_fields_are_reported() {
+    let result = checked(&intervals(&[(CAS, r#""applied": false"#)]), &Options::default());
+    assert_eq!(result.notes, ["ignored fields: applied"]);
 }
 
 #[test]
-fn records_that_cannot_be_understood_are_refused() {
+fn malformed_records_are_rejected() {
     let locks = r#"{"op": "lock", "start": 1, "end": 2} {"op": "lock", "start": 3, "end": 4}"#;
-    for (text, words) in [
+    for (text, expected) in [
         (locks.to_string(), "the holder of the lock is unknown"),
-        (wholes(&[(CAS, r#""ok": "false""#)]), "true or false as `ok`"),
-        (wholes(&[(CAS, r#""unknown": 1"#)]), "true or false as `unknown`"),
-        (did("enqueue", "1", "false"), "if it was refused, write fail"),
-        (did("increment", "nil", "false"), "if it was refused, write fail"),
-        (did("write", "1", "1").replace('\n', " "), "two events are in one line"),
-        (did("drain", "nil", ""), "found no value"),
-        (did("drain", "nil", "[nil]"), "nil means empty"),
+        (intervals(&[(CAS, r#""ok": "false""#)]), "true or false as `ok`"),
+        (intervals(&[(CAS, r#""unknown": 1"#)]), "true or false as `unknown`"),
+        (completed("enqueue", "1", "false"), "if it was refused, write fail"),
+        (completed("increment", "nil", "false"), "if it was refused, write fail"),
+        (completed("write", "1", "1").replace('\n', " "), "two events are in one line"),
+        (completed("drain", "nil", ""), "found no value"),
+        (completed("drain", "nil", "[nil]"), "nil means empty"),
         ("{:process 0 :type :invoke :f :w :value 1} {:type :ok :f :w}".into(), "no `process`"),
-        (wholes(&[(PUT, "")]) + r#"{"process": 1, "type": "invoke", "f": "get"}"#, "no `time`"),
+        (intervals(&[(PUT, "")]) + r#"{"process": 1, "type": "invoke", "f": "get"}"#, "no `time`"),
     ] {
         let error = check(&text, &Options::default(), &mut |_| true).expect_err(&text).to_string();
-        assert!(error.contains(words), "{text}: {error}");
+        assert!(error.contains(expected), "{text}: {error}");
     }
 }
 
 #[test]
-fn a_log_is_read_whatever_its_line_breaks_and_colours() {
+fn log_parser_handles_line_endings_and_colours() {
     for (read, expected) in [("1", "holds"), ("2", "violated")] {
-        let log = did("write", "1", "1") + &did("read", "nil", read);
+        let log = completed("write", "1", "1") + &completed("read", "nil", read);
         let coloured = log.replace(":ok", "\x1b[1;32m:ok\x1b[0m").replace('\n', "\x1b[0m\n");
         for text in [log.replace('\n', "\r"), log.replace('\n', "\r\n"), coloured] {
-            let found = checked(&text, &Options::default());
-            assert_eq!((verdict(&found), found.looked.skipped), (expected, 0), "{text:?}");
+            let result = checked(&text, &Options::default());
+            assert_eq!((verdict(&result), result.looked.skipped), (expected, 0), "{text:?}");
         }
     }
 }
@@ -228,15 +235,15 @@ fn every_reader_has_the_same_depth_limit() {
 
 #[test]
 fn a_check_that_is_stopped_at_any_point_does_not_pass() {
-    let text = wholes(&[(PUT, r#""ok": false"#), (CAS, r#""ok": true"#)]);
+    let text = intervals(&[(PUT, r#""ok": false"#), (CAS, r#""ok": true"#)]);
     for allowed in 0.. {
         let mut polls = 0;
-        let mut may_go_on = |_| {
+        let mut should_continue = |_| {
             polls += 1;
             polls <= allowed
         };
-        let found = check(&text, &Options::default(), &mut may_go_on).expect("a history");
-        assert_eq!(found.as_ref().map(verdict) == Some("holds"), polls <= allowed, "{found:?}");
+        let result = check(&text, &Options::default(), &mut should_continue).expect("a history");
+        assert_eq!(result.as_ref().map(verdict) == Some("holds"), polls <= allowed, "{result:?}");
         if polls <= allowed {
             assert!(polls >= 8, "both readings poll while they read");
             break;
@@ -245,13 +252,13 @@ fn a_check_that_is_stopped_at_any_point_does_not_pass() {
 }
 
 #[track_caller]
-fn assert_refused(text: &str, options: &Options, why: &str) {
+fn assert_rejected(text: &str, options: &Options, reason: &str) {
     let error = check(text, options, &mut |_| true).expect_err(text).to_string();
-    assert!(error.contains(why), "{error}");
+    assert!(error.contains(reason), "{error}");
 }
 
 #[test]
-fn a_record_that_contradicts_itself_is_refused() {
+fn contradictory_record_is_rejected() {
     let read = |fields: &str| {
         let invoke = r#"{"process": 0, "type": "invoke", "f": "get"}"#;
         invoke.to_string() + &invoke.replace(r#""invoke""#, &format!(r#""ok", {fields}"#))
@@ -259,16 +266,16 @@ fn a_record_that_contradicts_itself_is_refused() {
     let (mut options, keyed) =
         (Options::default(), |key| read(&format!(r#""value": null, "key": {key}"#)));
     options.object = Some(Object::Register);
-    for (text, why) in [
+    for (text, reason) in [
         (read(r#""value": 7, "value": null"#), "\"value\" appears twice"),
         (read(r#""value": [{"a": 1.5, "a": 2.5}]"#), "\"a\" appears twice"),
         (read(r#""value": 7, "Value": null"#), "are one field"),
-        (wholes(&[(GET, r#""value": 7, "Value": null"#)]), "are one field"),
-        (wholes(&[(PUT, r#""status": "ok", "outcome": "fail""#)]), "one status"),
-        (wholes(&[(CAS, r#""ok": false, "swapped": true"#)]), "one outcome"),
+        (intervals(&[(GET, r#""value": 7, "Value": null"#)]), "are one field"),
+        (intervals(&[(PUT, r#""status": "ok", "outcome": "fail""#)]), "one status"),
+        (intervals(&[(CAS, r#""ok": false, "swapped": true"#)]), "one outcome"),
         (keyed(1) + &keyed(2), "different keys"),
     ] {
-        assert_refused(&text, &options, why);
+        assert_rejected(&text, &options, reason);
     }
     assert_eq!(verdict(&checked(&read(r#""value": null, "value": null"#), &options)), "holds");
 }
@@ -278,9 +285,9 @@ fn indices_that_repeat_do_not_order_events() {
     // The indices number the operations, or the events of each client.
     let concurrent = [(1, "invoke", 0), (0, "invoke", 1), (0, "ok", 1), (1, "ok", 0)];
     let stale = [(0, "invoke", 0), (0, "ok", 1), (1, "invoke", 0), (1, "ok", 1)];
-    for (events, found, expected) in [(concurrent, "1", "holds"), (stale, "nil", "violated")] {
+    for (events, result, expected) in [(concurrent, "1", "holds"), (stale, "nil", "violated")] {
         let line = |(time, (process, kind, index)): (usize, (u8, &str, u8))| {
-            let (f, value) = if process == 0 { ("write", "1") } else { ("read", found) };
+            let (f, value) = if process == 0 { ("write", "1") } else { ("read", result) };
             format!(
                 "{{:process {process} :type :{kind} :f :{f} :value {value} :index {index} :time {time}}}"
             )
@@ -290,7 +297,7 @@ fn indices_that_repeat_do_not_order_events() {
             let mut options = Options::default();
             options.sort = sort;
             assert_eq!(verdict(&checked(&text, &options)), expected, "{text}");
-            assert_refused(&text.replace(":time", ":other"), &options, "indices repeat");
+            assert_rejected(&text.replace(":time", ":other"), &options, "indices repeat");
         }
     }
 }

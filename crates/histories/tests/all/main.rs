@@ -1,13 +1,13 @@
 //! The readers and the checks, through the public interface.
 
 mod collections;
-mod guesses;
+mod format_inference;
+mod formats;
 mod linearize;
-mod shapes;
 mod transactions;
 mod workloads;
 
-use splitbrain_histories::objects::{Checked, Options, Told, check};
+use splitbrain_histories::objects::{Checked, HistoryVerdict, Options, check};
 
 fn checked(text: &str, options: &Options) -> Checked {
     let result = check(text, options, &mut |_| true);
@@ -16,10 +16,10 @@ fn checked(text: &str, options: &Options) -> Checked {
 
 fn verdict(checked: &Checked) -> &'static str {
     match checked.looked.told {
-        Told::Violated { .. } => "violated",
+        HistoryVerdict::Violated { .. } => "violated",
         _ if checked.ambiguity.is_some() => "inconclusive",
-        Told::Inconclusive { .. } => "inconclusive",
-        Told::Vacuous { .. } => "vacuous",
-        Told::Holds => "holds",
+        HistoryVerdict::Inconclusive { .. } => "inconclusive",
+        HistoryVerdict::Vacuous { .. } => "vacuous",
+        HistoryVerdict::Holds => "holds",
     }
 }

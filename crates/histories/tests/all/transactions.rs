@@ -12,7 +12,7 @@ fn result(text: &str, level: Isolation) -> String {
     match history(text).check(level, &mut |_| true).expect(text).at(level) {
         Finding::Holds => "holds".to_string(),
         Finding::Violated(anomaly) => anomaly.phenomenon.name().to_string(),
-        Finding::Unchecked(why) => why.clone(),
+        Finding::Unchecked(reason) => reason.clone(),
         other => panic!("{other:?}"),
     }
 }
@@ -27,12 +27,12 @@ fn pair(value: &str, [invoke, ok]: [&str; 2]) -> String {
 
 #[test]
 fn sessions_and_real_time_are_used_only_where_the_history_shows_them() {
-    let of = |process: &str, value| pair(value, [process; 2]);
-    let at = |process: u8, value, field: &str, times: [u8; 2]| {
+    let txn = |process: &str, value| pair(value, [process; 2]);
+    let timed = |process: u8, value, field: &str, times: [u8; 2]| {
         let [invoke, ok] = times.map(|time| format!(":process {process} :{field} {time}"));
         pair(value, [&invoke, &ok])
     };
-    let whole = |client: u8, value, [start, end]: [u8; 2]| {
+    let interval = |client: u8, value, [start, end]: [u8; 2]| {
         format!("{{:client {client} :op :txn :value {value} :start {start} :end {end}}}\n")
     };
     let ends = |other: u8| format!("0 :ok :txn {WRITE}\n{other} :ok :txn {STALE}");
@@ -40,53 +40,53 @@ fn sessions_and_real_time_are_used_only_where_the_history_shows_them() {
     let (no_sessions, no_time) = ("sessions are unknown", "real time is unknown");
     let one = ":process 1";
     for (text, session, strict) in [
-        (of(one, WRITE) + &of(":process 2", STALE), "holds", stale),
-        (of(one, WRITE) + &of(one, STALE), own, own),
-        (of("", WRITE) + &of("", STALE), no_sessions, stale),
+        (txn(one, WRITE) + &txn(":process 2", STALE), "holds", stale),
+        (txn(one, WRITE) + &txn(one, STALE), own, own),
+        (txn("", WRITE) + &txn("", STALE), no_sessions, stale),
         // The order in real time covers whatever sessions there are.
-        (of("", STALE) + &of("", WRITE), "holds", "holds"),
+        (txn("", STALE) + &txn("", WRITE), "holds", "holds"),
         (ends(1), "holds", no_time),
         (ends(0), own, own),
         // A transaction of unknown outcome may commit at any later time.
         (
-            of(one, WRITE).replace(":ok", ":info") + &of(one, STALE) + &of(one, "[[:r :x 1]]"),
+            txn(one, WRITE).replace(":ok", ":info") + &txn(one, STALE) + &txn(one, "[[:r :x 1]]"),
             "holds",
             "holds",
         ),
         // Two logs, one after the other.
-        (at(1, WRITE, "time", [5, 6]) + &at(2, STALE, "time", [1, 2]), "holds", "holds"),
-        (at(2, STALE, "time", [5, 6]) + &at(1, WRITE, "time", [1, 2]), "holds", stale),
-        (at(2, STALE, "time", [5, 6]) + &at(1, WRITE, "time", [1, 5]), "holds", "holds"),
+        (timed(1, WRITE, "time", [5, 6]) + &timed(2, STALE, "time", [1, 2]), "holds", "holds"),
+        (timed(2, STALE, "time", [5, 6]) + &timed(1, WRITE, "time", [1, 2]), "holds", stale),
+        (timed(2, STALE, "time", [5, 6]) + &timed(1, WRITE, "time", [1, 5]), "holds", "holds"),
         // The file and the times disagree on the order within a session.
-        (at(1, STALE, "time", [5, 6]) + &at(1, WRITE, "time", [1, 2]), no_sessions, stale),
-        (at(1, WRITE, "time", [5, 6]) + &at(1, STALE, "time", [1, 2]), "holds", "holds"),
-        (at(2, STALE, "index", [5, 6]) + &at(1, WRITE, "index", [1, 2]), "holds", stale),
-        (at(1, WRITE, "index", [0, 1]) + &at(2, STALE, "index", [0, 1]), "holds", no_time),
+        (timed(1, STALE, "time", [5, 6]) + &timed(1, WRITE, "time", [1, 2]), no_sessions, stale),
+        (timed(1, WRITE, "time", [5, 6]) + &timed(1, STALE, "time", [1, 2]), "holds", "holds"),
+        (timed(2, STALE, "index", [5, 6]) + &timed(1, WRITE, "index", [1, 2]), "holds", stale),
+        (timed(1, WRITE, "index", [0, 1]) + &timed(2, STALE, "index", [0, 1]), "holds", no_time),
         (
             pair(WRITE, [":process 1 :index 0 :time 5", ":process 1 :index 1 :time 6"])
                 + &pair(STALE, [":process 2 :index 2 :time 1", ":process 2 :index 3 :time 2"]),
             "holds",
             stale,
         ),
-        (whole(1, WRITE, [0, 5]) + &whole(2, STALE, [5, 9]), "holds", "holds"),
-        (whole(2, STALE, [6, 9]) + &whole(1, WRITE, [0, 5]), "holds", stale),
-        (whole(1, WRITE, [0, 5]) + &whole(1, STALE, [5, 9]), own, own),
+        (interval(1, WRITE, [0, 5]) + &interval(2, STALE, [5, 9]), "holds", "holds"),
+        (interval(2, STALE, [6, 9]) + &interval(1, WRITE, [0, 5]), "holds", stale),
+        (interval(1, WRITE, [0, 5]) + &interval(1, STALE, [5, 9]), own, own),
         (
-            whole(0, WRITE, [0, 5]) + &whole(0, STALE, [1, 4]) + &whole(0, STALE, [6, 9]),
+            interval(0, WRITE, [0, 5]) + &interval(0, STALE, [1, 4]) + &interval(0, STALE, [6, 9]),
             no_sessions,
             stale,
         ),
         // Independent keys are separate databases.
-        (of(one, "[0 [[:w :x 1]]]") + &of(one, "[1 [[:r :x nil]]]"), "holds", "holds"),
-        (of(one, "[0 [[:w :x 1]]]") + &of(one, "[0 [[:r :x nil]]]"), own, own),
+        (txn(one, "[0 [[:w :x 1]]]") + &txn(one, "[1 [[:r :x nil]]]"), "holds", "holds"),
+        (txn(one, "[0 [[:w :x 1]]]") + &txn(one, "[0 [[:r :x nil]]]"), own, own),
     ] {
         assert_eq!(result(&text, Serializable), "holds", "{text}");
         for (levels, expected) in [
             ([StrongSessionSerializable, StrongSessionSnapshotIsolation], session),
             ([StrictSerializable, StrongSnapshotIsolation], strict),
         ] {
-            for found in levels.map(|level| result(&text, level)) {
-                assert!(found.starts_with(expected), "{levels:?}: {found}\n{text}");
+            for actual in levels.map(|level| result(&text, level)) {
+                assert!(actual.starts_with(expected), "{levels:?}: {actual}\n{text}");
             }
         }
     }
@@ -165,7 +165,7 @@ fn an_operation_that_takes_no_time_does_not_overlap_its_neighbours() {
 }
 
 #[test]
-fn a_process_with_several_clients_is_checked_in_both_readings() {
+fn multi_client_process_is_checked_under_both_interpretations() {
     let (text, level) = (
         r#"
         {"process":4242,"type":"invoke","f":"txn","value":[["append","x",1]],"client":"a"}
@@ -177,7 +177,7 @@ fn a_process_with_several_clients_is_checked_in_both_readings() {
         StrongSessionSerializable,
     );
     assert!(result(text, level).ends_with("keep only one of `process` and `client`"));
-    assert!(history(text).judge(level, &mut |_| true).is_err());
+    assert!(history(text).check_level(level, &mut |_| true).is_err());
     assert_eq!(result(text, Serializable), "holds");
     assert_eq!(result(&text.replace(r#""process":4242,"#, ""), level), "holds");
     assert_eq!(result(&text.replace("[]", "[1]"), level), "holds");

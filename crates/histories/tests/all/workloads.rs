@@ -43,7 +43,7 @@ pub struct Operation {
 }
 
 /// A value that no operation writes.
-const NEVER: i64 = 999;
+const UNWRITTEN: i64 = 999;
 
 #[derive(Clone, Default)]
 struct State {
@@ -56,7 +56,7 @@ struct State {
 fn request(object: Object, number: usize, rng: &mut Rng) -> (&'static str, Value) {
     let (small, unique) = (rng.below(3) as i64, number as i64);
     let value = json!(small as f64 + 0.5);
-    let expected = rng.pick(&[0.5, 1.5, NEVER as f64]);
+    let expected = rng.pick(&[0.5, 1.5, UNWRITTEN as f64]);
     let mut choices = match object {
         Object::Register => vec![("write", value.clone()), ("cas", json!([expected, value]))],
         Object::KeyValue => {
@@ -100,11 +100,12 @@ fn apply(
     f: &str,
     argument: &Value,
 ) -> (Outcome, Option<Outcome>) {
-    let answer = |value, never| (Outcome::Returned(value), Some(Outcome::Returned(never)));
+    let answer =
+        |value, impossible| (Outcome::Returned(value), Some(Outcome::Returned(impossible)));
     let number = argument.as_i64().unwrap_or(1);
     let is_versioned = object == Object::VersionedRegister;
     match (object, f) {
-        (Object::Counter, "read") => return answer(json!(state.number), json!(NEVER)),
+        (Object::Counter, "read") => return answer(json!(state.number), json!(UNWRITTEN)),
         (Object::Counter, "decrement") => state.number -= number,
         (Object::Counter, _) => state.number += number,
         (Object::Bank, "read") => {
@@ -115,19 +116,19 @@ fn apply(
         (Object::Set, "read") => {
             let members: BTreeSet<i64> = state.values.iter().copied().collect();
             // A member twice, or else one that was never added.
-            let more = members.iter().chain(members.first().or(Some(&NEVER)));
+            let more = members.iter().chain(members.first().or(Some(&UNWRITTEN)));
             return answer(json!(members), json!(more.collect::<Vec<_>>()));
         }
         (Object::Set, "remove" | "delete") => state.values.retain(|value| *value != number),
         (_, "add" | "enqueue") => state.values.push(number),
         (_, "dequeue") => {
-            let at = if object == Object::Queue { 0 } else { state.values.len() / 2 };
-            let value = (!state.values.is_empty()).then(|| state.values.remove(at));
-            return answer(json!(value), json!(NEVER));
+            let index = if object == Object::Queue { 0 } else { state.values.len() / 2 };
+            let value = (!state.values.is_empty()).then(|| state.values.remove(index));
+            return answer(json!(value), json!(UNWRITTEN));
         }
         (_, "drain") => {
             let values = std::mem::take(&mut state.values);
-            return answer(json!(values), json!([&values[..], &[NEVER]].concat()));
+            return answer(json!(values), json!([&values[..], &[UNWRITTEN]].concat()));
         }
         (_, "acquire" | "release") => {
             let is_own = object == Object::Lock && state.holder == *argument;
@@ -141,7 +142,7 @@ fn apply(
             }
         }
         (_, "read") if is_versioned => {
-            return answer(json!([state.number, state.value]), json!([NEVER, state.value]));
+            return answer(json!([state.number, state.value]), json!([UNWRITTEN, state.value]));
         }
         (_, "read") => return answer(state.value.clone(), json!("never")),
         (_, "append") => {
@@ -149,16 +150,17 @@ fn apply(
             state.value = json!(text);
         }
         _ => {
-            let asked = if is_versioned { &argument[1] } else { argument };
-            if f == "cas" && asked[0] != state.value {
-                let swapped = is_versioned.then(|| Outcome::Returned(json!([1, asked])));
-                let never = (asked[0] == NEVER as f64).then(|| swapped.unwrap_or(Outcome::Done));
-                return (Outcome::Refused, never);
+            let input = if is_versioned { &argument[1] } else { argument };
+            if f == "cas" && input[0] != state.value {
+                let swapped = is_versioned.then(|| Outcome::Returned(json!([1, input])));
+                let impossible =
+                    (input[0] == UNWRITTEN as f64).then(|| swapped.unwrap_or(Outcome::Done));
+                return (Outcome::Refused, impossible);
             }
-            state.value = if f == "cas" { asked[1].clone() } else { asked.clone() };
+            state.value = if f == "cas" { input[1].clone() } else { input.clone() };
             state.number += 1;
             if is_versioned {
-                return answer(json!([state.number, asked]), json!([NEVER, asked]));
+                return answer(json!([state.number, input]), json!([UNWRITTEN, input]));
             }
         }
     }
@@ -173,15 +175,15 @@ pub fn history(object: Object, is_keyed: bool, rng: &mut Rng) -> Vec<Operation> 
     for number in 0..LENGTH {
         let (f, argument) = request(object, number, rng);
         let key = is_keyed.then(|| rng.below(2));
-        let fate = rng.below(12);
+        let roll = rng.below(12);
         let mut state = states[key.unwrap_or(0)].clone();
         let (mut outcome, mut impossible) = apply(object, &mut state, f, &argument);
-        if fate > 1 {
+        if roll > 1 {
             states[key.unwrap_or(0)] = state;
         }
-        if fate < 3 {
+        if roll < 3 {
             (outcome, impossible) =
-                (if fate == 0 { Outcome::Failed } else { Outcome::TimedOut }, None);
+                (if roll == 0 { Outcome::Failed } else { Outcome::TimedOut }, None);
         }
         // Operation `number` takes effect at time 100 * (number + 2). The first one runs alone.
         let start = 100 * (number + 1 - rng.below(2) * usize::from(number > 1)) + 50 + number;

@@ -11,7 +11,7 @@ use super::threads::Wait;
 use super::{Kernel, Result, Stop, errno, unsupported};
 
 /// The limit on descriptors.
-pub(crate) const OPEN_FILES: usize = 1 << 16;
+pub(crate) const MAX_OPEN_FILES: usize = 1 << 16;
 
 /// The index of an open file description. Duplicated descriptors share one.
 pub(super) type Id = usize;
@@ -23,7 +23,7 @@ pub(super) enum Object {
     Random,
     Epoll(Vec<Interest>),
     /// An `eventfd`.
-    Counter(u64),
+    EventFd(u64),
     Socket(Box<Socket>),
     File(OpenFile),
 }
@@ -38,9 +38,9 @@ pub(super) struct Table {
     pub descriptions: Vec<Option<Description>>,
 }
 
-/// Puts `value` into the first free slot from `least` on, and returns its index.
-fn insert<T>(slots: &mut Vec<Option<T>>, least: usize, value: T) -> usize {
-    let free = (least..).find(|at| slots.get(*at).is_none_or(Option::is_none)).unwrap_or(least);
+/// Puts `value` into the first free slot from `min` on, and returns its index.
+fn insert<T>(slots: &mut Vec<Option<T>>, min: usize, value: T) -> usize {
+    let free = (min..).find(|index| slots.get(*index).is_none_or(Option::is_none)).unwrap_or(min);
     slots.resize_with(slots.len().max(free + 1), || None);
     slots[free] = Some(value);
     free
@@ -56,7 +56,7 @@ impl Table {
     }
 
     /// Adds a description that has no descriptor yet.
-    pub fn describe(&mut self, object: Object, flags: i32) -> Id {
+    pub fn add_description(&mut self, object: Object, flags: i32) -> Id {
         insert(&mut self.descriptions, 0, Description { object, flags })
     }
 
@@ -65,7 +65,7 @@ impl Table {
     }
 
     pub fn open(&mut self, object: Object, flags: i32) -> usize {
-        let id = self.describe(object, flags);
+        let id = self.add_description(object, flags);
         self.attach(id)
     }
 
@@ -77,7 +77,7 @@ impl Table {
         self.descriptions[id].as_ref().expect("an open description")
     }
 
-    pub fn edit(&mut self, id: Id) -> &mut Description {
+    pub fn get_mut(&mut self, id: Id) -> &mut Description {
         self.descriptions[id].as_mut().expect("an open description")
     }
 }
@@ -113,35 +113,35 @@ impl Kernel {
 
     pub fn read(&mut self, fd: i32, buffer: &mut [u8]) -> Result {
         let id = self.accessible(fd, O_WRONLY)?;
-        match &mut self.table.edit(id).object {
+        match &mut self.table.get_mut(id).object {
             Object::Log | Object::Null => Ok(0),
             Object::Random => Ok(self.fill_random(buffer)),
             Object::Socket(_) => Ok(self.receive(fd, buffer, 0)?.0.min(buffer.len())),
             Object::File(_) => self.read_file(fd, buffer, None),
-            Object::Counter(0) if buffer.len() >= 8 => {
+            Object::EventFd(0) if buffer.len() >= 8 => {
                 self.or_block(id, (true, None), errno(EAGAIN))
             }
-            Object::Counter(count) if buffer.len() >= 8 => {
+            Object::EventFd(count) if buffer.len() >= 8 => {
                 buffer[..8].copy_from_slice(&std::mem::take(count).to_ne_bytes());
                 Ok(8)
             }
-            Object::Counter(_) | Object::Epoll(_) => errno(EINVAL),
+            Object::EventFd(_) | Object::Epoll(_) => errno(EINVAL),
         }
     }
 
     pub fn write(&mut self, fd: i32, bytes: &[u8]) -> Result {
         let id = self.accessible(fd, O_RDONLY)?;
-        match (&mut self.table.edit(id).object, bytes.first_chunk()) {
+        match (&mut self.table.get_mut(id).object, bytes.first_chunk()) {
             (Object::Log, _) => self.log(bytes),
             (Object::Null | Object::Random, _) => {}
             (Object::Socket(_), _) => return self.send(fd, bytes, None, 0),
             (Object::File(_), _) => return self.write_file(fd, bytes, None),
-            (Object::Counter(count), Some(amount)) => {
+            (Object::EventFd(count), Some(amount)) => {
                 *count = count.saturating_add(u64::from_ne_bytes(*amount));
                 self.wake(id, EPOLLIN);
                 return Ok(8);
             }
-            (Object::Counter(_) | Object::Epoll(_), _) => return errno(EINVAL),
+            (Object::EventFd(_) | Object::Epoll(_), _) => return errno(EINVAL),
         }
         Ok(bytes.len())
     }
@@ -170,13 +170,13 @@ impl Kernel {
         self.threads.notify();
     }
 
-    /// Returns the lowest free descriptor from `least` on as a copy of `fd`.
-    pub fn duplicate(&mut self, fd: i32, least: i32) -> Result {
+    /// Returns the lowest free descriptor from `min` on as a copy of `fd`.
+    pub fn duplicate(&mut self, fd: i32, min: i32) -> Result {
         let id = self.table.id(fd)?;
-        if least as usize >= OPEN_FILES {
+        if min as usize >= MAX_OPEN_FILES {
             return errno(EINVAL);
         }
-        Ok(insert(&mut self.table.descriptors, least as usize, id))
+        Ok(insert(&mut self.table.descriptors, min as usize, id))
     }
 
     pub fn duplicate_onto(&mut self, fd: i32, target: i32) -> Result {
@@ -195,15 +195,15 @@ impl Kernel {
 
     pub fn set_flags(&mut self, fd: i32, flags: i32) -> Result {
         const SETTABLE: i32 = O_NONBLOCK | O_APPEND;
-        let description = self.table.edit(self.table.id(fd)?);
+        let description = self.table.get_mut(self.table.id(fd)?);
         description.flags = description.flags & !SETTABLE | flags & SETTABLE;
         Ok(0)
     }
 
-    pub fn open_counter(&mut self, count: u64, flags: i32) -> Result {
+    pub fn open_eventfd(&mut self, count: u64, flags: i32) -> Result {
         if flags & libc::EFD_SEMAPHORE != 0 {
             return unsupported("an `eventfd` as a semaphore");
         }
-        Ok(self.table.open(Object::Counter(count), O_RDWR | flags & O_NONBLOCK))
+        Ok(self.table.open(Object::EventFd(count), O_RDWR | flags & O_NONBLOCK))
     }
 }

@@ -10,7 +10,7 @@ use crate::packet::Bytes;
 use crate::wire::Effect;
 
 /// Files are held in memory, and are not sparse.
-const LARGEST_FILE: usize = 1 << 30;
+const MAX_FILE_SIZE: usize = 1 << 30;
 
 /// A path, and the directory descriptor that it is relative to.
 pub(crate) type Path<'a> = (i32, &'a str);
@@ -37,7 +37,7 @@ pub(super) struct OpenFile {
     inode: u32,
     offset: usize,
     /// In a directory, the rank and name last listed. Unlike an index, they survive removals.
-    listed: Option<(u64, String)>,
+    last_listed: Option<(u64, String)>,
     /// `LOCK_SH`, `LOCK_EX` or `LOCK_UN`.
     lock: i32,
     /// These are independent of `lock`.
@@ -52,13 +52,13 @@ pub(crate) struct Status {
 }
 
 /// Where a path leads.
-struct Place {
+struct ResolvedPath {
     /// `None` if the path ends in `.` or `..`, or is the root.
     name: Option<Name>,
     inode: Option<u32>,
 }
 
-impl Place {
+impl ResolvedPath {
     fn existing(&self) -> Result<u32> {
         self.inode.ok_or(Stop::Errno(ENOENT))
     }
@@ -71,7 +71,7 @@ impl Kernel {
     }
 
     fn file(&mut self, fd: i32) -> Result<&mut OpenFile> {
-        match &mut self.table.edit(self.table.id(fd)?).object {
+        match &mut self.table.get_mut(self.table.id(fd)?).object {
             Object::File(file) => Ok(file),
             _ => errno(ESPIPE),
         }
@@ -89,61 +89,65 @@ impl Kernel {
         self.fs.image.bytes(inode).map_or(0, <[u8]>::len)
     }
 
-    fn locate(&mut self, (base, path): Path<'_>) -> Result<Place> {
+    fn resolve_path(&mut self, (base, path): Path<'_>) -> Result<ResolvedPath> {
         let start = match base {
             _ if path.is_empty() => return errno(ENOENT),
             _ if path.starts_with('/') => ROOT,
             AT_FDCWD => self.fs.directory,
             _ => self.file(base).map_err(|_| Stop::Errno(ENOTDIR))?.inode,
         };
-        let (image, mut place) = (&self.fs.image, Place { name: None, inode: Some(start) });
+        let (image, mut resolved) =
+            (&self.fs.image, ResolvedPath { name: None, inode: Some(start) });
         for name in path.split('/').filter(|name| !name.is_empty()) {
-            let directory = place.existing()?;
+            let directory = resolved.existing()?;
             if !self.is_directory(directory) {
                 return errno(ENOTDIR);
             }
-            place = match name {
-                "." => Place { name: None, inode: Some(directory) },
-                ".." => Place { name: None, inode: image.parents(directory).next().or(Some(ROOT)) },
+            resolved = match name {
+                "." => ResolvedPath { name: None, inode: Some(directory) },
+                ".." => ResolvedPath {
+                    name: None,
+                    inode: image.parents(directory).next().or(Some(ROOT)),
+                },
                 _ if name.len() > 255 => return errno(ENAMETOOLONG),
-                _ => Place {
+                _ => ResolvedPath {
                     name: Some((directory, name.into())),
                     inode: image.child(directory, name),
                 },
             };
         }
-        match place.inode {
+        match resolved.inode {
             Some(inode) if path.ends_with('/') && !self.is_directory(inode) => errno(ENOTDIR),
-            _ => Ok(place),
+            _ => Ok(resolved),
         }
     }
 
-    fn create(&mut self, place: Place, is_directory: bool) -> Result<u32> {
-        let Place { name: Some(name), inode: None } = place else { return errno(EEXIST) };
-        let inode = self.fs.image.unused();
+    fn create(&mut self, resolved: ResolvedPath, is_directory: bool) -> Result<u32> {
+        let ResolvedPath { name: Some(name), inode: None } = resolved else { return errno(EEXIST) };
+        let inode = self.fs.image.next_inode();
         self.change(Change::Create { inode, is_directory });
         self.change(Change::Relink { remove: None, add: Some((name, inode)) });
         Ok(inode)
     }
 
     pub fn open(&mut self, path: Path<'_>, flags: i32) -> Result {
-        let kept = flags & (O_ACCMODE | O_APPEND | O_NONBLOCK | O_SYNC);
+        let status_flags = flags & (O_ACCMODE | O_APPEND | O_NONBLOCK | O_SYNC);
         if flags & O_DIRECT != 0 {
             return unsupported("`O_DIRECT`");
         }
         if let Some(device) = device(path.1) {
-            return Ok(self.table.open(device, kept));
+            return Ok(self.table.open(device, status_flags));
         }
         // A file system may refuse this, so callers have a fallback.
         if flags & O_TMPFILE == O_TMPFILE {
             return errno(EOPNOTSUPP);
         }
-        let (place, creates) = (self.locate(path)?, flags & O_CREAT != 0);
-        let inode = match place.inode {
+        let (resolved, creates) = (self.resolve_path(path)?, flags & O_CREAT != 0);
+        let inode = match resolved.inode {
             Some(inode) if !creates || flags & O_EXCL == 0 => inode,
             None if !creates => return errno(ENOENT),
             None if path.1.ends_with('/') => return errno(EISDIR),
-            _ => self.create(place, false)?,
+            _ => self.create(resolved, false)?,
         };
         let writes = flags & O_ACCMODE != O_RDONLY || flags & O_TRUNC != 0;
         match self.is_directory(inode) {
@@ -154,40 +158,40 @@ impl Kernel {
             _ => {}
         }
         let ranges = RangeLocks::default();
-        let file = OpenFile { inode, offset: 0, listed: None, lock: LOCK_UN, ranges };
-        Ok(self.table.open(Object::File(file), kept))
+        let file = OpenFile { inode, offset: 0, last_listed: None, lock: LOCK_UN, ranges };
+        Ok(self.table.open(Object::File(file), status_flags))
     }
 
-    pub fn read_file(&mut self, fd: i32, buffer: &mut [u8], at: Option<usize>) -> Result {
+    pub fn read_file(&mut self, fd: i32, buffer: &mut [u8], position: Option<usize>) -> Result {
         self.accessible(fd, O_WRONLY)?;
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
         let bytes = self.fs.image.bytes(inode).ok_or(Stop::Errno(EISDIR))?;
-        let bytes = bytes.get(at.unwrap_or(offset)..).unwrap_or_default();
+        let bytes = bytes.get(position.unwrap_or(offset)..).unwrap_or_default();
         let length = bytes.len().min(buffer.len());
         buffer[..length].copy_from_slice(&bytes[..length]);
-        self.file(fd)?.offset += if at.is_none() { length } else { 0 };
+        self.file(fd)?.offset += if position.is_none() { length } else { 0 };
         Ok(length)
     }
 
-    pub fn write_file(&mut self, fd: i32, bytes: &[u8], at: Option<usize>) -> Result {
+    pub fn write_file(&mut self, fd: i32, bytes: &[u8], position: Option<usize>) -> Result {
         let flags = self.table.get(self.accessible(fd, O_RDONLY)?).flags;
         let OpenFile { inode, offset, .. } = *self.file(fd)?;
         if self.threads.current().call.sync.is_none() && !bytes.is_empty() {
             // On Linux, `O_APPEND` overrides even the offset of `pwrite`.
             let offset =
-                if flags & O_APPEND != 0 { self.size(inode) } else { at.unwrap_or(offset) };
+                if flags & O_APPEND != 0 { self.size(inode) } else { position.unwrap_or(offset) };
             check_size(offset.saturating_add(bytes.len()))?;
             self.change(Change::Write { inode, offset, bytes: Bytes(bytes.to_vec()) });
-            if at.is_none() {
+            if position.is_none() {
                 self.file(fd)?.offset = offset + bytes.len();
             }
         }
         if flags & O_DSYNC != 0 { self.sync(fd, bytes.len()) } else { Ok(bytes.len()) }
     }
 
-    /// Writes up to `most` bytes of the file `from` to `to`. If the write blocks, the repeated call
+    /// Writes up to `max` bytes of the file `from` to `to`. If the write blocks, the repeated call
     /// reads the same range again.
-    pub fn send_file(&mut self, to: i32, from: i32, at: Option<usize>, most: usize) -> Result {
+    pub fn send_file(&mut self, to: i32, from: i32, position: Option<usize>, max: usize) -> Result {
         self.accessible(from, O_WRONLY)?;
         let Ok(&mut OpenFile { inode, offset, .. }) = self.file(from) else {
             return unsupported("`sendfile` from something other than a file");
@@ -195,13 +199,13 @@ impl Kernel {
         if self.flags(to)? & O_APPEND != 0 || self.is_directory(inode) {
             return errno(EINVAL);
         }
-        let start = at.unwrap_or(offset);
-        let mut bytes = vec![0; most.min(self.size(inode).saturating_sub(start))];
+        let start = position.unwrap_or(offset);
+        let mut bytes = vec![0; max.min(self.size(inode).saturating_sub(start))];
         self.read_file(from, &mut bytes, Some(start))?;
         // The file may have shrunk while the call waited.
         let written = self.threads.current().call.written;
         let sent = if bytes.len() <= written { written } else { self.write(to, &bytes)? };
-        self.file(from)?.offset += if at.is_none() { sent } else { 0 };
+        self.file(from)?.offset += if position.is_none() { sent } else { 0 };
         Ok(sent)
     }
 
@@ -235,7 +239,7 @@ impl Kernel {
             return unsupported("`lseek` within a directory");
         }
         let file = self.file(fd)?;
-        (file.offset, file.listed) = (offset, None);
+        (file.offset, file.last_listed) = (offset, None);
         Ok(offset)
     }
 
@@ -266,21 +270,21 @@ impl Kernel {
     }
 
     pub fn lock(&mut self, fd: i32, operation: i32) -> Result {
-        let (wanted, file) = (operation & !LOCK_NB, self.file(fd)?);
+        let (request, file) = (operation & !LOCK_NB, self.file(fd)?);
         let inode = file.inode;
         if std::mem::replace(&mut file.lock, LOCK_UN) != LOCK_UN {
             self.threads.notify();
         }
         let conflicts = self.table.descriptions.iter().flatten().any(|other| {
             matches!(&other.object, Object::File(it) if it.inode == inode
-                && it.lock != LOCK_UN && [it.lock, wanted].contains(&LOCK_EX))
+                && it.lock != LOCK_UN && [it.lock, request].contains(&LOCK_EX))
         });
-        match wanted {
+        match request {
             LOCK_SH | LOCK_EX if conflicts && operation & LOCK_NB != 0 => {
                 return errno(EWOULDBLOCK);
             }
             LOCK_SH | LOCK_EX if conflicts => return self.wait_for_io(),
-            LOCK_SH | LOCK_EX | LOCK_UN => self.file(fd)?.lock = wanted,
+            LOCK_SH | LOCK_EX | LOCK_UN => self.file(fd)?.lock = request,
             _ => return errno(EINVAL),
         }
         Ok(0)
@@ -314,27 +318,27 @@ impl Kernel {
         }
     }
 
-    /// Returns a lock of another description of the same file that conflicts with `wanted`.
-    pub fn range_conflict(&mut self, fd: i32, wanted: &RangeLock) -> Result<Option<RangeLock>> {
+    /// Returns a lock of another description of the same file that conflicts with `request`.
+    pub fn range_conflict(&mut self, fd: i32, request: &RangeLock) -> Result<Option<RangeLock>> {
         let inode = self.file(fd)?.inode;
         let own = self.table.get(self.table.id(fd)?);
         let mut others = self.table.descriptions.iter().flatten();
         Ok(others.find_map(|other| match &other.object {
             Object::File(it) if it.inode == inode && !std::ptr::eq(other, own) => {
-                it.ranges.conflict(wanted).cloned()
+                it.ranges.conflict(request).cloned()
             }
             _ => None,
         }))
     }
 
-    pub fn lock_range(&mut self, fd: i32, wanted: RangeLock, waits: bool) -> Result {
-        if wanted.kind != F_UNLCK {
-            self.accessible(fd, if wanted.kind == F_WRLCK { O_RDONLY } else { O_WRONLY })?;
+    pub fn lock_range(&mut self, fd: i32, request: RangeLock, blocking: bool) -> Result {
+        if request.kind != F_UNLCK {
+            self.accessible(fd, if request.kind == F_WRLCK { O_RDONLY } else { O_WRONLY })?;
         }
-        if self.range_conflict(fd, &wanted)?.is_some() {
-            return if waits { self.wait_for_io() } else { errno(EAGAIN) };
+        if self.range_conflict(fd, &request)?.is_some() {
+            return if blocking { self.wait_for_io() } else { errno(EAGAIN) };
         }
-        self.file(fd)?.ranges.set(wanted);
+        self.file(fd)?.ranges.set(request);
         self.threads.notify();
         Ok(0)
     }
@@ -359,7 +363,7 @@ impl Kernel {
                 }
             }
             (_, name) if device(name).is_some() => return special(S_IFCHR),
-            _ => self.locate(path)?.existing()?,
+            _ => self.resolve_path(path)?.existing()?,
         };
         let (mode, links) = match self.is_directory(inode) {
             true => (S_IFDIR | 0o755, 1),
@@ -374,7 +378,8 @@ impl Kernel {
     /// Passes the next entries of a directory to `add`, until it returns `false`.
     pub fn list(&mut self, fd: i32, mut add: impl FnMut(&str, u32, bool) -> bool) -> Result<()> {
         let file = self.file(fd)?;
-        let (inode, mut dots, mut listed) = (file.inode, file.offset, file.listed.clone());
+        let (inode, mut dots, mut last_listed) =
+            (file.inode, file.offset, file.last_listed.clone());
         let entries = self.fs.image.entries(inode).ok_or(Stop::Errno(ENOTDIR))?;
         while dots < 2 && add([".", ".."][dots], inode, true) {
             dots += 1;
@@ -382,21 +387,22 @@ impl Kernel {
         let mut entries: Vec<_> = entries.iter().map(|it| (self.rank(it.0), it.0, it.1)).collect();
         entries.sort_unstable();
         for (rank, name, child) in entries {
-            if dots == 2 && listed.as_ref().is_none_or(|last| (rank, name) > (last.0, &last.1)) {
+            if dots == 2 && last_listed.as_ref().is_none_or(|last| (rank, name) > (last.0, &last.1))
+            {
                 if !add(name, *child, self.is_directory(*child)) {
                     break;
                 }
-                listed = Some((rank, name.clone()));
+                last_listed = Some((rank, name.clone()));
             }
         }
         let file = self.file(fd)?;
-        (file.offset, file.listed) = (dots, listed);
+        (file.offset, file.last_listed) = (dots, last_listed);
         Ok(())
     }
 
     pub fn make_directory(&mut self, path: Path<'_>) -> Result {
-        let place = self.locate(path)?;
-        self.create(place, true).map(|_| 0)
+        let resolved = self.resolve_path(path)?;
+        self.create(resolved, true).map(|_| 0)
     }
 
     /// Checks that `inode` may give way to a directory or to a file.
@@ -411,16 +417,16 @@ impl Kernel {
     }
 
     pub fn remove(&mut self, path: Path<'_>, as_directory: bool) -> Result {
-        let place = self.locate(path)?;
-        self.check_removal(place.existing()?, as_directory)?;
-        let name = place.name.ok_or(Stop::Errno(EINVAL))?;
+        let resolved = self.resolve_path(path)?;
+        self.check_removal(resolved.existing()?, as_directory)?;
+        let name = resolved.name.ok_or(Stop::Errno(EINVAL))?;
         self.change(Change::Relink { remove: Some(name), add: None });
         Ok(0)
     }
 
     pub fn link(&mut self, from: Path<'_>, to: Path<'_>) -> Result {
-        let inode = self.locate(from)?.existing()?;
-        let Place { name: Some(name), inode: None } = self.locate(to)? else {
+        let inode = self.resolve_path(from)?.existing()?;
+        let ResolvedPath { name: Some(name), inode: None } = self.resolve_path(to)? else {
             return errno(EEXIST);
         };
         if self.is_directory(inode) {
@@ -439,7 +445,7 @@ impl Kernel {
         if flags & !RENAME_NOREPLACE != 0 {
             return unsupported("`renameat2` with `RENAME_EXCHANGE` or `RENAME_WHITEOUT`");
         }
-        let (from, to) = (self.locate(from)?, self.locate(to)?);
+        let (from, to) = (self.resolve_path(from)?, self.resolve_path(to)?);
         let inode = from.existing()?;
         let (Some(old), Some(new)) = (from.name, to.name) else { return errno(EBUSY) };
         match to.inode {
@@ -456,7 +462,7 @@ impl Kernel {
     }
 
     pub fn change_directory(&mut self, path: &str) -> Result {
-        let inode = self.locate((AT_FDCWD, path))?.existing()?;
+        let inode = self.resolve_path((AT_FDCWD, path))?.existing()?;
         if !self.is_directory(inode) {
             return errno(ENOTDIR);
         }
@@ -481,5 +487,5 @@ fn device(path: &str) -> Option<Object> {
 }
 
 fn check_size(length: usize) -> Result<()> {
-    if length > LARGEST_FILE { unsupported("a file of more than 1 GiB") } else { Ok(()) }
+    if length > MAX_FILE_SIZE { unsupported("a file of more than 1 GiB") } else { Ok(()) }
 }

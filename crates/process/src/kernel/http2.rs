@@ -72,14 +72,13 @@ impl Http2 {
             return None;
         }
         let headers = self.decoder.decode(&std::mem::take(&mut self.block)).unwrap_or_default();
-        let shown =
-            [":method", ":path", ":status", "grpc-status"].into_iter().filter_map(|wanted| {
-                let (_, value) = headers.iter().find(|(name, _)| name == wanted.as_bytes())?;
-                let label = if wanted.starts_with(':') { "" } else { "grpc-status " };
-                Some(format!("{label}{}", String::from_utf8_lossy(value)))
-            });
-        let shown: Vec<String> = shown.collect();
-        Some(if shown.is_empty() { "HEADERS".to_string() } else { shown.join(" ") })
+        let fields = [":method", ":path", ":status", "grpc-status"].into_iter().filter_map(|key| {
+            let (_, value) = headers.iter().find(|(name, _)| name == key.as_bytes())?;
+            let label = if key.starts_with(':') { "" } else { "grpc-status " };
+            Some(format!("{label}{}", String::from_utf8_lossy(value)))
+        });
+        let fields: Vec<String> = fields.collect();
+        Some(if fields.is_empty() { "HEADERS".to_string() } else { fields.join(" ") })
     }
 }
 

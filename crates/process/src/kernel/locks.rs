@@ -18,12 +18,12 @@ pub(crate) struct RangeLock {
 pub(super) struct RangeLocks(Vec<RangeLock>);
 
 impl RangeLocks {
-    /// Returns the first lock that keeps another description from getting `wanted`.
-    pub fn conflict(&self, wanted: &RangeLock) -> Option<&RangeLock> {
+    /// Returns the first lock that keeps another description from getting `request`.
+    pub fn conflict(&self, request: &RangeLock) -> Option<&RangeLock> {
         self.0.iter().find(|held| {
             let overlaps =
-                held.bytes.start < wanted.bytes.end && wanted.bytes.start < held.bytes.end;
-            overlaps && wanted.kind != F_UNLCK && [held.kind, wanted.kind].contains(&F_WRLCK)
+                held.bytes.start < request.bytes.end && request.bytes.start < held.bytes.end;
+            overlaps && request.kind != F_UNLCK && [held.kind, request.kind].contains(&F_WRLCK)
         })
     }
 
@@ -38,11 +38,11 @@ impl RangeLocks {
         self.0.retain(|it| it.kind != F_UNLCK && !it.bytes.is_empty());
         self.0.sort_by_key(|it| it.bytes.start);
         self.0.dedup_by(|next, previous| {
-            let joins = previous.kind == next.kind && previous.bytes.end == next.bytes.start;
-            if joins {
+            let is_adjacent = previous.kind == next.kind && previous.bytes.end == next.bytes.start;
+            if is_adjacent {
                 previous.bytes.end = next.bytes.end;
             }
-            joins
+            is_adjacent
         });
     }
 }

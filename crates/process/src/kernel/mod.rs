@@ -17,7 +17,7 @@ use std::collections::VecDeque;
 use splitbrain::NodeId;
 
 use crate::files::Change;
-use crate::wire::{Boot, Effect, End, Reply, Request, Stimulus, WAKEUPS_PER_STEP};
+use crate::wire::{Boot, Effect, ExitReason, Reply, Request, Stimulus, WAKEUPS_PER_STEP};
 
 /// The most log lines and events in one step.
 const LINES_PER_STEP: usize = 50_000;
@@ -40,8 +40,8 @@ pub(crate) fn errno<T>(number: i32) -> Result<T> {
     Err(Stop::Errno(number))
 }
 
-pub(crate) fn unsupported<T>(what: impl Into<String>) -> Result<T> {
-    Err(Stop::Unsupported(what.into()))
+pub(crate) fn unsupported<T>(feature: impl Into<String>) -> Result<T> {
+    Err(Stop::Unsupported(feature.into()))
 }
 
 /// The SplitMix64 generator. Saved traces depend on its output, so it must never change.
@@ -49,7 +49,7 @@ pub(crate) fn unsupported<T>(what: impl Into<String>) -> Result<T> {
 struct Random(u64);
 
 impl Random {
-    fn of(parts: [u64; 3]) -> Random {
+    fn from_seeds(parts: [u64; 3]) -> Random {
         parts.into_iter().fold(Random(0), |mut random, part| Random(random.next() ^ part))
     }
 
@@ -66,7 +66,7 @@ impl Random {
 }
 
 /// What a step still does when all threads wait.
-enum Remainder {
+enum Continuation {
     Nothing,
     /// Goes from deadline to deadline until there is an effect, but not past this time.
     UntilEffect(u64),
@@ -98,7 +98,7 @@ pub(crate) struct Kernel {
     output_lines: usize,
     /// The approximate size of the effects. TCP data is left out, because windows limit it.
     output_bytes: usize,
-    remainder: Remainder,
+    continuation: Continuation,
     wakeups: u8,
 }
 
@@ -113,8 +113,8 @@ impl Kernel {
             incarnation: boot.incarnation,
             seed: boot.seed,
             buffer: boot.buffer as usize,
-            entropy: Random::of(identity),
-            decisions: Random::of([boot.seed.into(), now, 0]),
+            entropy: Random::from_seeds(identity),
+            decisions: Random::from_seeds([boot.seed.into(), now, 0]),
             table: descriptors::Table::new(),
             net: tcp::Network::default(),
             fs: fs::FileSystem::new(boot.files),
@@ -123,7 +123,7 @@ impl Kernel {
             effects: Vec::new(),
             output_lines: 0,
             output_bytes: 0,
-            remainder: Remainder::Nothing,
+            continuation: Continuation::Nothing,
             wakeups: 0,
         }
     }
@@ -131,12 +131,12 @@ impl Kernel {
     pub fn begin_step(&mut self, Request { at, late, stimulus }: Request) {
         self.now = self.now.max(at);
         // Seeded by the time, so that removing a step from a trace does not change the others.
-        self.decisions = Random::of([self.seed.into(), at, 0]);
+        self.decisions = Random::from_seeds([self.seed.into(), at, 0]);
         self.threads.begin_step();
         (self.wakeups, self.output_lines, self.output_bytes) = (0, 0, 0);
         match late {
             0 => self.apply(stimulus),
-            _ => self.remainder = Remainder::Late(late, stimulus),
+            _ => self.continuation = Continuation::Late(late, stimulus),
         }
     }
 
@@ -150,9 +150,11 @@ impl Kernel {
             Stimulus::Input(input) => self.inputs.push_back(input),
             Stimulus::Synced(index) => self.fs.finish_sync(index),
             Stimulus::Timer if self.threads.deadline().is_some_and(|at| at > self.now) => {
-                self.remainder = Remainder::UntilEffect(u64::MAX);
+                self.continuation = Continuation::UntilEffect(u64::MAX);
             }
-            Stimulus::TimersUntil(end) => return self.remainder = Remainder::UntilEffect(end),
+            Stimulus::TimersUntil(end) => {
+                return self.continuation = Continuation::UntilEffect(end);
+            }
             Stimulus::Timer => return,
         }
         self.threads.notify();
@@ -160,26 +162,26 @@ impl Kernel {
 
     /// Continues a step in which all threads wait. Returns `false` if it is over.
     pub fn continue_step(&mut self) -> bool {
-        let remainder = std::mem::replace(&mut self.remainder, Remainder::Nothing);
+        let continuation = std::mem::replace(&mut self.continuation, Continuation::Nothing);
         let may_skip = self.effects.is_empty() && self.wakeups < WAKEUPS_PER_STEP;
-        match (remainder, self.threads.deadline()) {
-            (Remainder::Late(late, stimulus), Some(at)) if self.wakeups + 1 < late => {
-                (self.now, self.remainder) = (at, Remainder::Late(late, stimulus));
+        match (continuation, self.threads.deadline()) {
+            (Continuation::Late(late, stimulus), Some(at)) if self.wakeups + 1 < late => {
+                (self.now, self.continuation) = (at, Continuation::Late(late, stimulus));
             }
-            (Remainder::Late(_, stimulus), deadline) => {
+            (Continuation::Late(_, stimulus), deadline) => {
                 self.now = self.now.max(deadline.unwrap_or(0).saturating_sub(1000));
                 self.apply(stimulus);
             }
-            (Remainder::UntilEffect(end), Some(at)) if may_skip && at <= end => {
-                (self.now, self.remainder) = (at, Remainder::UntilEffect(end));
+            (Continuation::UntilEffect(end), Some(at)) if may_skip && at <= end => {
+                (self.now, self.continuation) = (at, Continuation::UntilEffect(end));
             }
-            (Remainder::UntilEffect(_) | Remainder::Nothing, _) => return false,
+            (Continuation::UntilEffect(_) | Continuation::Nothing, _) => return false,
         }
         self.wakeups += 1;
         true
     }
 
-    pub fn finish_step(&mut self, end: Option<End>) -> Reply {
+    pub fn finish_step(&mut self, end: Option<ExitReason>) -> Reply {
         if !self.line.is_empty() {
             self.log(b"\n");
         }
@@ -240,7 +242,8 @@ impl Kernel {
 
     /// Returns the place of a name in a directory listing. As on ext4, it is a seeded hash.
     fn rank(&self, name: &str) -> u64 {
-        name.bytes().fold(0, |rank, byte| Random::of([self.seed.into(), rank, byte.into()]).next())
+        name.bytes()
+            .fold(0, |rank, byte| Random::from_seeds([self.seed.into(), rank, byte.into()]).next())
     }
 
     /// Returns where to split `length` bytes, if at all. A quarter of the seeds split, so that most

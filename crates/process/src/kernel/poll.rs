@@ -33,12 +33,12 @@ impl Kernel {
             };
             interests.iter_mut().for_each(|it| it.is_armed |= has_edge(it));
             // A one-shot interest is armed only by `epoll_ctl`.
-            let joins = |it: &Interest| {
+            let should_queue = |it: &Interest| {
                 it.id == id && it.is_armed && !it.is_queued && (it.events | EPOLLHUP) & event != 0
             };
-            while let Some(at) = interests.iter().position(joins) {
-                interests[at].is_queued = true;
-                interests[at..].rotate_left(1);
+            while let Some(index) = interests.iter().position(should_queue) {
+                interests[index].is_queued = true;
+                interests[index..].rotate_left(1);
             }
         }
         self.threads.notify();
@@ -51,7 +51,7 @@ impl Kernel {
                 (State::Stream(pipe), mode @ (O_RDONLY | O_WRONLY)) => pipe.pipe_readiness(mode),
                 _ => socket.readiness(),
             },
-            Object::Counter(0) | Object::Log => EPOLLOUT,
+            Object::EventFd(0) | Object::Log => EPOLLOUT,
             Object::Epoll(interests) => {
                 if interests.iter().any(|it| self.pending(it) != 0) {
                     EPOLLIN
@@ -59,7 +59,7 @@ impl Kernel {
                     0
                 }
             }
-            Object::Counter(_) | Object::Null | Object::Random | Object::File(_) => {
+            Object::EventFd(_) | Object::Null | Object::Random | Object::File(_) => {
                 EPOLLIN | EPOLLOUT
             }
         }
@@ -87,7 +87,7 @@ impl Kernel {
     }
 
     fn interests(&mut self, id: Id) -> Result<&mut Vec<Interest>> {
-        match &mut self.table.edit(id).object {
+        match &mut self.table.get_mut(id).object {
             Object::Epoll(interests) => Ok(interests),
             _ => errno(EINVAL),
         }
@@ -107,14 +107,14 @@ impl Kernel {
         match (op, interests.iter().position(|it| (it.id, it.fd) == (id, fd))) {
             (EPOLL_CTL_ADD, None) => interests.push(interest),
             (EPOLL_CTL_ADD, Some(_)) => return errno(EEXIST),
-            (EPOLL_CTL_MOD, Some(at)) if interests[at].is_queued => {
-                interests[at] = Interest { is_queued: true, ..interest };
+            (EPOLL_CTL_MOD, Some(index)) if interests[index].is_queued => {
+                interests[index] = Interest { is_queued: true, ..interest };
             }
-            (EPOLL_CTL_MOD, Some(at)) => {
-                interests.remove(at);
+            (EPOLL_CTL_MOD, Some(index)) => {
+                interests.remove(index);
                 interests.push(interest);
             }
-            (EPOLL_CTL_DEL, Some(at)) => drop(interests.remove(at)),
+            (EPOLL_CTL_DEL, Some(index)) => drop(interests.remove(index)),
             (EPOLL_CTL_MOD | EPOLL_CTL_DEL, None) => return errno(ENOENT),
             _ => return errno(EINVAL),
         }

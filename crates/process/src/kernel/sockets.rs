@@ -12,7 +12,7 @@ use super::{Kernel, Random, Result, Stop, errno, unsupported};
 use crate::packet::{Bytes, Datagram, address};
 use crate::wire::Effect;
 
-const LARGEST_DATAGRAM: usize = 65_507;
+const MAX_DATAGRAM_SIZE: usize = 65_507;
 /// About what Linux charges a receive buffer for a datagram, in addition to its payload.
 const DATAGRAM_OVERHEAD: usize = 768;
 const EPHEMERAL_PORTS: std::ops::Range<u16> = 32_768..61_000;
@@ -124,21 +124,22 @@ impl Socket {
 
     pub fn peer_address(&self) -> Result<SocketAddrV4> {
         self.local_address()?;
-        let is_gone = matches!(&self.state, State::Stream(stream) if !stream.is_connected());
-        self.peer.filter(|_| !is_gone).ok_or(Stop::Errno(ENOTCONN))
+        let is_disconnected =
+            matches!(&self.state, State::Stream(stream) if !stream.is_connected());
+        self.peer.filter(|_| !is_disconnected).ok_or(Stop::Errno(ENOTCONN))
     }
 }
 
 impl Kernel {
     pub fn socket(&mut self, fd: i32) -> Result<&mut Socket> {
-        match &mut self.table.edit(self.table.id(fd)?).object {
+        match &mut self.table.get_mut(self.table.id(fd)?).object {
             Object::Socket(socket) => Ok(socket),
             _ => errno(ENOTSOCK),
         }
     }
 
     pub(super) fn socket_at(&mut self, id: Id) -> &mut Socket {
-        let Object::Socket(socket) = &mut self.table.edit(id).object else {
+        let Object::Socket(socket) = &mut self.table.get_mut(id).object else {
             unreachable!("a socket")
         };
         socket
@@ -191,8 +192,8 @@ impl Kernel {
         Ok(self.table.open(Socket::object(state), O_RDWR | kind & O_NONBLOCK))
     }
 
-    pub fn bind(&mut self, fd: i32, mut wanted: SocketAddrV4) -> Result {
-        let (ip, socket) = (*wanted.ip(), self.socket(fd)?);
+    pub fn bind(&mut self, fd: i32, mut requested: SocketAddrV4) -> Result {
+        let (ip, socket) = (*requested.ip(), self.socket(fd)?);
         let (is_udp, shares_port) = (socket.is_udp(), socket.shares_port());
         if socket.local.is_some() {
             return errno(EINVAL);
@@ -200,26 +201,26 @@ impl Kernel {
         if !ip.is_unspecified() && !ip.is_loopback() && ip != address(self.me) {
             return errno(EADDRNOTAVAIL);
         }
-        let is_ephemeral = wanted.port() == 0;
+        let is_ephemeral = requested.port() == 0;
         // Each process starts at another port. The seed has no part in it, because the shrinker
         // changes seeds and must keep the packets of a trace.
-        let first =
-            Random::of([self.me.0.into(), self.incarnation, 0]).below(EPHEMERAL_PORTS.len());
+        let first = Random::from_seeds([self.me.0.into(), self.incarnation, 0])
+            .below(EPHEMERAL_PORTS.len());
         for _ in 0..if is_ephemeral { EPHEMERAL_PORTS.len() } else { 1 } {
             if is_ephemeral {
                 self.net.ports += 1;
                 let offset = (first + self.net.ports) % EPHEMERAL_PORTS.len();
-                wanted.set_port(EPHEMERAL_PORTS.start + offset as u16);
+                requested.set_port(EPHEMERAL_PORTS.start + offset as u16);
             }
             // As with `SO_REUSEADDR`, a connection does not keep a listener from its port.
             let conflict = self.find_socket(|other| {
-                let counts = is_ephemeral || !matches!(other.state, State::Stream(_));
-                counts
+                let can_conflict = is_ephemeral || !matches!(other.state, State::Stream(_));
+                can_conflict
                     && other.is_udp() == is_udp
-                    && other.local.is_some_and(|it| overlap(it, wanted))
+                    && other.local.is_some_and(|it| overlap(it, requested))
             });
             let Some(other) = conflict else {
-                self.socket(fd)?.local = Some(wanted);
+                self.socket(fd)?.local = Some(requested);
                 return Ok(0);
             };
             if !is_ephemeral && shares_port && self.socket_at(other).shares_port() {
@@ -230,7 +231,7 @@ impl Kernel {
     }
 
     /// Returns the local address, and binds an ephemeral port if there is none.
-    pub(super) fn bound(&mut self, fd: i32) -> Result<SocketAddrV4> {
+    pub(super) fn ensure_bound(&mut self, fd: i32) -> Result<SocketAddrV4> {
         if self.socket(fd)?.local.is_none() {
             self.bind(fd, SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
         }
@@ -242,7 +243,7 @@ impl Kernel {
             return self.connect_stream(fd, to);
         }
         let (_, source, ip) = self.route(self.table.id(fd)?, *to.ip())?;
-        let local = with_source(self.bound(fd)?, source);
+        let local = with_source(self.ensure_bound(fd)?, source);
         let socket = self.socket(fd)?;
         (socket.local, socket.peer) = (Some(local), Some(SocketAddrV4::new(ip, to.port())));
         Ok(0)
@@ -254,15 +255,15 @@ impl Kernel {
         }
         let (id, socket) = (self.table.id(fd)?, self.socket(fd)?);
         if !socket.is_udp() {
-            let waiting = (flags & MSG_DONTWAIT == 0, socket.send_timeout);
-            return self.send_on_stream(id, bytes, waiting);
+            let wait_mode = (flags & MSG_DONTWAIT == 0, socket.send_timeout);
+            return self.send_on_stream(id, bytes, wait_mode);
         }
         let to = to.or(socket.peer).ok_or(Stop::Errno(EDESTADDRREQ))?;
-        if bytes.len() > LARGEST_DATAGRAM {
+        if bytes.len() > MAX_DATAGRAM_SIZE {
             return errno(EMSGSIZE);
         }
         let (node, source, ip) = self.route(id, *to.ip())?;
-        let from = with_source(self.bound(fd)?, source);
+        let from = with_source(self.ensure_bound(fd)?, source);
         if node == self.me {
             self.queue_datagram(from, SocketAddrV4::new(ip, to.port()), bytes.to_vec());
         } else {
@@ -283,15 +284,15 @@ impl Kernel {
         if flags & !(MSG_DONTWAIT | MSG_PEEK | MSG_NOSIGNAL | MSG_CMSG_CLOEXEC) != 0 {
             return unsupported(format!("a receive with the flags {flags:#x}"));
         }
-        let (id, peeks, socket) = (self.table.id(fd)?, flags & MSG_PEEK != 0, self.socket(fd)?);
-        let waiting = (flags & MSG_DONTWAIT == 0, socket.receive_timeout);
+        let (id, peek, socket) = (self.table.id(fd)?, flags & MSG_PEEK != 0, self.socket(fd)?);
+        let wait_mode = (flags & MSG_DONTWAIT == 0, socket.receive_timeout);
         let result = match &mut socket.state {
             State::Udp { queue, bytes: queued } => match queue.front() {
                 Some((from, bytes)) => {
                     let (from, length) = (*from, bytes.len());
                     let copied = length.min(buffer.len());
                     buffer[..copied].copy_from_slice(&bytes[..copied]);
-                    if !peeks {
+                    if !peek {
                         queue.pop_front();
                         *queued -= length + DATAGRAM_OVERHEAD;
                     }
@@ -299,9 +300,9 @@ impl Kernel {
                 }
                 None => errno(EAGAIN),
             },
-            _ => self.read_stream(id, buffer, peeks).map(|length| (length, None)),
+            _ => self.read_stream(id, buffer, peek).map(|length| (length, None)),
         };
-        self.or_block(id, waiting, result)
+        self.or_block(id, wait_mode, result)
     }
 
     pub(super) fn receive_datagram(&mut self, from: NodeId, datagram: Datagram) {
@@ -312,8 +313,8 @@ impl Kernel {
 
     fn queue_datagram(&mut self, from: SocketAddrV4, to: SocketAddrV4, payload: Vec<u8>) {
         let receiver = self.find_socket(|it| {
-            let is_there = it.local.is_some_and(|local| overlap(local, to));
-            it.is_udp() && is_there && it.peer.is_none_or(|peer| peer == from)
+            let is_bound = it.local.is_some_and(|local| overlap(local, to));
+            it.is_udp() && is_bound && it.peer.is_none_or(|peer| peer == from)
         });
         let (Some(id), capacity) = (receiver, self.buffer) else { return };
         if let State::Udp { queue, bytes } = &mut self.socket_at(id).state
@@ -350,9 +351,9 @@ impl Kernel {
 }
 
 /// Returns whether two addresses can be the same.
-pub(super) fn overlap(one: SocketAddrV4, other: SocketAddrV4) -> bool {
-    let is_wildcard = one.ip().is_unspecified() || other.ip().is_unspecified();
-    one.port() == other.port() && (is_wildcard || one.ip() == other.ip())
+pub(super) fn overlap(left: SocketAddrV4, right: SocketAddrV4) -> bool {
+    let is_wildcard = left.ip().is_unspecified() || right.ip().is_unspecified();
+    left.port() == right.port() && (is_wildcard || left.ip() == right.ip())
 }
 
 /// Replaces a wildcard with the address that packets leave from.

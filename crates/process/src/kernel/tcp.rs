@@ -22,7 +22,7 @@ const PIPE_CAPACITY: usize = 64 << 10;
 
 /// One end of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct End {
+struct Endpoint {
     connection: Connection,
     is_client: bool,
     peer: NodeId,
@@ -30,7 +30,7 @@ struct End {
 
 #[derive(Default)]
 pub(super) struct Network {
-    ends: BTreeMap<End, Id>,
+    endpoints: BTreeMap<Endpoint, Id>,
     connections: u32,
     /// The number of ephemeral ports tried so far.
     pub ports: usize,
@@ -47,7 +47,7 @@ enum Phase {
 }
 
 pub(super) struct Stream {
-    end: End,
+    end: Endpoint,
     phase: Phase,
     /// Whether it is a pipe or a socket pair.
     pub is_pair: bool,
@@ -70,15 +70,15 @@ impl Stream {
 
     pub fn readiness(&self) -> i32 {
         let when = |condition: bool, events| if condition { events } else { 0 };
-        let is_at_end = self.has_received_fin || self.is_read_shut;
+        let is_eof = self.has_received_fin || self.is_read_shut;
         match self.phase {
             Phase::Connecting => 0,
             Phase::Broken => EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLHUP,
             Phase::Open => {
                 when(!self.inbox.is_empty(), EPOLLIN)
-                    | when(is_at_end, EPOLLIN | EPOLLRDHUP)
+                    | when(is_eof, EPOLLIN | EPOLLRDHUP)
                     | when(self.window > 0 || self.has_sent_fin, EPOLLOUT)
-                    | when(is_at_end && self.has_sent_fin, EPOLLHUP)
+                    | when(is_eof && self.has_sent_fin, EPOLLHUP)
             }
         }
     }
@@ -94,7 +94,7 @@ impl Stream {
 }
 
 impl Kernel {
-    fn new_stream(end: End, phase: Phase, is_pair: bool, capacity: usize) -> State {
+    fn new_stream(end: Endpoint, phase: Phase, is_pair: bool, capacity: usize) -> State {
         State::Stream(Stream {
             end,
             phase,
@@ -123,10 +123,10 @@ impl Kernel {
         let connection = Connection { client, incarnation: u64::MAX, number, port: 0 };
         let capacity = if flags[0] & O_ACCMODE == O_RDWR { self.buffer } else { PIPE_CAPACITY };
         [0, 1].map(|side| {
-            let end = End { connection, is_client: side == 0, peer: self.me };
+            let end = Endpoint { connection, is_client: side == 0, peer: self.me };
             let object = Socket::object(Self::new_stream(end, Phase::Open, true, capacity));
-            let id = self.table.describe(object, flags[side]);
-            self.net.ends.insert(end, id);
+            let id = self.table.add_description(object, flags[side]);
+            self.net.endpoints.insert(end, id);
             self.table.attach(id) as i32
         })
     }
@@ -134,7 +134,7 @@ impl Kernel {
     pub fn listen(&mut self, fd: i32) -> Result {
         match self.socket(fd)?.state {
             State::Fresh => {
-                self.bound(fd)?;
+                self.ensure_bound(fd)?;
                 self.socket(fd)?.state = State::Listening(VecDeque::new());
                 Ok(0)
             }
@@ -149,7 +149,7 @@ impl Kernel {
         let State::Listening(queue) = &mut socket.state else { return errno(EINVAL) };
         let (next, timeout) = (queue.pop_front(), socket.receive_timeout);
         let Some(id) = next else { return self.or_block(listener, (true, timeout), errno(EAGAIN)) };
-        self.table.edit(id).flags |= flags & O_NONBLOCK;
+        self.table.get_mut(id).flags |= flags & O_NONBLOCK;
         Ok((self.table.attach(id), self.socket_at(id).peer))
     }
 
@@ -159,14 +159,15 @@ impl Kernel {
         if is_new {
             let (peer, source, ip) = self.route(id, *to.ip())?;
             let (from, to) =
-                (with_source(self.bound(fd)?, source), SocketAddrV4::new(ip, to.port()));
-            let end = End { connection: self.new_connection(to.port()), is_client: true, peer };
+                (with_source(self.ensure_bound(fd)?, source), SocketAddrV4::new(ip, to.port()));
+            let end =
+                Endpoint { connection: self.new_connection(to.port()), is_client: true, peer };
             let state = Self::new_stream(end, Phase::Connecting, false, self.buffer);
             let socket = self.socket_at(id);
             (socket.state, socket.local, socket.peer) = (state, Some(from), Some(to));
-            self.net.ends.insert(end, id);
+            self.net.endpoints.insert(end, id);
             match peer == self.me {
-                true => self.answer_connect(End { is_client: false, ..end }, from, to),
+                true => self.handle_connect(Endpoint { is_client: false, ..end }, from, to),
                 false => self.transmit(end, Segment::Connect { from_port: from.port() }),
             }
         }
@@ -186,15 +187,15 @@ impl Kernel {
         }
     }
 
-    fn answer_connect(&mut self, end: End, from: SocketAddrV4, to: SocketAddrV4) {
+    fn handle_connect(&mut self, end: Endpoint, from: SocketAddrV4, to: SocketAddrV4) {
         let listener = self.find_socket(|it| {
             matches!(it.state, State::Listening(_)) && it.local.is_some_and(|it| overlap(it, to))
         });
         let Some(listener) = listener else { return self.transmit(end, Segment::Abort) };
         let state = Self::new_stream(end, Phase::Open, false, self.buffer);
         let object = self.socket_at(listener).accepted(state, [to, from]);
-        let id = self.table.describe(object, O_RDWR);
-        self.net.ends.insert(end, id);
+        let id = self.table.add_description(object, O_RDWR);
+        self.net.endpoints.insert(end, id);
         if let State::Listening(queue) = &mut self.socket_at(listener).state {
             queue.push_back(id);
         }
@@ -202,9 +203,9 @@ impl Kernel {
         self.transmit(end, Segment::Accept);
     }
 
-    fn transmit(&mut self, end: End, segment: Segment) {
+    fn transmit(&mut self, end: Endpoint, segment: Segment) {
         if end.peer == self.me {
-            return self.arrive(End { is_client: !end.is_client, ..end }, segment);
+            return self.handle_segment(Endpoint { is_client: !end.is_client, ..end }, segment);
         }
         // The writes of one step travel together.
         let last = self.effects.iter_mut().rev().find_map(|effect| match effect {
@@ -219,16 +220,24 @@ impl Kernel {
         }
     }
 
-    pub(super) fn receive_segment(&mut self, peer: NodeId, connection: Connection, it: Segment) {
-        self.arrive(End { connection, is_client: connection.client == self.me, peer }, it);
+    pub(super) fn receive_segment(
+        &mut self,
+        peer: NodeId,
+        connection: Connection,
+        segment: Segment,
+    ) {
+        self.handle_segment(
+            Endpoint { connection, is_client: connection.client == self.me, peer },
+            segment,
+        );
     }
 
-    fn arrive(&mut self, end: End, segment: Segment) {
-        let Some(&id) = self.net.ends.get(&end) else {
+    fn handle_segment(&mut self, end: Endpoint, segment: Segment) {
+        let Some(&id) = self.net.endpoints.get(&end) else {
             return match segment {
                 Segment::Connect { from_port } => {
                     let to = SocketAddrV4::new(address(self.me), end.connection.port);
-                    self.answer_connect(end, SocketAddrV4::new(address(end.peer), from_port), to);
+                    self.handle_connect(end, SocketAddrV4::new(address(end.peer), from_port), to);
                 }
                 Segment::Accept | Segment::Data { .. } => self.transmit(end, Segment::Abort),
                 Segment::Window(_) | Segment::Finish | Segment::Abort => {}
@@ -246,7 +255,7 @@ impl Kernel {
             Segment::Connect { .. } => unreachable!("a connection opens once"),
             Segment::Accept => stream.phase = Phase::Open,
             Segment::Data { .. } if stream.is_read_shut && stream.has_sent_fin => {
-                self.arrive(end, Segment::Abort);
+                self.handle_segment(end, Segment::Abort);
                 return self.transmit(end, Segment::Abort);
             }
             Segment::Data { bytes, .. } => stream.inbox.extend(bytes.0),
@@ -260,7 +269,7 @@ impl Kernel {
                     _ => ECONNRESET,
                 };
                 stream.phase = Phase::Broken;
-                self.net.ends.remove(&end);
+                self.net.endpoints.remove(&end);
             }
         }
         if let Some(edge) = edge {
@@ -268,23 +277,23 @@ impl Kernel {
         }
     }
 
-    pub(super) fn read_stream(&mut self, id: Id, buffer: &mut [u8], peeks: bool) -> Result {
+    pub(super) fn read_stream(&mut self, id: Id, buffer: &mut [u8], peek: bool) -> Result {
         let socket = self.socket_at(id);
         let State::Stream(stream) = &mut socket.state else { return errno(ENOTCONN) };
         if stream.inbox.is_empty() {
-            let is_over = stream.phase == Phase::Broken || stream.is_read_shut;
+            let is_closed = stream.phase == Phase::Broken || stream.is_read_shut;
             if stream.has_received_fin {
                 return Ok(0);
             }
             socket.take_error()?;
-            return if is_over { Ok(0) } else { errno(EAGAIN) };
+            return if is_closed { Ok(0) } else { errno(EAGAIN) };
         }
         let length = buffer.len().min(stream.inbox.len());
         let (front, back) = stream.inbox.as_slices();
         let first = length.min(front.len());
         buffer[..first].copy_from_slice(&front[..first]);
         buffer[first..length].copy_from_slice(&back[..length - first]);
-        if !peeks {
+        if !peek {
             stream.inbox.drain(..length);
             stream.consumed += length;
             if stream.consumed >= stream.capacity.div_ceil(2) && stream.phase == Phase::Open {
@@ -300,7 +309,7 @@ impl Kernel {
         &mut self,
         id: Id,
         bytes: &[u8],
-        waiting: (bool, Option<u64>),
+        wait_mode: (bool, Option<u64>),
     ) -> Result {
         let mut written = self.threads.current().call.written;
         if written > 0 && self.socket_at(id).error != 0 {
@@ -311,8 +320,8 @@ impl Kernel {
         written += result.as_ref().unwrap_or(&0);
         self.threads.current().call.written = written;
         let is_short = result.is_ok() && written < bytes.len();
-        let result = if is_short && self.blocks(id, waiting.0) { errno(EAGAIN) } else { result };
-        match self.or_block(id, waiting, result) {
+        let result = if is_short && self.blocks(id, wait_mode.0) { errno(EAGAIN) } else { result };
+        match self.or_block(id, wait_mode, result) {
             Ok(_) | Err(Stop::Errno(_)) if written > 0 => Ok(written),
             result => result,
         }
@@ -374,7 +383,7 @@ impl Kernel {
                 }
             }
             State::Stream(stream) => {
-                self.net.ends.remove(&stream.end);
+                self.net.endpoints.remove(&stream.end);
                 let resets = resets || stream.is_pair || !stream.inbox.is_empty();
                 if stream.is_connected() && resets {
                     self.transmit(stream.end, Segment::Abort);

@@ -35,7 +35,7 @@ pub(crate) struct Registers {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Call {
     pub has_waited: bool,
-    until: Option<u64>,
+    deadline: Option<u64>,
     is_woken: bool,
     /// The number of bytes that a write to a stream has copied.
     pub written: usize,
@@ -96,7 +96,7 @@ impl Threads {
     }
 
     pub(super) fn deadline(&self) -> Option<u64> {
-        self.all.iter().filter_map(|thread| thread.call.until).min()
+        self.all.iter().filter_map(|thread| thread.call.deadline).min()
     }
 
     /// Lets the threads that wait for I/O repeat their calls.
@@ -108,17 +108,17 @@ impl Threads {
 }
 
 impl Kernel {
-    /// Wakes up to `most` waiters. Seed 0 takes those that have waited longest, as Linux usually
+    /// Wakes up to `max` waiters. Seed 0 takes those that have waited longest, as Linux usually
     /// does. Other seeds take any, as its manual allows.
-    pub fn wake_futex(&mut self, address: usize, most: usize) -> usize {
+    pub fn wake_futex(&mut self, address: usize, max: usize) -> usize {
         let all = self.threads.all.iter_mut();
         let mut waiting: Vec<_> = all.filter(|it| it.wait == Some(Wait::Futex(address))).collect();
         waiting.sort_by_key(|it| it.ticket);
-        if self.seed != 0 && waiting.len() > most {
+        if self.seed != 0 && waiting.len() > max {
             let first = self.decisions.below(waiting.len());
             waiting.rotate_left(first);
         }
-        waiting.into_iter().take(most).map(|it| (it.wait, it.call.is_woken) = (None, true)).count()
+        waiting.into_iter().take(max).map(|it| (it.wait, it.call.is_woken) = (None, true)).count()
     }
 
     /// Counts a call of the current thread. Returns the length of a pause if one is due.
@@ -142,8 +142,9 @@ impl Kernel {
         let Threads { all, current, .. } = &mut self.threads;
         let count = all.len();
         let offset = if self.seed == 0 || count == 1 { 1 } else { self.decisions.below(count) };
-        let next = (0..count).map(|k| (*current + offset + k) % count).find(|at| {
-            all[*at].wait.is_none() || all[*at].call.until.is_some_and(|until| until <= self.now)
+        let next = (0..count).map(|k| (*current + offset + k) % count).find(|index| {
+            all[*index].wait.is_none()
+                || all[*index].call.deadline.is_some_and(|deadline| deadline <= self.now)
         });
         let Some(next) = next else { return false };
         (*current, all[next].wait) = (next, None);
@@ -152,7 +153,7 @@ impl Kernel {
 
     /// Returns whether the current thread should give way before a system call. Half of the seeds
     /// preempt.
-    pub fn preempts(&mut self) -> bool {
+    pub fn should_preempt(&mut self) -> bool {
         self.seed & 4 != 0 && self.threads.all.len() > 1 && self.decisions.below(4) == 0
     }
 
@@ -162,9 +163,9 @@ impl Kernel {
         let (ticket, thread) = (self.threads.tickets, self.threads.current());
         if !std::mem::replace(&mut thread.call.has_waited, true) {
             // Nothing that is centuries away ever happens.
-            thread.call.until = timeout.filter(|it| *it < 1 << 52).map(|it| self.now + it);
+            thread.call.deadline = timeout.filter(|it| *it < 1 << 52).map(|it| self.now + it);
         }
-        if thread.call.until.is_some_and(|until| until <= self.now) {
+        if thread.call.deadline.is_some_and(|deadline| deadline <= self.now) {
             return Ok(());
         }
         (thread.wait, thread.ticket, thread.calls) = (Some(wait), ticket, 0);

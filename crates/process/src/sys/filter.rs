@@ -15,7 +15,7 @@ use seccompiler::{
 const MARK: u64 = 0x7370_6c69_7462_726e;
 
 /// The calls that pass if they have the mark. None of them opens a file or a socket.
-const OWN_CALLS: [c_long; 11] = [
+const HARNESS_CALLS: [c_long; 11] = [
     SYS_read,
     SYS_write,
     SYS_close,
@@ -39,7 +39,7 @@ pub(super) fn install() -> Result<(), Box<dyn Error>> {
         SeccompRule::new(vec![SeccompCondition::new(argument, Qword, operator, value)?])
     };
     let mut rules: BTreeMap<_, _> = MEMORY_CALLS.map(|call| (call, Vec::new())).into();
-    for call in OWN_CALLS {
+    for call in HARNESS_CALLS {
         rules.insert(call, vec![rule(5, SeccompCmpOp::Eq, MARK)?]);
     }
     let anonymous = MAP_ANONYMOUS as u64;
@@ -49,12 +49,12 @@ pub(super) fn install() -> Result<(), Box<dyn Error>> {
     Ok(seccompiler::apply_filter(&BpfProgram::try_from(filter)?)?)
 }
 
-/// Makes one of [`OWN_CALLS`] in the real kernel, with 0 as its fourth argument. Errors are
+/// Makes one of [`HARNESS_CALLS`] in the real kernel, with 0 as its fourth argument. Errors are
 /// negative.
 ///
 /// # Safety
 /// The arguments must be valid for the call.
-pub(super) unsafe fn real(call: c_long, [a, b, c]: [usize; 3]) -> isize {
+pub(super) unsafe fn real_syscall(call: c_long, [a, b, c]: [usize; 3]) -> isize {
     let result;
     // SAFETY: the caller vouches for the arguments, and all clobbered registers are declared. The
     // mark is erased, so that no later call of the program carries it by accident.
@@ -81,7 +81,7 @@ pub(super) unsafe fn real(call: c_long, [a, b, c]: [usize; 3]) -> isize {
 pub(super) fn exit() -> ! {
     loop {
         // SAFETY: the call takes no pointer.
-        unsafe { real(SYS_exit_group, [0; 3]) };
+        unsafe { real_syscall(SYS_exit_group, [0; 3]) };
     }
 }
 
@@ -92,11 +92,11 @@ pub(super) struct RealFd(pub i32);
 impl RealFd {
     pub fn close(self) {
         // SAFETY: the call takes no pointer.
-        unsafe { real(SYS_close, [self.0 as usize, 0, 0]) };
+        unsafe { real_syscall(SYS_close, [self.0 as usize, 0, 0]) };
     }
 }
 
-fn count(result: isize) -> io::Result<usize> {
+fn to_io_result(result: isize) -> io::Result<usize> {
     usize::try_from(result).map_err(|_| io::Error::from_raw_os_error(-result as i32))
 }
 
@@ -104,14 +104,16 @@ impl io::Read for RealFd {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let arguments = [self.0 as usize, buffer.as_mut_ptr() as usize, buffer.len()];
         // SAFETY: the buffer is writable for its length.
-        count(unsafe { real(SYS_read, arguments) })
+        to_io_result(unsafe { real_syscall(SYS_read, arguments) })
     }
 }
 
 impl io::Write for RealFd {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         // SAFETY: the bytes are readable for their length.
-        count(unsafe { real(SYS_write, [self.0 as usize, bytes.as_ptr() as usize, bytes.len()]) })
+        to_io_result(unsafe {
+            real_syscall(SYS_write, [self.0 as usize, bytes.as_ptr() as usize, bytes.len()])
+        })
     }
 
     fn flush(&mut self) -> io::Result<()> {

@@ -49,7 +49,7 @@ impl Pointer {
     }
 
     /// Reads a string. Null is the empty string.
-    pub fn text<'a>(self) -> &'a CStr {
+    pub fn c_str<'a>(self) -> &'a CStr {
         // SAFETY: invariant 3.
         if self.0 == 0 { c"" } else { unsafe { CStr::from_ptr(self.0 as _) } }
     }

@@ -49,11 +49,11 @@ pub(crate) fn callers(stack: &[isize]) -> Vec<String> {
             names.extend(symbol.name().map(|name| format!("{name:#}")));
         });
     }
-    let plumbing = ["std::", "core::", "alloc::", "backtrace::", "splitbrain_process::"];
+    let internal = ["std::", "core::", "alloc::", "backtrace::", "splitbrain_process::"];
     names.retain(|name| {
         let path = name.trim_start_matches(['<', '&']);
         let is_impl_of_std = name.contains(" as core::") && !name.contains("Future");
-        path.contains("::") && !is_impl_of_std && !plumbing.iter().any(|it| path.starts_with(it))
+        path.contains("::") && !is_impl_of_std && !internal.iter().any(|it| path.starts_with(it))
     });
     names.dedup();
     names.iter().take(3).map(|name| format!("`{name}`")).collect()

@@ -13,12 +13,12 @@ use std::sync::atomic::{
 
 use libc::*;
 
-use super::filter::{self, RealFd, real};
+use super::filter::{self, RealFd, real_syscall};
 use super::memory::Pointer;
 use super::{anchor, calls};
 use crate::kernel::threads::{Call, Registers};
 use crate::kernel::{self, Kernel, Stop};
-use crate::wire::{self, Effect, End, Entry, Reply, Request, Stimulus};
+use crate::wire::{self, Effect, Entry, ExitReason, Reply, Request, Stimulus};
 
 /// The pipes to the harness. The buffers have fixed sizes, so that the heap does not depend on how
 /// requests are batched.
@@ -41,8 +41,8 @@ static NOW: AtomicU64 = AtomicU64::new(0);
 /// The pipe for replies, for signal handlers.
 static REPLIES: AtomicI32 = AtomicI32::new(-1);
 /// The seconds of CPU time that this step has used, and their limit.
-static SECONDS: AtomicU32 = AtomicU32::new(0);
-static LIMIT: AtomicU32 = AtomicU32::new(u32::MAX);
+static CPU_SECONDS: AtomicU32 = AtomicU32::new(0);
+static CPU_LIMIT: AtomicU32 = AtomicU32::new(u32::MAX);
 /// Whether user code may write the thread pointer without a system call.
 static HAS_FSGSBASE: AtomicBool = AtomicBool::new(false);
 
@@ -60,7 +60,7 @@ impl Link {
         if !is_open || wire::read_frame(&mut self.requests, &mut self.frame).is_err() {
             filter::exit();
         }
-        SECONDS.store(0, Relaxed);
+        CPU_SECONDS.store(0, Relaxed);
         wire::decode(&self.frame)
     }
 
@@ -114,33 +114,34 @@ fn install_panic_hook() {
         let _owned = &guard;
         let text = panic.payload().downcast_ref::<String>().map(String::as_str);
         let message = text.or(panic.payload().downcast_ref::<&str>().copied()).unwrap_or("a panic");
-        let place = panic.location().map_or(String::new(), |it| format!(" in {}", short(it)));
-        end(End::Failed(format!("{message}{place}")))
+        let location =
+            panic.location().map_or(String::new(), |it| format!(" in {}", short_path(it)));
+        end(ExitReason::Failed(format!("{message}{location}")))
     }));
 }
 
 /// Names a file by the end of its path, without the line. The reason of a violation is saved and
 /// compared on replay, so it should survive edits and another machine.
-fn short(location: &std::panic::Location<'_>) -> String {
+fn short_path(location: &std::panic::Location<'_>) -> String {
     let mut parts: Vec<&str> = location.file().rsplit('/').take(3).collect();
     parts.reverse();
     parts.join("/")
 }
 
 /// Runs a node in a new fork of the origin.
-pub(super) fn live(entry: Entry, requests: RealFd, replies: RealFd) -> ! {
+pub(super) fn run(entry: Entry, requests: RealFd, replies: RealFd) -> ! {
     REPLIES.store(replies.0, Relaxed);
     let second = timeval { tv_sec: 1, tv_usec: 0 };
     let timer = itimerval { it_interval: second, it_value: second };
     // SAFETY: the timer is readable, and the old value is not requested.
-    unsafe { real(SYS_setitimer, [ITIMER_PROF as usize, &raw const timer as usize, 0]) };
+    unsafe { real_syscall(SYS_setitimer, [ITIMER_PROF as usize, &raw const timer as usize, 0]) };
     let (requests, replies) = (BufReader::new(requests), BufWriter::new(replies));
     let mut link = Link { requests, replies, frame: Vec::new() };
     let Request { at, stimulus: Stimulus::Boot(mut boot), .. } = link.receive() else {
         filter::exit()
     };
     let (program, me, names) = (std::mem::take(&mut boot.program), boot.me, boot.names.clone());
-    LIMIT.store(boot.cpu_seconds, Relaxed);
+    CPU_LIMIT.store(boot.cpu_seconds, Relaxed);
     NOW.store(at, Relaxed);
     let mut kernel = Kernel::new(*boot, at);
     // SAFETY: on x86-64, the first word of the thread control block is its own address.
@@ -150,33 +151,33 @@ pub(super) fn live(entry: Entry, requests: RealFd, replies: RealFd) -> ! {
     entry(&program, me, &names);
     // An unfinished line of stdout is still buffered.
     let _ = std::io::stdout().flush();
-    end(End::Exited)
+    end(ExitReason::Exited)
 }
 
-fn with_node<T>(work: impl FnOnce(&mut Node) -> T) -> T {
+fn with_node<T>(f: impl FnOnce(&mut Node) -> T) -> T {
     let node = NODE.load(Relaxed);
     NODE.store(null_mut(), Relaxed);
     // SAFETY: the node is leaked, and taking the pointer out makes this borrow the only one
     // (invariants 1 and 2).
     let Some(borrowed) = (unsafe { node.as_mut() }) else {
         let what = "a system call from within the memory allocator".to_string();
-        end_abruptly(End::Unsupported { what, stack: stack() })
+        end_abruptly(ExitReason::Unsupported { what, stack: stack() })
     };
-    let result = work(borrowed);
+    let result = f(borrowed);
     NODE.store(node, Relaxed);
     result
 }
 
-pub(super) fn with_kernel<T>(work: impl FnOnce(&mut Kernel) -> T) -> T {
-    with_node(|node| work(&mut node.kernel))
+pub(super) fn with_kernel<T>(f: impl FnOnce(&mut Kernel) -> T) -> T {
+    with_node(|node| f(&mut node.kernel))
 }
 
 /// Reports the effects of the step and why the process ends, and exits.
-pub(super) fn end(end: End) -> ! {
+pub(super) fn end(end: ExitReason) -> ! {
     if NODE.load(Relaxed).is_null() {
         // The simulated kernel itself has panicked, which says nothing about the program.
         let what = format!("something on which splitbrain-process fails ({end:?})");
-        end_abruptly(End::Unsupported { what, stack: stack() });
+        end_abruptly(ExitReason::Unsupported { what, stack: stack() });
     }
     with_node(|Node { kernel, link }| {
         link.send(&kernel.finish_step(Some(end)));
@@ -186,7 +187,7 @@ pub(super) fn end(end: End) -> ! {
 }
 
 /// Reports why the process ends without the kernel, and without allocating.
-fn end_abruptly(end: End) -> ! {
+fn end_abruptly(end: ExitReason) -> ! {
     let mut buffer = [0; 4096];
     let reply = Reply { end: Some(end), now: now(), ..Reply::default() };
     let length = postcard::to_slice(&reply, &mut buffer[4..]).map_or(0, |bytes| bytes.len());
@@ -221,12 +222,12 @@ fn stack() -> Vec<isize> {
 }
 
 extern "C" fn on_signal(signal: c_int) {
-    let limit = LIMIT.load(Relaxed);
+    let limit = CPU_LIMIT.load(Relaxed);
     match signal {
         // The first tick comes after less than a second of this step.
-        SIGPROF if SECONDS.fetch_add(1, Relaxed) < limit => {}
-        SIGPROF => end_abruptly(End::Spun(limit)),
-        _ => end_abruptly(End::Signal(signal)),
+        SIGPROF if CPU_SECONDS.fetch_add(1, Relaxed) < limit => {}
+        SIGPROF => end_abruptly(ExitReason::Spun(limit)),
+        _ => end_abruptly(ExitReason::Signal(signal)),
     }
 }
 
@@ -239,13 +240,13 @@ extern "C" fn on_trap(_: c_int, _: *mut siginfo_t, context: *mut c_void) {
         SYS_clone if arguments[0] & CLONE_THREAD as usize != 0 => {
             start_thread(registers, arguments)
         }
-        number => calls::answer(number, arguments),
+        number => calls::handle_syscall(number, arguments),
     } as i64;
 }
 
 /// Runs a call of the simulated kernel, and other threads for as long as it blocks.
 pub(super) fn call<T>(mut attempt: impl FnMut(&mut Kernel) -> kernel::Result<T>) -> Result<T, i32> {
-    if with_kernel(Kernel::preempts) {
+    if with_kernel(Kernel::should_preempt) {
         reschedule(with_kernel(|kernel| kernel.threads.current().id));
     }
     loop {
@@ -261,7 +262,7 @@ pub(super) fn call<T>(mut attempt: impl FnMut(&mut Kernel) -> kernel::Result<T>)
             Ok(value) => return Ok(value),
             Err(Stop::Errno(number)) => return Err(number),
             Err(Stop::Blocked) => reschedule(me),
-            Err(Stop::Unsupported(what)) => end(End::Unsupported { what, stack: stack() }),
+            Err(Stop::Unsupported(what)) => end(ExitReason::Unsupported { what, stack: stack() }),
         }
     }
 }
@@ -274,7 +275,7 @@ pub(crate) fn report(effect: Effect) {
 /// Ends the node before a loop that keeps writing uses up the memory.
 fn limit_output() {
     if let Some(what) = with_kernel(Kernel::discard_excess_output) {
-        end(End::Unsupported { what, stack: stack() });
+        end(ExitReason::Unsupported { what, stack: stack() });
     }
 }
 
@@ -318,7 +319,7 @@ fn reschedule(me: usize) {
             asm!("wrfsbase {}", in(reg) registers.tls, options(nostack));
         } else {
             const ARCH_SET_FS: usize = 0x1002;
-            real(SYS_arch_prctl, [ARCH_SET_FS, registers.tls, 0]);
+            real_syscall(SYS_arch_prctl, [ARCH_SET_FS, registers.tls, 0]);
         }
         switch_stacks(saved, registers.stack);
     }
@@ -351,7 +352,7 @@ fn start_thread(
     let needed = (CLONE_VM | CLONE_SETTLS | CLONE_PARENT_SETTID | CLONE_CHILD_CLEARTID) as usize;
     if flags & needed != needed {
         let what = "a thread that `pthread_create` did not start".to_string();
-        end(End::Unsupported { what, stack: self::stack() });
+        end(ExitReason::Unsupported { what, stack: self::stack() });
     }
     let value = |register: c_int| registers[register as usize] as usize;
     let frame = [
@@ -379,5 +380,5 @@ pub(super) fn exit_thread() -> ! {
     if has_others {
         reschedule(me);
     }
-    end(End::Exited)
+    end(ExitReason::Exited)
 }

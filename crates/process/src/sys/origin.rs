@@ -20,9 +20,9 @@ use std::sync::LazyLock;
 
 use libc::*;
 
-use super::filter::{self, RealFd, real};
+use super::filter::{self, RealFd, real_syscall};
 use super::{anchor, node};
-use crate::wire::{self, End, Entry, Reply};
+use crate::wire::{self, Entry, ExitReason, Reply};
 
 /// The `argv[0]` that makes a program the origin.
 pub(super) const NAME: &CStr = c"splitbrain-node";
@@ -52,11 +52,11 @@ fn start() -> io::Result<Origin> {
             setrlimit(RLIMIT_NOFILE, &limit);
         }
     }
-    let (ours, theirs) = UnixStream::pair()?;
+    let (parent_socket, child_socket) = UnixStream::pair()?;
     let mut command = Command::new("/proc/self/exe");
     command.arg0(NAME.to_string_lossy().as_ref()).env_clear().env("LD_BIND_NOW", "1");
     command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|path| ("LD_LIBRARY_PATH", path)));
-    command.stdin(OwnedFd::from(theirs)).stdout(Stdio::null()).process_group(0);
+    command.stdin(OwnedFd::from(child_socket)).stdout(Stdio::null()).process_group(0);
     // Fixed addresses keep hashers that are seeded with one, such as ahash, the same from test run
     // to test run. Some containers forbid this, which only matters to such programs.
     // SAFETY: `personality` is a plain system call, so it is safe between `fork` and `exec`.
@@ -69,7 +69,7 @@ fn start() -> io::Result<Origin> {
     let pid = command.spawn()?.id() as pid_t;
     // SAFETY: the function may run on any thread.
     unsafe { atexit(stop) };
-    Ok(Origin { socket: ours, pid })
+    Ok(Origin { socket: parent_socket, pid })
 }
 
 /// Ends the origin and its nodes, and waits for them.
@@ -96,7 +96,7 @@ extern "C" fn on_hangup(_: c_int) {
 /// Collects the nodes that have ended. Without `WNOHANG`, it waits for all of them.
 fn reap(options: c_int) {
     // SAFETY: neither the status nor the resource usage is requested.
-    while unsafe { real(SYS_wait4, [-1isize as usize, 0, options as usize]) } > 0 {}
+    while unsafe { real_syscall(SYS_wait4, [-1isize as usize, 0, options as usize]) } > 0 {}
 }
 
 /// Passes `transfer` a message that consists of `offset` and `pipes`, and returns all three
@@ -120,9 +120,9 @@ fn with_message(
 /// Starts a process that runs `entry`, and returns its pipes for requests and replies.
 pub(crate) fn spawn(entry: Entry) -> io::Result<(PipeWriter, PipeReader)> {
     let origin = ORIGIN.as_ref().map_err(|error| io::Error::other(error.to_string()))?;
-    let ((its_requests, requests), (replies, its_replies)) = (io::pipe()?, io::pipe()?);
+    let ((node_requests, requests), (replies, node_replies)) = (io::pipe()?, io::pipe()?);
     let offset = (entry as usize).wrapping_sub(anchor()) as isize;
-    let pipes = [its_requests.as_raw_fd(), its_replies.as_raw_fd()];
+    let pipes = [node_requests.as_raw_fd(), node_replies.as_raw_fd()];
     // SAFETY: `with_message` passes a valid message. It is small enough to be sent atomically.
     let send = |message| unsafe { sendmsg(origin.socket.as_raw_fd(), message, MSG_NOSIGNAL) };
     while with_message(offset, pipes, |message| send(message)).0 < 0 {
@@ -154,7 +154,7 @@ pub(super) extern "C" fn serve() -> ! {
     // The loop does not allocate, so every node starts with the same heap.
     loop {
         // SAFETY: `with_message` passes a valid message.
-        let receive = |message| unsafe { real(SYS_recvmsg, [0, message as usize, 0]) };
+        let receive = |message| unsafe { real_syscall(SYS_recvmsg, [0, message as usize, 0]) };
         let (received, offset, pipes) = with_message(0, [-1; 2], receive);
         let [requests, replies] = pipes.map(RealFd);
         match (received, &filtered) {
@@ -163,13 +163,13 @@ pub(super) extern "C" fn serve() -> ! {
             // SAFETY: there is one thread (invariant 1), and no call takes a pointer. The offset is
             // that of an `Entry` in this executable (invariant 4).
             (_, Ok(())) => unsafe {
-                if real(SYS_fork, [0; 3]) == 0 {
-                    real(SYS_prctl, [PR_SET_PDEATHSIG as usize, SIGKILL as usize, 0]);
-                    if real(SYS_getppid, [0; 3]) != origin {
+                if real_syscall(SYS_fork, [0; 3]) == 0 {
+                    real_syscall(SYS_prctl, [PR_SET_PDEATHSIG as usize, SIGKILL as usize, 0]);
+                    if real_syscall(SYS_getppid, [0; 3]) != origin {
                         filter::exit();
                     }
                     let entry = anchor().wrapping_add_signed(offset);
-                    node::live(std::mem::transmute::<usize, Entry>(entry), requests, replies);
+                    node::run(std::mem::transmute::<usize, Entry>(entry), requests, replies);
                 }
             },
         }
@@ -180,12 +180,12 @@ pub(super) extern "C" fn serve() -> ! {
 }
 
 /// Answers the first request in place of a node that must not run.
-fn refuse(mut requests: RealFd, mut replies: RealFd, why: &str) {
+fn refuse(mut requests: RealFd, mut replies: RealFd, error: &str) {
     let mut frame = Vec::new();
     // If the harness is gone, nobody needs the answer.
     let _ = wire::read_frame(&mut requests, &mut frame);
-    let what = format!("a machine without seccomp filters ({why})");
-    let end = Some(End::Unsupported { what, stack: Vec::new() });
+    let what = format!("a machine without seccomp filters ({error})");
+    let end = Some(ExitReason::Unsupported { what, stack: Vec::new() });
     frame.clear();
     wire::encode(&Reply { end, ..Reply::default() }, &mut frame);
     let _ = replies.write_all(&frame);

@@ -30,8 +30,8 @@ macro_rules! original {
 }
 
 /// Makes a simulated system call, and reports errors through `errno`.
-fn answer(number: c_long, arguments: [usize; 6]) -> isize {
-    let result = calls::answer(number, arguments);
+fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
+    let result = calls::handle_syscall(number, arguments);
     if result < 0 {
         // SAFETY: the location of `errno` is always valid.
         unsafe { *__errno_location() = -result as i32 };
@@ -51,7 +51,7 @@ macro_rules! wrappers {
             }
             let mut arguments = [a, b, c, d, e, f];
             arguments[$count..].fill(0);
-            answer($number, arguments)
+            handle_syscall($number, arguments)
         }
     )*};
 }
@@ -101,7 +101,7 @@ unsafe extern "C" fn syscall(
     f: usize,
 ) -> isize {
     match number as c_long {
-        SYS_futex if node::is_node() => answer(SYS_futex, [a, b, c, d, e, f]),
+        SYS_futex if node::is_node() => handle_syscall(SYS_futex, [a, b, c, d, e, f]),
         _ => original!(syscall(number, a, b, c, d, e, f)),
     }
 }
@@ -121,7 +121,7 @@ unsafe extern "C" fn timespec_get(time: usize, base: usize) -> isize {
     if base as c_int != TIME_UTC {
         return 0;
     }
-    answer(SYS_clock_gettime, [CLOCK_REALTIME as usize, time, 0, 0, 0, 0]);
+    handle_syscall(SYS_clock_gettime, [CLOCK_REALTIME as usize, time, 0, 0, 0, 0]);
     TIME_UTC as isize
 }
 
@@ -138,7 +138,7 @@ unsafe extern "C" fn getaddrinfo(name: usize, service: usize, hints: usize, list
         return original!(getaddrinfo(name, service, hints, list));
     }
     let hints = Pointer(hints).read::<addrinfo>();
-    let ip = match Pointer(name).text().to_string_lossy() {
+    let ip = match Pointer(name).c_str().to_string_lossy() {
         _ if name == 0 && hints.is_some_and(|it| it.ai_flags & AI_PASSIVE != 0) => {
             Some(Ipv4Addr::UNSPECIFIED)
         }
@@ -146,7 +146,8 @@ unsafe extern "C" fn getaddrinfo(name: usize, service: usize, hints: usize, list
         name => node::with_kernel(|kernel| kernel.resolve(&name)),
     };
     let Some(ip) = ip else { return EAI_NONAME as isize };
-    let port = if service == 0 { Ok(0) } else { Pointer(service).text().to_string_lossy().parse() };
+    let port =
+        if service == 0 { Ok(0) } else { Pointer(service).c_str().to_string_lossy().parse() };
     let Ok(port) = port else { return EAI_SERVICE as isize };
     // glibc's `freeaddrinfo` expects the entry and its address in one allocation.
     // SAFETY: the call takes no pointer.
@@ -176,7 +177,7 @@ unsafe extern "C" fn __libc_start_main(
     c: usize,
     d: usize,
 ) -> isize {
-    let name: &CStr = Pointer(Pointer(arguments).read().unwrap_or(0)).text();
+    let name: &CStr = Pointer(Pointer(arguments).read().unwrap_or(0)).c_str();
     let main = if name == origin::NAME { origin::serve as *const () as usize } else { main };
     original!(__libc_start_main(main, count, arguments, a, b, c, d))
 }

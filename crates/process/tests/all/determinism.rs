@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use splitbrain::simulate::{Storm, plan_of, record};
+use splitbrain::simulate::{SimulationConfig, plan_of, record};
 use splitbrain::{Faults, Nothing, Scenario, Units, data};
 use splitbrain_process::{Host, Process, Program};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -33,7 +33,7 @@ async fn noise() -> String {
     format!("{order:?} {branch} {first} {now:?} {:p}", Box::new(0u8))
 }
 
-async fn talk(host: Host<Noisy>) {
+async fn run_peer(host: Host<Noisy>) {
     let (listener, udp) =
         (TcpListener::bind("0.0.0.0:1").await, UdpSocket::bind("0.0.0.0:1").await);
     let (listener, udp) = (listener.unwrap(), udp.unwrap());
@@ -68,14 +68,14 @@ impl Program for Noisy {
             _ => tokio::runtime::Builder::new_multi_thread(),
         };
         let runtime = builder.worker_threads(self.workers).enable_all().build().unwrap();
-        runtime.block_on(runtime.spawn(talk(host))).unwrap();
+        runtime.block_on(runtime.spawn(run_peer(host))).unwrap();
     }
 }
 
 fn noisy(workers: usize) -> Scenario<Process<Noisy>> {
     crate::scenario(Noisy { workers }, &["a", "b"])
         .faults(Faults { crashes: 1, restarts: 1, drops: 1, duplicates: 1, ..Faults::NONE })
-        .storm(Storm::default().lasts(3.s(), 100.ms()))
+        .simulation(SimulationConfig::default().lasts(3.s(), 100.ms()))
 }
 
 #[test]
@@ -87,20 +87,20 @@ fn runs_are_identical_on_one_thread_and_on_two() {
             assert_eq!(outcome.violation, None);
             steps
         };
-        let alone: Vec<_> = (0..runs).map(trace).collect();
+        let sequential: Vec<_> = (0..runs).map(trace).collect();
         std::thread::scope(|scope| {
             for first in [0, 1] {
-                let (alone, trace) = (&alone, &trace);
+                let (sequential, trace) = (&sequential, &trace);
                 scope.spawn(move || {
                     for run in (first..runs).step_by(2) {
-                        assert!(trace(run) == alone[run as usize], "run {run} differs");
+                        assert!(trace(run) == sequential[run as usize], "run {run} differs");
                     }
                 });
             }
         });
-        let all = format!("{alone:?}");
-        for varied in ["} 0 0 ", "} 0 1 ", "} 1 0 ", "Restart", "Drop"] {
-            assert!(all.contains(varied), "no run has `{varied}`");
+        let all = format!("{sequential:?}");
+        for expected in ["} 0 0 ", "} 0 1 ", "} 1 0 ", "Restart", "Drop"] {
+            assert!(all.contains(expected), "no run has `{expected}`");
         }
     }
 }

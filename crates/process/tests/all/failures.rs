@@ -7,14 +7,14 @@ use std::os::unix::fs::OpenOptionsExt;
 
 use rustix::fs::{FallocateFlags, OFlags};
 use rustix::net::{AddressFamily, SocketType};
-use splitbrain::engine::{Interrupt, Replay, Undisturbed, replay};
+use splitbrain::engine::{Interrupt, NoObserver, Replay, replay};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::shrink::{Effort, Minimality, shrink};
 use splitbrain::{Act, ClientId, NodeId, Scenario, Step, To, Verdict, data};
 use splitbrain_process::{Host, Process, Program};
 
 #[data(Copy, Saved)]
-enum Do {
+enum Action {
     Nothing,
     Prepare,
     /// Reports an error if `Prepare` came first, and otherwise makes an unsupported call.
@@ -64,7 +64,7 @@ fn recurse(depth: u64) -> u64 {
 }
 
 impl Program for Obedient {
-    type Input = Do;
+    type Input = Action;
     type Event = Result<String, String>;
 
     #[tokio::main(flavor = "current_thread")]
@@ -73,43 +73,43 @@ impl Program for Obedient {
         let file = || File::create("/file").unwrap();
         loop {
             match host.input().await {
-                Do::Nothing => {}
-                Do::Prepare => is_prepared = true,
-                Do::FailIfPrepared if is_prepared => host.emit(Err("prepared".into())),
-                Do::FailIfPrepared | Do::Symlink => make_link(),
-                Do::Spawn => drop(std::process::Command::new("/absent").status()),
-                Do::Ipv6 => drop(std::net::UdpSocket::bind("[::1]:0")),
-                Do::OpenDirect => {
+                Action::Nothing => {}
+                Action::Prepare => is_prepared = true,
+                Action::FailIfPrepared if is_prepared => host.emit(Err("prepared".into())),
+                Action::FailIfPrepared | Action::Symlink => make_link(),
+                Action::Spawn => drop(std::process::Command::new("/absent").status()),
+                Action::Ipv6 => drop(std::net::UdpSocket::bind("[::1]:0")),
+                Action::OpenDirect => {
                     drop(File::options().read(true).custom_flags(libc::O_DIRECT).open("/"))
                 }
-                Do::SetDirect => rustix::fs::fcntl_setfl(file(), OFlags::DIRECT).unwrap(),
-                Do::PunchHole => {
+                Action::SetDirect => rustix::fs::fcntl_setfl(file(), OFlags::DIRECT).unwrap(),
+                Action::PunchHole => {
                     let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
                     rustix::fs::fallocate(file(), mode, 0, 1).unwrap();
                 }
-                Do::LimitFiles(limit) => crate::foreign::limit_open_files(limit),
-                Do::ResetSigpipe => crate::foreign::reset_sigpipe(),
-                Do::SharePort => drop([bind_shared().unwrap(), bind_shared().unwrap()]),
-                Do::SendPipe => {
+                Action::LimitFiles(limit) => crate::ffi::limit_open_files(limit),
+                Action::ResetSigpipe => crate::ffi::reset_sigpipe(),
+                Action::SharePort => drop([bind_shared().unwrap(), bind_shared().unwrap()]),
+                Action::SendPipe => {
                     rustix::fs::sendfile(file(), std::io::pipe().unwrap().0, None, 1).unwrap();
                 }
-                Do::LogForever => loop {
+                Action::LogForever => loop {
                     println!("retrying");
                 },
-                Do::WriteForever => loop {
+                Action::WriteForever => loop {
                     file().write_all(&vec![0; 1 << 20]).unwrap();
                 },
-                Do::ReadAtEndForever => while std::io::stdin().read(&mut [0]).is_ok() {},
-                Do::Timestamp => host.emit(Ok(crate::foreign::rdtsc().to_string())),
-                Do::Panic => {
+                Action::ReadAtEndForever => while std::io::stdin().read(&mut [0]).is_ok() {},
+                Action::Timestamp => host.emit(Ok(crate::ffi::rdtsc().to_string())),
+                Action::Panic => {
                     eprintln!("last words");
                     panic!("as asked")
                 }
-                Do::PanicInTask => drop(tokio::spawn(async { panic!("in a task") })),
-                Do::Exit => std::process::exit(3),
-                Do::Abort => std::process::abort(),
-                Do::Overflow => drop(std::thread::spawn(|| recurse(0)).join()),
-                Do::Spin => loop {
+                Action::PanicInTask => drop(tokio::spawn(async { panic!("in a task") })),
+                Action::Exit => std::process::exit(3),
+                Action::Abort => std::process::abort(),
+                Action::Overflow => drop(std::thread::spawn(|| recurse(0)).join()),
+                Action::Spin => loop {
                     std::hint::spin_loop();
                 },
             }
@@ -118,84 +118,88 @@ impl Program for Obedient {
     }
 }
 
-fn obeying(inputs: &[Do]) -> Scenario<Process<Obedient>> {
+fn with_inputs(inputs: &[Action]) -> Scenario<Process<Obedient>> {
     crate::scenario(Obedient, &["a"]).client(inputs.iter().map(|it| (To::Any, *it)))
 }
 
-fn steps(inputs: &[Do]) -> Vec<Step<Process<Obedient>>> {
-    let step = |input: &Do| Step::new(NodeId(0), Act::Input { client: ClientId(0), input: *input });
+fn steps(inputs: &[Action]) -> Vec<Step<Process<Obedient>>> {
+    let step =
+        |input: &Action| Step::new(NodeId(0), Act::Input { client: ClientId(0), input: *input });
     inputs.iter().map(step).collect()
 }
 
-fn why_inconclusive(verdict: Verdict) -> String {
-    let Verdict::Inconclusive { why, .. } = verdict else { panic!("{verdict}") };
-    why
+fn inconclusive_reason(verdict: Verdict) -> String {
+    let Verdict::Inconclusive { why: reason, .. } = verdict else { panic!("{verdict}") };
+    reason
 }
 
 #[test]
 fn an_unsupported_call_is_inconclusive_in_both_engines_and_names_its_caller() {
-    obeying(&[Do::Nothing]).explore().assert_holds();
-    let scenario = obeying(&[Do::Nothing, Do::Symlink]);
+    with_inputs(&[Action::Nothing]).explore().assert_holds();
+    let scenario = with_inputs(&[Action::Nothing, Action::Symlink]);
     for checked in [scenario.explore(), scenario.simulate(4, 1)] {
         assert!(checked.counterexample.is_none());
-        let why = why_inconclusive(checked.verdict);
+        let reason = inconclusive_reason(checked.verdict);
         let expected = "a needs the system call `symlink`, which is not simulated; called from \
                         `all::failures::make_link`";
-        assert!(why.contains(expected), "{why}");
+        assert!(reason.contains(expected), "{reason}");
     }
-    for (input, what) in [(Do::Spawn, "a needs"), (Do::Ipv6, "an IPv6 socket")] {
-        let why = why_inconclusive(obeying(&[input]).explore().verdict);
-        assert!(why.contains(what), "{why}");
+    for (input, what) in [(Action::Spawn, "a needs"), (Action::Ipv6, "an IPv6 socket")] {
+        let reason = inconclusive_reason(with_inputs(&[input]).explore().verdict);
+        assert!(reason.contains(what), "{reason}");
     }
 }
 
 #[test]
 fn a_call_whose_effect_is_not_simulated_is_inconclusive() {
-    for (input, what) in [
-        (Do::OpenDirect, "`O_DIRECT`"),
-        (Do::SetDirect, "`O_DIRECT`"),
-        (Do::PunchHole, "`fallocate` with the mode 0x3"),
-        (Do::LimitFiles(32), "`setrlimit`"),
-        (Do::ResetSigpipe, "`SIGPIPE`"),
-        (Do::SharePort, "two UDP sockets"),
-        (Do::SendPipe, "`sendfile`"),
+    for (input, expected) in [
+        (Action::OpenDirect, "`O_DIRECT`"),
+        (Action::SetDirect, "`O_DIRECT`"),
+        (Action::PunchHole, "`fallocate` with the mode 0x3"),
+        (Action::LimitFiles(32), "`setrlimit`"),
+        (Action::ResetSigpipe, "`SIGPIPE`"),
+        (Action::SharePort, "two UDP sockets"),
+        (Action::SendPipe, "`sendfile`"),
     ] {
-        let why = why_inconclusive(obeying(&[input]).explore().verdict);
-        assert!(why.contains(what), "{why}");
+        let reason = inconclusive_reason(with_inputs(&[input]).explore().verdict);
+        assert!(reason.contains(expected), "{reason}");
     }
     // Many servers raise the limit to its maximum.
-    obeying(&[Do::LimitFiles(1 << 16)]).explore().assert_holds();
+    with_inputs(&[Action::LimitFiles(1 << 16)]).explore().assert_holds();
 }
 
 #[test]
 fn a_step_with_endless_output_is_inconclusive() {
-    for (input, what) in [(Do::LogForever, "50000 log lines"), (Do::WriteForever, "128 MiB")] {
-        let why = why_inconclusive(obeying(&[input]).explore().verdict);
-        assert!(why.contains(what), "{why}");
+    for (input, expected) in
+        [(Action::LogForever, "50000 log lines"), (Action::WriteForever, "128 MiB")]
+    {
+        let reason = inconclusive_reason(with_inputs(&[input]).explore().verdict);
+        assert!(reason.contains(expected), "{reason}");
     }
 }
 
 #[test]
 fn an_unsupported_call_is_inconclusive_in_a_search_on_two_threads() {
-    let inputs = [Do::Nothing, Do::Nothing, Do::Prepare, Do::Nothing, Do::Symlink];
+    let inputs =
+        [Action::Nothing, Action::Nothing, Action::Prepare, Action::Nothing, Action::Symlink];
     let scenario = crate::scenario(Obedient, &["a", "b"]).client(inputs.map(|it| (To::Any, it)));
     let limits = Limits { threads: 2, ..Limits::default() };
-    let explored = explore(&scenario, &limits, &mut Undisturbed).unwrap();
-    assert!(why_inconclusive(explored.evidence.verdict()).contains("`symlink`"));
+    let explored = explore(&scenario, &limits, &mut NoObserver).unwrap();
+    assert!(inconclusive_reason(explored.evidence.verdict()).contains("`symlink`"));
 }
 
 #[test]
 fn a_replay_that_meets_an_unsupported_call_has_no_result() {
-    let replayed = || replay(&obeying(&[]), &steps(&[Do::Symlink]), None);
+    let replayed = || replay(&with_inputs(&[]), &steps(&[Action::Symlink]), None);
     assert!(Interrupt::default().run(replayed).unwrap_err().contains("`symlink`"));
     assert!(std::panic::catch_unwind(replayed).is_err(), "without an interrupt, it unwinds");
 }
 
 #[test]
 fn shrinking_that_meets_an_unsupported_call_keeps_the_violation_and_claims_nothing() {
-    let inputs = [Do::Prepare, Do::FailIfPrepared];
-    let (scenario, trace) = (obeying(&inputs), steps(&inputs));
-    let shrunk = shrink(&scenario, &trace, "correct", None, Effort::default(), &mut Undisturbed);
+    let inputs = [Action::Prepare, Action::FailIfPrepared];
+    let (scenario, trace) = (with_inputs(&inputs), steps(&inputs));
+    let shrunk = shrink(&scenario, &trace, "correct", None, Effort::default(), &mut NoObserver);
     let shrunk = shrunk.unwrap();
     assert_eq!((&shrunk.trace, shrunk.minimality), (&trace, Minimality::AsFound));
     assert!(matches!(replay(&scenario, &shrunk.trace, None), Replay::Breaks { steps: 2, .. }));
@@ -203,22 +207,22 @@ fn shrinking_that_meets_an_unsupported_call_keeps_the_violation_and_claims_nothi
 
 #[test]
 fn a_node_that_is_not_deterministic_is_inconclusive() {
-    let why = why_inconclusive(obeying(&[Do::Timestamp]).explore().verdict);
-    assert!(why.contains("not deterministic"), "{why}");
+    let reason = inconclusive_reason(with_inputs(&[Action::Timestamp]).explore().verdict);
+    assert!(reason.contains("not deterministic"), "{reason}");
 }
 
 #[test]
 fn a_node_that_dies_or_never_yields_violates_no_panic() {
     for (input, expected) in [
-        (Do::Panic, "as asked in tests/all/failures.rs; after log \"last words\""),
-        (Do::PanicInTask, "in a task"),
-        (Do::Exit, "exited with code 3"),
-        (Do::Abort, "aborted"),
-        (Do::Overflow, "stack overflow"),
-        (Do::Spin, "may never yield"),
-        (Do::ReadAtEndForever, "may never yield"),
+        (Action::Panic, "as asked in tests/all/failures.rs; after log \"last words\""),
+        (Action::PanicInTask, "in a task"),
+        (Action::Exit, "exited with code 3"),
+        (Action::Abort, "aborted"),
+        (Action::Overflow, "stack overflow"),
+        (Action::Spin, "may never yield"),
+        (Action::ReadAtEndForever, "may never yield"),
     ] {
-        let mut scenario = obeying(&[Do::Nothing, input]);
+        let mut scenario = with_inputs(&[Action::Nothing, input]);
         scenario.protocol.cpu_seconds(1);
         let checked = scenario.explore();
         let reason = &checked.assert_violates("no-panic").reason;

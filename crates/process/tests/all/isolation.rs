@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
-use splitbrain::{Invariant, NodeId, RawNode, broken, data};
+use splitbrain::{Invariant, NodeId, RawNode, data, violated};
 use splitbrain_process::{Host, Process, Program};
 
 #[data(Saved)]
@@ -58,7 +58,7 @@ fn a_node_neither_sees_nor_creates_real_files() {
         let Probe::Files(directory) = &process.program else { unreachable!() };
         match node.state.file(directory.join("new").to_str().unwrap()) {
             Some(b"simulated") => Ok(()),
-            other => broken(format!("{other:?}")),
+            other => violated(format!("{other:?}")),
         }
     });
     let probe = Probe::Files(directory.path().into());
@@ -115,14 +115,14 @@ fn children(parent: u32) -> Vec<u32> {
     pids.filter(|pid| status(*pid).is_some_and(|(_, it)| it == parent)).collect()
 }
 
-fn eventually(what: &str, condition: impl Fn() -> bool) {
+fn eventually(description: &str, condition: impl Fn() -> bool) {
     let pause = || std::thread::sleep(Duration::from_millis(10));
-    assert!((0..6000).any(|_| condition() || (pause(), false).1), "{what}");
+    assert!((0..6000).any(|_| condition() || (pause(), false).1), "{description}");
 }
 
 #[test]
 fn no_process_outlives_its_test_program() {
-    for kills in [true, false] {
+    for should_kill in [true, false] {
         let mut command = crate::child("isolation::holds_an_idle_and_a_spinning_node");
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut program = command.spawn().unwrap();
@@ -132,7 +132,7 @@ fn no_process_outlives_its_test_program() {
         let nodes = children(origin);
         assert_eq!(nodes.len(), 2);
         eventually("a node spins", || nodes.iter().any(|it| matches!(status(*it), Some(('R', _)))));
-        if kills {
+        if should_kill {
             program.kill().unwrap();
         }
         // This closes its stdin, so it panics.

@@ -6,7 +6,7 @@ mod boundary;
 mod determinism;
 mod failures;
 #[allow(unsafe_code, reason = "mappings, C functions and `rdtsc` have no safe interface")]
-mod foreign;
+mod ffi;
 mod isolation;
 mod pitfalls;
 mod planted;
@@ -15,7 +15,7 @@ mod real_network;
 mod semantics;
 
 use splitbrain::testing::Checked;
-use splitbrain::{Goal, Invariant, Observed, Scenario, broken};
+use splitbrain::{Goal, Invariant, Observed, Scenario, violated};
 use splitbrain_process::{Output, Process, Program};
 
 /// Returns `full` with `THOROUGH=1`, and otherwise `quick`.
@@ -29,8 +29,8 @@ fn scenario<P: Program<Event = Result<String, String>>>(
     program: P,
     hosts: &[&'static str],
 ) -> Scenario<Process<P>> {
-    let correct = |(): &mut (), seen: &Observed<'_, Process<P>>| match seen {
-        Observed::Event { event: Output::Event(Err(why)), .. } => broken(why.clone()),
+    let correct = |(): &mut (), observed: &Observed<'_, Process<P>>| match observed {
+        Observed::Event { event: Output::Event(Err(reason)), .. } => violated(reason.clone()),
         _ => Ok(()),
     };
     Process::scenario("test", program, hosts)
@@ -43,8 +43,8 @@ fn progress<P: Program<Event = Result<String, String>>>() -> Goal<Process<P>> {
 }
 
 /// Returns the counterexample as a failed test lists it.
-fn steps_of<P: Program>(checked: &Checked<Process<P>>) -> String {
-    checked.story().unwrap().steps_in_words().join("\n")
+fn rendered_steps<P: Program>(checked: &Checked<Process<P>>) -> String {
+    checked.render().unwrap().steps_in_words().join("\n")
 }
 
 /// Returns a command that runs one ignored test of this program in a new process.

@@ -11,9 +11,9 @@ use std::thread::{park, sleep, spawn};
 use std::time::Duration;
 
 use rustix::event::epoll::{self, EventData, EventFlags};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::Storm;
-use splitbrain::{Faults, Invariant, NodeId, Nothing, Scenario, Units, broken, data};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::SimulationConfig;
+use splitbrain::{Faults, Invariant, NodeId, Nothing, Scenario, Units, data, violated};
 use splitbrain_process::{Host, Process, Program};
 
 const BUFFER: usize = 8;
@@ -54,15 +54,15 @@ enum Case {
 
 type Report = Result<String, String>;
 
-fn expect(is_right: bool, seen: impl std::fmt::Debug) -> Report {
-    if is_right { Ok(format!("{seen:?}")) } else { Err(format!("{seen:?}")) }
+fn expect(is_expected: bool, actual: impl std::fmt::Debug) -> Report {
+    if is_expected { Ok(format!("{actual:?}")) } else { Err(format!("{actual:?}")) }
 }
 
 fn accept() -> TcpStream {
     TcpListener::bind("0.0.0.0:1").unwrap().accept().unwrap().0
 }
 
-fn serve(case: Case) -> Option<Report> {
+fn run_server(case: Case) -> Option<Report> {
     match case {
         Case::ReaderPerLine => {
             let stream = accept();
@@ -117,7 +117,7 @@ fn serve(case: Case) -> Option<Report> {
             Some(Ok("read".into()))
         }
         Case::Clocks => {
-            let clocks = crate::foreign::read_c_clocks();
+            let clocks = crate::ffi::read_c_clocks();
             Some(expect(clocks == (1_704_067_200, 0), clocks))
         }
         Case::Assumed => {
@@ -153,17 +153,17 @@ fn serve(case: Case) -> Option<Report> {
         Case::DatagramBurst => {
             let socket = UdpSocket::bind("127.0.0.1:1").unwrap();
             socket.set_nonblocking(true).unwrap();
-            let kept = [(); 2].map(|()| {
+            let received = [(); 2].map(|()| {
                 (0..1000).for_each(|_| drop(socket.send_to(&[0; 16], "127.0.0.1:1")));
                 std::iter::from_fn(|| socket.recv(&mut [0; 16]).ok()).count()
             });
-            Some(expect(kept[0] == kept[1] && (200..400).contains(&kept[0]), kept))
+            Some(expect(received[0] == received[1] && (200..400).contains(&received[0]), received))
         }
         Case::InheritedTimeout => {
             let listener = TcpListener::bind("127.0.0.1:1").unwrap();
             let timeout = Some(Duration::from_secs(1));
-            let same = TcpStream::from(OwnedFd::from(listener.try_clone().unwrap()));
-            same.set_read_timeout(timeout).unwrap();
+            let alias = TcpStream::from(OwnedFd::from(listener.try_clone().unwrap()));
+            alias.set_read_timeout(timeout).unwrap();
             let _client = TcpStream::connect("127.0.0.1:1").unwrap();
             let inherited = listener.accept().unwrap().0.read_timeout().unwrap();
             Some(expect(inherited == timeout, inherited))
@@ -253,7 +253,7 @@ fn send_file() -> Report {
     let (mut from, to) = UnixStream::pair().unwrap();
     let sender = spawn(move || {
         let (file, mut offset) = (fs::File::open("/copy").unwrap(), 2);
-        let send = |offset, most| rustix::fs::sendfile(&to, &file, offset, most).unwrap();
+        let send = |offset, max| rustix::fs::sendfile(&to, &file, offset, max).unwrap();
         let sent = [send(None, 2), send(Some(&mut offset), 1000), send(None, 1)];
         assert_eq!((sent, offset), ([2, 4 * BUFFER - 2, 1], 4 * BUFFER as u64));
     });
@@ -263,7 +263,7 @@ fn send_file() -> Report {
     expect(received == [&bytes[..], &[2]].concat(), received)
 }
 
-fn call(case: Case) -> Option<Report> {
+fn run_client(case: Case) -> Option<Report> {
     if matches!(case, Case::Listing | Case::OwnHook | Case::Clocks) {
         return None;
     }
@@ -310,7 +310,9 @@ impl Program for Case {
     type Event = Report;
 
     fn run(self, host: Host<Self>) {
-        if let Some(report) = if host.name() == "server" { serve(self) } else { call(self) } {
+        if let Some(report) =
+            if host.name() == "server" { run_server(self) } else { run_client(self) }
+        {
             host.emit(report);
         }
     }
@@ -320,7 +322,7 @@ fn case(case: Case) -> Scenario<Process<Case>> {
     on_hosts(case, &["server", "client"])
 }
 
-fn alone(case: Case) -> Scenario<Process<Case>> {
+fn server_only(case: Case) -> Scenario<Process<Case>> {
     let mut scenario = on_hosts(case, &["server"]);
     scenario.protocol.cpu_seconds(10);
     scenario
@@ -328,8 +330,8 @@ fn alone(case: Case) -> Scenario<Process<Case>> {
 
 fn on_hosts(case: Case, hosts: &[&'static str]) -> Scenario<Process<Case>> {
     let mut scenario = crate::scenario(case, hosts)
-        .timer("timeouts", |_| true, Firing::Times(4))
-        .storm(Storm::default().lasts(3.s(), 1.s()));
+        .timer("timeouts", |_| true, TimerBound::Times(4))
+        .simulation(SimulationConfig::default().lasts(3.s(), 1.s()));
     scenario.protocol.socket_buffer(BUFFER as u32).cpu_seconds(1).late_deliveries(0);
     scenario
 }
@@ -349,11 +351,11 @@ fn an_exit_with_unread_data_resets_the_connection() {
 
 #[test]
 fn a_blocked_writer_fails_after_either_kind_of_crash() {
-    let sentence = "The client ends once the server has.";
-    let woken = Invariant::<Process<Case>>::quiescent("woken", sentence, |_, nodes| {
+    let description = "The client ends once the server has.";
+    let woken = Invariant::<Process<Case>>::quiescent("woken", description, |_, nodes| {
         let has_ended = nodes[0].up && !nodes[0].state.is_running();
         let is_stuck = has_ended && nodes[1].state.is_running();
-        if is_stuck { broken("the client still waits") } else { Ok(()) }
+        if is_stuck { violated("the client still waits") } else { Ok(()) }
     });
     let scenario = case(Case::NeverReads)
         .faults(Faults { crashes: 2, restarts: 2, ..Faults::NONE })
@@ -394,23 +396,23 @@ const ONE_CRASH: Faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
 
 #[test]
 fn concurrent_syncs_complete_in_any_order() {
-    let scenario = |awaits_both| alone(Case::OtherSync { awaits_both }).faults(ONE_CRASH);
+    let scenario = |awaits_both| server_only(Case::OtherSync { awaits_both }).faults(ONE_CRASH);
     let checked = scenario(false).explore();
     checked.assert_violates("correct");
-    let text = crate::steps_of(&checked);
+    let text = crate::rendered_steps(&checked);
     assert!(text.contains("choosing the fsync of /log"), "{text}");
     scenario(true).explore().assert_holds();
 }
 
 #[test]
 fn ephemeral_ports_change_with_a_restart() {
-    alone(Case::SamePort).faults(ONE_CRASH).explore().assert_violates("correct");
+    server_only(Case::SamePort).faults(ONE_CRASH).explore().assert_violates("correct");
 }
 
 #[test]
 fn a_search_wakes_the_longest_waiter_and_a_simulation_wakes_any() {
-    alone(Case::NotifyOne { waits_longest: false }).explore().assert_violates("correct");
-    let lucky = alone(Case::NotifyOne { waits_longest: true });
+    server_only(Case::NotifyOne { waits_longest: false }).explore().assert_violates("correct");
+    let lucky = server_only(Case::NotifyOne { waits_longest: true });
     lucky.explore().assert_holds();
     lucky.simulate(40, 1).assert_violates("correct");
 }
@@ -418,44 +420,44 @@ fn a_search_wakes_the_longest_waiter_and_a_simulation_wakes_any() {
 #[test]
 fn epoll_reports_in_the_order_of_readiness() {
     assert_eq!(epoll_order(), EPOLL_ORDER, "on the real kernel");
-    alone(Case::EpollOrder).explore().assert_holds();
+    server_only(Case::EpollOrder).explore().assert_holds();
 }
 
 #[test]
 fn a_pipe_holds_64_kib_whatever_sockets_hold() {
-    alone(Case::PipeCapacity).explore().assert_holds();
+    server_only(Case::PipeCapacity).explore().assert_holds();
 }
 
 #[test]
 fn a_burst_of_small_datagrams_overflows_the_buffer() {
-    let mut scenario = alone(Case::DatagramBurst);
+    let mut scenario = server_only(Case::DatagramBurst);
     scenario.protocol.socket_buffer(256 << 10);
     scenario.explore().assert_holds();
 }
 
 #[test]
 fn a_connection_inherits_the_timeout_of_its_listener() {
-    alone(Case::InheritedTimeout).explore().assert_holds();
+    server_only(Case::InheritedTimeout).explore().assert_holds();
 }
 
 #[test]
 fn devices_have_metadata() {
-    alone(Case::Devices).explore().assert_holds();
+    server_only(Case::Devices).explore().assert_holds();
 }
 
 #[test]
 fn sendfile_waits_for_the_reader_and_advances_the_right_offset() {
-    alone(Case::SendFile).explore().assert_holds();
+    server_only(Case::SendFile).explore().assert_holds();
 }
 
 #[test]
 fn a_busy_loop_on_any_call_or_on_the_clock_makes_progress() {
-    alone(Case::BusyOnFile).explore().assert_holds();
-    alone(Case::BusyOnClock).explore().assert_holds();
+    server_only(Case::BusyOnFile).explore().assert_holds();
+    server_only(Case::BusyOnClock).explore().assert_holds();
 }
 
 #[test]
-fn what_is_not_simulated_is_printed_as_an_assumption() {
+fn unsimulated_behavior_is_printed_as_an_assumption() {
     let scenario = case(Case::Assumed);
     scenario.explore().assert_holds();
     let gaps = [
@@ -473,9 +475,9 @@ fn what_is_not_simulated_is_printed_as_an_assumption() {
         "buffers of 8 bytes",
     ];
     for lines in [scenario.in_words(), scenario.runs_in_words()] {
-        let assumed = lines.iter().find(|it| it.starts_with("assuming")).unwrap();
+        let assumptions = lines.iter().find(|it| it.starts_with("assuming")).unwrap();
         for gap in gaps {
-            assert!(assumed.contains(gap), "{assumed}");
+            assert!(assumptions.contains(gap), "{assumptions}");
         }
     }
 }

@@ -5,10 +5,10 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
-use splitbrain::settings::Firing;
-use splitbrain::simulate::Storm;
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
-use splitbrain::{Faults, Invariant, NodeId, Nothing, Observed, Scenario, Units, broken, data};
+use splitbrain::{Faults, Invariant, NodeId, Nothing, Observed, Scenario, Units, data, violated};
 use splitbrain_process::{Host, Output, Process, Program};
 
 #[data(Copy, Saved)]
@@ -67,13 +67,13 @@ impl Program for Tickets {
 }
 
 fn tickets(bug: Option<Bug>) -> Scenario<Process<Tickets>> {
-    let kept = |highest: &mut u32, seen: &Observed<'_, Process<Tickets>>| {
-        match seen {
+    let durable = |highest: &mut u32, observed: &Observed<'_, Process<Tickets>>| {
+        match observed {
             Observed::Event { event: Output::Event(number), .. } => *highest = *number.max(highest),
             Observed::Restart { state, .. } => {
                 let text = String::from_utf8_lossy(state.file("/last").unwrap_or_default());
                 if text.parse().unwrap_or(0) < *highest {
-                    return broken("a ticket that was issued is forgotten");
+                    return violated("a ticket that was issued is forgotten");
                 }
             }
             _ => {}
@@ -81,11 +81,11 @@ fn tickets(bug: Option<Bug>) -> Scenario<Process<Tickets>> {
         Ok(())
     };
     let mut scenario = Process::scenario("tickets", Tickets(bug), &["server", "client"])
-        .timer("timeouts", |_| true, Firing::Times(1))
+        .timer("timeouts", |_| true, TimerBound::Times(1))
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
         .may_crash([NodeId(0)])
-        .invariant(Invariant::history("kept", "Issued tickets survive a crash.", 0, kept))
-        .storm(Storm::default().lasts(3.s(), 100.ms()));
+        .invariant(Invariant::history("kept", "Issued tickets survive a crash.", 0, durable))
+        .simulation(SimulationConfig::default().lasts(3.s(), 100.ms()));
     scenario.protocol.late_deliveries(0);
     scenario
 }
@@ -98,7 +98,7 @@ fn the_correct_server_holds() {
 
 #[test]
 fn each_bug_is_found_shrunk_and_replayed_in_a_fresh_process() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for (bug, shortest) in
         [(Bug::NoFileSync, 6), (Bug::NoDirectorySync, 6), (Bug::WritesInPlace, 9)]
     {
@@ -106,30 +106,30 @@ fn each_bug_is_found_shrunk_and_replayed_in_a_fresh_process() {
         for (engine, checked) in
             [("search", scenario.explore()), ("run", scenario.simulate(2000, 1))]
         {
-            let (file, text) = (checked.assert_violates("kept"), crate::steps_of(&checked));
+            let (file, text) = (checked.assert_violates("kept"), crate::rendered_steps(&checked));
             assert_eq!(file.length(), shortest, "{bug:?} by {engine}:\n{text}");
             assert!(text.contains(r#"log "issued 1""#) && text.contains(r#""1\n""#), "{text}");
-            let explained = ["(choosing a power failure)", "(choosing to lose the "];
+            let expected = ["(choosing a power failure)", "(choosing to lose the "];
             assert!(
-                bug == Bug::WritesInPlace || explained.iter().all(|it| text.contains(it)),
+                bug == Bug::WritesInPlace || expected.iter().all(|it| text.contains(it)),
                 "{text}"
             );
             assert!(!text.contains("choosing ["), "{text}");
-            file.save(&folder.path().join(format!("{bug:?}-{engine}.json"))).unwrap();
+            file.save(&dir.path().join(format!("{bug:?}-{engine}.json"))).unwrap();
         }
     }
-    let output = crate::child("planted::replays").env("FOLDER", folder.path()).output().unwrap();
+    let output = crate::child("planted::replays").env("FOLDER", dir.path()).output().unwrap();
     assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"), "{output:?}");
 }
 
 #[test]
 fn a_fix_is_proved_in_a_small_scenario_and_a_large_one_gives_up_early() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let checked = tickets(Some(Bug::NoFileSync)).explore();
-    checked.assert_violates("kept").save(&folder.path().join("bug.json")).unwrap();
-    assert_fixed(&folder, &[tickets(None)]);
+    checked.assert_violates("kept").save(&dir.path().join("bug.json")).unwrap();
+    assert_fixed(&dir, &[tickets(None)]);
     let large = tickets(None).faults(Faults { crashes: 9, restarts: 9, ..Faults::NONE });
-    let check = || assert_fixed_with(&folder, &[large], Recheck::default().runs(1));
+    let check = || assert_fixed_with(&dir, &[large], Recheck::default().runs(1));
     let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(check)).unwrap_err();
     let message = panic.downcast_ref::<String>().unwrap();
     assert!(message.contains("20000 states") && message.contains("accept_sample"), "{message}");
@@ -138,7 +138,7 @@ fn a_fix_is_proved_in_a_small_scenario_and_a_large_one_gives_up_early() {
 #[test]
 #[ignore = "run by `each_bug_is_found_shrunk_and_replayed_in_a_fresh_process`"]
 fn replays() {
-    if let Some(folder) = std::env::var_os("FOLDER") {
-        assert_reproduces(folder, &[tickets(None)]);
+    if let Some(dir) = std::env::var_os("FOLDER") {
+        assert_reproduces(dir, &[tickets(None)]);
     }
 }

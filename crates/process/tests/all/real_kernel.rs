@@ -17,7 +17,7 @@ use rustix::fs::FallocateFlags;
 use splitbrain::{NodeId, RawNode, data};
 use splitbrain_process::{Host, Output, Process, Program, Timer};
 
-use crate::foreign::read_mapped;
+use crate::ffi::read_mapped;
 
 #[data(Copy, Saved)]
 enum Layer {
@@ -55,14 +55,14 @@ impl Script {
         self.random.below(n)
     }
 
-    fn note<T: Debug>(&mut self, call: impl Debug, result: io::Result<T>) {
+    fn record<T: Debug>(&mut self, call: impl Debug, result: io::Result<T>) {
         self.results.push(format!("{call:?}: {:?}", result.map_err(|it| it.raw_os_error())));
     }
 
     fn read(&mut self, call: &str, read: impl FnOnce(&mut [u8]) -> io::Result<usize>) {
         let mut buffer = vec![0; 1 + self.below(12) as usize];
         let result = read(&mut buffer).map(|length| buffer[..length].to_vec());
-        self.note(call, result);
+        self.record(call, result);
     }
 
     fn files(&mut self, root: &Path) {
@@ -70,58 +70,61 @@ impl Script {
         let mut open: [Option<File>; 3] = Default::default();
         for _ in 0..150 {
             let names = [(); 2].map(|()| NAMES[self.below(8) as usize]);
-            let [one, other] = names.map(|name| root.join(name));
-            let (slot, at, bytes) = (self.below(3) as usize, self.below(20), self.random.bytes());
+            let [path, target] = names.map(|name| root.join(name));
+            let (slot, offset, bytes) =
+                (self.below(3) as usize, self.below(20), self.random.bytes());
             match (self.below(26), &mut open[slot]) {
-                (0, _) => self.note(("mkdir", names), fs::create_dir(one)),
-                (1, _) => self.note(("rmdir", names), fs::remove_dir(one)),
-                (2, _) => self.note(("unlink", names), fs::remove_file(one)),
-                (3, _) => self.note(("rename", names), fs::rename(one, other)),
-                (4, _) => self.note(("link", names), fs::hard_link(one, other)),
-                (5, _) => self.note(("read", names), fs::read(one)),
+                (0, _) => self.record(("mkdir", names), fs::create_dir(path)),
+                (1, _) => self.record(("rmdir", names), fs::remove_dir(path)),
+                (2, _) => self.record(("unlink", names), fs::remove_file(path)),
+                (3, _) => self.record(("rename", names), fs::rename(path, target)),
+                (4, _) => self.record(("link", names), fs::hard_link(path, target)),
+                (5, _) => self.record(("read", names), fs::read(path)),
                 (6, _) => {
-                    let names = fs::read_dir(one).map(|it| it.map(|it| it.unwrap().file_name()));
-                    self.note(
+                    let names = fs::read_dir(path).map(|it| it.map(|it| it.unwrap().file_name()));
+                    self.record(
                         "list",
                         names.map(Iterator::collect::<std::collections::BTreeSet<_>>),
                     );
                 }
                 (7, _) => {
                     let status =
-                        fs::metadata(one).map(|it| it.is_file().then(|| (it.len(), it.nlink())));
-                    self.note(("stat", names), status);
+                        fs::metadata(path).map(|it| it.is_file().then(|| (it.len(), it.nlink())));
+                    self.record(("stat", names), status);
                 }
                 (8..=10, _) | (_, None) => {
                     let flags = [2, 4, 4, 4, 6].map(|n| self.below(n) == 0);
                     let mut options = OpenOptions::new();
                     options.read(flags[0] || flags[1]).write(!flags[1]).create(!flags[1]);
                     options.append(flags[2]).truncate(flags[3]).create_new(flags[4]);
-                    options.custom_flags(if at == 0 { libc::O_SYNC } else { 0 });
-                    let opened = options.open(one).map(|file| {
+                    options.custom_flags(if offset == 0 { libc::O_SYNC } else { 0 });
+                    let opened = options.open(path).map(|file| {
                         // Offsets in a directory depend on the file system.
                         open[slot] = file.metadata().unwrap().is_file().then_some(file);
                     });
-                    self.note(("open", names, flags), opened);
+                    self.record(("open", names, flags), opened);
                 }
-                (11 | 12, Some(file)) => self.note("write", file.write(&bytes)),
-                (13, Some(file)) => self.note("pwrite", file.write_at(&bytes, at)),
+                (11 | 12, Some(file)) => self.record("write", file.write(&bytes)),
+                (13, Some(file)) => self.record("pwrite", file.write_at(&bytes, offset)),
                 (14, Some(file)) => self.read("read", |buffer| file.read(buffer)),
-                (15, Some(file)) => self.read("pread", |buffer| file.read_at(buffer, at)),
-                (16, Some(file)) => self.note("seek", file.seek(SeekFrom::End(at as i64 - 10))),
-                (17, Some(file)) => self.note("truncate", file.set_len(at)),
-                (18, Some(file)) => self.note("lock", Ok(file.try_lock().is_ok())),
-                (19, Some(file)) => self.note("share", Ok(file.try_lock_shared().is_ok())),
-                (20, Some(file)) if at == 0 => self.note("sync", file.sync_data()),
-                (21, Some(file)) => self.note("fallocate", allocate(file, at)),
-                (22, Some(file)) => self.note("mmap", read_mapped(file)),
+                (15, Some(file)) => self.read("pread", |buffer| file.read_at(buffer, offset)),
+                (16, Some(file)) => {
+                    self.record("seek", file.seek(SeekFrom::End(offset as i64 - 10)))
+                }
+                (17, Some(file)) => self.record("truncate", file.set_len(offset)),
+                (18, Some(file)) => self.record("lock", Ok(file.try_lock().is_ok())),
+                (19, Some(file)) => self.record("share", Ok(file.try_lock_shared().is_ok())),
+                (20, Some(file)) if offset == 0 => self.record("sync", file.sync_data()),
+                (21, Some(file)) => self.record("fallocate", allocate(file, offset)),
+                (22, Some(file)) => self.record("mmap", read_mapped(file)),
                 (23, Some(file)) => {
-                    self.note("writev", file.write_vectored(&[IoSlice::new(&bytes); 2]));
+                    self.record("writev", file.write_vectored(&[IoSlice::new(&bytes); 2]));
                 }
                 (24, Some(file)) => self.read("readv", |buffer| {
                     let (first, second) = buffer.split_at_mut(1);
                     file.read_vectored(&mut [first, second].map(IoSliceMut::new))
                 }),
-                (_, Some(file)) => self.note("position", file.stream_position()),
+                (_, Some(file)) => self.record("position", file.stream_position()),
             }
         }
     }
@@ -145,12 +148,12 @@ impl Script {
             match self.below(20) {
                 0 => *file = open(self.below(5)),
                 1 => *file = file.try_clone().unwrap(),
-                2 => self.note("seek", file.seek(SeekFrom::Start(3))),
-                3 => self.note("flock", Ok(file.try_lock().is_ok())),
+                2 => self.record("seek", file.seek(SeekFrom::Start(3))),
+                3 => self.record("flock", Ok(file.try_lock().is_ok())),
                 4..=11 if lock.l_type != libc::F_UNLCK as libc::c_short => {
-                    self.note(("query", request), query_range(file, lock));
+                    self.record(("query", request), query_range(file, lock));
                 }
-                _ => self.note(("lock", request), lock_range(file, lock)),
+                _ => self.record(("lock", request), lock_range(file, lock)),
             }
         }
     }
@@ -158,7 +161,7 @@ impl Script {
     fn tcp(&mut self) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
-        self.note("bind again", TcpListener::bind(address).map(drop));
+        self.record("bind again", TcpListener::bind(address).map(drop));
         for _ in 0..4 {
             let client = TcpStream::connect(address).unwrap();
             let mut ends = [Some(client), Some(listener.accept().unwrap().0)];
@@ -167,16 +170,16 @@ impl Script {
             for _ in 0..25 {
                 let (side, bytes) = (self.below(2) as usize, self.random.bytes());
                 let Some(end) = &mut ends[side] else { continue };
-                self.note("side", Ok(side));
+                self.record("side", Ok(side));
                 match self.below(20) {
-                    0..=4 => self.note("write", end.write(&bytes)),
+                    0..=4 => self.record("write", end.write(&bytes)),
                     5..=9 => self.read("read", |buffer| end.read(buffer)),
                     10 => self.read("peek", |buffer| end.peek(buffer)),
-                    11 => self.note("shutdown", end.shutdown(Shutdown::Write)),
-                    12 | 13 => self.note("close", Ok(ends[side].take().is_some())),
-                    14 => self.note("error", end.take_error().map(|it| it.map(|it| it.kind()))),
-                    15 => self.note("peer", end.peer_addr().map(drop)),
-                    _ => self.note("poll", Ok(poll(end))),
+                    11 => self.record("shutdown", end.shutdown(Shutdown::Write)),
+                    12 | 13 => self.record("close", Ok(ends[side].take().is_some())),
+                    14 => self.record("error", end.take_error().map(|it| it.map(|it| it.kind()))),
+                    15 => self.record("peer", end.peer_addr().map(drop)),
+                    _ => self.record("poll", Ok(poll(end))),
                 }
                 std::thread::sleep(self.pause);
             }
@@ -194,15 +197,15 @@ impl Script {
                 (&sockets[self.below(3) as usize], addresses[self.below(3) as usize]);
             let bytes = self.random.bytes();
             match self.below(10) {
-                0..=2 => self.note("send to", socket.send_to(&bytes[1..], to)),
-                3 => self.note("send", socket.send(&bytes)),
-                4 => self.note("too long", socket.send_to(&[0; 65_508], to)),
+                0..=2 => self.record("send to", socket.send_to(&bytes[1..], to)),
+                3 => self.record("send", socket.send(&bytes)),
+                4 => self.record("too long", socket.send_to(&[0; 65_508], to)),
                 5 => self.read("peek", |buffer| socket.peek(buffer)),
-                6 => self.note("poll", Ok(poll(socket))),
+                6 => self.record("poll", Ok(poll(socket))),
                 7 => self.read("receive", |buffer| socket.recv(buffer)),
                 _ => {
                     let from = socket.recv_from(&mut [0; 4]);
-                    self.note("from", from.map(|(n, from)| (n, addresses.map(|it| it == from))));
+                    self.record("from", from.map(|(n, from)| (n, addresses.map(|it| it == from))));
                 }
             }
             std::thread::sleep(self.pause);
@@ -216,16 +219,16 @@ impl Script {
         for _ in 0..40 {
             let (end, bytes) = (&mut ends[self.below(2) as usize], self.random.bytes());
             match self.below(20) {
-                0..=6 => self.note("write", end.write(&bytes)),
+                0..=6 => self.record("write", end.write(&bytes)),
                 7..=12 => self.read("read", |buffer| end.read(buffer)),
-                13 => self.note("shutdown", end.shutdown(Shutdown::Write)),
-                14..=16 => self.note("write to pipe", writer.write(&bytes)),
-                _ => self.note("poll", Ok(poll(end))),
+                13 => self.record("shutdown", end.shutdown(Shutdown::Write)),
+                14..=16 => self.record("write to pipe", writer.write(&bytes)),
+                _ => self.record("poll", Ok(poll(end))),
             }
         }
         drop(writer);
         let mut all = Vec::new();
-        self.note("drain pipe", reader.read_to_end(&mut all).map(|_| all));
+        self.record("drain pipe", reader.read_to_end(&mut all).map(|_| all));
     }
 }
 
@@ -288,7 +291,7 @@ fn simulated(layer: Layer, seed: u64) -> Vec<String> {
 /// Asserts that the real kernel gives the `simulated` results. `real` gets the time for which it
 /// should pause after each call.
 #[track_caller]
-pub fn assert_agree(what: &str, simulated: &[String], real: impl Fn(Duration) -> Vec<String>) {
+pub fn assert_agree(label: &str, simulated: &[String], real: impl Fn(Duration) -> Vec<String>) {
     // Loopback delivers within the call, except under load; a descriptor can also linger in a child
     // that another test is starting. So a difference counts only if it persists.
     let mut last = Vec::new();
@@ -296,13 +299,13 @@ pub fn assert_agree(what: &str, simulated: &[String], real: impl Fn(Duration) ->
         last = real(Duration::from_millis(millis));
         last == simulated
     });
-    let at = last.iter().zip(simulated).take_while(|(one, other)| one == other).count();
+    let index = last.iter().zip(simulated).take_while(|(left, right)| left == right).count();
     assert!(
         agrees,
-        "{what}: after {:#?}\nreal: {:?}\nsimulated: {:?}",
-        &last[at.saturating_sub(30)..at],
-        last.get(at),
-        simulated.get(at)
+        "{label}: after {:#?}\nreal: {:?}\nsimulated: {:?}",
+        &last[index.saturating_sub(30)..index],
+        last.get(index),
+        simulated.get(index)
     );
 }
 

@@ -72,7 +72,7 @@ struct Peer {
     stream: Option<TcpStream>,
     listener: Option<TcpListener>,
     /// Keeps a port at which nobody listens.
-    refuser: OwnedFd,
+    closed_port: OwnedFd,
     udp: UdpSocket,
     counter: File,
     pipe: [Option<File>; 2],
@@ -85,7 +85,7 @@ fn tcp_socket() -> OwnedFd {
     net::socket_with(AddressFamily::INET, SocketType::STREAM, flags, None).unwrap()
 }
 
-fn shown<T: Debug>(result: Result<T, impl Into<io::Error>>) -> String {
+fn render<T: Debug>(result: Result<T, impl Into<io::Error>>) -> String {
     format!("{:?}", result.map_err(|error| error.into().raw_os_error()))
 }
 
@@ -93,8 +93,8 @@ impl Peer {
     fn new(ip: Ipv4Addr) -> Peer {
         let any_port = SocketAddr::from((ip, 0));
         let (listener, udp) = (TcpListener::bind(any_port), UdpSocket::bind(any_port));
-        let (listener, udp, refuser) = (listener.unwrap(), udp.unwrap(), tcp_socket());
-        net::bind(&refuser, &any_port).unwrap();
+        let (listener, udp, closed_port) = (listener.unwrap(), udp.unwrap(), tcp_socket());
+        net::bind(&closed_port, &any_port).unwrap();
         let pair: [UnixStream; 2] = UnixStream::pair().unwrap().into();
         let pipe: [OwnedFd; 2] =
             pipe_with(PipeFlags::NONBLOCK | PipeFlags::CLOEXEC).unwrap().into();
@@ -104,7 +104,7 @@ impl Peer {
             epoll: epoll::create(epoll::CreateFlags::CLOEXEC).unwrap(),
             stream: None,
             listener: Some(listener),
-            refuser,
+            closed_port,
             udp,
             counter: eventfd(0, EventfdFlags::NONBLOCK | EventfdFlags::CLOEXEC).unwrap().into(),
             pipe: pipe.map(|it| Some(it.into())),
@@ -134,27 +134,28 @@ impl Peer {
     fn apply(&mut self, call: &Call) -> Option<String> {
         Some(match call {
             Call::Addresses => {
-                let refuser = net::getsockname(&self.refuser).unwrap().try_into().unwrap();
+                let closed_port = net::getsockname(&self.closed_port).unwrap().try_into().unwrap();
                 let listener = self.listener.as_ref()?.local_addr().unwrap();
-                serde_json::to_string(&[listener, refuser, self.udp.local_addr().unwrap()]).unwrap()
+                serde_json::to_string(&[listener, closed_port, self.udp.local_addr().unwrap()])
+                    .unwrap()
             }
-            Call::Meet(other) => shown(io::Result::Ok(self.other.replace(*other))),
+            Call::Meet(other) => render(io::Result::Ok(self.other.replace(*other))),
             Call::Connect { is_refused } => {
                 self.use_stream(tcp_socket().into());
-                shown(net::connect(self.stream.as_ref()?, &self.other?[usize::from(*is_refused)]))
+                render(net::connect(self.stream.as_ref()?, &self.other?[usize::from(*is_refused)]))
             }
             Call::Accept => {
-                shown(self.listener.as_ref()?.accept().map(|(it, _)| self.use_stream(it)))
+                render(self.listener.as_ref()?.accept().map(|(it, _)| self.use_stream(it)))
             }
-            Call::Write(Object::Udp, bytes) => shown(self.udp.send_to(bytes, self.other?[2])),
-            Call::Write(Object::Counter, _) => shown(self.counter.write(&1u64.to_ne_bytes())),
+            Call::Write(Object::Udp, bytes) => render(self.udp.send_to(bytes, self.other?[2])),
+            Call::Write(Object::Counter, _) => render(self.counter.write(&1u64.to_ne_bytes())),
             Call::Write(object, bytes) => {
-                shown(rustix::io::write(self.descriptor(*object)?, bytes))
+                render(rustix::io::write(self.descriptor(*object)?, bytes))
             }
             Call::Read(object, length) => {
                 let mut buffer = vec![0; *length];
                 let read = rustix::io::read(self.descriptor(*object)?, &mut buffer[..]);
-                shown(read.map(|length| &buffer[..length]))
+                render(read.map(|length| &buffer[..length]))
             }
             Call::Close(Object::PipeReader) => self.pipe[0].take().map(|_| "closed")?.into(),
             Call::Close(Object::PipeWriter) => self.pipe[1].take().map(|_| "closed")?.into(),
@@ -165,22 +166,22 @@ impl Peer {
                 let token = OBJECTS.iter().position(|it| it == object)?;
                 let token = EventData::new_u64(token as u64);
                 let added = epoll::add(&self.epoll, fd, token, events);
-                shown(added.map(|()| "added").or_else(|_| {
+                render(added.map(|()| "added").or_else(|_| {
                     epoll::modify(&self.epoll, fd, token, events).map(|()| "modified")
                 }))
             }
-            Call::Unwatch(object) => shown(epoll::delete(&self.epoll, self.descriptor(*object)?)),
+            Call::Unwatch(object) => render(epoll::delete(&self.epoll, self.descriptor(*object)?)),
             Call::Wait => self.wait(),
-            Call::ShutDown => shown(self.stream.as_ref()?.shutdown(Shutdown::Write)),
-            Call::TakeError => shown(sockopt::socket_error(self.stream.as_ref()?)),
+            Call::ShutDown => render(self.stream.as_ref()?.shutdown(Shutdown::Write)),
+            Call::TakeError => render(sockopt::socket_error(self.stream.as_ref()?)),
             Call::NoLinger => {
-                shown(sockopt::set_socket_linger(self.stream.as_ref()?, Some(Duration::ZERO)))
+                render(sockopt::set_socket_linger(self.stream.as_ref()?, Some(Duration::ZERO)))
             }
             Call::Fill => {
                 let mut stream = self.stream.as_ref()?;
-                shown(io::copy(&mut io::repeat(0), &mut stream as &mut dyn Write))
+                render(io::copy(&mut io::repeat(0), &mut stream as &mut dyn Write))
             }
-            Call::Drain => shown(self.stream.as_ref()?.read_to_end(&mut Vec::new())),
+            Call::Drain => render(self.stream.as_ref()?.read_to_end(&mut Vec::new())),
             Call::Kill => {
                 (self.listener, self.stream) = (None, None);
                 "killed".into()
@@ -193,9 +194,9 @@ impl Peer {
         let mut events = Vec::with_capacity(OBJECTS.len());
         let buffer = rustix::buffer::spare_capacity(&mut events);
         epoll::wait(&self.epoll, buffer, Some(&Timespec::default())).unwrap();
-        let named =
+        let describe =
             |it: epoll::Event| format!("{:?} {:?}", OBJECTS[it.data.u64() as usize], { it.flags });
-        let mut events: Vec<String> = events.into_iter().map(named).collect();
+        let mut events: Vec<String> = events.into_iter().map(describe).collect();
         events.sort();
         format!("{events:?}")
     }
@@ -252,14 +253,14 @@ fn random_call(random: &mut Random, objects: &[Object]) -> Call {
 }
 
 /// The calls that connect the peers, each with the number of its peer.
-fn connecting() -> Vec<(usize, Call)> {
+fn connect_calls() -> Vec<(usize, Call)> {
     let watch = || Call::Watch(Object::Stream, TOKIO.bits());
     vec![(0, Call::Connect { is_refused: false }), (0, watch()), (1, Call::Accept), (1, watch())]
 }
 
 /// Returns random calls on `objects`. Then a peer is killed, and the other still uses its stream.
 fn random_calls(seed: u64, objects: &[Object]) -> Vec<(usize, Call)> {
-    let (random, mut calls) = (&mut Random(seed), connecting());
+    let (random, mut calls) = (&mut Random(seed), connect_calls());
     calls.extend((0..100).map(|_| (random.below(2) as usize, random_call(random, objects))));
     let killed = random.below(2) as usize;
     calls.push((killed, Call::Kill));
@@ -310,24 +311,24 @@ impl Program for Peers {
     }
 }
 
-type Flight = (NodeId, NodeId, Packet<Peers>);
+type InFlight = (NodeId, NodeId, Packet<Peers>);
 
 /// Nodes on a network that reorders packets, and repeats old TCP segments.
 struct Cluster {
     nodes: Vec<RawNode<Process<Peers>>>,
-    in_flight: Vec<Flight>,
-    segments: Vec<Flight>,
+    in_flight: Vec<InFlight>,
+    segments: Vec<InFlight>,
     random: Random,
 }
 
 impl Cluster {
     fn new(hosts: &[&str], seed: u64) -> Cluster {
-        let node = |at| RawNode::new(Process::new(Peers, hosts), NodeId::at(at), hosts.len());
+        let node = |index| RawNode::new(Process::new(Peers, hosts), NodeId::at(index), hosts.len());
         let nodes = (0..hosts.len()).map(node).collect();
         Cluster { nodes, in_flight: Vec::new(), segments: Vec::new(), random: Random(seed) }
     }
 
-    fn post(&mut self, from: NodeId, effects: Effects<Process<Peers>>) {
+    fn enqueue(&mut self, from: NodeId, effects: Effects<Process<Peers>>) {
         for (to, packet) in effects.sent {
             if !format!("{packet:?}").starts_with("udp") {
                 self.segments.push((from, to, packet.clone()));
@@ -338,38 +339,40 @@ impl Cluster {
 
     /// Makes a call, and delivers packets until there are none.
     fn apply(&mut self, peer: usize, call: &Call) -> Option<String> {
-        let at = peer % self.nodes.len();
+        let index = peer % self.nodes.len();
         let (result, effects) = if *call == Call::Kill && self.nodes.len() > 1 {
-            (Some("killed".into()), self.nodes[at].restart())
+            (Some("killed".into()), self.nodes[index].restart())
         } else {
-            let mut effects = self.nodes[at].on_input((peer, call.clone()));
+            let mut effects = self.nodes[index].on_input((peer, call.clone()));
             let Some(Output::Event(result)) = effects.events.pop() else { panic!("no result") };
             (result, effects)
         };
-        self.post(NodeId::at(at), effects);
+        self.enqueue(NodeId::at(index), effects);
         let old = self.random.below(self.segments.len() as u64 + 1) as usize;
         self.in_flight.extend(self.segments.get(old).cloned());
         while !self.in_flight.is_empty() {
             let next = self.random.below(self.in_flight.len() as u64) as usize;
             let (from, to, packet) = self.in_flight.swap_remove(next);
             let effects = self.nodes[to.index()].on_message(from, packet);
-            self.post(to, effects);
+            self.enqueue(to, effects);
         }
         result
     }
 }
 
 fn compare(calls: &[(usize, Call)], seed: u64) -> Vec<String> {
-    let [one, two] = [&["a"][..], &["a", "b"]].map(|hosts| {
+    let [one_node, two_nodes] = [&["a"][..], &["a", "b"]].map(|hosts| {
         let mut cluster = Cluster::new(hosts, seed);
         results(calls, |peer, call| cluster.apply(peer, call))
     });
-    assert_agree(&format!("seed {seed}, one node"), &one, |pause| on_loopback(calls, pause));
-    assert_agree(&format!("seed {seed}, two nodes"), &two, |pause| match one == two {
-        true => one.clone(),
-        false => on_loopback(calls, pause),
+    assert_agree(&format!("seed {seed}, one node"), &one_node, |pause| on_loopback(calls, pause));
+    assert_agree(&format!("seed {seed}, two nodes"), &two_nodes, |pause| {
+        match one_node == two_nodes {
+            true => one_node.clone(),
+            false => on_loopback(calls, pause),
+        }
     });
-    two
+    two_nodes
 }
 
 /// Compares many sequences, and checks that their results include each of `expected`.
@@ -386,8 +389,8 @@ fn compare_random_calls(objects: &[Object], expected: &[&str]) {
 fn tcp_and_its_readiness_behave_like_loopback() {
     let errors =
         [libc::ECONNREFUSED, libc::ECONNRESET, libc::EPIPE].map(|it| format!("Some({it})"));
-    let [refused, reset, broken] = errors.each_ref().map(String::as_str);
-    let expected = [refused, reset, broken, "Listener EventFlags(IN)", "(IN | OUT | RDHUP)"];
+    let [refused, reset, broken_pipe] = errors.each_ref().map(String::as_str);
+    let expected = [refused, reset, broken_pipe, "Listener EventFlags(IN)", "(IN | OUT | RDHUP)"];
     compare_random_calls(&[Object::Stream, Object::Stream, Object::Listener], &expected);
 }
 
@@ -399,7 +402,7 @@ fn the_readiness_of_other_descriptors_is_like_that_of_real_ones() {
 
 #[test]
 fn a_full_stream_has_an_edge_only_when_the_peer_reads() {
-    let mut calls = connecting();
+    let mut calls = connect_calls();
     // Buffer sizes differ, and the real kernel moves data between its two buffers in the meantime.
     calls.extend([const { (0, Call::Fill) }; 3]);
     calls.extend([(0, Call::Wait), (1, Call::Wait), (1, Call::Wait)]);

@@ -7,12 +7,12 @@ use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::thread::{sleep, spawn};
 use std::time::Duration;
 
-use splitbrain::engine::Undisturbed;
-use splitbrain::settings::Firing;
+use splitbrain::engine::NoObserver;
+use splitbrain::settings::TimerBound;
 use splitbrain::shrink::{Effort, shrink};
-use splitbrain::simulate::{FaultKinds, Plan, Storm, record};
+use splitbrain::simulate::{FaultKinds, Plan, SimulationConfig, record};
 use splitbrain::{
-    Faults, Goal, Invariant, NodeId, Nodes, Nothing, Observed, Scenario, Units, broken, data,
+    Faults, Goal, Invariant, NodeId, Nodes, Nothing, Observed, Scenario, Units, data, violated,
 };
 use splitbrain_process::{Host, Output, Process, Program};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -58,7 +58,8 @@ impl Program for Case {
 }
 
 fn case(case: Case) -> Scenario<Process<Case>> {
-    crate::scenario(case, &["server", "client"]).storm(Storm::default().lasts(3.s(), 1.s()))
+    crate::scenario(case, &["server", "client"])
+        .simulation(SimulationConfig::default().lasts(3.s(), 1.s()))
 }
 
 /// Returns a goal that a node reports this text.
@@ -73,17 +74,17 @@ async fn echo(host: &Host<Case>, is_server: bool) {
     if is_server {
         let listener = tokio::net::TcpListener::bind("0.0.0.0:1").await.unwrap();
         loop {
-            let (mut from, mut to) = listener.accept().await.unwrap().0.into_split();
-            tokio::io::copy(&mut from, &mut to).await.unwrap();
+            let (mut reader, mut writer) = listener.accept().await.unwrap().0.into_split();
+            tokio::io::copy(&mut reader, &mut writer).await.unwrap();
         }
     }
     let sent: Vec<u8> = (0..200).collect();
     loop {
-        let (mut from, mut to) =
+        let (mut reader, mut writer) =
             tokio::net::TcpStream::connect("server:1").await.unwrap().into_split();
         let mut received = Vec::new();
-        let write = async { to.write_all(&sent).await.and(to.shutdown().await) };
-        tokio::try_join!(write, from.read_to_end(&mut received)).unwrap();
+        let write = async { writer.write_all(&sent).await.and(writer.shutdown().await) };
+        tokio::try_join!(write, reader.read_to_end(&mut received)).unwrap();
         host.emit(if received == sent {
             Ok("echoed".into())
         } else {
@@ -97,7 +98,7 @@ async fn echo(host: &Host<Case>, is_server: bool) {
 fn a_stream_is_complete_and_in_order_despite_loss_duplication_and_splits() {
     let mut scenario = case(Case::Echo)
         .faults(Faults { drops: 1, duplicates: 1, ..Faults::NONE })
-        .storm(Storm::default().lasts(3.s(), 60.s()).progress(crate::progress()));
+        .simulation(SimulationConfig::default().lasts(3.s(), 60.s()).progress(crate::progress()));
     scenario.protocol.socket_buffer(64);
     scenario.simulate(crate::effort(100, 2000), 1).assert_holds();
 }
@@ -111,15 +112,15 @@ fn backpressure(host: &Host<Case>, is_server: bool) {
         return stream.write_all(all.as_bytes()).unwrap();
     }
     assert_eq!(TcpStream::connect("server:9").unwrap_err().kind(), ErrorKind::ConnectionRefused);
-    let (mut stream, mut answer) = (TcpStream::connect("server:1").unwrap(), String::new());
+    let (mut stream, mut response) = (TcpStream::connect("server:1").unwrap(), String::new());
     stream.set_nonblocking(true).unwrap();
     assert_eq!(stream.write(b"abcdef").unwrap(), 4);
     assert_eq!(stream.write(b"ef").unwrap_err().kind(), ErrorKind::WouldBlock);
     stream.set_nonblocking(false).unwrap();
     stream.write_all(b"ef").unwrap();
     stream.shutdown(Shutdown::Write).unwrap();
-    stream.read_to_string(&mut answer).unwrap();
-    host.emit(if answer == "abcdef" { Ok(answer) } else { Err(answer) });
+    stream.read_to_string(&mut response).unwrap();
+    host.emit(if response == "abcdef" { Ok(response) } else { Err(response) });
 }
 
 #[test]
@@ -162,23 +163,23 @@ fn a_kill_closes_connections_and_a_power_failure_leaves_them_half_open() {
 fn peers_see_a_kill_while_the_node_is_down() {
     let unnoticed = |_: &Process<Case>, nodes: &Nodes<Process<Case>>| {
         let has_noticed = !nodes[0].up && nodes[1].state.file("/closed").is_some();
-        if has_noticed { broken("the client has noticed") } else { Ok(()) }
+        if has_noticed { violated("the client has noticed") } else { Ok(()) }
     };
-    let only = |kinds| Storm::default().fault_kinds(kinds).lasts(1.s(), 1.s());
+    let only = |kinds| SimulationConfig::default().fault_kinds(kinds).lasts(1.s(), 1.s());
     let scenario = Process::scenario("kill", Case::Crash, &["server", "client"])
         .faults(Faults { crashes: 1, ..Faults::NONE })
         .may_crash([NodeId(0)])
-        .storm(only(FaultKinds { crashes: true, ..FaultKinds::NONE }))
+        .simulation(only(FaultKinds { crashes: true, ..FaultKinds::NONE }))
         .invariant(Invariant::nodes("unnoticed", "Nobody notices.", unnoticed));
     for checked in [scenario.explore(), scenario.simulate(100, 1)] {
         // SYN, SYN-ACK, the kill, and FIN.
         assert_eq!(checked.assert_violates("unnoticed").length(), 4);
-        let text = crate::steps_of(&checked);
+        let text = crate::rendered_steps(&checked);
         assert!(text.contains("crash (choosing a kill)") && !text.contains("choosing ["), "{text}");
-        assert!(checked.story().unwrap().to_text().contains("a kill"));
+        assert!(checked.render().unwrap().to_text().contains("a kill"));
     }
-    let storm = only(FaultKinds { power: true, ..FaultKinds::NONE });
-    scenario.storm(storm).simulate(100, 1).assert_holds();
+    let config = only(FaultKinds { power: true, ..FaultKinds::NONE });
+    scenario.simulation(config).simulate(100, 1).assert_holds();
 }
 
 fn datagrams(host: &Host<Case>, is_server: bool) {
@@ -186,10 +187,10 @@ fn datagrams(host: &Host<Case>, is_server: bool) {
     if !is_server {
         return [1, 2].iter().for_each(|it| drop(socket.send_to(&[*it], "server:2")));
     }
-    let (mut seen, mut byte) = (String::new(), [0]);
+    let (mut received, mut byte) = (String::new(), [0]);
     while socket.recv(&mut byte).is_ok() {
-        seen += &byte[0].to_string();
-        host.emit(Ok(seen.clone()));
+        received += &byte[0].to_string();
+        host.emit(Ok(received.clone()));
     }
 }
 
@@ -225,10 +226,10 @@ async fn two_sleeps(host: Host<Case>, is_server: bool) {
 
 #[test]
 fn searches_deliver_late_by_default_and_say_so() {
-    let mut scenario = case(Case::TwoSleeps).timer("timeouts", |_| true, Firing::Times(2));
+    let mut scenario = case(Case::TwoSleeps).timer("timeouts", |_| true, TimerBound::Times(2));
     let checked = scenario.explore();
     assert_eq!(checked.assert_violates("correct").length(), 2);
-    let text = crate::steps_of(&checked);
+    let text = crate::rendered_steps(&checked);
     assert!(text.contains("udp Ping(7) from client (choosing to delay it until"), "{text}");
     scenario.protocol.late_deliveries(0);
     scenario.explore().assert_holds();
@@ -237,15 +238,16 @@ fn searches_deliver_late_by_default_and_say_so() {
 
 #[test]
 fn shrinking_merges_wake_ups_that_have_no_effect() {
-    let silent = Invariant::history("silent", "Nothing is emitted.", (), |(), seen| match seen {
-        Observed::Event { .. } => broken("the ticks are over"),
-        _ => Ok(()),
-    });
+    let silent =
+        Invariant::history("silent", "Nothing is emitted.", (), |(), observed| match observed {
+            Observed::Event { .. } => violated("the ticks are over"),
+            _ => Ok(()),
+        });
     let scenario = Process::scenario("ticks", Case::Ticks, &["server"]).invariant(silent);
-    let plan = Plan::calm(1.s());
+    let plan = Plan::fault_free(1.s());
     let (_, trace) = record(&scenario, &plan, (1, 0), None);
     let effort = Effort::default();
-    let shrunk = shrink(&scenario, &trace, "silent", None, effort, &mut Undisturbed).unwrap();
+    let shrunk = shrink(&scenario, &trace, "silent", None, effort, &mut NoObserver).unwrap();
     let after_chunks = shrunk.stages.iter().find(|(stage, ..)| *stage == "steps").unwrap().2;
     assert!(trace.len() == 21 && after_chunks <= 2, "{} steps: {:?}", trace.len(), shrunk.stages);
 }
@@ -253,8 +255,11 @@ fn shrinking_merges_wake_ups_that_have_no_effect() {
 #[test]
 fn a_stall_report_distinguishes_first_starts_from_wipes() {
     let never = Goal::event("never", "Nothing reports it.", |_| false);
-    let storm = Storm::default().fault_kinds(FaultKinds::NONE).lasts(1.s(), 5.s()).progress(never);
-    let text = case(Case::Echo).storm(storm).simulate(1, 1).story().unwrap().to_text();
+    let config = SimulationConfig::default()
+        .fault_kinds(FaultKinds::NONE)
+        .lasts(1.s(), 5.s())
+        .progress(never);
+    let text = case(Case::Echo).simulation(config).simulate(1, 1).render().unwrap().to_text();
     assert!(text.contains("2 × start") && !text.contains("wiped"), "{text}");
 }
 

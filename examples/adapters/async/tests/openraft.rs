@@ -7,7 +7,7 @@ const SOUND: Cluster = Cluster { forgets_votes: false, patient: false };
 const FORGETFUL: Cluster = Cluster { forgets_votes: true, patient: false };
 
 #[test]
-fn it_holds_in_storms() {
+fn it_holds_in_simulation() {
     stormy(SOUND).simulate(100, 1).assert_holds();
 }
 
@@ -30,7 +30,7 @@ fn a_forgotten_vote_loses_an_entry_in_ten_steps() {
 }
 
 #[test]
-fn what_was_wrong_in_0_9_14_is_mended() {
+fn the_bug_of_0_9_14_is_fixed() {
     let effort = Recheck::QUICK.accept_sample();
     assert_fixed_with("../counterexamples/openraft-0.9.14", &[searched(SOUND, &[0, 1], 0)], effort);
 }

@@ -6,14 +6,14 @@ use splitbrain_async_adapters::yamux::{v0_13_3, v0_14_1};
 const FOUND: &str = "../counterexamples/yamux-0.13.3";
 
 #[test]
-fn the_old_version_loses_a_letter() {
+fn the_old_version_loses_a_message() {
     let explored = v0_13_3::adapter::scenario(2).explore();
     explored.assert_violates("letters-arrive");
     v0_13_3::adapter::scenario(5).simulate(200, 1).assert_violates("letters-arrive");
 }
 
 #[test]
-fn the_new_version_delivers_all_letters() {
+fn the_new_version_delivers_all_messages() {
     let mut scenario = v0_14_1::adapter::scenario(3);
     scenario.protocol.orders = 1;
     scenario.explore().assert_holds();
@@ -21,7 +21,7 @@ fn the_new_version_delivers_all_letters() {
 }
 
 #[test]
-fn a_saved_counterexample_tells_the_versions_apart() {
+fn a_saved_counterexample_distinguishes_the_versions() {
     assert_reproduces(FOUND, &[v0_13_3::adapter::scenario(2)]);
     assert_fixed_with(FOUND, &[v0_14_1::adapter::scenario(2)], Recheck::QUICK.accept_sample());
 }

@@ -50,7 +50,7 @@ pub fn write_rows(version: &str) {
 
 #[cfg(test)]
 mod tests {
-    use splitbrain::engine::Undisturbed;
+    use splitbrain::engine::NoObserver;
     use splitbrain::simulate::{Campaign, FaultKinds, Sampler, simulate};
     use splitbrain::testing::{Recheck, assert_fixed_with};
 
@@ -61,7 +61,7 @@ mod tests {
         let mut scenario = adapter::simulated();
         scenario.simulate_with(200, 1, Sampler::Timed).assert_holds();
         // Paced crashes reach the assertion of the next test, which would end the check.
-        let kinds = FaultKinds { crashes: false, power: false, ..scenario.storm_kinds() };
+        let kinds = FaultKinds { crashes: false, power: false, ..scenario.simulated_faults() };
         scenario.storm = scenario.storm.fault_kinds(kinds);
         let effort = Recheck::QUICK.accept_sample();
         assert_fixed_with("../counterexamples/omnipaxos-0.2.2", &[scenario], effort);
@@ -69,7 +69,7 @@ mod tests {
 
     #[test]
     fn a_stale_log_sync_fails_a_debug_assertion() {
-        let simulated = simulate(&adapter::simulated(), &Campaign::new(100, 1), &mut Undisturbed);
+        let simulated = simulate(&adapter::simulated(), &Campaign::new(100, 1), &mut NoObserver);
         let failure = simulated.expect("a valid scenario").failure.expect("a panic");
         assert!(failure.replays);
         assert!(failure.violation.reason.contains("would overwrite decided entries"));

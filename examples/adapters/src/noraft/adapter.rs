@@ -1,8 +1,8 @@
 //! The adapter that all versions share. Each version supplies `handle` and `restart`.
 
-use splitbrain::foreign::{Keyed, Replica, ReplicaEvent, Shows};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::Storm;
+use splitbrain::adapters::{AsReplica, Keyed, Replica, ReplicaEvent};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Faults, NodeId, Outbox, Protocol, Scenario, To, Units, data};
 
 use super::{handle, noraft, restart};
@@ -39,7 +39,7 @@ pub enum Timer {
     Rest,
 }
 
-impl Shows for Server {
+impl AsReplica for Server {
     fn replica(&self) -> Replica {
         let log = self.node.log().entries().iter_with_positions();
         Replica {
@@ -53,17 +53,12 @@ impl Shows for Server {
 
 impl Noraft {
     /// Finishes the node's pending actions, calls it, and performs the new actions.
-    fn call(
-        self,
-        server: &mut Server,
-        out: &mut Outbox<Self>,
-        what: impl FnOnce(&mut noraft::Node),
-    ) {
+    fn call(self, server: &mut Server, out: &mut Outbox<Self>, f: impl FnOnce(&mut noraft::Node)) {
         let before = server.replica();
         Noraft { stops: false }.act(server, out);
-        what(&mut server.node);
+        f(&mut server.node);
         self.act(server, out);
-        server.replica().tell(&before, out);
+        server.replica().emit_changes(&before, out);
     }
 
     /// Performs the node's pending actions in order.
@@ -189,8 +184,8 @@ impl Noraft {
 pub fn explored(bounds: Bounds) -> Scenario<Noraft> {
     let Bounds { elections, heartbeats, commands, crashes, stops } = bounds;
     replicated_log("noraft", Noraft { stops }, 3)
-        .timer("elections", |timer| *timer == Timer::Election, Firing::Times(elections))
-        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, Firing::Times(heartbeats))
+        .timer("elections", |timer| *timer == Timer::Election, TimerBound::Times(elections))
+        .timer("heartbeats", |timer| *timer == Timer::Heartbeat, TimerBound::Times(heartbeats))
         .client(vec![(To::Any, ()); commands.into()])
         .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
 }
@@ -200,5 +195,5 @@ pub fn simulated() -> Scenario<Noraft> {
     replicated_log("noraft", Noraft { stops: true }, 3)
         .client([(To::Any, ())])
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
-        .storm(Storm::default().lasts(10.s(), 1.s()))
+        .simulation(SimulationConfig::default().lasts(10.s(), 1.s()))
 }

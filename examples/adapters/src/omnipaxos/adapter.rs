@@ -6,11 +6,11 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::storage::{Entry, NoSnapshot, StopSign, Storage, StorageResult};
 use omnipaxos::{ClusterConfig, OmniPaxos, OmniPaxosConfig, ServerConfig};
-use splitbrain::foreign::{
-    Keyed, Machine, Replayed, Replica, ReplicaEvent, Shows, something_committed,
+use splitbrain::adapters::{
+    AsReplica, Keyed, Machine, Replayed, Replica, ReplicaEvent, something_committed,
     state_machine_safety,
 };
-use splitbrain::simulate::Storm;
+use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Faults, NodeId, Outbox, Protocol, Scenario, To, Units, data};
 
 use super::{Appended, Place, appended, outgoing};
@@ -64,8 +64,8 @@ impl Storage<Command> for File {
         self.open().promise = Some(ballot);
         Ok(())
     }
-    fn set_decided_idx(&mut self, place: Place) -> StorageResult<()> {
-        self.open().decided = place;
+    fn set_decided_idx(&mut self, index: Place) -> StorageResult<()> {
+        self.open().decided = index;
         Ok(())
     }
     fn get_decided_idx(&self) -> StorageResult<Place> {
@@ -178,7 +178,7 @@ impl OmniPaxosCrate {
         for message in server.step(event) {
             out.send(NodeId(message.get_receiver() as u8 - 1), Keyed::new(message));
         }
-        server.replica().tell(&before, out);
+        server.replica().emit_changes(&before, out);
     }
 }
 
@@ -219,13 +219,13 @@ impl Protocol for OmniPaxosCrate {
 /// Returns the scenario to simulate: three servers and up to two clients. The crate requires FIFO
 /// links.
 pub fn simulated() -> Scenario<OmniPaxosCrate> {
-    let storm = Storm::<OmniPaxosCrate>::default().lasts(10.s(), 1.s());
+    let config = SimulationConfig::<OmniPaxosCrate>::default().lasts(10.s(), 1.s());
     Scenario::new("omnipaxos", OmniPaxosCrate, SERVERS)
         .links(splitbrain::Links::Fifo)
         .faults(Faults { crashes: 1, restarts: 1, drops: 1, ..Faults::NONE })
         .invariant(state_machine_safety())
         .goal(something_committed())
-        .storm(storm.clients(2, |_, client, k| {
+        .simulation(config.clients(2, |_, client, k| {
             Some((To::Any, Command(u64::from(k) * 2 + u64::from(client.0) + 1)))
         }))
 }

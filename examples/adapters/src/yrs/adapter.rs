@@ -1,6 +1,6 @@
 //! The adapter that all versions share.
 
-use splitbrain::foreign::{Document, Documents, documents};
+use splitbrain::adapters::{Document, Documents, documents};
 use splitbrain::{NodeId, Scenario, data};
 
 use super::yrs::updates::decoder::Decode;
@@ -36,7 +36,7 @@ impl Document for YrsText {
     fn edit(&mut self, edit: &Edit) -> Option<Vec<u8>> {
         let text = self.0.get_or_insert_text("text");
         Some(self.change(|change| match edit {
-            Edit::Type(letter) => text.push(change, &letter.to_string()),
+            Edit::Type(character) => text.push(change, &character.to_string()),
             Edit::DeleteAll => text.remove_range(change, 0, text.len(change)),
         }))
     }
@@ -45,8 +45,8 @@ impl Document for YrsText {
         self.change(|change| change.apply_update(update).expect("updates may come in any order"));
     }
     fn view(&self) -> String {
-        let look = self.0.transact();
-        look.get_text("text").map(|text| text.get_string(&look)).unwrap_or_default()
+        let transaction = self.0.transact();
+        transaction.get_text("text").map(|text| text.get_string(&transaction)).unwrap_or_default()
     }
 }
 

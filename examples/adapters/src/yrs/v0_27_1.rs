@@ -2,7 +2,7 @@
 
 use yrs_0_27_1 as yrs;
 
-use splitbrain::foreign::Documents;
+use splitbrain::adapters::Documents;
 
 use crate::{Adapter, Explored};
 

@@ -2,7 +2,7 @@
 
 use yrs_0_28_2 as yrs;
 
-use splitbrain::foreign::Documents;
+use splitbrain::adapters::Documents;
 
 use crate::{Adapter, Explored};
 

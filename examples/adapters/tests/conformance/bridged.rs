@@ -27,7 +27,7 @@ pub struct Bridged {
 impl Bridged {
     /// Returns all servers, with empty disks.
     pub fn cluster(setup: Setup) -> Vec<Bridged> {
-        let ids = || (0..SERVERS as u8).map(|at| id_of(NodeId(at)));
+        let ids = || (0..SERVERS as u8).map(|index| id_of(NodeId(index)));
         let disk = || MemStorage::new_with_conf_state((ids(), []));
         ids().map(|id| Bridged { server: node_on(id, disk()), setup, lagging: vec![] }).collect()
     }
@@ -48,9 +48,9 @@ impl Bridged {
     pub fn time_out(&mut self) -> Output {
         if leads(&self.server) {
             let raft = &self.server.raft;
-            let behind =
+            let lagging =
                 raft.prs().iter().filter(|(_, it)| it.matched < raft.raft_log.last_index());
-            self.lagging = behind.map(|(id, _)| *id).collect();
+            self.lagging = lagging.map(|(id, _)| *id).collect();
         }
         time_out(&mut self.server);
         self.finish()
@@ -68,17 +68,17 @@ impl Bridged {
 
     pub fn receive(&mut self, message: Message) -> Output {
         let term = self.server.raft.term;
-        let is_now = message.term == term;
+        let is_current = message.term == term;
         match message.msg_type {
             MsgRequestVote | MsgAppend if message.term < term => self.on_stale_request(message),
             MsgRequestVote => self.on_vote_request(message),
             MsgRequestVoteResponse
-                if is_now && message.reject && self.setup.has(Bridge::CountedRefusals) =>
+                if is_current && message.reject && self.setup.has(Bridge::CountedRefusals) =>
             {
                 self.finish()
             }
             MsgAppend => self.on_append(message),
-            MsgAppendResponse if is_now && leads(&self.server) => match message.reject {
+            MsgAppendResponse if is_current && leads(&self.server) => match message.reject {
                 true => self.on_rejection(message),
                 false => self.on_success(message),
             },
@@ -86,11 +86,11 @@ impl Bridged {
         }
     }
 
-    fn on_stale_request(&mut self, call: Message) -> Output {
+    fn on_stale_request(&mut self, request: Message) -> Output {
         let msg_type =
-            if call.msg_type == MsgAppend { MsgAppendResponse } else { MsgRequestVoteResponse };
-        let (from, to, term) = (call.to, call.from, self.server.raft.term);
-        let mut output = self.step(call);
+            if request.msg_type == MsgAppend { MsgAppendResponse } else { MsgRequestVoteResponse };
+        let (from, to, term) = (request.to, request.from, self.server.raft.term);
+        let mut output = self.step(request);
         if self.setup.has(Bridge::StaleCalls) {
             output.sent.push(Message {
                 msg_type,
@@ -104,68 +104,69 @@ impl Bridged {
         output
     }
 
-    fn on_vote_request(&mut self, mut call: Message) -> Output {
+    fn on_vote_request(&mut self, mut request: Message) -> Output {
         if self.setup.has(Bridge::KnownLeader) && !leads(&self.server) {
             self.server.raft.leader_id = INVALID_ID;
         }
         if self.setup.has(Bridge::CommitByVote) {
-            call.commit = 0;
+            request.commit = 0;
         }
         if self.setup.fault == Some(Fault::ComparesLengths) {
-            call.log_term = self.server.raft.raft_log.last_term();
+            request.log_term = self.server.raft.raft_log.last_term();
         }
-        let mut output = self.step(call);
+        let mut output = self.step(request);
         if self.setup.has(Bridge::Refusals) {
-            output.sent.retain(|answer| !answer.reject);
+            output.sent.retain(|response| !response.reject);
         }
         output
     }
 
-    fn on_append(&mut self, mut call: Message) -> Output {
-        let end = call.index + call.entries.len() as u64;
+    fn on_append(&mut self, mut request: Message) -> Output {
+        let end = request.index + request.entries.len() as u64;
         if self.setup.has(Bridge::BelowCommit) {
-            while call.index < self.server.raft.raft_log.committed.min(end) {
-                let entry = call.entries.remove(0);
-                (call.index, call.log_term) = (entry.index, entry.term);
+            while request.index < self.server.raft.raft_log.committed.min(end) {
+                let entry = request.entries.remove(0);
+                (request.index, request.log_term) = (entry.index, entry.term);
             }
         }
         let is_all_committed = end < self.server.raft.raft_log.committed;
-        let mut output = self.step(call);
-        for answer in &mut output.sent {
-            if answer.reject && self.setup.has(Bridge::TermSkipping) {
-                (answer.reject_hint, answer.log_term) = (self.server.raft.raft_log.last_index(), 0);
+        let mut output = self.step(request);
+        for response in &mut output.sent {
+            if response.reject && self.setup.has(Bridge::TermSkipping) {
+                (response.reject_hint, response.log_term) =
+                    (self.server.raft.raft_log.last_index(), 0);
             }
             if is_all_committed && self.setup.has(Bridge::BelowCommit) {
-                answer.index = end;
+                response.index = end;
             }
         }
         output
     }
 
-    fn on_rejection(&mut self, mut answer: Message) -> Output {
+    fn on_rejection(&mut self, mut response: Message) -> Output {
         if self.setup.has(Bridge::LateRejections) {
-            let progress = self.server.raft.prs().get(answer.from).expect("a member");
-            answer.reject_hint = answer.reject_hint.min(answer.index.saturating_sub(1));
-            answer.index = match progress.state {
-                ProgressState::Probe => (answer.reject_hint + 1).max(progress.next_idx - 1),
+            let progress = self.server.raft.prs().get(response.from).expect("a member");
+            response.reject_hint = response.reject_hint.min(response.index.saturating_sub(1));
+            response.index = match progress.state {
+                ProgressState::Probe => (response.reject_hint + 1).max(progress.next_idx - 1),
                 ProgressState::Replicate | ProgressState::Snapshot => progress.matched,
             };
         }
-        self.step(answer)
+        self.step(response)
     }
 
-    fn on_success(&mut self, mut answer: Message) -> Output {
-        let from = answer.from;
-        let advances = answer.index > self.server.raft.prs().get(from).expect("a member").matched;
+    fn on_success(&mut self, mut response: Message) -> Output {
+        let from = response.from;
+        let advances = response.index > self.server.raft.prs().get(from).expect("a member").matched;
         if !advances && self.lagging.contains(&from) && self.setup.has(Bridge::HeartbeatAnswers) {
-            answer.msg_type = MsgHeartbeatResponse;
+            response.msg_type = MsgHeartbeatResponse;
         }
         if self.setup.has(Bridge::CommitBroadcast) {
             self.server.skip_bcast_commit(true);
             // That option has no effect while an inherited entry might be a membership change.
             self.server.raft.pending_conf_index = 0;
         }
-        let mut output = self.step(answer);
+        let mut output = self.step(response);
         if advances && self.setup.has(Bridge::CatchingUp) {
             output.sent.retain(|append| append.to != from || append.entries.is_empty());
         }

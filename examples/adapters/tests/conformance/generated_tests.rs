@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use serde_json::{Value as Json, from_value};
-use splitbrain::conformance::{Covering, Response, Stimulus, System, TestStep, cover};
+use splitbrain::conformance::{GeneratedTests, Response, Stimulus, System, TestStep, cover};
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain_models::raft::{Input, Timer};
 
@@ -16,7 +16,7 @@ use crate::server::{leads, response, timer};
 /// The number of states of each scenario that are searched for test cases.
 const STATES: usize = 2_000;
 
-static GENERATED: LazyLock<Covering> = LazyLock::new(|| {
+static GENERATED: LazyLock<GeneratedTests> = LazyLock::new(|| {
     let scenarios = [
         model("election", &[]),
         model("replication", &[("crashes", 1)]),
@@ -25,7 +25,7 @@ static GENERATED: LazyLock<Covering> = LazyLock::new(|| {
         model("rivals", &[("turns", 121)]),
         model("any-retry", &[]),
     ];
-    let mut generated = cover(&scenarios, STATES, &mut |_, _| None).expect("tests");
+    let mut generated = generate_tests(&scenarios, STATES, &mut |_, _| None).expect("tests");
     // The crate reports only applied entries, so drop the model's other events.
     let steps = generated.suite.tests.iter_mut().flat_map(|test| &mut test.steps);
     for events in steps.filter_map(|step| step.expect.events.as_mut()) {
@@ -83,13 +83,13 @@ fn the_crate_passes_every_generated_test() {
 
 #[test]
 fn removing_a_bridge_is_detected() {
-    for (bridge, _, shows) in BRIDGES {
+    for (bridge, _, symptom) in BRIDGES {
         let found = failures(Setup::BRIDGED.without(bridge));
-        let as_listed = match shows {
+        let as_listed = match symptom {
             Some(part) => found.iter().any(|failure| failure.contains(part)),
             None => found.is_empty(),
         };
-        assert!(as_listed, "{bridge:?} should show {shows:?}:\n{}", found.concat());
+        assert!(as_listed, "{bridge:?} should show {symptom:?}:\n{}", found.concat());
     }
 }
 

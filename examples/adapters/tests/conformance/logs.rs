@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use serde_json::{Value as Json, json};
 use splitbrain::Verdict;
-use splitbrain::conformance::{Followed, Log, Response, Stimulus};
+use splitbrain::conformance::{Log, LogReport, Response, Stimulus};
 use splitbrain_models::raft::Timer;
 
 use crate::bridges::{BRIDGES, FAULTS, Fault, Setup};
@@ -16,15 +16,15 @@ use crate::run::{Step, run};
 pub const SEEDS: Range<u64> = 0..20;
 
 /// Checks a log that has every cause, message, applied entry and state, so nothing is inferred.
-fn check_full_log(steps: &[Step]) -> Followed {
+fn check_full_log(steps: &[Step]) -> LogReport {
     let lines = steps.iter().map(|(node, cause, output)| output.to_log(*node, cause, None));
     let log = Log::new("log", lines.collect::<String>());
-    model("storm", &[]).follow(&log.always("receive,timeout,input,send,event:applied"))
+    model("storm", &[]).check_log(&log.always("receive,timeout,input,send,event:applied"))
 }
 
 /// Checks a log that has only election timeouts, inputs, crashes, restarts and state changes. It
 /// omits the commit index, and the role if that equals `hidden`.
-fn check_state_log(steps: &[Step], hidden: Option<&str>) -> Followed {
+fn check_state_log(steps: &[Step], hidden: Option<&str>) -> LogReport {
     let (mut text, mut last_logged) = (String::new(), BTreeMap::new());
     for (node, cause, output) in steps {
         let mut state = output.state.clone();
@@ -40,15 +40,15 @@ fn check_state_log(steps: &[Step], hidden: Option<&str>) -> Followed {
             text += &format!("{}\n", json!({"node": node, "state": state}));
         }
     }
-    model("storm", &[]).follow(&Log::new("log", text).always("input").effort(500))
+    model("storm", &[]).check_log(&Log::new("log", text).always("input").effort(500))
 }
 
 /// The crate's candidate steps down when a majority refuses it, and the model's does not.
 const HIDDEN_ROLE: Option<&str> = Some("Follower");
 
 /// Returns whether the search stops at a line whose report contains `part`.
-fn stops_at(followed: &Followed, part: &str) -> bool {
-    followed.mismatch.as_ref().is_some_and(|mismatch| {
+fn stops_at(checked: &LogReport, part: &str) -> bool {
+    checked.mismatch.as_ref().is_some_and(|mismatch| {
         let nearest = &mismatch.could[0];
         let differences = nearest.differences.iter().map(ToString::to_string);
         differences.chain([mismatch.text.clone(), nearest.to_string()]).any(|it| it.contains(part))
@@ -60,9 +60,9 @@ fn is_refuted(setup: Setup, part: &str) -> bool {
     let mut all = SEEDS.map(|seed| check_full_log(&run(setup, seed)));
     // A log that may show a crash between two writes of one step is inconclusive.
     let is_torn =
-        |followed: &Followed| followed.untried.iter().any(|it| it.contains("part of a step"));
-    let found = all.find(|followed| stops_at(followed, part) && !is_torn(followed));
-    found.inspect(|followed| _ = followed.assert_does_not_fit()).is_some()
+        |checked: &LogReport| checked.untried.iter().any(|it| it.contains("part of a step"));
+    let found = all.find(|checked| stops_at(checked, part) && !is_torn(checked));
+    found.inspect(|checked| _ = checked.assert_does_not_conform()).is_some()
 }
 
 #[test]
@@ -70,31 +70,31 @@ fn logs_conform_with_all_bridges() {
     let (mut lines, mut all_steps) = (0, 0);
     for seed in SEEDS {
         let steps = run(Setup::BRIDGED, seed);
-        let most = |field| {
+        let max = |field| {
             steps
                 .iter()
                 .filter_map(|(.., output)| output.state.as_ref()?.get(field)?.as_u64())
                 .max()
         };
-        assert!(most("term") >= Some(10), "seed {seed}");
-        assert!(most("commit") >= Some(5), "seed {seed}");
+        assert!(max("term") >= Some(10), "seed {seed}");
+        assert!(max("commit") >= Some(5), "seed {seed}");
         assert!(steps.iter().filter(|step| step.1 == Stimulus::Crash).count() >= 5, "seed {seed}");
 
-        let followed = check_full_log(&steps);
-        followed.assert_fits();
-        assert_eq!((&followed.guessed, &followed.notes), (&vec![], &vec![]), "{followed}");
-        (lines, all_steps) = (lines + followed.explained, all_steps + followed.steps);
+        let checked = check_full_log(&steps);
+        checked.assert_conforms();
+        assert_eq!((&checked.guessed, &checked.notes), (&vec![], &vec![]), "{checked}");
+        (lines, all_steps) = (lines + checked.explained, all_steps + checked.steps);
     }
     assert_eq!((lines, all_steps), (16_406, 7_112));
 }
 
 #[test]
 fn removing_a_bridge_is_detected() {
-    for (bridge, shows, _) in BRIDGES {
+    for (bridge, symptom, _) in BRIDGES {
         let setup = Setup::BRIDGED.without(bridge);
-        match shows {
+        match symptom {
             Some(part) => assert!(is_refuted(setup, part), "{bridge:?} should show {part}"),
-            None => SEEDS.for_each(|seed| check_full_log(&run(setup, seed)).assert_fits()),
+            None => SEEDS.for_each(|seed| check_full_log(&run(setup, seed)).assert_conforms()),
         }
     }
 }
@@ -111,14 +111,14 @@ fn injected_bugs_are_detected() {
 fn without_bridges_most_state_logs_conform_and_none_is_refuted() {
     let (mut lines, mut undecided) = (0, Vec::new());
     for seed in SEEDS {
-        let followed = check_state_log(&run(Setup::BARE, seed), HIDDEN_ROLE);
-        if matches!(followed.verdict, Verdict::Inconclusive { .. }) {
+        let checked = check_state_log(&run(Setup::BARE, seed), HIDDEN_ROLE);
+        if matches!(checked.verdict, Verdict::Inconclusive { .. }) {
             undecided.push(seed);
             continue;
         }
-        followed.assert_fits();
-        assert!(followed.notes.is_empty(), "{followed}");
-        lines += followed.explained;
+        checked.assert_conforms();
+        assert!(checked.notes.is_empty(), "{checked}");
+        lines += checked.explained;
     }
     assert_eq!((lines, undecided), (1_624, vec![12, 13, 14, 16, 17, 18, 19]));
 }

@@ -32,7 +32,7 @@ pub fn run(setup: Setup, seed: u64) -> Vec<Step> {
         random: Xoshiro256PlusPlus::seed_from_u64(seed),
         steps: Vec::new(),
     };
-    (0..SERVERS).for_each(|at| run.step(at, Stimulus::Start, Bridged::start));
+    (0..SERVERS).for_each(|index| run.step(index, Stimulus::Start, Bridged::start));
     (0..ACTIONS).for_each(|_| run.random_action());
     run.steps
 }
@@ -51,33 +51,33 @@ struct Run {
 
 impl Run {
     fn random_action(&mut self) {
-        let at = self.random.random_range(0..SERVERS);
-        let server = &self.servers[at].server;
-        match (self.random.random_range(0..100), self.down[at], leads(server)) {
+        let index = self.random.random_range(0..SERVERS);
+        let server = &self.servers[index].server;
+        match (self.random.random_range(0..100), self.down[index], leads(server)) {
             (0..20, true, _) => {
-                self.down[at] = false;
-                self.step(at, Stimulus::Restart, Bridged::start);
+                self.down[index] = false;
+                self.step(index, Stimulus::Restart, Bridged::start);
             }
             (0, false, _) => {
-                self.down[at] = true;
-                self.steps.push((NodeId(at as u8), Stimulus::Crash, Response::default()));
+                self.down[index] = true;
+                self.steps.push((NodeId(index as u8), Stimulus::Crash, Response::default()));
             }
             (1..4, false, _) | (4..18, false, true) => {
-                self.step(at, Stimulus::Timeout(json!(timer(server))), Bridged::time_out);
+                self.step(index, Stimulus::Timeout(json!(timer(server))), Bridged::time_out);
             }
-            (18..32, false, true) => self.ask(at),
+            (18..32, false, true) => self.ask(index),
             (32..35, ..) => self.cut_off = self.random.random_bool(0.5).then_some(server.raft.id),
             _ => self.deliver(),
         }
     }
 
     /// Sends a leader a new command, or retries the last one.
-    fn ask(&mut self, at: usize) {
+    fn ask(&mut self, index: usize) {
         self.serial += u32::from(self.random.random_bool(0.8));
         let (serial, command) = (Serial(self.serial), Add { add: 1 });
         let request = Request { client: ClientId(0), serial, command };
         let input = Stimulus::Input(json!(Input::Command(request.clone())));
-        self.step(at, input, |server| server.propose(&request));
+        self.step(index, input, |server| server.propose(&request));
     }
 
     /// Delivers or drops a random message. Some stay in flight and are delivered again.
@@ -85,23 +85,27 @@ impl Run {
         if self.in_flight.is_empty() {
             return;
         }
-        let which = self.random.random_range(0..self.in_flight.len());
+        let picked = self.random.random_range(0..self.in_flight.len());
         let message = match self.random.random_bool(0.2) {
-            true => self.in_flight[which].clone(),
-            false => self.in_flight.remove(which),
+            true => self.in_flight[picked].clone(),
+            false => self.in_flight.remove(picked),
         };
-        let at = node_of(message.to).index();
+        let index = node_of(message.to).index();
         let is_cut = self.cut_off.is_some_and(|id| [message.from, message.to].contains(&id));
-        if !is_cut && !self.down[at] && self.random.random_bool(0.9) {
+        if !is_cut && !self.down[index] && self.random.random_bool(0.9) {
             let from = node_of(message.from);
             let arrival = Stimulus::Receive { from, message: to_model(&message) };
-            self.step(at, arrival, |server| server.receive(message));
+            self.step(index, arrival, |server| server.receive(message));
         }
     }
 
-    fn step(&mut self, at: usize, cause: Stimulus, act: impl FnOnce(&mut Bridged) -> Output) {
-        let output = act(&mut self.servers[at]);
-        self.steps.push((NodeId(at as u8), cause, response(&self.servers[at].server, &output)));
+    fn step(&mut self, index: usize, cause: Stimulus, act: impl FnOnce(&mut Bridged) -> Output) {
+        let output = act(&mut self.servers[index]);
+        self.steps.push((
+            NodeId(index as u8),
+            cause,
+            response(&self.servers[index].server, &output),
+        ));
         self.in_flight.extend(output.sent);
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 use splitbrain::catalog::build;
-use splitbrain::conformance::{Followed, Log, Stimulus};
+use splitbrain::conformance::{Log, LogReport, Stimulus};
 use splitbrain_models::raft_textbook::RaftTextbookModel;
 
 use crate::bridges::{FAULTS, Setup, TEXTBOOK};
@@ -46,7 +46,7 @@ fn lines_of((_, cause, output): &Step, number: usize) -> Vec<Json> {
     lines
 }
 
-fn followed(setup: Setup, seed: u64) -> Followed {
+fn followed(setup: Setup, seed: u64) -> LogReport {
     let mut text = String::new();
     for (number, step @ (node, ..)) in run(setup, seed).iter().enumerate() {
         for mut line in lines_of(step, number) {
@@ -55,19 +55,19 @@ fn followed(setup: Setup, seed: u64) -> Followed {
         }
     }
     let options = ["noop", "durable-commit"].map(|name| (name.to_string(), 1));
-    let storm =
+    let scenario =
         build(&RaftTextbookModel, "storm", None, &BTreeMap::from(options)).expect("it is listed");
-    storm.follow(&Log::new("log", text).always("receive,timeout,input,send").effort(5_000))
+    scenario.check_log(&Log::new("log", text).always("receive,timeout,input,send").effort(5_000))
 }
 
 #[test]
 fn logs_conform_with_the_crates_own_appends() {
     let mut lines = 0;
     for seed in SEEDS {
-        let followed = followed(Setup::TEXTBOOK, seed);
-        followed.assert_fits();
-        assert_eq!((&followed.guessed, &followed.notes), (&vec![], &vec![]), "{followed}");
-        lines += followed.explained;
+        let checked = followed(Setup::TEXTBOOK, seed);
+        checked.assert_conforms();
+        assert_eq!((&checked.guessed, &checked.notes), (&vec![], &vec![]), "{checked}");
+        lines += checked.explained;
     }
     assert_eq!(lines, 25_475);
 }
@@ -77,10 +77,10 @@ fn removed_bridges_and_injected_bugs_are_detected() {
     let lacking = TEXTBOOK.map(|bridge| Setup::TEXTBOOK.without(bridge));
     for setup in lacking.into_iter().chain(FAULTS.map(|fault| Setup::TEXTBOOK.with(fault))) {
         // A log that may show a crash between two writes of one step is inconclusive.
-        let is_torn = |it: &Followed| it.untried.iter().any(|it| it.contains("part of a step"));
+        let is_torn = |it: &LogReport| it.untried.iter().any(|it| it.contains("part of a step"));
         let found =
             SEEDS.map(|seed| followed(setup, seed)).find(|it| !it.verdict.holds() && !is_torn(it));
         let found = found.unwrap_or_else(|| panic!("all logs conform with {setup:?}"));
-        found.assert_does_not_fit();
+        found.assert_does_not_conform();
     }
 }

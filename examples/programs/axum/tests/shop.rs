@@ -1,8 +1,8 @@
 //! axum and reqwest, as published. `docs/unmodified-programs.md` shows the start of this file.
 
-use splitbrain::settings::Firing;
-use splitbrain::simulate::Storm;
-use splitbrain::{Faults, Goal, Invariant, Nothing, Observed, Scenario, Units, broken, data};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::SimulationConfig;
+use splitbrain::{Faults, Goal, Invariant, Nothing, Observed, Scenario, Units, data, violated};
 use splitbrain_process::{Host, Output, Process, Program};
 
 #[data(Copy, Saved)]
@@ -40,14 +40,14 @@ impl Program for Shop {
 fn scenario(shop: Shop) -> Scenario<Process<Shop>> {
     Process::scenario("shop", shop, &["shop", "customer"])
         .faults(Faults { drops: 1, ..Faults::NONE })
-        .timer("timeouts", |_| true, Firing::Times(1))
-        .storm(Storm::default().lasts(5.s(), 5.s()))
+        .timer("timeouts", |_| true, TimerBound::Times(1))
+        .simulation(SimulationConfig::default().lasts(5.s(), 5.s()))
         .invariant(Invariant::history("sold-once", "An order buys one ticket.", (), |(), seen| {
             match seen {
                 Observed::Event { event: Output::Event(Bought { order, sold }), .. }
                     if sold > order =>
                 {
-                    broken(format!("{sold} tickets are sold after order {order}"))
+                    violated(format!("{sold} tickets are sold after order {order}"))
                 }
                 _ => Ok(()),
             }
@@ -94,7 +94,7 @@ fn both_engines_find_the_retry_bug_and_a_fresh_process_replays_it() {
         let checks = [("search", small(shop).explore()), ("run", scenario(shop).simulate(100, 1))];
         for (engine, checked) in checks {
             let file = checked.assert_violates("sold-once");
-            let text = checked.story().unwrap().to_text();
+            let text = checked.render().unwrap().to_text();
             println!("{text}");
             assert!(file.length() <= 12, "{text}");
             for shown in ["POST /buy", "200", r#"log "sold a ticket for order 1""#] {

@@ -32,8 +32,8 @@ pub fn explore<P: Saved>(scenario: &Scenario<P>) -> Checked<P> {
 }
 
 fn print_counterexample<P: Saved>(checked: Checked<P>) -> Checked<P> {
-    if let Some(story) = checked.story() {
-        println!("{}", story.to_text());
+    if let Some(rendered) = checked.render() {
+        println!("{}", rendered.to_text());
     }
     checked
 }

@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use mini_redis::{client, server};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::Storm;
-use splitbrain::{Faults, Goal, Invariant, Nothing, Observed, Scenario, Units, broken, data};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::SimulationConfig;
+use splitbrain::{Faults, Goal, Invariant, Nothing, Observed, Scenario, Units, data, violated};
 use splitbrain_process::{Host, Output, Process, Program};
 use tokio::time::{sleep, timeout};
 
@@ -71,12 +71,12 @@ impl Program for Redis {
     }
 }
 
-fn own_writes((): &mut (), seen: &Observed<'_, Process<Redis>>) -> splitbrain::Held {
+fn own_writes((): &mut (), seen: &Observed<'_, Process<Redis>>) -> splitbrain::InvariantResult {
     let Observed::Event { event: Output::Event(event), .. } = seen else { return Ok(()) };
     match event {
         Event::Read { written, read } if *read == Some(written.to_string()) => Ok(()),
-        Event::Read { written, read } => broken(format!("it wrote {written} and read {read:?}")),
-        Event::Unexpected(error) => broken(error.clone()),
+        Event::Read { written, read } => violated(format!("it wrote {written} and read {read:?}")),
+        Event::Unexpected(error) => violated(error.clone()),
     }
 }
 
@@ -86,8 +86,8 @@ fn has_read() -> Goal<Process<Redis>> {
 
 fn scenario(redis: Redis, hosts: &[&'static str]) -> Scenario<Process<Redis>> {
     Process::scenario("redis", redis, hosts)
-        .timer("timeouts", |_| true, Firing::Times(1))
-        .storm(Storm::default().lasts(5.s(), 30.s()).progress(has_read()))
+        .timer("timeouts", |_| true, TimerBound::Times(1))
+        .simulation(SimulationConfig::default().lasts(5.s(), 30.s()).progress(has_read()))
         .invariant(Invariant::history("own-writes", "A client reads its writes.", (), own_writes))
         .goal(has_read())
 }
@@ -113,7 +113,7 @@ fn both_engines_find_the_client_that_keeps_its_connection() {
     let scenario = scenario(Redis { rounds: u32::MAX, keeps_connection: true }, &["redis", "a"]);
     for checked in [scenario.explore(), scenario.simulate(200, 1)] {
         let length = checked.assert_violates("own-writes").length();
-        let text = checked.story().unwrap().to_text();
+        let text = checked.render().unwrap().to_text();
         println!("{text}");
         assert!(text.contains("mini_redis::cmd::set"), "`tracing` output is missing:\n{text}");
         assert!(length <= 8 && text.contains(r#""+OK\r\n"#), "{text}");

@@ -9,9 +9,10 @@ use std::time::Duration;
 use raft_rust::net::run_client_request;
 use raft_rust::raft::kv::{self, Command};
 use raft_rust::{Request, Response};
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{
-    Goal, Held, Invariant, NodeId, Nothing, Observed, Scenario, Units, Violation, broken, data,
+    Goal, Invariant, InvariantResult, NodeId, Nothing, Observed, Scenario, Units, Violation, data,
+    violated,
 };
 use splitbrain_process::{Host, Output, Process, Program};
 
@@ -139,14 +140,14 @@ struct Bounds {
     least: u64,
 }
 
-fn linearizable(bounds: &mut Bounds, seen: &Observed<'_, Process<Store>>) -> Held {
+fn linearizable(bounds: &mut Bounds, seen: &Observed<'_, Process<Store>>) -> InvariantResult {
     let Observed::Event { event: Output::Event(event), .. } = seen else { return Ok(()) };
     let allowed = bounds.least..=bounds.started;
     match *event {
         Event::Writing(value) => bounds.started = value,
         Event::Reading => bounds.least = bounds.completed,
         Event::Read(value) if !allowed.contains(&value) => {
-            return broken(format!("a read returned {value}, which is not in {allowed:?}"));
+            return violated(format!("a read returned {value}, which is not in {allowed:?}"));
         }
         Event::Written(value) | Event::Read(value) => {
             bounds.completed = bounds.completed.max(value);
@@ -162,7 +163,9 @@ fn scenario(name: &str, store: Store, kinds: FaultKinds) -> Scenario<Process<Sto
     let hosts = [&SERVERS[..store.servers.into()], &["writer", "reader"]].concat();
     Process::scenario(name, store, &hosts)
         .may_crash((0..store.servers).map(NodeId))
-        .storm(Storm::default().fault_kinds(kinds).lasts(10.s(), 120.s()).progress(written))
+        .simulation(
+            SimulationConfig::default().fault_kinds(kinds).lasts(10.s(), 120.s()).progress(written),
+        )
         .invariant(Invariant::history(
             "linearizable",
             "A read returns the last completed write, or a later one.",
@@ -229,8 +232,8 @@ fn a_late_response_to_a_forwarded_request_panics_a_server() {
 /// late response to one of its appends or heartbeats. This needs no client.
 #[test]
 fn a_late_response_panics_a_leader_that_has_stepped_down() {
-    let storm = Storm::default().fault_kinds(PAUSES).lasts(10.s(), 2.s());
-    let scenario = Process::scenario("check-quorum", STORE, &SERVERS).storm(storm);
+    let config = SimulationConfig::default().fault_kinds(PAUSES).lasts(10.s(), 2.s());
+    let scenario = Process::scenario("check-quorum", STORE, &SERVERS).simulation(config);
     assert_panics(&scenario, &["unexpected message", "Response { match_index"]);
 }
 

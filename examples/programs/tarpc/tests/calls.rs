@@ -8,9 +8,11 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use futures::future::join_all;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Goal, Held, Invariant, NodeId, Nothing, Observed, Scenario, Units, broken, data};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::{
+    Goal, Invariant, InvariantResult, NodeId, Nothing, Observed, Scenario, Units, data, violated,
+};
 use splitbrain_process::{Host, Output, Process, Program};
 use tarpc::client::RpcError;
 use tarpc::context::{self, Context};
@@ -99,12 +101,15 @@ async fn call(client: &EchoClient, id: u32, delay: u64, host: &Host<Calls>) -> b
     true
 }
 
-fn at_most_once(executed: &mut BTreeSet<u32>, seen: &Observed<'_, Process<Calls>>) -> Held {
+fn at_most_once(
+    executed: &mut BTreeSet<u32>,
+    seen: &Observed<'_, Process<Calls>>,
+) -> InvariantResult {
     let Observed::Event { event: Output::Event(event), .. } = seen else { return Ok(()) };
     match *event {
-        Event::Executed(id) if !executed.insert(id) => broken(format!("call {id} ran twice")),
+        Event::Executed(id) if !executed.insert(id) => violated(format!("call {id} ran twice")),
         Event::Returned { id, result } if result != id || !executed.contains(&id) => {
-            broken(format!("call {id} returned {result}; the server has run {executed:?}"))
+            violated(format!("call {id} returned {result}; the server has run {executed:?}"))
         }
         _ => Ok(()),
     }
@@ -117,12 +122,17 @@ fn scenario(calls: Calls) -> Scenario<Process<Calls>> {
         })
     };
     let kinds = FaultKinds { power: true, ..FaultKinds::ALL };
-    let sentence = "A call runs at most once, and returns only its own result.";
+    let description = "A call runs at most once, and returns only its own result.";
     Process::scenario("calls", calls, &["server", "client"])
         .may_crash([NodeId(0)])
-        .timer("timeouts", |_| true, Firing::Times(2))
-        .storm(Storm::default().fault_kinds(kinds).lasts(8.s(), 60.s()).progress(returned()))
-        .invariant(Invariant::history("at-most-once", sentence, BTreeSet::new(), at_most_once))
+        .timer("timeouts", |_| true, TimerBound::Times(2))
+        .simulation(
+            SimulationConfig::default()
+                .fault_kinds(kinds)
+                .lasts(8.s(), 60.s())
+                .progress(returned()),
+        )
+        .invariant(Invariant::history("at-most-once", description, BTreeSet::new(), at_most_once))
         .goal(returned())
         .goal(Goal::event("expired", "A call misses its deadline.", |it| {
             matches!(it, Output::Event(Event::Expired(_)))

@@ -3,9 +3,11 @@
 
 use std::time::Duration;
 
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Goal, Held, Invariant, NodeId, Nothing, Observed, Scenario, Units, broken, data};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::{
+    Goal, Invariant, InvariantResult, NodeId, Nothing, Observed, Scenario, Units, data, violated,
+};
 use splitbrain_process::{Host, Output, Process, Program};
 use tokio::time::sleep;
 use tonic::transport::{Channel, Endpoint, Server};
@@ -94,12 +96,12 @@ async fn watch(mut client: HealthClient<Channel>, host: &Host<Health>) -> tonic:
     Ok(())
 }
 
-fn right_answer((): &mut (), seen: &Observed<'_, Process<Health>>) -> Held {
+fn right_answer((): &mut (), seen: &Observed<'_, Process<Health>>) -> InvariantResult {
     let Observed::Event { event: Output::Event(answer), .. } = seen else { return Ok(()) };
     match (&*answer.service, &*answer.status) {
         ("flapping", "Serving" | "NotServing") => Ok(()),
         pair if SERVICES.contains(&pair) => Ok(()),
-        (service, status) => broken(format!("`{service}` is reported as {status}")),
+        (service, status) => violated(format!("`{service}` is reported as {status}")),
     }
 }
 
@@ -108,12 +110,17 @@ fn scenario(health: Health) -> Scenario<Process<Health>> {
         Goal::event("answered", "The client gets an answer.", |it| matches!(it, Output::Event(_)))
     };
     let kinds = FaultKinds { power: true, ..FaultKinds::ALL };
-    let sentence = "Each call gets the status of the service that it names.";
+    let description = "Each call gets the status of the service that it names.";
     Process::scenario("health", health, &["server", "client"])
         .may_crash([NodeId(0)])
-        .timer("timeouts", |_| true, Firing::Times(1))
-        .storm(Storm::default().fault_kinds(kinds).lasts(8.s(), 60.s()).progress(answered()))
-        .invariant(Invariant::history("right-answer", sentence, (), right_answer))
+        .timer("timeouts", |_| true, TimerBound::Times(1))
+        .simulation(
+            SimulationConfig::default()
+                .fault_kinds(kinds)
+                .lasts(8.s(), 60.s())
+                .progress(answered()),
+        )
+        .invariant(Invariant::history("right-answer", description, (), right_answer))
         .goal(answered())
 }
 
@@ -130,11 +137,11 @@ fn one_call_is_answered_correctly_in_every_schedule() {
 #[test]
 fn traces_show_the_grpc_method() {
     let silent = Invariant::history("silent", "Nothing is emitted.", (), |(), seen| match seen {
-        Observed::Event { .. } => broken("the client has its answer"),
+        Observed::Event { .. } => violated("the client has its answer"),
         _ => Ok(()),
     });
     let checked = campaign::explore(&scenario(Health::CheckOnce).invariant(silent));
-    let text = checked.story().unwrap().to_text();
+    let text = checked.render().unwrap().to_text();
     assert!(text.contains("/grpc.health.v1.Health/Check"), "{text}");
 }
 

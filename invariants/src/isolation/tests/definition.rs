@@ -1,8 +1,8 @@
 //! The levels defined by the states that a store passes through, without dependencies or cycles.
 
 use super::super::Isolation::{self, *};
-use super::super::{Access, Fate, Timing};
-use super::{One, Store};
+use super::super::{Access, Timing, TransactionOutcome};
+use super::{Store, Txn};
 
 /// Returns the key and the value that an access writes.
 fn written(access: &Access<char, u32>) -> Option<(char, u32)> {
@@ -22,7 +22,7 @@ fn read(access: &Access<char, u32>) -> Option<(char, &[u32])> {
 }
 
 /// Returns the store after `accesses`.
-pub(super) fn after(store: &Store, accesses: &[Access<char, u32>]) -> Store {
+pub(super) fn apply(store: &Store, accesses: &[Access<char, u32>]) -> Store {
     let mut store = store.clone();
     for (key, value) in accesses.iter().filter_map(written) {
         store.entry(key).or_default().push(value);
@@ -35,7 +35,7 @@ fn values(state: &Store, key: char) -> &[u32] {
 }
 
 pub(super) struct Definition<'a> {
-    pub(super) history: &'a [One],
+    pub(super) history: &'a [Txn],
     pub(super) timings: &'a [Timing],
     pub(super) level: Isolation,
 }
@@ -43,39 +43,40 @@ pub(super) struct Definition<'a> {
 impl Definition<'_> {
     /// Tries every order of commits. A transaction of unknown outcome may be left out.
     pub(super) fn holds(&self) -> bool {
-        self.extends(&mut Vec::new(), &mut vec![Store::new()])
+        self.can_extend(&mut Vec::new(), &mut vec![Store::new()])
     }
 
-    fn extends(&self, order: &mut Vec<usize>, states: &mut Vec<Store>) -> bool {
+    fn can_extend(&self, order: &mut Vec<usize>, states: &mut Vec<Store>) -> bool {
         self.is_complete(order, &states[order.len()])
             || (0..self.history.len()).any(|next| {
                 if !self.may_commit(next, order, states) {
                     return false;
                 }
-                states.push(after(&states[order.len()], &self.history[next].accesses));
+                states.push(apply(&states[order.len()], &self.history[next].accesses));
                 order.push(next);
-                let fits = self.extends(order, states);
+                let is_valid = self.can_extend(order, states);
                 order.pop();
                 states.pop();
-                fits
+                is_valid
             })
     }
 
     /// Returns whether the level allows this order of commits.
     pub(super) fn allows(&self, order: &[usize]) -> bool {
         let mut states = vec![Store::new()];
-        for (at, &next) in order.iter().enumerate() {
-            if !self.may_commit(next, &order[..at], &states) {
+        for (index, &next) in order.iter().enumerate() {
+            if !self.may_commit(next, &order[..index], &states) {
                 return false;
             }
-            states.push(after(&states[at], &self.history[next].accesses));
+            states.push(apply(&states[index], &self.history[next].accesses));
         }
         self.is_complete(order, &states[order.len()])
     }
 
     fn is_complete(&self, order: &[usize], last: &Store) -> bool {
-        let is_due = |at: &usize| self.history[*at].fate == Fate::Committed;
-        (0..self.history.len()).filter(is_due).all(|at| order.contains(&at))
+        let is_committed =
+            |index: &usize| self.history[*index].fate == TransactionOutcome::Committed;
+        (0..self.history.len()).filter(is_committed).all(|index| order.contains(&index))
             && (self.level != ReadUncommitted || self.explains_dirty_reads(last))
     }
 
@@ -84,7 +85,9 @@ impl Definition<'_> {
         let in_real_time = matches!(self.level, StrongSnapshotIsolation | StrictSerializable);
         let in_sessions =
             matches!(self.level, StrongSessionSnapshotIsolation | StrongSessionSerializable);
-        if !in_real_time && !in_sessions || self.history[earlier].fate != Fate::Committed {
+        if !in_real_time && !in_sessions
+            || self.history[earlier].fate != TransactionOutcome::Committed
+        {
             return false;
         }
         let (one, other) = (self.timings[earlier], self.timings[later]);
@@ -94,26 +97,28 @@ impl Definition<'_> {
 
     /// Returns whether `next` may commit after `order`, which led through `states`.
     fn may_commit(&self, next: usize, order: &[usize], states: &[Store]) -> bool {
-        let (one, now) = (&self.history[next], order.len());
+        let (txn, now) = (&self.history[next], order.len());
         let before: Vec<usize> =
             (0..self.history.len()).filter(|other| self.precedes(*other, next)).collect();
-        if one.fate == Fate::Aborted
+        if txn.fate == TransactionOutcome::Aborted
             || order.contains(&next)
             || !before.iter().all(|other| order.contains(other))
         {
             return false;
         }
-        let oldest = order.iter().rposition(|other| before.contains(other)).map_or(0, |at| at + 1);
-        let is_read =
-            |at: &usize| one.fate == Fate::Committed && read(&one.accesses[*at]).is_some();
-        let reads: Vec<usize> = (0..one.accesses.len()).filter(is_read).collect();
+        let oldest =
+            order.iter().rposition(|other| before.contains(other)).map_or(0, |index| index + 1);
+        let is_read = |index: &usize| {
+            txn.fate == TransactionOutcome::Committed && read(&txn.accesses[*index]).is_some()
+        };
+        let reads: Vec<usize> = (0..txn.accesses.len()).filter(is_read).collect();
         // Whether a read sees a state and the writes among the first `own` accesses of its
         // transaction.
-        let sees = |at: usize, state: usize, own: usize| {
-            let (key, seen) = read(&one.accesses[at]).expect("a read");
-            let own = &one.accesses[..own];
-            let visible = after(&states[state], own).remove(&key).unwrap_or_default();
-            match one.accesses[at] {
+        let sees = |index: usize, state: usize, own: usize| {
+            let (key, seen) = read(&txn.accesses[index]).expect("a read");
+            let own = &txn.accesses[..own];
+            let visible = apply(&states[state], own).remove(&key).unwrap_or_default();
+            match txn.accesses[index] {
                 Access::Read(..) => visible.last() == seen.last(),
                 // A transaction appends to the list as it is at the commit.
                 _ if own.iter().filter_map(written).any(|it| it.0 == key) => {
@@ -122,28 +127,31 @@ impl Definition<'_> {
                 _ => visible == seen,
             }
         };
-        let sees_some_own = |at: usize, state: usize| (0..=at).any(|own| sees(at, state, own));
-        let sees_all = |state: usize| reads.iter().all(|at| sees(*at, state, *at));
+        let sees_some_own =
+            |index: usize, state: usize| (0..=index).any(|own| sees(index, state, own));
+        let sees_all = |state: usize| reads.iter().all(|index| sees(*index, state, *index));
         match self.level {
-            ReadUncommitted => one.fate == Fate::Committed,
-            ReadCommitted => reads.iter().all(|at| (0..=now).any(|it| sees_some_own(*at, it))),
-            RepeatableRead => reads.iter().all(|at| sees_some_own(*at, now)),
+            ReadUncommitted => txn.fate == TransactionOutcome::Committed,
+            ReadCommitted => {
+                reads.iter().all(|index| (0..=now).any(|it| sees_some_own(*index, it)))
+            }
+            RepeatableRead => reads.iter().all(|index| sees_some_own(*index, now)),
             ReadAtomic => {
                 // Some set of earlier transactions is visible. Each key is read as the last visible
                 // transaction that wrote it left it.
                 (0..1_usize << now).any(|visible| {
-                    reads.iter().all(|&at| {
-                        let (key, _) = read(&one.accesses[at]).expect("a read");
+                    reads.iter().all(|&index| {
+                        let (key, _) = read(&txn.accesses[index]).expect("a read");
                         let wrote =
                             |it: usize| values(&states[it], key) != values(&states[it + 1], key);
                         let last = (0..now).rfind(|it| visible >> it & 1 == 1 && wrote(*it));
-                        sees(at, last.map_or(0, |it| it + 1), at)
+                        sees(index, last.map_or(0, |it| it + 1), index)
                     })
                 })
             }
             SnapshotIsolation | StrongSessionSnapshotIsolation | StrongSnapshotIsolation => {
                 (oldest..=now).rev().any(|state| {
-                    let mut keys = one.accesses.iter().filter_map(written).map(|(key, _)| key);
+                    let mut keys = txn.accesses.iter().filter_map(written).map(|(key, _)| key);
                     keys.all(|key| values(&states[state], key) == values(&states[now], key))
                         && sees_all(state)
                 })
@@ -155,13 +163,14 @@ impl Definition<'_> {
     /// Every value that is read was written, and occurs once. Each list in `last` begins with every
     /// sequence of committed appends that some read begins with and no read contradicts.
     fn explains_dirty_reads(&self, last: &Store) -> bool {
-        let all = || self.history.iter().flat_map(|one| &one.accesses);
-        let committed = self.history.iter().filter(|one| one.fate == Fate::Committed);
+        let all = || self.history.iter().flat_map(|txn| &txn.accesses);
+        let committed = self.history.iter().filter(|txn| txn.fate == TransactionOutcome::Committed);
         let mut lists: Vec<(char, Vec<u32>)> = Vec::new();
-        for access in committed.flat_map(|one| &one.accesses) {
+        for access in committed.flat_map(|txn| &txn.accesses) {
             let Some((key, seen)) = read(access) else { continue };
-            for (at, value) in seen.iter().enumerate() {
-                if seen[..at].contains(value) || !all().any(|it| written(it) == Some((key, *value)))
+            for (index, value) in seen.iter().enumerate() {
+                if seen[..index].contains(value)
+                    || !all().any(|it| written(it) == Some((key, *value)))
                 {
                     return false;
                 }

@@ -10,12 +10,12 @@ use super::{compare, history};
 /// transactions run one after the other; if it is empty, they are all concurrent.
 fn anomaly(text: &str, sessions: &str, level: Isolation) -> Option<&'static str> {
     let history = history(text);
-    let timing = |at: usize| match sessions.as_bytes().get(at) {
+    let timing = |index: usize| match sessions.as_bytes().get(index) {
         None => Timing::default(),
         Some(session) => Timing {
-            session: Some((usize::from(*session), at)),
-            begun: Some(2 * at),
-            ended: Some(2 * at + 1),
+            session: Some((usize::from(*session), index)),
+            begun: Some(2 * index),
+            ended: Some(2 * index + 1),
         },
     };
     let timings: Vec<Timing> = (0..history.len()).map(timing).collect();

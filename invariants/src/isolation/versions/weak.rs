@@ -9,7 +9,7 @@ use super::Versions;
 /// An order of two versions of a key that read atomic requires: `reader` read `witness`, so it saw
 /// `older`, which the same transaction wrote. It also read `newer`.
 #[derive(Clone, Copy)]
-pub(in super::super) struct Visible {
+pub(in super::super) struct VisibilityOrder {
     pub(in super::super) reader: usize,
     pub(in super::super) witness: usize,
     pub(in super::super) older: usize,
@@ -18,19 +18,19 @@ pub(in super::super) struct Visible {
 
 /// The longest list that is a prefix of some read of a key and contradicts no other read.
 #[derive(Clone, Default)]
-struct Agreed {
+struct CommonPrefix {
     reader: usize,
     list: Vec<usize>,
     /// Whether two reads continue the list differently.
-    forks: bool,
+    diverges: bool,
 }
 
-impl Agreed {
+impl CommonPrefix {
     fn add(&mut self, reader: usize, list: Vec<usize>) {
-        if let Some(at) = self.list.iter().zip(&list).position(|(one, other)| one != other) {
-            self.list.truncate(at);
-            self.forks = true;
-        } else if !self.forks && list.len() > self.list.len() {
+        if let Some(index) = self.list.iter().zip(&list).position(|(one, other)| one != other) {
+            self.list.truncate(index);
+            self.diverges = true;
+        } else if !self.diverges && list.len() > self.list.len() {
             (self.reader, self.list) = (reader, list);
         }
     }
@@ -39,11 +39,14 @@ impl Agreed {
 impl<N: Debug> Versions<'_, N> {
     /// Orders the committed appends as far as all reads agree on their order. A read may be dirty,
     /// so it creates no dependency and does not prove that a writer committed.
-    pub(in super::super) fn read_uncommitted(&mut self, may_go_on: Poll<'_>) -> Result<(), Halt> {
+    pub(in super::super) fn read_uncommitted(
+        &mut self,
+        should_continue: Poll<'_>,
+    ) -> Result<(), Halt> {
         let history = self.history;
-        let mut agreed = vec![Agreed::default(); history.keys.len()];
+        let mut prefixes = vec![CommonPrefix::default(); history.keys.len()];
         for (reader, transaction) in history.transactions.iter().enumerate() {
-            poll(may_go_on)?;
+            poll(should_continue)?;
             for access in &transaction.accesses {
                 let (key, seen) = match access {
                     Access::Write(..) | Access::Append(..) => continue,
@@ -59,25 +62,28 @@ impl<N: Debug> Versions<'_, N> {
                     committed.extend(self.committed[writer].then_some(value));
                 }
                 if self.is_list[key] {
-                    agreed[key].add(reader, committed);
+                    prefixes[key].add(reader, committed);
                 }
             }
         }
         let mut listed = vec![false; history.values.len()];
-        for (key, Agreed { reader, list, .. }) in agreed.into_iter().enumerate() {
-            self.follow(key, reader, &list, &mut listed)?;
+        for (key, CommonPrefix { reader, list, .. }) in prefixes.into_iter().enumerate() {
+            self.order_by_list(key, reader, &list, &mut listed)?;
         }
         Ok(())
     }
 
     /// Returns the orders of versions that atomic visibility requires. Each transaction must have
     /// read at most one version of each key.
-    pub(in super::super) fn visible(&self, may_go_on: Poll<'_>) -> Result<Vec<Visible>, Halt> {
+    pub(in super::super) fn visible(
+        &self,
+        should_continue: Poll<'_>,
+    ) -> Result<Vec<VisibilityOrder>, Halt> {
         // By transaction and key: the version that it read, and the version that it wrote.
         let mut read = vec![BTreeMap::new(); self.committed.len()];
         let mut wrote = read.clone();
         for (version, readers) in self.readers.iter().enumerate() {
-            poll(may_go_on)?;
+            poll(should_continue)?;
             for &reader in readers {
                 read[reader].insert(self.key_of(version), version);
             }
@@ -87,20 +93,20 @@ impl<N: Debug> Versions<'_, N> {
         }
         let mut orders = Vec::new();
         for (reader, read) in read.iter().enumerate() {
-            poll(may_go_on)?;
+            poll(should_continue)?;
             let sources = read.values().filter_map(|seen| Some((self.writer(*seen)?, *seen)));
             for (writer, witness) in sources.collect::<BTreeMap<usize, usize>>() {
                 let wrote = &wrote[writer];
                 let keys = if wrote.len() < read.len() { wrote.keys() } else { read.keys() };
                 for (&older, &newer) in keys.filter_map(|key| wrote.get(key).zip(read.get(key))) {
-                    let order = Visible { reader, witness, older, newer };
+                    let order = VisibilityOrder { reader, witness, older, newer };
                     match self.writer(newer) {
                         Some(other) if other == writer => {}
                         Some(_) => orders.push(order),
                         None => {
-                            let (among, reason) = ([reader, writer], self.describe(order));
+                            let (involved, reason) = ([reader, writer], self.describe(order));
                             let phenomenon = Phenomenon::FracturedRead;
-                            return Err(Anomaly::of(phenomenon, &among, reason).into());
+                            return Err(Anomaly::new(phenomenon, &involved, reason).into());
                         }
                     }
                 }
@@ -110,17 +116,17 @@ impl<N: Debug> Versions<'_, N> {
     }
 
     /// Describes the reads that require an order.
-    pub(in super::super) fn describe(&self, order: Visible) -> String {
-        let Visible { reader, witness, older, newer } = order;
+    pub(in super::super) fn describe(&self, order: VisibilityOrder) -> String {
+        let VisibilityOrder { reader, witness, older, newer } = order;
         format!(
             "{} to {} and {} to {}; {} read the first key {} and the second {}",
-            self.making(witness),
+            self.describe_write(witness),
             self.key(witness),
             self.value(older),
             self.key(older),
             self.name(reader),
-            self.state(witness),
-            self.state(newer)
+            self.describe_state(witness),
+            self.describe_state(newer)
         )
     }
 }

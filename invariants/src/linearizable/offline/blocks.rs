@@ -14,7 +14,7 @@
 
 use super::super::Specification;
 use super::history::{History, Outcome, Recorded};
-use super::origins::{Origins, Told};
+use super::origins::{OperationRef, Origins};
 use super::{Placement, Unplaceable};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,16 +24,16 @@ pub(super) fn by_origins<S: Specification>(
     history: &History<S::Operation, S::Output>,
 ) -> Option<Placement<S>> {
     let happened = history.operations().iter().enumerate();
-    let happened = happened.filter(|(_, one)| one.outcome != Outcome::NeverHappened);
-    let told = happened.map(|(number, one)| {
-        let Recorded { operation, invoked, outcome, .. } = one;
-        Told { number, operation, invoked: *invoked, outcome }
+    let happened = happened.filter(|(_, op)| op.outcome != Outcome::NeverHappened);
+    let ops = happened.map(|(number, op)| {
+        let Recorded { operation, invoked, outcome, .. } = op;
+        OperationRef { number, operation, invoked: *invoked, outcome }
     });
-    let told: Vec<Told<'_, S>> = told.collect();
-    let origins = initial.origins(&told)?;
+    let ops: Vec<OperationRef<'_, S>> = ops.collect();
+    let origins = initial.origins(&ops)?;
     let times = history.operations().iter();
     // Time 0 is reserved for the initial value.
-    let times = times.map(|one| (one.invoked + 1, one.ended().map_or(usize::MAX, |at| at + 1)));
+    let times = times.map(|op| (op.invoked + 1, op.ended().map_or(usize::MAX, |at| at + 1)));
     let blocks = Blocks { origins, times: times.collect() };
     if let Some(order) = blocks.order(usize::MAX)? {
         return Some(Placement::Found { order });
@@ -41,47 +41,47 @@ pub(super) fn by_origins<S: Specification>(
     let ends = blocks.times.iter().enumerate().map(|(number, (_, end))| (*end, number));
     let mut ends: Vec<(usize, usize)> = ends.filter(|(end, _)| *end < usize::MAX).collect();
     ends.sort_unstable();
-    let mut known = true;
+    let mut decided = true;
     let explained = ends.partition_point(|(end, _)| {
         let order = blocks.order(end + 1);
-        known &= order.is_some();
+        decided &= order.is_some();
         order.flatten().is_some()
     });
-    if !known {
+    if !decided {
         return None;
     }
     let (end, operation) = ends[explained];
     let placed = blocks.order(end)?.expect("it was explained until then");
-    let situations = blocks.situations(initial, history, operation, &placed);
-    Some(Placement::Impossible(Unplaceable { operation, placed, situations }))
+    let candidates = blocks.candidates(initial, history, operation, &placed);
+    Some(Placement::Impossible(Unplaceable { operation, placed, situations: candidates }))
 }
 
 /// The maximum number of combinations to try when several operations may have produced a value.
-const MOST: usize = 200;
+const MAX_COMBINATIONS: usize = 200;
 
 /// Enumerates the combinations of choices among operations that may have produced a value.
 #[derive(Default)]
-struct Picks {
+struct Choices {
     /// Each choice, with its number of alternatives.
     taken: Vec<(usize, usize)>,
     next: usize,
 }
 
-impl Picks {
-    fn pick(&mut self, of: usize) -> usize {
+impl Choices {
+    fn pick(&mut self, count: usize) -> usize {
         if self.next == self.taken.len() {
-            self.taken.push((0, of));
+            self.taken.push((0, count));
         }
         self.next += 1;
         self.taken[self.next - 1].0
     }
 
     /// Turns to the next combination, if there is one.
-    fn turn(&mut self) -> bool {
+    fn advance(&mut self) -> bool {
         self.next = 0;
-        while let Some((taken, of)) = self.taken.pop() {
-            if taken + 1 < of {
-                self.taken.push((taken + 1, of));
+        while let Some((taken, count)) = self.taken.pop() {
+            if taken + 1 < count {
+                self.taken.push((taken + 1, count));
                 return true;
             }
         }
@@ -100,12 +100,12 @@ struct Blocks {
 struct Block {
     operations: Vec<usize>,
     first_end: usize,
-    last_beginning: usize,
+    last_start: usize,
 }
 
 impl Block {
-    fn lasts(&self) -> bool {
-        self.first_end < self.last_beginning
+    fn is_extended(&self) -> bool {
+        self.first_end < self.last_start
     }
 }
 
@@ -113,40 +113,41 @@ impl Blocks {
     /// Returns an order that explains the history before `until`, `Some(None)` if there is none, or
     /// `None` if there are too many combinations to try.
     fn order(&self, until: usize) -> Option<Option<Vec<usize>>> {
-        let mut picks = Picks::default();
-        for _ in 0..MOST {
-            let order = self.order_with(until, &mut picks);
-            if order.is_some() || !picks.turn() {
+        let mut choices = Choices::default();
+        for _ in 0..MAX_COMBINATIONS {
+            let order = self.order_with(until, &mut choices);
+            if order.is_some() || !choices.advance() {
                 return Some(order);
             }
         }
         None
     }
 
-    fn order_with(&self, until: usize, picks: &mut Picks) -> Option<Vec<usize>> {
-        let blocks = self.blocks(until, picks)?.into_iter();
-        let (mut lasting, mut others): (Vec<Block>, Vec<Block>) = blocks.partition(Block::lasts);
-        lasting.sort_unstable_by_key(|block| block.first_end);
-        if lasting.windows(2).any(|two| two[1].first_end < two[0].last_beginning) {
+    fn order_with(&self, until: usize, choices: &mut Choices) -> Option<Vec<usize>> {
+        let blocks = self.blocks(until, choices)?.into_iter();
+        let (mut extended, mut others): (Vec<Block>, Vec<Block>) =
+            blocks.partition(Block::is_extended);
+        extended.sort_unstable_by_key(|block| block.first_end);
+        if extended.windows(2).any(|pair| pair[1].first_end < pair[0].last_start) {
             return None;
         }
         // Times are doubled, so that a block fits between a lasting block and the next event.
-        let mut moments: Vec<(usize, Vec<usize>)> =
-            Vec::with_capacity(lasting.len() + others.len());
+        let mut schedule: Vec<(usize, Vec<usize>)> =
+            Vec::with_capacity(extended.len() + others.len());
         for block in &mut others {
-            let before = lasting.partition_point(|one| one.first_end < block.last_beginning);
-            let around = before.checked_sub(1).map(|at| &lasting[at]);
-            let moment = match around.filter(|one| block.last_beginning < one.last_beginning) {
-                Some(one) if block.first_end < one.last_beginning => return None,
-                Some(one) => 2 * one.last_beginning + 1,
-                None => 2 * block.last_beginning,
+            let before = extended.partition_point(|it| it.first_end < block.last_start);
+            let enclosing = before.checked_sub(1).map(|at| &extended[at]);
+            let time = match enclosing.filter(|it| block.last_start < it.last_start) {
+                Some(it) if block.first_end < it.last_start => return None,
+                Some(it) => 2 * it.last_start + 1,
+                None => 2 * block.last_start,
             };
-            moments.push((moment, std::mem::take(&mut block.operations)));
+            schedule.push((time, std::mem::take(&mut block.operations)));
         }
-        moments.extend(lasting.into_iter().map(|block| (2 * block.first_end, block.operations)));
-        moments.sort_unstable();
-        let mut order: Vec<usize> = moments.into_iter().flat_map(|(_, one)| one).collect();
-        for &number in self.origins.silent.iter().filter(|one| self.times[**one].1 < until) {
+        schedule.extend(extended.into_iter().map(|block| (2 * block.first_end, block.operations)));
+        schedule.sort_unstable();
+        let mut order: Vec<usize> = schedule.into_iter().flat_map(|(_, it)| it).collect();
+        for &number in self.origins.blind_reads.iter().filter(|it| self.times[**it].1 < until) {
             order.insert(self.earliest(number, &order), number);
         }
         Some(order)
@@ -154,27 +155,27 @@ impl Blocks {
 
     /// Returns the earliest position in `order` that real time allows for an operation.
     fn earliest(&self, number: usize, order: &[usize]) -> usize {
-        let begun = self.times[number].0;
-        order.iter().rposition(|one| self.times[*one].1 < begun).map_or(0, |before| before + 1)
+        let start = self.times[number].0;
+        order.iter().rposition(|op| self.times[*op].1 < start).map_or(0, |before| before + 1)
     }
 
     /// Returns the blocks of the history before `until`, or `None` if the values contradict each
     /// other or the times.
-    fn blocks(&self, until: usize, picks: &mut Picks) -> Option<Vec<Block>> {
+    fn blocks(&self, until: usize, choices: &mut Choices) -> Option<Vec<Block>> {
         let links = &self.origins.links;
-        let mut shown_by: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
-        for &(number, link) in &self.origins.shown {
+        let mut readers_of: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        for &(number, link) in &self.origins.reads {
             if self.times[number].1 < until {
-                shown_by.entry(link?).or_default().push(number);
+                readers_of.entry(link?).or_default().push(number);
             }
         }
         // Each observed value has at most one successor.
         let mut next: BTreeMap<usize, usize> = BTreeMap::new();
         let (mut needed, mut first) = (BTreeSet::new(), Vec::new());
-        for &link in shown_by.keys() {
+        for &link in readers_of.keys() {
             let mut at = link;
             while needed.insert(at) {
-                let Some(before) = links[at].behind else {
+                let Some(before) = links[at].parent else {
                     first.push(at);
                     break;
                 };
@@ -187,14 +188,14 @@ impl Blocks {
         let mut used: BTreeSet<usize> = BTreeSet::new();
         let mut blocks = Vec::new();
         for link in first {
-            let behind = std::iter::successors(Some(link), |link| next.get(link).copied());
-            let chain: Vec<usize> = behind.collect();
-            blocks.push(self.block(&chain, &shown_by, &mut used, picks)?);
+            let successors = std::iter::successors(Some(link), |link| next.get(link).copied());
+            let chain: Vec<usize> = successors.collect();
+            blocks.push(self.block(&chain, &readers_of, &mut used, choices)?);
         }
         for &number in &self.origins.changes {
             if self.times[number].1 < until && !used.contains(&number) {
-                let (last_beginning, first_end) = self.times[number];
-                blocks.push(Block { operations: vec![number], first_end, last_beginning });
+                let (last_start, first_end) = self.times[number];
+                blocks.push(Block { operations: vec![number], first_end, last_start });
             }
         }
         Some(blocks)
@@ -204,38 +205,38 @@ impl Blocks {
     fn block(
         &self,
         chain: &[usize],
-        shown_by: &BTreeMap<usize, Vec<usize>>,
+        readers_of: &BTreeMap<usize, Vec<usize>>,
         used: &mut BTreeSet<usize>,
-        picks: &mut Picks,
+        choices: &mut Choices,
     ) -> Option<Block> {
         // The latest time by which each value existed: it or an extension of it had been read.
-        let mut there = vec![usize::MAX; chain.len()];
+        let mut deadline = vec![usize::MAX; chain.len()];
         let mut earliest = usize::MAX;
         for (at, link) in chain.iter().enumerate().rev() {
-            let readers = shown_by.get(link).into_iter().flatten();
-            earliest = readers.map(|one| self.times[*one].1).fold(earliest, usize::min);
-            there[at] = earliest;
+            let readers = readers_of.get(link).into_iter().flatten();
+            earliest = readers.map(|op| self.times[*op].1).fold(earliest, usize::min);
+            deadline[at] = earliest;
         }
         let mut block = Block { first_end: usize::MAX, ..Block::default() };
-        for (link, there) in chain.iter().zip(there) {
-            let makers = &self.origins.links[*link].makers;
-            if makers.is_empty() {
+        for (link, deadline) in chain.iter().zip(deadline) {
+            let producers = &self.origins.links[*link].producers;
+            if producers.is_empty() {
                 block.first_end = 0;
             } else {
-                let possible = |one: &&usize| {
-                    let (begun, ended) = self.times[**one];
-                    begun < there && ended > block.last_beginning && !used.contains(*one)
+                let possible = |op: &&usize| {
+                    let (start, ended) = self.times[**op];
+                    start < deadline && ended > block.last_start && !used.contains(*op)
                 };
-                let possible: Vec<usize> = makers.iter().filter(possible).copied().collect();
-                let maker = match possible.as_slice() {
+                let possible: Vec<usize> = producers.iter().filter(possible).copied().collect();
+                let producer = match possible.as_slice() {
                     [] => return None,
-                    [one] => *one,
-                    several => several[picks.pick(several.len())],
+                    [op] => *op,
+                    several => several[choices.pick(several.len())],
                 };
-                used.insert(maker);
-                self.add(&mut block, &[maker])?;
+                used.insert(producer);
+                self.add(&mut block, &[producer])?;
             }
-            if let Some(readers) = shown_by.get(link) {
+            if let Some(readers) = readers_of.get(link) {
                 self.add(&mut block, readers)?;
             }
         }
@@ -244,22 +245,22 @@ impl Blocks {
 
     /// Appends mutually unordered operations to the block.
     fn add(&self, block: &mut Block, operations: &[usize]) -> Option<()> {
-        let mut last_beginning = block.last_beginning;
+        let mut last_start = block.last_start;
         for &number in operations {
-            let (begun, ended) = self.times[number];
-            if ended < block.last_beginning {
+            let (start, ended) = self.times[number];
+            if ended < block.last_start {
                 return None;
             }
-            last_beginning = last_beginning.max(begun);
+            last_start = last_start.max(start);
             block.first_end = block.first_end.min(ended);
         }
-        block.last_beginning = last_beginning;
+        block.last_start = last_start;
         block.operations.extend_from_slice(operations);
         Some(())
     }
 
     /// Returns the states in which `operation` could take effect within `placed`, with its outputs.
-    fn situations<S: Specification>(
+    fn candidates<S: Specification>(
         &self,
         initial: &S,
         history: &History<S::Operation, S::Output>,
@@ -268,16 +269,16 @@ impl Blocks {
     ) -> Vec<(S, S::Output)> {
         let earliest = self.earliest(operation, placed);
         let mut state = initial.clone();
-        let mut situations: Vec<(S, S::Output)> = Vec::new();
+        let mut candidates: Vec<(S, S::Output)> = Vec::new();
         for at in 0..=placed.len() {
-            if at >= earliest && situations.iter().all(|(known, _)| *known != state) {
+            if at >= earliest && candidates.iter().all(|(decided, _)| *decided != state) {
                 let output = state.clone().apply(&history.operations()[operation].operation);
-                situations.push((state.clone(), output));
+                candidates.push((state.clone(), output));
             }
             if let Some(next) = placed.get(at) {
                 state.apply(&history.operations()[*next].operation);
             }
         }
-        situations
+        candidates
     }
 }

@@ -1,7 +1,7 @@
 //! Recorded histories of operations.
 
 use super::super::Specification;
-use crate::{Held, broken};
+use crate::{InvariantResult, violated};
 use std::fmt::Debug;
 
 /// The outcome of an operation.
@@ -110,7 +110,7 @@ impl<O, R> History<O, R> {
 
     /// Records that `process` invokes `operation`, and returns the operation's number.
     pub fn invoke(&mut self, process: u64, operation: O) -> usize {
-        let invoked = self.event();
+        let invoked = self.next_event();
         self.operations.push(Recorded { process, operation, invoked, outcome: Outcome::Unknown });
         self.operations.len() - 1
     }
@@ -120,8 +120,8 @@ impl<O, R> History<O, R> {
     /// # Panics
     /// Panics if the operation does not exist or already has an outcome.
     pub fn answer(&mut self, number: usize, output: R) {
-        let at = self.event();
-        self.settle(number, Outcome::Answered { at, output });
+        let at = self.next_event();
+        self.set_outcome(number, Outcome::Answered { at, output });
     }
 
     /// Records that operation `number` completed with an unknown output.
@@ -129,8 +129,8 @@ impl<O, R> History<O, R> {
     /// # Panics
     /// Panics if the operation does not exist or already has an outcome.
     pub fn end(&mut self, number: usize) {
-        let at = self.event();
-        self.settle(number, Outcome::Ended { at });
+        let at = self.next_event();
+        self.set_outcome(number, Outcome::Ended { at });
     }
 
     /// Records that operation `number` had no effect and never will.
@@ -138,15 +138,15 @@ impl<O, R> History<O, R> {
     /// # Panics
     /// Panics if the operation does not exist or already has an outcome.
     pub fn never_happened(&mut self, number: usize) {
-        self.settle(number, Outcome::NeverHappened);
+        self.set_outcome(number, Outcome::NeverHappened);
     }
 
-    fn event(&mut self) -> usize {
+    fn next_event(&mut self) -> usize {
         self.events += 1;
         self.events - 1
     }
 
-    fn settle(&mut self, number: usize, outcome: Outcome<R>) {
+    fn set_outcome(&mut self, number: usize, outcome: Outcome<R>) {
         let operation = &mut self.operations[number];
         assert!(
             matches!(operation.outcome, Outcome::Unknown),
@@ -158,7 +158,7 @@ impl<O, R> History<O, R> {
 
 impl<O: Clone, R: Clone> History<O, R> {
     /// Returns the sub-history of the given operations, keeping their event indices.
-    pub(super) fn only(&self, numbers: &[usize]) -> Self {
+    pub(super) fn project(&self, numbers: &[usize]) -> Self {
         let operations = numbers.iter().map(|&number| self.operations[number].clone());
         History { operations: operations.collect(), events: self.events }
     }
@@ -175,7 +175,7 @@ impl<O, R: PartialEq + Debug> History<O, R> {
     ///
     /// # Panics
     /// Panics if `order` contains an unknown operation number.
-    pub fn is_explained_by<S>(&self, initial: &S, order: &[usize]) -> Held
+    pub fn is_explained_by<S>(&self, initial: &S, order: &[usize]) -> InvariantResult
     where
         S: Specification<Operation = O, Output = R>,
     {
@@ -191,36 +191,41 @@ impl<O, R: PartialEq + Debug> History<O, R> {
     ///
     /// # Panics
     /// Panics if `order` contains an unknown operation number.
-    pub fn is_explained_until<S>(&self, event: usize, initial: &S, order: &[usize]) -> Held
+    pub fn is_explained_until<S>(
+        &self,
+        event: usize,
+        initial: &S,
+        order: &[usize],
+    ) -> InvariantResult
     where
         S: Specification<Operation = O, Output = R>,
     {
         let mut placed = vec![false; self.operations.len()];
         let mut state = initial.clone();
-        let mut latest_beginning = 0;
+        let mut latest_start = 0;
         for &number in order {
-            let one = &self.operations[number];
+            let op = &self.operations[number];
             if std::mem::replace(&mut placed[number], true) {
-                return broken(format!("operation {number} is in the order twice"));
+                return violated(format!("operation {number} is in the order twice"));
             }
-            if one.ended().is_some_and(|at| at < latest_beginning) {
-                return broken(format!(
+            if op.ended().is_some_and(|at| at < latest_start) {
+                return violated(format!(
                     "operation {number} comes behind one that began after its end"
                 ));
             }
-            if one.invoked >= event {
-                return broken(format!("operation {number} had not begun"));
+            if op.invoked >= event {
+                return violated(format!("operation {number} had not begun"));
             }
-            latest_beginning = latest_beginning.max(one.invoked);
-            let output = state.apply(&one.operation);
-            match &one.outcome {
+            latest_start = latest_start.max(op.invoked);
+            let output = state.apply(&op.operation);
+            match &op.outcome {
                 Outcome::Answered { output: seen, .. } if *seen != output => {
-                    return broken(format!(
+                    return violated(format!(
                         "operation {number} answered {seen:?}, and in this order it is {output:?}"
                     ));
                 }
                 Outcome::NeverHappened => {
-                    return broken(format!("operation {number} never happened"));
+                    return violated(format!("operation {number} never happened"));
                 }
                 Outcome::Answered { .. } | Outcome::Ended { .. } | Outcome::Unknown => {}
             }
@@ -229,7 +234,7 @@ impl<O, R: PartialEq + Debug> History<O, R> {
             !placed[*at] && self.operations[*at].ended().is_some_and(|end| end < event)
         };
         match (0..placed.len()).find(missing) {
-            Some(number) => broken(format!("operation {number} ended and is not in the order")),
+            Some(number) => violated(format!("operation {number} ended and is not in the order")),
             None => Ok(()),
         }
     }

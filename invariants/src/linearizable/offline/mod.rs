@@ -2,26 +2,26 @@
 
 mod blocks;
 mod history;
-mod numbers;
+mod interner;
 mod origins;
 mod plan;
 mod search;
-mod seen;
 #[cfg(test)]
 mod tests;
+mod visited;
 
 use super::{Product, Specification};
 use blocks::by_origins;
-use numbers::Numbers;
+use interner::Interner;
 use plan::Plan;
-use search::{Found, Search};
+use search::{Search, SearchResult};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-pub(super) use origins::Does;
+pub(super) use origins::ValueAccess;
 
 pub use history::{History, Outcome, Recorded};
-pub use origins::{Origins, Told};
+pub use origins::{OperationRef, Origins};
 
 /// The first operation of a history that cannot be linearized.
 ///
@@ -86,7 +86,7 @@ pub struct Part<S: Product> {
 /// every possible configuration; this function searches for *one* valid order and backtracks only
 /// when necessary. Thousands of operations by a few processes take milliseconds.
 ///
-/// `may_go_on` is called at each step with the number of configurations visited, and stops the
+/// `should_continue` is called at each step with the number of configurations visited, and stops the
 /// search by returning `false`. Set a limit: the problem is NP-complete, and each configuration
 /// takes a few hundred bytes.
 ///
@@ -141,49 +141,49 @@ pub struct Part<S: Product> {
 pub fn linearize<S: Specification>(
     initial: &S,
     history: &History<S::Operation, S::Output>,
-    may_go_on: &mut dyn FnMut(u64) -> bool,
+    should_continue: &mut dyn FnMut(u64) -> bool,
 ) -> Linearization<S> {
-    let easy = EASY + 4 * history.operations().len() as u64;
-    let mut without_search = None;
-    let mut looked_for = false;
-    let mut found = search(initial, history, &mut |states| {
-        if states >= easy && !looked_for {
-            looked_for = true;
-            without_search = by_origins(initial, history);
+    let threshold = ORIGINS_THRESHOLD + 4 * history.operations().len() as u64;
+    let mut direct = None;
+    let mut tried = false;
+    let mut result = search(initial, history, &mut |states| {
+        if states >= threshold && !tried {
+            tried = true;
+            direct = by_origins(initial, history);
         }
-        without_search.is_none() && may_go_on(states)
+        direct.is_none() && should_continue(states)
     });
-    if let Some(placement) = without_search {
-        found.placement = placement;
+    if let Some(placement) = direct {
+        result.placement = placement;
     }
-    found
+    result
 }
 
 /// The number of configurations, plus a few per operation, after which `by_origins` is tried.
-const EASY: u64 = 10_000;
+const ORIGINS_THRESHOLD: u64 = 10_000;
 
 fn search<S: Specification>(
     initial: &S,
     history: &History<S::Operation, S::Output>,
-    may_go_on: &mut dyn FnMut(u64) -> bool,
+    should_continue: &mut dyn FnMut(u64) -> bool,
 ) -> Linearization<S> {
-    let mut numbers = Numbers::new(initial);
-    let plan = Plan::new(history, &mut numbers);
-    let mut search = Search::new(&mut numbers, plan);
-    let found = search.run(may_go_on);
+    let mut interner = Interner::new(initial);
+    let plan = Plan::new(history, &mut interner);
+    let mut search = Search::new(&mut interner, plan);
+    let result = search.run(should_continue);
     let states = search.states;
-    let placement = match found {
-        Found::Order(order) => Placement::Found { order },
-        Found::Nothing { operation, placed, situations } => {
-            let situations = situations.into_iter();
-            let situations = situations
+    let placement = match result {
+        SearchResult::Order(order) => Placement::Found { order },
+        SearchResult::Impossible { operation, placed, candidates } => {
+            let candidates = candidates.into_iter();
+            let candidates = candidates
                 .map(|(state, output)| {
-                    (numbers.state(state).clone(), numbers.output_of(output).clone())
+                    (interner.state(state).clone(), interner.output_of(output).clone())
                 })
                 .collect();
-            Placement::Impossible(Unplaceable { operation, placed, situations })
+            Placement::Impossible(Unplaceable { operation, placed, situations: candidates })
         }
-        Found::GaveUp(reached) => Placement::GaveUp { reached },
+        SearchResult::GaveUp(reached) => Placement::GaveUp { reached },
     };
     Linearization { placement, states }
 }
@@ -193,7 +193,7 @@ fn search<S: Specification>(
 ///
 /// Each part starts from the state that `initial` returns for its key. The parts are searched in
 /// rounds with growing budgets, so that a hard part does not block the others. Each round restarts
-/// a part's search. `may_go_on` receives the peak total of configurations visited in the latest
+/// a part's search. `should_continue` receives the peak total of configurations visited in the latest
 /// round of each part.
 ///
 /// *Source.* Herlihy and Wing (1990), Theorem 1 (locality); Horn and Kroening, *Faster
@@ -222,9 +222,9 @@ fn search<S: Specification>(
 pub fn linearize_parts<S: Product>(
     initial: impl Fn(&S::Key) -> S,
     history: &History<S::Operation, S::Output>,
-    may_go_on: &mut dyn FnMut(u64) -> bool,
+    should_continue: &mut dyn FnMut(u64) -> bool,
 ) -> Vec<Part<S>> {
-    in_turns(initial, history, false, may_go_on)
+    linearize_in_rounds(initial, history, false, should_continue)
 }
 
 /// Like [`linearize_parts`], but stops after the first round that finds a violation. Parts that are
@@ -232,26 +232,26 @@ pub fn linearize_parts<S: Product>(
 pub fn linearize_together<S: Product>(
     initial: impl Fn(&S::Key) -> S,
     history: &History<S::Operation, S::Output>,
-    may_go_on: &mut dyn FnMut(u64) -> bool,
+    should_continue: &mut dyn FnMut(u64) -> bool,
 ) -> Vec<Part<S>> {
-    in_turns(initial, history, true, may_go_on)
+    linearize_in_rounds(initial, history, true, should_continue)
 }
 
 /// The budget of configurations per part in the first round. Each later round restarts, to free
 /// memory, with four times the budget, so the discarded work is under a third of the latest budget.
 ///
 /// Unit tests are unoptimised and use a smaller budget.
-const TURN: u64 = if cfg!(test) { 20_000 } else { 100_000 };
+const INITIAL_BUDGET: u64 = if cfg!(test) { 20_000 } else { 100_000 };
 
-fn in_turns<S: Product>(
+fn linearize_in_rounds<S: Product>(
     initial: impl Fn(&S::Key) -> S,
     history: &History<S::Operation, S::Output>,
-    one_is_enough: bool,
-    may_go_on: &mut dyn FnMut(u64) -> bool,
+    fail_fast: bool,
+    should_continue: &mut dyn FnMut(u64) -> bool,
 ) -> Vec<Part<S>> {
     let mut by_key: BTreeMap<S::Key, Vec<usize>> = BTreeMap::new();
-    for (number, one) in history.operations().iter().enumerate() {
-        by_key.entry(S::key(&one.operation)).or_default().push(number);
+    for (number, op) in history.operations().iter().enumerate() {
+        by_key.entry(S::key(&op.operation)).or_default().push(number);
     }
     let parts = by_key.into_iter().map(|(key, operations)| {
         let placement = Placement::GaveUp { reached: operations[0] };
@@ -259,38 +259,38 @@ fn in_turns<S: Product>(
     });
     let mut parts: Vec<Part<S>> = parts.collect();
     let mut waiting: Vec<usize> = (0..parts.len()).collect();
-    let (mut turn, mut ended) = (TURN, false);
-    // The current total and its peak. The count passed to `may_go_on` never decreases.
-    let (mut kept, mut highest) = (0, 0);
-    while !waiting.is_empty() && !ended {
+    let (mut budget, mut stopped) = (INITIAL_BUDGET, false);
+    // The current total and its peak. The count passed to `should_continue` never decreases.
+    let (mut total, mut peak) = (0, 0);
+    while !waiting.is_empty() && !stopped {
         // The last remaining part needs no budget.
-        let most = if waiting.len() == 1 { u64::MAX } else { turn };
+        let limit = if waiting.len() == 1 { u64::MAX } else { budget };
         waiting.retain(|&at| {
             let part = &mut parts[at];
             // Avoid a copy if there is only one part.
-            let own = match part.operations.len() == history.operations().len() {
+            let subhistory = match part.operations.len() == history.operations().len() {
                 true => Cow::Borrowed(history),
-                false => Cow::Owned(history.only(&part.operations)),
+                false => Cow::Owned(history.project(&part.operations)),
             };
-            kept -= part.linearization.states;
-            let mut found = linearize(&initial(&part.key), &own, &mut |states| {
-                highest = highest.max(kept + states);
-                ended = ended || !may_go_on(highest);
-                !ended && states < most
+            total -= part.linearization.states;
+            let mut result = linearize(&initial(&part.key), &subhistory, &mut |states| {
+                peak = peak.max(total + states);
+                stopped = stopped || !should_continue(peak);
+                !stopped && states < limit
             });
             // Keep the previous result if this round was stopped earlier.
-            let gave_up = matches!(found.placement, Placement::GaveUp { .. });
-            if !gave_up || found.states >= part.linearization.states {
-                found.placement.renumber(&part.operations);
-                part.linearization = found;
+            let gave_up = matches!(result.placement, Placement::GaveUp { .. });
+            if !gave_up || result.states >= part.linearization.states {
+                result.placement.renumber(&part.operations);
+                part.linearization = result;
             }
-            kept += part.linearization.states;
+            total += part.linearization.states;
             matches!(part.linearization.placement, Placement::GaveUp { .. })
         });
-        let broken =
+        let is_violated =
             |part: &Part<S>| matches!(part.linearization.placement, Placement::Impossible(_));
-        ended = ended || one_is_enough && parts.iter().any(broken);
-        turn *= 4;
+        stopped = stopped || fail_fast && parts.iter().any(is_violated);
+        budget *= 4;
     }
     parts
 }
@@ -298,11 +298,11 @@ fn in_turns<S: Product>(
 impl<S: Specification> Placement<S> {
     /// Maps each operation number through `numbers`.
     fn renumber(&mut self, numbers: &[usize]) {
-        let all = |order: &mut Vec<usize>| order.iter_mut().for_each(|one| *one = numbers[*one]);
+        let remap = |order: &mut Vec<usize>| order.iter_mut().for_each(|op| *op = numbers[*op]);
         match self {
-            Placement::Found { order } => all(order),
+            Placement::Found { order } => remap(order),
             Placement::Impossible(unplaceable) => {
-                all(&mut unplaceable.placed);
+                remap(&mut unplaceable.placed);
                 unplaceable.operation = numbers[unplaceable.operation];
             }
             Placement::GaveUp { reached } => *reached = numbers[*reached],

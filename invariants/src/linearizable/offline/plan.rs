@@ -3,7 +3,7 @@
 
 use super::super::Specification;
 use super::history::{History, Outcome};
-use super::numbers::Numbers;
+use super::interner::Interner;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An operation that ended.
@@ -12,7 +12,7 @@ pub(super) struct Finished {
     pub(super) number: usize,
     pub(super) operation: u32,
     /// Its output, if that is compared.
-    pub(super) expects: Option<u32>,
+    pub(super) expected_output: Option<u32>,
     /// Whether that output implies that the state is unchanged.
     pub(super) observes: bool,
     pub(super) invoked: usize,
@@ -36,9 +36,9 @@ impl Kind {
         u32::try_from(available).expect("fewer than four billion operations")
     }
 
-    /// Returns the history number of the member at index `behind`.
-    pub(super) fn member(&self, behind: u32) -> usize {
-        self.members[behind as usize].1
+    /// Returns the history number of the member at index `index`.
+    pub(super) fn member(&self, index: u32) -> usize {
+        self.members[index as usize].1
     }
 }
 
@@ -59,29 +59,29 @@ pub(super) struct Plan {
 impl Plan {
     pub(super) fn new<S: Specification>(
         history: &History<S::Operation, S::Output>,
-        numbers: &mut Numbers<S>,
+        interner: &mut Interner<S>,
     ) -> Plan {
         let mut plan = Plan::default();
-        for (number, one) in history.operations().iter().enumerate() {
-            let (expects, observes, ended) = match &one.outcome {
+        for (number, op) in history.operations().iter().enumerate() {
+            let (expected_output, observes, ended) = match &op.outcome {
                 Outcome::NeverHappened => continue,
                 // It has no observable effect.
-                Outcome::Unknown if S::reads_only(&one.operation) => continue,
+                Outcome::Unknown if S::reads_only(&op.operation) => continue,
                 Outcome::Unknown => {
-                    plan.add_unknown(numbers.operation(&one.operation), one.invoked, number);
+                    plan.add_unknown(interner.operation(&op.operation), op.invoked, number);
                     continue;
                 }
-                Outcome::Ended { at } => (None, S::reads_only(&one.operation), *at),
+                Outcome::Ended { at } => (None, S::reads_only(&op.operation), *at),
                 Outcome::Answered { at, output } => {
-                    (Some(numbers.output(output)), S::observes(&one.operation, output), *at)
+                    (Some(interner.output(output)), S::observes(&op.operation, output), *at)
                 }
             };
-            let operation = numbers.operation(&one.operation);
-            let invoked = one.invoked;
+            let operation = interner.operation(&op.operation);
+            let invoked = op.invoked;
             plan.finished.push(Finished {
                 number,
                 operation,
-                expects,
+                expected_output,
                 observes,
                 invoked,
                 ended,
@@ -103,16 +103,16 @@ impl Plan {
     fn complete(&mut self) {
         self.responses = (0..self.finished.len()).collect();
         self.responses.sort_unstable_by_key(|&at| self.finished[at].ended);
-        self.give_slots();
+        self.assign_slots();
     }
 
     /// Gives each operation the lowest slot that is free while it is open.
-    fn give_slots(&mut self) {
+    fn assign_slots(&mut self) {
         let mut free: BTreeSet<usize> = BTreeSet::new();
         let mut taken: BTreeSet<(usize, usize)> = BTreeSet::new();
-        for (at, one) in self.finished.iter_mut().enumerate() {
+        for (at, op) in self.finished.iter_mut().enumerate() {
             while let Some(&(ended, slot)) = taken.first()
-                && ended < one.invoked
+                && ended < op.invoked
             {
                 taken.pop_first();
                 free.insert(slot);
@@ -121,9 +121,9 @@ impl Plan {
             if slot == self.slots.len() {
                 self.slots.push((Vec::new(), 0));
             }
-            taken.insert((one.ended, slot));
+            taken.insert((op.ended, slot));
             self.slots[slot].0.push(at);
-            one.slot = u32::try_from(slot).expect("fewer than four billion operations");
+            op.slot = u32::try_from(slot).expect("fewer than four billion operations");
         }
     }
 
@@ -132,15 +132,15 @@ impl Plan {
     pub(super) fn open_at(&mut self, response: usize) -> Vec<usize> {
         let finished = &self.finished;
         let ended = finished[self.responses[response]].ended;
-        let open = |(slot, begun): &mut (Vec<usize>, usize)| {
+        let open = |(slot, started): &mut (Vec<usize>, usize)| {
             // The search moves one response at a time, so these loops are short.
-            while slot.get(*begun).is_some_and(|&at| finished[at].invoked < ended) {
-                *begun += 1;
+            while slot.get(*started).is_some_and(|&at| finished[at].invoked < ended) {
+                *started += 1;
             }
-            while *begun > 0 && finished[slot[*begun - 1]].invoked >= ended {
-                *begun -= 1;
+            while *started > 0 && finished[slot[*started - 1]].invoked >= ended {
+                *started -= 1;
             }
-            let last = *slot.get(begun.checked_sub(1)?)?;
+            let last = *slot.get(started.checked_sub(1)?)?;
             (finished[last].ended >= ended).then_some(last)
         };
         let mut open: Vec<usize> = self.slots.iter_mut().filter_map(open).collect();

@@ -1,15 +1,15 @@
 //! The offline search: depth first over the responses and, for each response, breadth first over
 //! the operations that take effect just in time for it.
 
-use super::numbers::{Effects, Values};
+use super::interner::{Effects, Values};
 use super::plan::{Finished, Plan};
-use super::seen::{Configuration, Seen, Slots, Used};
+use super::visited::{Configuration, Slots, Used, Visited};
 
 /// A configuration and the step that led to it.
 struct Node {
     configuration: Configuration,
     /// The parent node, in the same frame.
-    from: Option<usize>,
+    parent: Option<usize>,
     /// The numbers of the operations linearized since the parent, in order.
     placed: Vec<usize>,
     /// Whether the responding operation has already been tried at this node.
@@ -20,7 +20,7 @@ struct Node {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Stage {
     /// The responding operation takes effect.
-    Own,
+    Respond,
     /// A rival at this index or later takes effect, directly followed by the responding operation.
     Before(usize),
     /// Any rival takes effect.
@@ -28,7 +28,7 @@ enum Stage {
 }
 
 /// The operations that may take effect before the responding one.
-struct Rivals {
+struct Contenders {
     finished: Vec<usize>,
     /// The kinds, and how many of each have been invoked.
     kinds: Vec<(usize, u32)>,
@@ -40,7 +40,7 @@ struct Frame {
     /// The completed operations that are open, starting with the responding one.
     open: Vec<usize>,
     /// Computed on first use.
-    rivals: Option<Rivals>,
+    contenders: Option<Contenders>,
     nodes: Vec<Node>,
     /// The index of the current node. `stage` is the progress within it.
     next: usize,
@@ -60,7 +60,7 @@ struct Best {
     order: Vec<usize>,
     ends: Vec<usize>,
     /// The number of leading frames that have not changed since.
-    standing: usize,
+    unchanged: usize,
 }
 
 /// The result of one step of a frame.
@@ -68,21 +68,21 @@ enum Step {
     /// The response is explained, leaving this configuration for the next one.
     Explained(Configuration),
     /// There is more to try.
-    Onward,
+    Continue,
     /// Nothing explains the response.
     Exhausted,
 }
 
 /// The result of a search.
-pub(super) enum Found {
+pub(super) enum SearchResult {
     Order(Vec<usize>),
-    Nothing {
+    Impossible {
         /// The number of the first operation that no order explains.
         operation: usize,
         /// The order that explains the most.
         placed: Vec<usize>,
         /// The states in which it could have taken effect, with its output in each.
-        situations: Vec<(u32, u32)>,
+        candidates: Vec<(u32, u32)>,
     },
     /// The number of the furthest operation whose response was reached.
     GaveUp(usize),
@@ -96,7 +96,7 @@ const WINDOW: usize = if cfg!(test) { 2 } else { 4_096 };
 pub(super) struct Search<'a> {
     effects: Effects<'a>,
     plan: Plan,
-    seen: Seen,
+    seen: Visited,
     pub(super) states: u64,
     /// The furthest response reached.
     furthest: usize,
@@ -105,19 +105,19 @@ pub(super) struct Search<'a> {
 impl<'a> Search<'a> {
     pub(super) fn new(values: &'a mut dyn Values, plan: Plan) -> Self {
         let effects = Effects::new(values);
-        Search { effects, plan, seen: Seen::default(), states: 0, furthest: 0 }
+        Search { effects, plan, seen: Visited::default(), states: 0, furthest: 0 }
     }
 
     /// Searches while forgetting old responses, which saves most of the memory. If that has to
     /// backtrack to a forgotten one, the search is repeated in full.
-    pub(super) fn run(&mut self, may_go_on: &mut dyn FnMut(u64) -> bool) -> Found {
+    pub(super) fn run(&mut self, should_continue: &mut dyn FnMut(u64) -> bool) -> SearchResult {
         if self.plan.responses.is_empty() {
-            return Found::Order(Vec::new());
+            return SearchResult::Order(Vec::new());
         }
-        self.attempt(Some(WINDOW), may_go_on).unwrap_or_else(|| {
+        self.attempt(Some(WINDOW), should_continue).unwrap_or_else(|| {
             let visited = std::mem::take(&mut self.states);
-            self.seen = Seen::default();
-            let found = self.attempt(None, &mut |states| may_go_on(states.max(visited)));
+            self.seen = Visited::default();
+            let found = self.attempt(None, &mut |states| should_continue(states.max(visited)));
             self.states = self.states.max(visited);
             found.expect("nothing was forgotten")
         })
@@ -127,8 +127,8 @@ impl<'a> Search<'a> {
     fn attempt(
         &mut self,
         window: Option<usize>,
-        may_go_on: &mut dyn FnMut(u64) -> bool,
-    ) -> Option<Found> {
+        should_continue: &mut dyn FnMut(u64) -> bool,
+    ) -> Option<SearchResult> {
         // The order of the forgotten frames, and whether there are any.
         let (mut order, mut has_forgotten) = (Vec::new(), false);
         let start = Configuration { state: 0, done: Slots::default(), used: Used::default() };
@@ -137,14 +137,14 @@ impl<'a> Search<'a> {
         let mut best = Best::default();
         while let Some(frame) = frames.last_mut() {
             let response = frame.response;
-            best.standing = best.standing.min(response);
+            best.unchanged = best.unchanged.min(response);
             match self.step(frame) {
-                Step::Onward => {}
+                Step::Continue => {}
                 Step::Explained(configuration) => {
                     let next = response + 1;
                     if next == self.plan.responses.len() {
                         frames.iter().for_each(|frame| self.add_placed(frame, &mut order));
-                        return Some(Found::Order(order));
+                        return Some(SearchResult::Order(order));
                     }
                     frames.extend(self.enter(next, configuration));
                     if let Some(window) = window.filter(|window| frames.len() > 2 * window) {
@@ -156,116 +156,116 @@ impl<'a> Search<'a> {
                 Step::Exhausted => {
                     frame.chosen = (0, false);
                     if !has_forgotten && best.response.is_none_or(|before| before < response) {
-                        self.come_further(&mut best, &frames);
+                        self.update_best(&mut best, &frames);
                     }
                     frames.pop();
                 }
             }
-            if !may_go_on(self.states) {
+            if !should_continue(self.states) {
                 let furthest = self.plan.responses[self.furthest];
-                return Some(Found::GaveUp(self.plan.finished[furthest].number));
+                return Some(SearchResult::GaveUp(self.plan.finished[furthest].number));
             }
         }
         let response = best.response.filter(|_| !has_forgotten)?;
-        Some(self.nothing(response, best.order))
+        Some(self.impossible(response, best.order))
     }
 
     /// Creates the frame for a response, unless a subsuming configuration was already visited.
     fn enter(&mut self, response: usize, configuration: Configuration) -> Option<Frame> {
         let open = self.plan.open_at(response);
         self.furthest = self.furthest.max(response);
-        let root = self.look_at(response, &open, configuration, None, Vec::new())?;
+        let root = self.visit(response, &open, configuration, None, Vec::new())?;
         Some(Frame {
             response,
             open,
-            rivals: None,
+            contenders: None,
             nodes: vec![root],
             next: 0,
-            stage: Stage::Own,
+            stage: Stage::Respond,
             chosen: (0, false),
         })
     }
 
     /// Returns a node for `configuration` unless it is subsumed. Operations that only observe its
     /// state take effect immediately.
-    fn look_at(
+    fn visit(
         &mut self,
         response: usize,
         open: &[usize],
         mut configuration: Configuration,
-        from: Option<usize>,
+        parent: Option<usize>,
         mut placed: Vec<usize>,
     ) -> Option<Node> {
-        for one in open.iter().map(|&at| &self.plan.finished[at]) {
-            if !one.observes || configuration.done.has(one.slot) {
+        for op in open.iter().map(|&at| &self.plan.finished[at]) {
+            if !op.observes || configuration.done.contains(op.slot) {
                 continue;
             }
-            let output = self.effects.of(one.operation, configuration.state).output;
-            if one.expects.is_none_or(|expected| expected == output) {
-                configuration.done.add(one.slot);
-                placed.push(one.number);
+            let output = self.effects.get(op.operation, configuration.state).output;
+            if op.expected_output.is_none_or(|expected| expected == output) {
+                configuration.done.add(op.slot);
+                placed.push(op.number);
             }
         }
         if !self.seen.add(response, &configuration) {
             return None;
         }
         self.states += 1;
-        Some(Node { configuration, from, placed, tried: false })
+        Some(Node { configuration, parent, placed, tried: false })
     }
 
     /// Advances `frame` by one step.
     fn step(&mut self, frame: &mut Frame) -> Step {
         let Some(node) = frame.nodes.get(frame.next) else { return Step::Exhausted };
-        let done = node.configuration.done.has(self.own(frame).slot);
+        let done = node.configuration.done.contains(self.responding(frame).slot);
         match frame.stage {
-            Stage::Own if done && node.tried => self.turn_to_next(frame),
-            Stage::Own if done => {
-                let explained = self.explained(frame, frame.next);
-                self.turn_to_next(frame);
-                return explained.map_or(Step::Onward, Step::Explained);
+            Stage::Respond if done && node.tried => self.next_node(frame),
+            Stage::Respond if done => {
+                let explained = self.try_respond(frame, frame.next);
+                self.next_node(frame);
+                return explained.map_or(Step::Continue, Step::Explained);
             }
-            Stage::Own => {
+            Stage::Respond => {
                 frame.stage = Stage::Before(0);
                 if !node.tried
-                    && let Some(configuration) = self.explained(frame, frame.next)
+                    && let Some(configuration) = self.try_respond(frame, frame.next)
                 {
                     return Step::Explained(configuration);
                 }
             }
-            Stage::Before(rival) => return self.before(frame, rival),
+            Stage::Before(contender) => return self.try_single_contender(frame, contender),
             Stage::Any => {
-                for rival in 0..self.rivals(frame) {
-                    if let Some((configuration, number)) = self.take(frame, rival) {
-                        let node = self.behind(frame, configuration, number);
+                for contender in 0..self.contenders(frame) {
+                    if let Some((configuration, number)) = self.take(frame, contender) {
+                        let node = self.child(frame, configuration, number);
                         frame.nodes.extend(node);
                     }
                 }
-                self.turn_to_next(frame);
+                self.next_node(frame);
             }
         }
-        Step::Onward
+        Step::Continue
     }
 
-    fn own(&self, frame: &Frame) -> &Finished {
+    fn responding(&self, frame: &Frame) -> &Finished {
         &self.plan.finished[frame.open[0]]
     }
 
-    fn turn_to_next(&self, frame: &mut Frame) {
+    fn next_node(&self, frame: &mut Frame) {
         frame.next += 1;
-        frame.stage = Stage::Own;
+        frame.stage = Stage::Respond;
     }
 
     /// Returns the configuration for the next response, if the responding operation takes effect at
     /// node `at` or has already done so.
-    fn explained(&mut self, frame: &mut Frame, at: usize) -> Option<Configuration> {
-        let own = &self.plan.finished[frame.open[0]];
+    fn try_respond(&mut self, frame: &mut Frame, at: usize) -> Option<Configuration> {
+        let responding = &self.plan.finished[frame.open[0]];
         let mut configuration = frame.nodes[at].configuration.clone();
-        let done = configuration.done.has(own.slot);
+        let done = configuration.done.contains(responding.slot);
         if done {
-            configuration.done.remove(own.slot);
+            configuration.done.remove(responding.slot);
         } else {
-            let effect = self.effects.of(own.operation, configuration.state);
-            if own.expects.is_some_and(|expected| expected != effect.output) {
+            let effect = self.effects.get(responding.operation, configuration.state);
+            if responding.expected_output.is_some_and(|expected| expected != effect.output) {
                 return None;
             }
             configuration.state = effect.state;
@@ -277,54 +277,54 @@ impl<'a> Search<'a> {
 
     /// Looks for a single rival, from index `from` on, after which the response is valid. One is
     /// usually enough.
-    fn before(&mut self, frame: &mut Frame, from: usize) -> Step {
-        for rival in from..self.rivals(frame) {
-            let Some((configuration, number)) = self.take(frame, rival) else { continue };
-            let own = &self.plan.finished[frame.open[0]];
-            let output = self.effects.of(own.operation, configuration.state).output;
-            if own.expects.is_some_and(|expected| expected != output) {
+    fn try_single_contender(&mut self, frame: &mut Frame, from: usize) -> Step {
+        for contender in from..self.contenders(frame) {
+            let Some((configuration, number)) = self.take(frame, contender) else { continue };
+            let responding = &self.plan.finished[frame.open[0]];
+            let output = self.effects.get(responding.operation, configuration.state).output;
+            if responding.expected_output.is_some_and(|expected| expected != output) {
                 continue;
             }
-            frame.stage = Stage::Before(rival + 1);
-            let Some(node) = self.behind(frame, configuration, number) else { continue };
+            frame.stage = Stage::Before(contender + 1);
+            let Some(node) = self.child(frame, configuration, number) else { continue };
             frame.nodes.push(node);
-            let explained = self.explained(frame, frame.nodes.len() - 1);
-            return explained.map_or(Step::Onward, Step::Explained);
+            let explained = self.try_respond(frame, frame.nodes.len() - 1);
+            return explained.map_or(Step::Continue, Step::Explained);
         }
         frame.stage = Stage::Any;
-        Step::Onward
+        Step::Continue
     }
 
     /// Returns a child of the current node, unless it is subsumed.
-    fn behind(
+    fn child(
         &mut self,
         frame: &Frame,
         configuration: Configuration,
         number: usize,
     ) -> Option<Node> {
         let (response, open) = (frame.response, &frame.open);
-        self.look_at(response, open, configuration, Some(frame.next), vec![number])
+        self.visit(response, open, configuration, Some(frame.next), vec![number])
     }
 
     /// Returns the number of rivals, computing them on first use.
-    fn rivals(&self, frame: &mut Frame) -> usize {
-        let rivals = match frame.rivals.take() {
-            Some(rivals) => rivals,
-            None => self.find_rivals(frame),
+    fn contenders(&self, frame: &mut Frame) -> usize {
+        let contenders = match frame.contenders.take() {
+            Some(contenders) => contenders,
+            None => self.find_contenders(frame),
         };
-        let number = rivals.finished.len() + rivals.kinds.len();
-        frame.rivals = Some(rivals);
+        let number = contenders.finished.len() + contenders.kinds.len();
+        frame.contenders = Some(contenders);
         number
     }
 
     /// Linearizes a rival at the current node, if possible. Returns the new configuration and the
     /// operation's number.
-    fn take(&mut self, frame: &Frame, rival: usize) -> Option<(Configuration, usize)> {
-        let rivals = frame.rivals.as_ref().expect("they were counted");
-        match rivals.finished.get(rival) {
+    fn take(&mut self, frame: &Frame, contender: usize) -> Option<(Configuration, usize)> {
+        let contenders = frame.contenders.as_ref().expect("they were counted");
+        match contenders.finished.get(contender) {
             Some(&finished) => self.take_finished(frame, finished),
             None => {
-                let (kind, available) = rivals.kinds[rival - rivals.finished.len()];
+                let (kind, available) = contenders.kinds[contender - contenders.finished.len()];
                 self.take_unknown(frame, kind, available)
             }
         }
@@ -333,28 +333,28 @@ impl<'a> Search<'a> {
     /// The configuration after a finished operation takes effect, and the operation's number.
     ///
     /// Equal operations with equal outputs are symmetric, so the first to complete goes first.
-    fn take_finished(&mut self, frame: &Frame, rival: usize) -> Option<(Configuration, usize)> {
+    fn take_finished(&mut self, frame: &Frame, contender: usize) -> Option<(Configuration, usize)> {
         let configuration = &frame.nodes[frame.next].configuration;
-        let one = &self.plan.finished[rival];
-        if configuration.done.has(one.slot) {
+        let op = &self.plan.finished[contender];
+        if configuration.done.contains(op.slot) {
             return None;
         }
-        let earlier = frame.open.iter().take_while(|&&at| at != rival);
+        let earlier = frame.open.iter().take_while(|&&at| at != contender);
         let mut earlier = earlier.map(|&at| &self.plan.finished[at]);
         if earlier.any(|other| {
-            other.operation == one.operation
-                && other.expects == one.expects
-                && !configuration.done.has(other.slot)
+            other.operation == op.operation
+                && other.expected_output == op.expected_output
+                && !configuration.done.contains(other.slot)
         }) {
             return None;
         }
-        let effect = self.effects.of(one.operation, configuration.state);
-        if one.expects.is_some_and(|expected| expected != effect.output) {
+        let effect = self.effects.get(op.operation, configuration.state);
+        if op.expected_output.is_some_and(|expected| expected != effect.output) {
             return None;
         }
         let mut configuration = Configuration { state: effect.state, ..configuration.clone() };
-        configuration.done.add(one.slot);
-        Some((configuration, one.number))
+        configuration.done.add(op.slot);
+        Some((configuration, op.number))
     }
 
     /// The configuration after an operation of unknown outcome takes effect, and the operation's
@@ -369,29 +369,29 @@ impl<'a> Search<'a> {
         available: u32,
     ) -> Option<(Configuration, usize)> {
         let configuration = &frame.nodes[frame.next].configuration;
-        let one = &self.plan.kinds[kind];
-        let name = u32::try_from(kind).expect("fewer than four billion operations");
-        let used = configuration.used.times(name);
+        let group = &self.plan.kinds[kind];
+        let id = u32::try_from(kind).expect("fewer than four billion operations");
+        let used = configuration.used.count(id);
         if used >= available {
             return None;
         }
-        let effect = self.effects.of(one.operation, configuration.state);
+        let effect = self.effects.get(group.operation, configuration.state);
         let mut open = frame.open.iter().map(|&at| &self.plan.finished[at]);
         let replaced = open.any(|other| {
-            other.operation == one.operation
-                && other.expects.is_none_or(|expected| expected == effect.output)
-                && !configuration.done.has(other.slot)
+            other.operation == group.operation
+                && other.expected_output.is_none_or(|expected| expected == effect.output)
+                && !configuration.done.contains(other.slot)
         });
         if replaced || effect.state == configuration.state {
             return None;
         }
         let mut configuration = Configuration { state: effect.state, ..configuration.clone() };
-        configuration.used.once_more(name);
-        Some((configuration, one.member(used)))
+        configuration.used.increment(id);
+        Some((configuration, group.member(used)))
     }
 
     /// Returns the state-changing operations that are transitively related to the responding one.
-    fn find_rivals(&self, frame: &Frame) -> Rivals {
+    fn find_contenders(&self, frame: &Frame) -> Contenders {
         let finished = &self.plan.finished;
         let mut reached = vec![finished[frame.open[0]].operation];
         let mut waiting: Vec<usize> =
@@ -400,13 +400,13 @@ impl<'a> Search<'a> {
         let kinds = self.plan.kinds.iter().enumerate();
         let kinds = kinds.map(|(at, kind)| (at, kind.available(ended)));
         let mut unknown: Vec<(usize, u32)> = kinds.filter(|(_, count)| *count > 0).collect();
-        let mut rivals = Rivals { finished: Vec::new(), kinds: Vec::new() };
+        let mut contenders = Contenders { finished: Vec::new(), kinds: Vec::new() };
         while let Some(operation) = reached.pop() {
             waiting.retain(|&at| {
                 let related = self.effects.values.related(operation, finished[at].operation);
                 if related {
                     reached.push(finished[at].operation);
-                    rivals.finished.push(at);
+                    contenders.finished.push(at);
                 }
                 !related
             });
@@ -415,47 +415,48 @@ impl<'a> Search<'a> {
                 let related = self.effects.values.related(operation, other);
                 if related {
                     reached.push(other);
-                    rivals.kinds.push((at, count));
+                    contenders.kinds.push((at, count));
                 }
                 !related
             });
         }
-        rivals.finished.sort_unstable_by_key(|&at| finished[at].ended);
-        rivals.kinds.sort_unstable();
-        rivals
+        contenders.finished.sort_unstable_by_key(|&at| finished[at].ended);
+        contenders.kinds.sort_unstable();
+        contenders
     }
 
     /// Appends the operations linearized so far in `frame` to `order`.
     fn add_placed(&self, frame: &Frame, order: &mut Vec<usize>) {
-        let (mut at, by_own) = (Some(frame.chosen.0), frame.chosen.1);
-        let mut way = Vec::new();
+        let (mut at, responded) = (Some(frame.chosen.0), frame.chosen.1);
+        let mut path = Vec::new();
         while let Some(node) = at.map(|at| &frame.nodes[at]) {
-            way.push(&node.placed);
-            at = node.from;
+            path.push(&node.placed);
+            at = node.parent;
         }
-        way.iter().rev().for_each(|placed| order.extend_from_slice(placed));
-        if by_own {
+        path.iter().rev().for_each(|placed| order.extend_from_slice(placed));
+        if responded {
             order.push(self.plan.finished[frame.open[0]].number);
         }
     }
 
     /// Records the last frame as the furthest dead end so far.
-    fn come_further(&self, best: &mut Best, frames: &[Frame]) {
-        best.ends.truncate(best.standing);
+    fn update_best(&self, best: &mut Best, frames: &[Frame]) {
+        best.ends.truncate(best.unchanged);
         best.order.truncate(best.ends.last().copied().unwrap_or(0));
-        for frame in &frames[best.standing..] {
+        for frame in &frames[best.unchanged..] {
             self.add_placed(frame, &mut best.order);
             best.ends.push(best.order.len());
         }
         best.response = Some(frames.len() - 1);
-        best.standing = frames.len();
+        best.unchanged = frames.len();
     }
 
-    fn nothing(&mut self, response: usize, placed: Vec<usize>) -> Found {
-        let own = &self.plan.finished[self.plan.responses[response]];
+    fn impossible(&mut self, response: usize, placed: Vec<usize>) -> SearchResult {
+        let responding = &self.plan.finished[self.plan.responses[response]];
         let states = self.seen.states(response).into_iter();
-        let situations =
-            states.map(|state| (state, self.effects.of(own.operation, state).output)).collect();
-        Found::Nothing { operation: own.number, placed, situations }
+        let candidates = states
+            .map(|state| (state, self.effects.get(responding.operation, state).output))
+            .collect();
+        SearchResult::Impossible { operation: responding.number, placed, candidates }
     }
 }

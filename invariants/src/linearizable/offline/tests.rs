@@ -11,11 +11,11 @@ mod long;
 mod origins;
 mod tables;
 
-type Of<S> = History<<S as Specification>::Operation, <S as Specification>::Output>;
+type HistoryOf<S> = History<<S as Specification>::Operation, <S as Specification>::Output>;
 
 /// What happens to a process in a random history.
 #[derive(Clone, Debug)]
-enum Turn {
+enum Action {
     /// The process receives the output with this index or, if idle, invokes an operation.
     Answer(usize),
     /// Its operation completes with an unknown output.
@@ -27,25 +27,25 @@ enum Turn {
 }
 
 /// Turns of up to three processes, which ask for an operation where they are idle.
-fn turns() -> impl Strategy<Value = Vec<(u64, usize, Turn)>> {
-    let turn = prop_oneof![
-        8 => (0..16_usize).prop_map(Turn::Answer),
-        1 => Just(Turn::End),
-        2 => Just(Turn::GiveUp),
-        1 => Just(Turn::Fail),
+fn actions() -> impl Strategy<Value = Vec<(u64, usize, Action)>> {
+    let action = prop_oneof![
+        8 => (0..16_usize).prop_map(Action::Answer),
+        1 => Just(Action::End),
+        2 => Just(Action::GiveUp),
+        1 => Just(Action::Fail),
     ];
-    vec((0..3_u64, 0..16_usize, turn), 0..13)
+    vec((0..3_u64, 0..16_usize, action), 0..13)
 }
 
 /// The history of these turns, of at most six operations.
-fn drawn<S: Specification>(
-    turns: &[(u64, usize, Turn)],
+fn build_history<S: Specification>(
+    actions: &[(u64, usize, Action)],
     operations: &[S::Operation],
     outputs: &[S::Output],
-) -> Of<S> {
+) -> HistoryOf<S> {
     let mut history = History::new();
     let mut open: BTreeMap<u64, usize> = BTreeMap::new();
-    for (process, operation, turn) in turns {
+    for (process, operation, action) in actions {
         let Some(number) = open.remove(process) else {
             if history.operations().len() < 6 {
                 let operation = operations[operation % operations.len()].clone();
@@ -53,21 +53,23 @@ fn drawn<S: Specification>(
             }
             continue;
         };
-        match turn {
-            Turn::Answer(output) => history.answer(number, outputs[output % outputs.len()].clone()),
-            Turn::End => history.end(number),
-            Turn::GiveUp => {}
-            Turn::Fail => history.never_happened(number),
+        match action {
+            Action::Answer(output) => {
+                history.answer(number, outputs[output % outputs.len()].clone())
+            }
+            Action::End => history.end(number),
+            Action::GiveUp => {}
+            Action::Fail => history.never_happened(number),
         }
     }
     history
 }
 
 /// Whether some order explains the history: every permutation of every choice is tried.
-fn explainable<S: Specification>(initial: &S, history: &Of<S>, until: usize) -> bool {
-    fn extended<S: Specification>(
+fn explainable<S: Specification>(initial: &S, history: &HistoryOf<S>, until: usize) -> bool {
+    fn can_extend<S: Specification>(
         initial: &S,
-        history: &Of<S>,
+        history: &HistoryOf<S>,
         until: usize,
         order: &mut Vec<usize>,
     ) -> bool {
@@ -79,16 +81,16 @@ fn explainable<S: Specification>(initial: &S, history: &Of<S>, until: usize) -> 
                 return false;
             }
             order.push(number);
-            let explained = extended(initial, history, until, order);
+            let explained = can_extend(initial, history, until, order);
             order.pop();
             explained
         })
     }
-    extended(initial, history, until, &mut Vec::new())
+    can_extend(initial, history, until, &mut Vec::new())
 }
 
 /// Checks the search against the definition, and returns whether the history is linearizable.
-fn against_the_definition<S: Specification>(initial: &S, history: &Of<S>) -> bool {
+fn check_against_definition<S: Specification>(initial: &S, history: &HistoryOf<S>) -> bool {
     let found = linearize(initial, history, &mut |_| true);
     let expected = explainable(initial, history, history.events());
     match &found.placement {
@@ -96,16 +98,16 @@ fn against_the_definition<S: Specification>(initial: &S, history: &Of<S>) -> boo
             assert_eq!(history.is_explained_by(initial, order), Ok(()), "{history:?}");
         }
         Placement::Impossible(unplaceable) => {
-            let one = &history.operations()[unplaceable.operation];
-            let end = one.ended().expect("what cannot be placed has ended");
+            let op = &history.operations()[unplaceable.operation];
+            let end = op.ended().expect("what cannot be placed has ended");
             let explained = history.is_explained_until(end, initial, &unplaceable.placed);
             assert_eq!(explained, Ok(()), "{history:?}");
             assert!(!explainable(initial, history, end + 1), "{history:?}");
             assert!(!unplaceable.situations.is_empty());
             for (state, output) in &unplaceable.situations {
-                assert_eq!(state.clone().apply(&one.operation), *output);
+                assert_eq!(state.clone().apply(&op.operation), *output);
                 let seen = Outcome::Answered { at: end, output: output.clone() };
-                assert_ne!(one.outcome, seen, "{history:?}");
+                assert_ne!(op.outcome, seen, "{history:?}");
             }
         }
         Placement::GaveUp { .. } => panic!("it was not asked to"),
@@ -117,17 +119,17 @@ fn against_the_definition<S: Specification>(initial: &S, history: &Of<S>) -> boo
 
 /// Checks that the search and the monitor agree. The monitor does not know future responses, so it
 /// may report a violation later. Failed operations are omitted, and every completion has an output.
-fn against_the_monitor<S: Specification>(initial: &S, history: &Of<S>) {
+fn check_against_monitor<S: Specification>(initial: &S, history: &HistoryOf<S>) {
     /// An invocation, or the number and output of a completed operation.
-    type Told<S> = Result<<S as Specification>::Operation, (usize, <S as Specification>::Output)>;
-    let mut events: Vec<(usize, u64, Told<S>)> = Vec::new();
-    for (number, one) in history.operations().iter().enumerate() {
-        if one.outcome == Outcome::NeverHappened {
+    type Event<S> = Result<<S as Specification>::Operation, (usize, <S as Specification>::Output)>;
+    let mut events: Vec<(usize, u64, Event<S>)> = Vec::new();
+    for (number, op) in history.operations().iter().enumerate() {
+        if op.outcome == Outcome::NeverHappened {
             continue;
         }
-        events.push((one.invoked, one.process, Ok(one.operation.clone())));
-        if let Outcome::Answered { at, output } = &one.outcome {
-            events.push((*at, one.process, Err((number, output.clone()))));
+        events.push((op.invoked, op.process, Ok(op.operation.clone())));
+        if let Outcome::Answered { at, output } = &op.outcome {
+            events.push((*at, op.process, Err((number, output.clone()))));
         }
     }
     events.sort_by_key(|(at, ..)| *at);
@@ -153,12 +155,12 @@ fn compare<S: Specification>(
     initial: &S,
     operations: &[S::Operation],
     outputs: &[S::Output],
-    turns: &[(u64, usize, Turn)],
+    actions: &[(u64, usize, Action)],
 ) {
-    let history = drawn::<S>(turns, operations, outputs);
-    against_the_definition(initial, &history);
-    if history.operations().iter().all(|one| !matches!(one.outcome, Outcome::Ended { .. })) {
-        against_the_monitor(initial, &history);
+    let history = build_history::<S>(actions, operations, outputs);
+    check_against_definition(initial, &history);
+    if history.operations().iter().all(|op| !matches!(op.outcome, Outcome::Ended { .. })) {
+        check_against_monitor(initial, &history);
     }
 }
 
@@ -232,51 +234,51 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn registers_agree_with_definition_and_monitor(turns in turns()) {
+    fn registers_agree_with_definition_and_monitor(turns in actions()) {
         let (initial, operations, outputs) = register();
         compare(&initial, &operations, &outputs, &turns);
     }
 
     #[test]
-    fn stores_agree_with_definition_and_monitor(turns in turns()) {
+    fn stores_agree_with_definition_and_monitor(turns in actions()) {
         let (initial, operations, outputs) = store();
         compare(&initial, &operations, &outputs, &turns);
     }
 
     #[test]
-    fn queues_agree_with_definition_and_monitor(turns in turns()) {
+    fn queues_agree_with_definition_and_monitor(turns in actions()) {
         let (initial, operations, outputs) = queue();
         compare(&initial, &operations, &outputs, &turns);
     }
 
     #[test]
-    fn locks_agree_with_definition_and_monitor(turns in turns()) {
+    fn locks_agree_with_definition_and_monitor(turns in actions()) {
         let (initial, operations, outputs) = lock();
         compare(&initial, &operations, &outputs, &turns);
     }
 
     #[test]
-    fn sums_agree_with_definition_and_monitor(turns in turns()) {
+    fn sums_agree_with_definition_and_monitor(turns in actions()) {
         use SumOperation::{Add, Read};
         compare(&Sum::default(), &[Add(1), Add(2), Add(-1), Read], &[0, 1, 2, 3], &turns);
     }
 
     #[test]
-    fn mutexes_agree_with_definition_and_monitor(turns in turns()) {
+    fn mutexes_agree_with_definition_and_monitor(turns in actions()) {
         use LockOutput::{Granted, NotHeld, Refused, Released};
         let outputs = [Granted, Granted, Released, Released, Refused, NotHeld];
         compare(&Mutex::default(), &mutex(), &outputs, &turns);
     }
 
     #[test]
-    fn unordered_queues_agree_with_definition_and_monitor(turns in turns()) {
+    fn unordered_queues_agree_with_definition_and_monitor(turns in actions()) {
         use UnorderedQueueOutput::{Dequeued, Empty, Enqueued, Others};
         let outputs = [Enqueued, Enqueued, Dequeued(1), Dequeued(2), Others, Empty];
         compare(&UnorderedQueue::default(), &unordered_queue(), &outputs, &turns);
     }
 
     #[test]
-    fn documents_agree_with_definition_and_monitor(turns in turns()) {
+    fn documents_agree_with_definition_and_monitor(turns in actions()) {
         use DocumentOutput::{Done, Holds};
         let text = |text: &str| Holds(Some(text.to_string()));
         let outputs = [Done, Done, Done, Holds(None), text("a"), text("aa"), text("ab")];
@@ -284,7 +286,7 @@ proptest! {
     }
 
     #[test]
-    fn versioned_registers_agree_with_definition_and_monitor(turns in turns()) {
+    fn versioned_registers_agree_with_definition_and_monitor(turns in actions()) {
         use VersionedRegisterOutput::{Holds, Written};
         let holds = |version, value| Holds { version, value: Some(value) };
         let written = |version| Written { version };
@@ -293,7 +295,7 @@ proptest! {
     }
 
     #[test]
-    fn banks_agree_with_definition_and_monitor(turns in turns()) {
+    fn banks_agree_with_definition_and_monitor(turns in actions()) {
         use BankOutput::{Balances, Transferred};
         let balances = |a, b| Balances([('a', a), ('b', b)].into());
         let outputs = [Transferred, Transferred, balances(2, 0), balances(1, 1), balances(0, 2)];
@@ -302,9 +304,9 @@ proptest! {
 
     /// A store is linearizable exactly if each key is.
     #[test]
-    fn parts_agree_with_the_whole(turns in turns()) {
+    fn parts_agree_with_the_whole(turns in actions()) {
         let (initial, operations, outputs) = store();
-        let history = drawn::<Store>(&turns, &operations, &outputs);
+        let history = build_history::<Store>(&turns, &operations, &outputs);
         let whole = linearize(&initial, &history, &mut |_| true);
         let parts = linearize_parts(|_| Store::new(), &history, &mut |_| true);
         let found = |placement: &_| matches!(placement, Placement::Found { .. });
@@ -316,31 +318,31 @@ proptest! {
             Placement::Found { .. } | Placement::GaveUp { .. } => None,
         });
         let first = first.min_by_key(|&number| history.operations()[number].ended());
-        let of_whole = match whole.placement {
+        let expected = match whole.placement {
             Placement::Impossible(unplaceable) => Some(unplaceable.operation),
             Placement::Found { .. } | Placement::GaveUp { .. } => None,
         };
-        prop_assert_eq!(first, of_whole);
+        prop_assert_eq!(first, expected);
     }
 
     /// The parts of a product do not affect each other's outputs.
     #[test]
     fn objects_of_different_keys_are_independent(operations in vec((0..3_u8, 0..16_usize), 0..20)) {
         let (initial, of_queue, _) = queue();
-        let asked = operations.iter().map(|(key, at)| (*key, of_queue[at % of_queue.len()]));
-        let asked: Vec<_> = asked.collect();
+        let ops = operations.iter().map(|(key, at)| (*key, of_queue[at % of_queue.len()]));
+        let ops: Vec<_> = ops.collect();
         let mut whole = Keyed::new(initial.clone());
         let mut apart = vec![initial.clone(); 3];
-        for one in &asked {
-            let (key, operation) = (usize::from(one.0), &one.1);
-            prop_assert_eq!(whole.apply(one), apart[key].apply(operation));
-            prop_assert_eq!(whole.object(&one.0), &apart[key]);
+        for op in &ops {
+            let (key, operation) = (usize::from(op.0), &op.1);
+            prop_assert_eq!(whole.apply(op), apart[key].apply(operation));
+            prop_assert_eq!(whole.object(&op.0), &apart[key]);
         }
         // The state does not depend on the order of the keys.
         let mut by_key = Keyed::new(initial);
         for key in 0..3 {
-            for one in asked.iter().filter(|one| one.0 == key) {
-                by_key.apply(one);
+            for op in ops.iter().filter(|op| op.0 == key) {
+                by_key.apply(op);
             }
         }
         prop_assert_eq!(whole, by_key);
@@ -348,7 +350,7 @@ proptest! {
 }
 
 /// Checks `reads_only`, `observes` and `related` in the states that a few operations reach.
-fn claims_are_true<S: Specification>(initial: &S, operations: &[S::Operation]) {
+fn check_hints<S: Specification>(initial: &S, operations: &[S::Operation]) {
     let mut states = vec![initial.clone()];
     let mut next = 0;
     while next < states.len().min(40) {
@@ -358,11 +360,11 @@ fn claims_are_true<S: Specification>(initial: &S, operations: &[S::Operation]) {
             let claims = S::observes(operation, &output) || S::reads_only(operation);
             assert!(!claims || after == *before, "{operation:?} in {before:?}");
             for other in operations.iter().filter(|other| !S::related(operation, other)) {
-                let (mut here, mut there) = (after.clone(), before.clone());
-                let behind = here.apply(other);
-                assert_eq!(behind, there.apply(other), "{operation:?} and {other:?}");
-                assert_eq!(output, there.apply(operation), "{operation:?} and {other:?}");
-                assert_eq!(here, there);
+                let (mut forward, mut reversed) = (after.clone(), before.clone());
+                let other_output = forward.apply(other);
+                assert_eq!(other_output, reversed.apply(other), "{operation:?} and {other:?}");
+                assert_eq!(output, reversed.apply(operation), "{operation:?} and {other:?}");
+                assert_eq!(forward, reversed);
             }
             if !states.contains(&after) {
                 states.push(after);
@@ -373,26 +375,23 @@ fn claims_are_true<S: Specification>(initial: &S, operations: &[S::Operation]) {
 }
 
 #[test]
-fn specifications_say_the_truth_of_their_operations() {
+fn specification_hints_are_sound() {
     let (initial, operations, _) = register();
-    claims_are_true(&initial, &operations);
+    check_hints(&initial, &operations);
     let (initial, operations, _) = store();
-    claims_are_true(&initial, &operations);
+    check_hints(&initial, &operations);
     let (initial, operations, _) = queue();
-    claims_are_true(&initial, &operations);
-    let keyed: Vec<_> = operations.iter().flat_map(|one| [(0, *one), (1, *one)]).collect();
-    claims_are_true(&Keyed::new(initial), &keyed);
+    check_hints(&initial, &operations);
+    let keyed: Vec<_> = operations.iter().flat_map(|op| [(0, *op), (1, *op)]).collect();
+    check_hints(&Keyed::new(initial), &keyed);
     let (initial, operations, _) = lock();
-    claims_are_true(&initial, &operations);
-    claims_are_true(&FencedLock::default(), &operations);
-    claims_are_true(
-        &Sum::default(),
-        &[SumOperation::Add(0), SumOperation::Add(2), SumOperation::Read],
-    );
-    claims_are_true(&Mutex::default(), &mutex());
-    claims_are_true(&UnorderedQueue::default(), &unordered_queue());
-    claims_are_true(&Document::default(), &document());
-    claims_are_true(&VersionedRegister::default(), &versioned_register());
-    claims_are_true(&Bank::new([('a', 2), ('b', 0)]), &bank());
-    claims_are_true(&Counter::default(), &[CounterOperation::Increment, CounterOperation::Read]);
+    check_hints(&initial, &operations);
+    check_hints(&FencedLock::default(), &operations);
+    check_hints(&Sum::default(), &[SumOperation::Add(0), SumOperation::Add(2), SumOperation::Read]);
+    check_hints(&Mutex::default(), &mutex());
+    check_hints(&UnorderedQueue::default(), &unordered_queue());
+    check_hints(&Document::default(), &document());
+    check_hints(&VersionedRegister::default(), &versioned_register());
+    check_hints(&Bank::new([('a', 2), ('b', 0)]), &bank());
+    check_hints(&Counter::default(), &[CounterOperation::Increment, CounterOperation::Read]);
 }

@@ -6,17 +6,17 @@ use std::collections::BTreeSet;
 
 /// Where an event takes a monitor: to another one, to a broken condition, or it cannot happen.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum LeadsTo {
+enum Target {
     Monitor(usize),
-    Broken,
-    Nowhere,
+    Violation,
+    Disabled,
 }
 
 /// Monitors with the number of operations they may still abandon, and where the events lead, the
 /// same events in the same order for each.
 struct Automaton<S: Specification> {
     monitors: Vec<(Linearizable<S>, usize)>,
-    edges: Vec<Vec<LeadsTo>>,
+    edges: Vec<Vec<Target>>,
 }
 
 /// Every monitor that histories of these clients reach.
@@ -39,32 +39,32 @@ fn automaton<S: Specification>(
     let mut edges = Vec::new();
     while edges.len() < monitors.len() {
         let (monitor, left) = monitors[edges.len()].clone();
-        let leads_to = events.iter().map(|event| {
+        let targets = events.iter().map(|event| {
             let (allowed, left) = match event {
                 Invoke(client, _) => (!monitor.waits(client), left),
                 Respond(client, _) => (monitor.waits(client), left),
                 Abandon(client) => (monitor.waits(client) && left > 0, left.saturating_sub(1)),
             };
             if !allowed {
-                return LeadsTo::Nowhere;
+                return Target::Disabled;
             }
             let mut next = (monitor.clone(), left);
-            if follow(&mut next.0, event).is_err() {
-                return LeadsTo::Broken;
+            if observe(&mut next.0, event).is_err() {
+                return Target::Violation;
             }
-            LeadsTo::Monitor(*index.entry(next.clone()).or_insert_with(|| {
+            Target::Monitor(*index.entry(next.clone()).or_insert_with(|| {
                 monitors.push(next);
                 monitors.len() - 1
             }))
         });
-        edges.push(leads_to.collect());
+        edges.push(targets.collect());
     }
     Automaton { monitors, edges }
 }
 
 /// Partitions the monitors into classes that no future history distinguishes (Moore,
 /// *Gedanken-Experiments on Sequential Machines*, 1956).
-fn classes_of(edges: &[Vec<LeadsTo>]) -> Vec<usize> {
+fn classes_of(edges: &[Vec<Target>]) -> Vec<usize> {
     let mut class = vec![0; edges.len()];
     let mut classes = 1;
     loop {
@@ -72,8 +72,8 @@ fn classes_of(edges: &[Vec<LeadsTo>]) -> Vec<usize> {
         let refined: Vec<usize> = (0..edges.len())
             .map(|at| {
                 let successors = edges[at].iter().map(|to| match to {
-                    LeadsTo::Monitor(to) => LeadsTo::Monitor(class[*to]),
-                    LeadsTo::Broken | LeadsTo::Nowhere => *to,
+                    Target::Monitor(to) => Target::Monitor(class[*to]),
+                    Target::Violation | Target::Disabled => *to,
                 });
                 let signature = (class[at], successors.collect::<Vec<_>>());
                 let next = index.len();
@@ -99,15 +99,15 @@ fn counts<S: Specification>(
 ) -> (usize, usize, usize) {
     let Automaton { monitors, edges } = automaton(initial, operations, outputs, clients, abandons);
     let classes = classes_of(&edges);
-    let witness = clients - 1;
+    let observer = clients - 1;
     let free: Vec<usize> =
-        (0..monitors.len()).filter(|&at| !monitors[at].0.waits(&witness)).collect();
+        (0..monitors.len()).filter(|&at| !monitors[at].0.waits(&observer)).collect();
     let distinct: BTreeSet<usize> = free.iter().map(|&at| classes[at]).collect();
     (monitors.len(), free.len(), distinct.len())
 }
 
 #[test]
-fn monitors_of_a_register_are_as_few_as_can_be() {
+fn register_monitor_is_minimal() {
     use RegisterOperation::{Read, Write};
     use RegisterOutput::{Holds, Written};
     // An abandoned write that its client repeats leaves a few pairs of monitors that differ only
@@ -117,16 +117,16 @@ fn monitors_of_a_register_are_as_few_as_can_be() {
         ("two clients and a witness", 3, 0, (2184, 270, 270)),
         ("one client that may give up, and a witness", 2, 1, (784, 126, 122)),
     ];
-    for (sentence, clients, abandons, expected) in table {
+    for (description, clients, abandons, expected) in table {
         let operations = [Read, Write(0), Write(1)];
         let outputs = [Holds(0), Holds(1), Written];
         let found = counts(Register::new(0), &operations, &outputs, clients, abandons);
-        assert_eq!(found, expected, "{sentence}");
+        assert_eq!(found, expected, "{description}");
     }
 }
 
 #[test]
-fn monitors_of_a_lock_are_as_few_as_can_be() {
+fn lock_monitor_is_minimal() {
     use LockOperation::{Acquire, Release};
     use LockOutput::{Granted, NotHeld, Refused, Released};
     let two_holders = [Acquire(0), Acquire(1), Release(0), Release(1)];
@@ -137,9 +137,9 @@ fn monitors_of_a_lock_are_as_few_as_can_be() {
         // An acquire and a release may both be done and leave no trace in the state.
         ("two clients in one name and a witness", 3, 0, &one_holder, (1125, 185, 185)),
     ];
-    for (sentence, clients, abandons, operations, expected) in table {
+    for (description, clients, abandons, operations, expected) in table {
         let outputs = [Granted, Refused, Released, NotHeld];
         let found = counts(Lock::default(), operations, &outputs, clients, abandons);
-        assert_eq!(found, expected, "{sentence}");
+        assert_eq!(found, expected, "{description}");
     }
 }

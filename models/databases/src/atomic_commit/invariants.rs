@@ -2,7 +2,7 @@
 //! Goodman, *Concurrency Control and Recovery in Database Systems*, chapter 7.
 
 use splitbrain::invariants::Agreement;
-use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, broken};
+use splitbrain::{Goal, Invariant, NodeId, Nodes, Observed, RecoveryConfig, violated};
 use splitbrain_models::two_phase_commit::atomic_commit::all_are;
 pub(super) use splitbrain_models::two_phase_commit::atomic_commit::{
     aborted, all_said_yes, committed,
@@ -22,10 +22,10 @@ pub(super) fn agreement<P: AtomicCommit>() -> Invariant<P> {
             };
             match (decided.iter().find(|(_, other)| *other != outcome), outcome) {
                 (Some((other, _)), Phase::Committed) => {
-                    return broken(format!("{node} commits, and {other} has aborted"));
+                    return violated(format!("{node} commits, and {other} has aborted"));
                 }
                 (Some((other, _)), _) => {
-                    return broken(format!("{node} aborts, and {other} has committed"));
+                    return violated(format!("{node} aborts, and {other} has committed"));
                 }
                 (None, _) => {}
             }
@@ -40,9 +40,9 @@ pub(super) fn outcome_known<P: AtomicCommit>() -> Invariant<P> {
         "outcome-known",
         "Without further faults every site that is up comes to know the outcome, even if the \
          coordinator stays down.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| match nodes.iter().position(|it| it.up && !is_decided(P::phase(&it.state))) {
-            Some(at) => broken(format!("{} does not know the outcome", NodeId::at(at))),
+            Some(index) => violated(format!("{} does not know the outcome", NodeId::at(index))),
             None => Ok(()),
         },
     )

@@ -28,13 +28,13 @@ pub(crate) fn is_decided(phase: Phase) -> bool {
 }
 
 /// Sets the one timer that a site runs at a time.
-pub(crate) fn wait<P: AtomicCommit<Timer = Timer>>(timer: Timer, out: &mut Outbox<P>) {
-    stop_waiting(out);
+pub(crate) fn set_timeout<P: AtomicCommit<Timer = Timer>>(timer: Timer, out: &mut Outbox<P>) {
+    cancel_timeouts(out);
     out.set_timer(timer, 100.ms()..200.ms());
 }
 
 /// Casts a nondeterministic vote. A yes gives up the right to abort unilaterally.
-pub(crate) fn votes_yes<P: AtomicCommit<Timer = Timer>>(
+pub(crate) fn cast_vote<P: AtomicCommit<Timer = Timer>>(
     phase: &mut Phase,
     out: &mut Outbox<P>,
 ) -> bool {
@@ -42,18 +42,18 @@ pub(crate) fn votes_yes<P: AtomicCommit<Timer = Timer>>(
     if is_yes {
         *phase = Phase::InDoubt;
         out.emit(Event::SaidYes);
-        wait(Timer::TakeOver, out);
+        set_timeout(Timer::TakeOver, out);
     }
     is_yes
 }
 
 /// Emits the decision and cancels the timers.
-pub(crate) fn conclude<P: AtomicCommit<Timer = Timer>>(outcome: Phase, out: &mut Outbox<P>) {
-    stop_waiting(out);
+pub(crate) fn emit_decision<P: AtomicCommit<Timer = Timer>>(outcome: Phase, out: &mut Outbox<P>) {
+    cancel_timeouts(out);
     out.emit(Event::Decided(outcome));
 }
 
-fn stop_waiting<P: AtomicCommit<Timer = Timer>>(out: &mut Outbox<P>) {
+fn cancel_timeouts<P: AtomicCommit<Timer = Timer>>(out: &mut Outbox<P>) {
     out.cancel_timer(Timer::GiveUp);
     out.cancel_timer(Timer::TakeOver);
 }

@@ -1,8 +1,8 @@
 //! The scenarios shared by both protocols.
 
-use splitbrain::catalog::{Ask, Parameter};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::{Parameter, ScenarioRequest};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Faults, Scenario, Units};
 
 use super::{AtomicCommit, Timer, invariants};
@@ -28,26 +28,31 @@ pub(crate) const RESTARTS: Parameter =
     Parameter { name: "restarts", about: "Number of restarts.", default: 0, range: 0..=10 };
 
 /// Builds the requested scenario for `protocol`.
-pub(crate) fn scenario<P: AtomicCommit<Timer = Timer>>(ask: &Ask<'_>, protocol: P) -> Scenario<P> {
-    let sites = 1 + usize::from(ask.count("participants"));
-    let (crashes, restarts) = (ask.count("crashes"), ask.count("restarts"));
-    let takeovers = ask.count("takeovers");
-    let scenario = Scenario::new(ask.scenario, protocol, sites);
+pub(crate) fn scenario<P: AtomicCommit<Timer = Timer>>(
+    request: &ScenarioRequest<'_>,
+    protocol: P,
+) -> Scenario<P> {
+    let sites = 1 + usize::from(request.count("participants"));
+    let (crashes, restarts) = (request.count("crashes"), request.count("restarts"));
+    let takeovers = request.count("takeovers");
+    let scenario = Scenario::new(request.scenario, protocol, sites);
     let participants = scenario.node_ids().skip(1).collect();
     // There is only one transaction, so short simulations work best.
     let kinds = FaultKinds { clocks: false, ..FaultKinds::ALL };
     let scenario = scenario
         .names(&["coordinator", "n1", "n2", "n3", "n4"][..sites])
         .faults(Faults { crashes, restarts, ..Faults::NONE })
-        .timer("takeovers", |timer| *timer == Timer::TakeOver, Firing::Times(takeovers))
-        .storm(Storm::default().lasts(600.ms(), 1.s()).fault_kinds(kinds).repeats(false))
+        .timer("takeovers", |timer| *timer == Timer::TakeOver, TimerBound::Times(takeovers))
+        .simulation(
+            SimulationConfig::default().lasts(600.ms(), 1.s()).fault_kinds(kinds).repeats(false),
+        )
         .invariant(invariants::agreement())
         .invariant(invariants::all_said_yes(participants))
         .invariant(invariants::outcome_known())
         .goal(invariants::committed())
         .goal(invariants::aborted());
     // A simulation restarts every site before it ends.
-    match crashes > 0 && takeovers > 0 && ask.scenario != "storm" {
+    match crashes > 0 && takeovers > 0 && request.scenario != "storm" {
         true => scenario.goal(invariants::committed_without_coordinator()),
         false => scenario,
     }

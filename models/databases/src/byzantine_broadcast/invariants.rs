@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::liars::{WithLiars, honest};
-use splitbrain::{Calm, Goal, Invariant, NodeId, Nodes, Observed, broken};
+use splitbrain::byzantine::{WithByzantine, honest};
+use splitbrain::{Goal, Invariant, NodeId, Nodes, Observed, RecoveryConfig, violated};
 
 use super::{Broadcast, ByzantineBroadcast, Delivered, SENDER, Value};
 
-type System = WithLiars<ByzantineBroadcast>;
+type System = WithByzantine<ByzantineBroadcast>;
 
 /// Nodes retransmit in turn. They only collect votes, so other timer orders add states but no new
 /// behaviour.
-const CALM: Calm = Calm { overtaken: 1, timeouts: 30 };
+const RECOVERY: RecoveryConfig = RecoveryConfig { overtaken: 1, timeouts: 30 };
 
 /// The honest nodes that have delivered, each with its value.
 fn deliveries(nodes: &Nodes<System>) -> impl Iterator<Item = (NodeId, Value)> {
@@ -19,7 +19,7 @@ fn deliveries(nodes: &Nodes<System>) -> impl Iterator<Item = (NodeId, Value)> {
 }
 
 /// The first honest node that has not delivered.
-fn waiting(nodes: &Nodes<System>) -> Option<NodeId> {
+fn first_undelivered(nodes: &Nodes<System>) -> Option<NodeId> {
     honest(nodes).find(|(_, process)| process.delivered.is_none()).map(|(node, _)| node)
 }
 
@@ -27,10 +27,10 @@ fn waiting(nodes: &Nodes<System>) -> Option<NodeId> {
 pub(super) fn agreement() -> Invariant<System> {
     Invariant::nodes("agreement", "No two honest nodes deliver different values.", |_, nodes| {
         let mut deliveries = deliveries(nodes);
-        let Some((one, value)) = deliveries.next() else { return Ok(()) };
+        let Some((first, value)) = deliveries.next() else { return Ok(()) };
         match deliveries.find(|(_, other)| *other != value) {
             Some((node, other)) => {
-                broken(format!("{one} has delivered {value:?}, and {node} {other:?}"))
+                violated(format!("{first} has delivered {value:?}, and {node} {other:?}"))
             }
             None => Ok(()),
         }
@@ -39,8 +39,8 @@ pub(super) fn agreement() -> Invariant<System> {
 
 /// The book's integrity and no duplication. The monitor stores the values that may be delivered
 /// (all, if the sender is Byzantine) and the nodes that have delivered.
-pub(super) fn integrity(sender_lies: bool) -> Invariant<System> {
-    let values = [Value::A, Value::B].into_iter().filter(|_| sender_lies);
+pub(super) fn integrity(byzantine_sender: bool) -> Invariant<System> {
+    let values = [Value::A, Value::B].into_iter().filter(|_| byzantine_sender);
     Invariant::history(
         "integrity",
         "An honest node delivers at most once, and if the sender is honest, what it has broadcast.",
@@ -52,11 +52,11 @@ pub(super) fn integrity(sender_lies: bool) -> Invariant<System> {
             }
             Observed::Event { node, event: Delivered(value), .. } => {
                 if !broadcast.contains(value) {
-                    return broken(format!("{node} delivers {value:?}, which was not broadcast"));
+                    return violated(format!("{node} delivers {value:?}, which was not broadcast"));
                 }
                 match done.insert(*node) {
                     true => Ok(()),
-                    false => broken(format!("{node} delivers again")),
+                    false => violated(format!("{node} delivers again")),
                 }
             }
             Observed::Crash { .. } | Observed::Restart { .. } => Ok(()),
@@ -69,12 +69,13 @@ pub(super) fn validity() -> Invariant<System> {
     Invariant::recovers_despite_loss(
         "validity",
         "If an honest sender broadcasts, every honest node delivers in the end.",
-        CALM,
+        RECOVERY,
         |_, nodes| {
             let sender = nodes[SENDER.index()].state.honest();
-            match waiting(nodes).filter(|_| sender.is_some_and(|it| it.echoed.is_some())) {
+            match first_undelivered(nodes).filter(|_| sender.is_some_and(|it| it.echoed.is_some()))
+            {
                 Some(node) => {
-                    broken(format!("the sender has broadcast, and {node} does not deliver"))
+                    violated(format!("the sender has broadcast, and {node} does not deliver"))
                 }
                 None => Ok(()),
             }
@@ -87,10 +88,10 @@ pub(super) fn totality() -> Invariant<System> {
     Invariant::recovers_despite_loss(
         "totality",
         "If one honest node delivers, every honest node does in the end.",
-        CALM,
-        |_, nodes| match (deliveries(nodes).next(), waiting(nodes)) {
-            (Some((one, _)), Some(other)) => {
-                broken(format!("{one} has delivered, and {other} does not"))
+        RECOVERY,
+        |_, nodes| match (deliveries(nodes).next(), first_undelivered(nodes)) {
+            (Some((first, _)), Some(other)) => {
+                violated(format!("{first} has delivered, and {other} does not"))
             }
             _ => Ok(()),
         },
@@ -100,7 +101,7 @@ pub(super) fn totality() -> Invariant<System> {
 /// The normal case.
 pub(super) fn all_delivered() -> Goal<System> {
     Goal::nodes("all-delivered", "Every honest node has delivered.", |_, nodes| {
-        waiting(nodes).is_none()
+        first_undelivered(nodes).is_none()
     })
 }
 
@@ -122,8 +123,8 @@ pub(super) fn outvoted() -> Goal<System> {
         "outvoted",
         "A node delivers another value than the sender has told it.",
         |_, nodes| {
-            let mut both = honest(nodes).filter_map(|(_, it)| it.delivered.zip(it.echoed));
-            both.any(|(delivered, echoed)| delivered != echoed)
+            let mut pairs = honest(nodes).filter_map(|(_, it)| it.delivered.zip(it.echoed));
+            pairs.any(|(delivered, echoed)| delivered != echoed)
         },
     )
 }

@@ -25,7 +25,7 @@
 //! `validity` and `totality` keep their names. The fifth, that no node delivers twice, is part of
 //! `integrity`.
 //!
-//! **Byzantine nodes** are provided by the engine (`Scenario::with_liars`); the protocol code is
+//! **Byzantine nodes** are provided by the engine (`Scenario::with_byzantine`); the protocol code is
 //! always honest. A scenario has as many as the protocol claims to tolerate. They may send every
 //! message of the protocol, with every value. `--lies` bounds how many of their messages are
 //! delivered, and 0 removes the bound. `--surplus 1` adds a Byzantine node; two among four nodes
@@ -135,7 +135,7 @@ impl Protocol for ByzantineBroadcast {
     }
 
     fn on_input(&self, process: &mut Process, Broadcast(value): Broadcast, out: &mut Out) {
-        say(Message::Send(value), out);
+        broadcast(Message::Send(value), out);
         self.on_message(process, SENDER, Message::Send(value), out);
     }
 
@@ -147,7 +147,7 @@ impl Protocol for ByzantineBroadcast {
         match message {
             Message::Send(value) => {
                 process.echoed = Some(value);
-                say(Message::Echo(value), out);
+                broadcast(Message::Echo(value), out);
                 self.on_message(process, out.me(), Message::Echo(value), out);
             }
             Message::Echo(value) => {
@@ -180,19 +180,19 @@ impl Protocol for ByzantineBroadcast {
 
     fn on_timeout(&self, process: &mut Process, Repeat: Repeat, out: &mut Out) {
         let sent = process.echoed.filter(|_| out.me() == SENDER).map(Message::Send);
-        let said = [sent, process.echoed.map(Message::Echo), process.ready.map(Message::Ready)];
-        said.into_iter().flatten().for_each(|message| say(message, out));
+        let messages = [sent, process.echoed.map(Message::Echo), process.ready.map(Message::Ready)];
+        messages.into_iter().flatten().for_each(|message| broadcast(message, out));
     }
 
     /// The node's own votes and its delivery survive. The others will retransmit theirs.
     fn restart(&self, crashed: &Process, out: &mut Out) -> Process {
         let Process { echoed, ready, delivered, .. } = *crashed;
         if echoed.or(ready).is_some() {
-            repeat_later(out);
+            schedule_retransmit(out);
         }
-        let own = |vote: Option<Value>| Votes::from_iter(vote.map(|value| (out.me(), value)));
-        let echoes = own(echoed.filter(|_| ready.is_none()));
-        let readies = own(ready.filter(|_| delivered.is_none()));
+        let own_votes = |vote: Option<Value>| Votes::from_iter(vote.map(|value| (out.me(), value)));
+        let echoes = own_votes(echoed.filter(|_| ready.is_none()));
+        let readies = own_votes(ready.filter(|_| delivered.is_none()));
         Process { echoed, ready, delivered, echoes, readies }
     }
 }
@@ -207,7 +207,7 @@ impl ByzantineBroadcast {
     fn become_ready(&self, process: &mut Process, value: Value, out: &mut Out) {
         process.ready = Some(value);
         process.echoes.clear();
-        say(Message::Ready(value), out);
+        broadcast(Message::Ready(value), out);
         self.on_message(process, out.me(), Message::Ready(value), out);
     }
 
@@ -248,11 +248,11 @@ impl ByzantineBroadcast {
     }
 }
 
-fn say(message: Message, out: &mut Out) {
+fn broadcast(message: Message, out: &mut Out) {
     out.broadcast(message);
-    repeat_later(out);
+    schedule_retransmit(out);
 }
 
-fn repeat_later(out: &mut Out) {
+fn schedule_retransmit(out: &mut Out) {
     out.set_timer(Repeat, 100.ms()..200.ms());
 }

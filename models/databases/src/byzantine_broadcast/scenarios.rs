@@ -1,15 +1,17 @@
 //! The scenarios: the cluster size, the Byzantine nodes and their messages.
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
-use splitbrain::liars::{TimerOrLie, WithLiars};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::byzantine::{TimerOrForgery, WithByzantine};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, Faults, Goal, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
 use super::{Broadcast, Bug, ByzantineBroadcast, Message, SENDER, Value, invariants};
 
-type System = WithLiars<ByzantineBroadcast>;
+type System = WithByzantine<ByzantineBroadcast>;
 
 /// Bracha's broadcast in the catalog.
 #[derive(Clone, Copy, Debug)]
@@ -39,70 +41,75 @@ impl Listed for ByzantineBroadcastModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<System>, String> {
-    let nodes = usize::from(ask.count("nodes"));
-    let protocol = ByzantineBroadcast { bug: ask.bug.and_then(Bug::named) };
-    let liars = liars(ask, nodes, protocol.tolerates(nodes))?;
-    let sender_lies = liars.contains(&SENDER);
-    let values = &[Value::A, Value::B][..usize::from(ask.count("values"))];
-    let lies = [Message::Send, Message::Echo, Message::Ready].into_iter();
-    let lies: Vec<Message> = lies.flat_map(|kind| values.iter().copied().map(kind)).collect();
-    let crashes = ask.count("crashes");
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<System>, String> {
+    let nodes = usize::from(request.count("nodes"));
+    let protocol = ByzantineBroadcast { bug: request.bug.and_then(Bug::named) };
+    let byzantine_nodes = byzantine(request, nodes, protocol.tolerates(nodes))?;
+    let byzantine_sender = byzantine_nodes.contains(&SENDER);
+    let values = &[Value::A, Value::B][..usize::from(request.count("values"))];
+    let forgeries = [Message::Send, Message::Echo, Message::Ready].into_iter();
+    let forgeries: Vec<Message> =
+        forgeries.flat_map(|kind| values.iter().copied().map(kind)).collect();
+    let crashes = request.count("crashes");
     let scenario = Scenario::new("byzantine_broadcast", protocol, nodes)
         .names(&["sender"])
         .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
-        .timer("repetitions", |_| true, Firing::Times(ask.count("repetitions")))
-        .storm(storm())
-        .with_liars(liars.iter().map(|liar| (*liar, lies.clone())))
+        .timer("repetitions", |_| true, TimerBound::Times(request.count("repetitions")))
+        .simulation(simulation_config())
+        .with_byzantine(byzantine_nodes.iter().map(|node| (*node, forgeries.clone())))
         .invariant(invariants::agreement());
-    let scenario = match ask.count("lies") {
+    let scenario = match request.count("lies") {
         0 => scenario,
-        lies => scenario.lies_at_most(lies),
+        forgeries => scenario.max_forgeries(forgeries),
     };
-    if ask.scenario == "split" {
-        return match (nodes, &liars[..], values) {
+    if request.scenario == "split" {
+        return match (nodes, &byzantine_nodes[..], values) {
             (5, [SENDER], [_, _]) => Ok(split(scenario)),
             _ => Err("`split` needs five nodes, two values and only a Byzantine sender: use \
                       `lying-sender` otherwise"
                 .to_string()),
         };
     }
-    let scenario = scenario.invariant(invariants::integrity(sender_lies));
-    let scenario = match sender_lies {
+    let scenario = scenario.invariant(invariants::integrity(byzantine_sender));
+    let scenario = match byzantine_sender {
         true => scenario.invariant(invariants::totality()),
         false => scenario
             .client([(To::Node(SENDER), Broadcast(Value::A))])
             .invariant(invariants::validity()),
     };
-    Ok(goals(sender_lies, values).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(byzantine_sender, values).into_iter().fold(scenario, Scenario::goal))
 }
 
 /// Returns the Byzantine nodes: the sender if requested, then the highest-numbered nodes.
-fn liars(ask: &Ask<'_>, nodes: usize, tolerated: usize) -> Result<Vec<NodeId>, String> {
-    let many = tolerated + usize::from(ask.count("surplus"));
-    let sender = (ask.get("sender-lies") == 1).then_some(SENDER);
-    if many == 0 && sender.is_some() {
+fn byzantine(
+    request: &ScenarioRequest<'_>,
+    nodes: usize,
+    tolerated: usize,
+) -> Result<Vec<NodeId>, String> {
+    let count = tolerated + usize::from(request.count("surplus"));
+    let sender = (request.get("sender-lies") == 1).then_some(SENDER);
+    if count == 0 && sender.is_some() {
         return Err(format!(
             "{nodes} nodes tolerate no Byzantine node: use four or more, or raise `surplus`"
         ));
     }
-    if many + 2 > nodes {
+    if count + 2 > nodes {
         return Err(format!(
-            "{many} Byzantine nodes of {nodes} leave fewer than two honest ones: lower `surplus`"
+            "{count} Byzantine nodes of {nodes} leave fewer than two honest ones: lower `surplus`"
         ));
     }
-    Ok(sender.into_iter().chain((1..nodes).rev().map(NodeId::at)).take(many).collect())
+    Ok(sender.into_iter().chain((1..nodes).rev().map(NodeId::at)).take(count).collect())
 }
 
 /// Starts after the sender has sent A to n1 and n2, and B to n3 and n4. No node should deliver.
 fn split(scenario: Scenario<System>) -> Scenario<System> {
-    let sends = |(node, value)| {
-        let lie = TimerOrLie::Lie { from: SENDER, message: Message::Send(value) };
-        Step::new(NodeId(node), Act::Timeout(lie))
+    let send_step = |(node, value)| {
+        let forgery = TimerOrForgery::Lie { from: SENDER, message: Message::Send(value) };
+        Step::new(NodeId(node), Act::Timeout(forgery))
     };
     let halves = [(1, Value::A), (2, Value::A), (3, Value::B), (4, Value::B)];
     scenario
-        .after("the sender has told two nodes A, and two B", halves.map(sends).to_vec())
+        .after("the sender has told two nodes A, and two B", halves.map(send_step).to_vec())
         .node_constraint("a node hears only of the value that it has echoed", |_, _, node| {
             node.state.honest().is_none_or(|process| {
                 let mut votes = process.echoes.iter().chain(&process.readies);
@@ -204,18 +211,18 @@ const SCENARIOS: &[ScenarioInfo] = &[
 ];
 
 /// Returns the goals that are reachable with these parameters.
-fn goals(sender_lies: bool, values: &[Value]) -> Vec<Goal<System>> {
+fn goals(byzantine_sender: bool, values: &[Value]) -> Vec<Goal<System>> {
     let reachable = [
         (true, invariants::all_delivered()),
-        (sender_lies, invariants::left_out()),
-        (sender_lies && values.len() > 1, invariants::outvoted()),
+        (byzantine_sender, invariants::left_out()),
+        (byzantine_sender && values.len() > 1, invariants::outvoted()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(enabled, goal)| enabled.then_some(goal)).collect()
 }
 
 /// The simulation settings. There is only one broadcast, so short runs work best.
-fn storm() -> Storm<ByzantineBroadcast> {
-    Storm::default()
+fn simulation_config() -> SimulationConfig<ByzantineBroadcast> {
+    SimulationConfig::default()
         .lasts(500.ms(), 1.s())
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .repeats(false)

@@ -29,7 +29,7 @@ impl Replica {
         out: &mut Out,
     ) -> Proposal {
         let interferes = |other: &Proposal| match (proposal.command, other.command) {
-            (Some(one), Some(other)) => one.interferes(other),
+            (Some(ours), Some(other)) => ours.interferes(other),
             (None, _) | (_, None) => true,
         };
         let known: VersionVector = (self.log.iter())
@@ -60,7 +60,7 @@ impl Replica {
 impl EPaxos {
     /// Handles a `PreAcceptOk`. While all replies are unchanged, the leader waits for a fast
     /// quorum. If that does not arrive, it times out and recovers its own instance.
-    pub(super) fn note_pre_accepted(
+    pub(super) fn on_pre_accept_ok(
         &self,
         replica: &mut Replica,
         instance: Instance,
@@ -69,23 +69,23 @@ impl EPaxos {
         out: &mut Out,
     ) {
         let open = replica.open(instance);
-        let (Some(Round::PreAccepting(answers)), Some(own)) = (&mut open.round, &open.vote) else {
+        let (Some(Round::PreAccepting(replies)), Some(own)) = (&mut open.round, &open.vote) else {
             unreachable!("only who has sent PreAccept is answered");
         };
-        answers.insert(from, deps);
+        replies.insert(from, deps);
         let mut proposal = own.proposal.clone();
-        if own.ballot.round == 0 && answers.values().all(|deps| *deps == proposal.deps) {
-            if answers.len() + 1 == 2 * self.f {
+        if own.ballot.round == 0 && replies.values().all(|deps| *deps == proposal.deps) {
+            if replies.len() + 1 == 2 * self.f {
                 self.commit(replica, instance, proposal, Path::Fast, out);
             }
-        } else if answers.len() >= self.f {
-            answers.values().for_each(|deps| proposal.deps.merge(deps));
+        } else if replies.len() >= self.f {
+            replies.values().for_each(|deps| proposal.deps.merge(deps));
             replica.begin_accept(instance, proposal, out);
         }
     }
 
     /// The end of phase 2.
-    pub(super) fn note_accepted(
+    pub(super) fn on_accept_ok(
         &self,
         replica: &mut Replica,
         instance: Instance,
@@ -120,7 +120,7 @@ impl EPaxos {
                 out.mark(Bug::WaitsForUnseen.name());
                 continue;
             }
-            replica.learn_of(dependency, out);
+            replica.track(dependency, out);
         }
         if path != Path::Told {
             out.broadcast(Message::Commit { instance, proposal: proposal.clone() });

@@ -15,12 +15,15 @@ impl EPaxos {
     pub(super) fn execute(&self, replica: &mut Replica, latest: Instance, out: &mut Out) {
         let pending: Vec<(Instance, &Record)> = replica.pending().collect();
         let mut ready: Vec<(usize, Instance)> = (pending.iter())
-            .filter_map(|(instance, _)| Some((replica.reach(*instance, &pending)?, *instance)))
+            .filter_map(|(instance, _)| {
+                Some((replica.reachable_count(*instance, &pending)?, *instance))
+            })
             .collect();
         ready.sort_unstable();
         if self.bug == Some(Bug::CycleAsCommitted) {
             let agreed = ready.clone();
-            ready.sort_by_key(|(reach, instance)| (*reach, *instance == latest));
+            ready
+                .sort_by_key(|(reachable_count, instance)| (*reachable_count, *instance == latest));
             if ready != agreed {
                 out.mark(Bug::CycleAsCommitted.name());
             }
@@ -34,7 +37,7 @@ impl EPaxos {
 impl Replica {
     /// Returns the number of pending instances reachable from `start`, including itself, or `None`
     /// if one of them is not committed.
-    fn reach(&self, start: Instance, pending: &[(Instance, &Record)]) -> Option<usize> {
+    fn reachable_count(&self, start: Instance, pending: &[(Instance, &Record)]) -> Option<usize> {
         let (mut deps, mut reached) = (VersionVector::new(), 0);
         loop {
             let before = std::mem::take(&mut reached);
@@ -63,7 +66,7 @@ impl Replica {
         let Some(command) = command else { return };
         let Request { client, serial } = command.request();
         let add = Add { add: u32::from(matches!(command, Command::Update(_))) };
-        let answer = match self.applied.seen(client, serial) {
+        let reply = match self.applied.seen(client, serial) {
             Seen::New => {
                 Some(self.applied.apply(&machine::Request { client, serial, command: add }))
             }
@@ -72,7 +75,7 @@ impl Replica {
             Seen::Old => None,
         };
         out.emit(Event::Executed(instance, self.applied.machine.0));
-        if let Some(total) = answer.filter(|_| instance.leader == out.me()) {
+        if let Some(total) = reply.filter(|_| instance.leader == out.me()) {
             out.emit(Event::Replied(command, total));
         }
     }

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use splitbrain::invariants::Agreement;
-use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, Units, broken};
+use splitbrain::{
+    Goal, Invariant, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig, Units, violated,
+};
 use splitbrain_models::parts::counted::{Counted, Seen};
 
 use super::{Command, EPaxos, Event, Instance, Path, Proposal, Record};
@@ -25,7 +27,7 @@ impl Counted for EPaxos {
 }
 
 /// Formats a proposal.
-fn named(proposal: &Proposal) -> String {
+fn describe(proposal: &Proposal) -> String {
     let Some(command) = proposal.command else { return "a no-op".to_string() };
     let client = command.request().client;
     match proposal.deps.is_empty() {
@@ -43,7 +45,7 @@ pub(super) fn consistency() -> Invariant<EPaxos> {
         |committed, observed| match observed {
             Observed::Event { node, event: Event::Committed(instance, proposal, _), .. } => {
                 committed.agree_or(*instance, proposal.clone(), |instance, first, second| {
-                    let (first, second) = (named(first), named(second));
+                    let (first, second) = (describe(first), describe(second));
                     format!("{node} commits {second} in {instance}, which had {first}")
                 })
             }
@@ -67,13 +69,13 @@ pub(super) fn interference_ordered() -> Invariant<EPaxos> {
             else {
                 return Ok(());
             };
-            let unordered = committed.iter().find(|(other, its)| {
-                its.command.is_some_and(|its| its.interferes(command))
+            let unordered = committed.iter().find(|(other, theirs)| {
+                theirs.command.is_some_and(|theirs| theirs.interferes(command))
                     && !other.is_among(&proposal.deps)
-                    && !instance.is_among(&its.deps)
+                    && !instance.is_among(&theirs.deps)
             });
             if let Some((other, _)) = unordered {
-                return broken(format!(
+                return violated(format!(
                     "{other} and {instance} interfere, and neither depends on the other"
                 ));
             }
@@ -104,7 +106,7 @@ pub(super) fn all_executed() -> Invariant<EPaxos> {
     Invariant::recovers_despite_loss(
         "all-executed",
         "Without further faults every replica that is up executes all instances that it knows of.",
-        Calm::default(),
+        RecoveryConfig::default(),
         nothing_is_pending,
     )
 }
@@ -112,14 +114,14 @@ pub(super) fn all_executed() -> Invariant<EPaxos> {
 /// The same for a single timed run. A simulation leaves dozens of instances open, which have too
 /// many schedules to enumerate.
 pub(super) fn all_executed_in_time() -> Invariant<EPaxos> {
-    let Invariant { name, sentence, .. } = all_executed();
-    Invariant::converges(name, sentence, 20.s(), nothing_is_pending)
+    let Invariant { name, sentence: description, .. } = all_executed();
+    Invariant::converges(name, description, 20.s(), nothing_is_pending)
 }
 
-fn nothing_is_pending(_: &EPaxos, nodes: &Nodes<EPaxos>) -> Held {
-    for (at, node) in nodes.iter().enumerate().filter(|(_, node)| node.up) {
+fn nothing_is_pending(_: &EPaxos, nodes: &Nodes<EPaxos>) -> InvariantResult {
+    for (index, node) in nodes.iter().enumerate().filter(|(_, node)| node.up) {
         if let Some((instance, _)) = node.state.pending().next() {
-            return broken(format!("{} has not executed {instance}", NodeId::at(at)));
+            return violated(format!("{} has not executed {instance}", NodeId::at(index)));
         }
     }
     Ok(())
@@ -155,14 +157,19 @@ pub(super) fn no_op() -> Goal<EPaxos> {
 
 /// The dependency graph can have cycles.
 pub(super) fn cycle() -> Goal<EPaxos> {
-    Goal::seen("cycle", "A replica executes two commands that depend on each other.", |_, seen| {
-        let Observed::Event { event: Event::Executed(instance, _), state, .. } = seen else {
-            return false;
-        };
-        let Record::Executed(proposal) = &state.log[instance] else { return false };
-        proposal.deps.iter().map(|(leader, number)| Instance { leader, number }).any(|other| {
-            let its = state.log.get(&other).and_then(Record::proposal);
-            other != *instance && its.is_some_and(|its| instance.is_among(&its.deps))
-        })
-    })
+    Goal::seen(
+        "cycle",
+        "A replica executes two commands that depend on each other.",
+        |_, observed| {
+            let Observed::Event { event: Event::Executed(instance, _), state, .. } = observed
+            else {
+                return false;
+            };
+            let Record::Executed(proposal) = &state.log[instance] else { return false };
+            proposal.deps.iter().map(|(leader, number)| Instance { leader, number }).any(|other| {
+                let theirs = state.log.get(&other).and_then(Record::proposal);
+                other != *instance && theirs.is_some_and(|theirs| instance.is_among(&theirs.deps))
+            })
+        },
+    )
 }

@@ -103,7 +103,7 @@ impl Protocol for EPaxos {
         let leader = out.me();
         let used = replica.log.keys().filter(|instance| instance.leader == leader).count();
         let instance = Instance { leader, number: used as u32 + 1 };
-        replica.learn_of(instance, out);
+        replica.track(instance, out);
         replica.open(instance).promised = Ballot { round: 0, proposer: leader };
         replica.begin_pre_accept(instance, command, out);
     }
@@ -113,7 +113,7 @@ impl Protocol for EPaxos {
             return;
         }
         let instance = message.instance();
-        replica.learn_of(instance, out);
+        replica.track(instance, out);
         match (&replica.log[&instance], message) {
             (Record::Open(_), Message::PreAccept { ballot, proposal, .. }) => {
                 let deps = replica.pre_accept(instance, ballot, proposal, out).deps;
@@ -134,13 +134,13 @@ impl Protocol for EPaxos {
             (Record::Open(_), Message::Prepare { .. }) => {}
 
             (Record::Open(_), Message::PreAcceptOk { deps, .. }) => {
-                self.note_pre_accepted(replica, instance, from, deps, out);
+                self.on_pre_accept_ok(replica, instance, from, deps, out);
             }
             (Record::Open(_), Message::AcceptOk { .. }) => {
-                self.note_accepted(replica, instance, from, out);
+                self.on_accept_ok(replica, instance, from, out);
             }
             (Record::Open(_), Message::PrepareOk { vote, .. }) => {
-                self.note_promised(replica, instance, from, vote, out);
+                self.on_prepare_ok(replica, instance, from, vote, out);
             }
 
             // Only `Prepare` is not stale here.
@@ -178,7 +178,7 @@ impl Protocol for EPaxos {
             {
                 out.mark(Bug::PreAcceptForgotten.name());
             }
-            wait_for(*instance, out);
+            set_recovery_timer(*instance, out);
         }
         replica
     }
@@ -217,12 +217,12 @@ impl Replica {
     }
 
     /// Records `instance` and all earlier instances of its leader, and starts a timer for each.
-    fn learn_of(&mut self, instance: Instance, out: &mut Out) {
+    fn track(&mut self, instance: Instance, out: &mut Out) {
         for number in (1..=instance.number).rev() {
             let earlier = Instance { number, ..instance };
-            let Entry::Vacant(place) = self.log.entry(earlier) else { break };
-            place.insert(Record::Open(Open::default()));
-            wait_for(earlier, out);
+            let Entry::Vacant(entry) = self.log.entry(earlier) else { break };
+            entry.insert(Record::Open(Open::default()));
+            set_recovery_timer(earlier, out);
         }
     }
 
@@ -235,21 +235,21 @@ impl Replica {
 
     /// Promises `ballot` if it is higher, abandoning the replica's own round and resetting the
     /// timer.
-    fn raise(&mut self, instance: Instance, ballot: Ballot, out: &mut Out) {
+    fn raise_ballot(&mut self, instance: Instance, ballot: Ballot, out: &mut Out) {
         let open = self.open(instance);
         if ballot > open.promised {
             (open.promised, open.round) = (ballot, None);
-            wait_for(instance, out);
+            set_recovery_timer(instance, out);
         }
     }
 
     fn vote(&mut self, instance: Instance, vote: Vote, out: &mut Out) {
-        self.raise(instance, vote.ballot, out);
+        self.raise_ballot(instance, vote.ballot, out);
         self.open(instance).vote = Some(vote);
     }
 }
 
 /// The range is wide, so that one recovery usually finishes before the next begins.
-fn wait_for(instance: Instance, out: &mut Out) {
+fn set_recovery_timer(instance: Instance, out: &mut Out) {
     out.set_timer(Recover(instance), 50.ms()..1_500.ms());
 }

@@ -34,13 +34,13 @@ impl EPaxos {
             out.mark(Bug::OneBallot.name());
             vote.ballot = open.promised;
         }
-        replica.raise(instance, ballot, out);
+        replica.raise_ballot(instance, ballot, out);
         vote
     }
 
     /// Lines 30 to 37. A replica that has committed replies with `Commit`, which covers lines 28
     /// and 29.
-    pub(super) fn note_promised(
+    pub(super) fn on_prepare_ok(
         &self,
         replica: &mut Replica,
         instance: Instance,
@@ -48,22 +48,22 @@ impl EPaxos {
         vote: Option<Vote>,
         out: &mut Out,
     ) {
-        let Some(Round::Preparing(answers)) = &mut replica.open(instance).round else {
+        let Some(Round::Preparing(replies)) = &mut replica.open(instance).round else {
             unreachable!("only who has sent Prepare is answered");
         };
-        answers.insert(from, vote);
-        if answers.len() <= self.f {
+        replies.insert(from, vote);
+        if replies.len() <= self.f {
             return;
         }
-        let votes: Vec<&Vote> = answers.values().flatten().collect();
+        let votes: Vec<&Vote> = replies.values().flatten().collect();
         let accepted = votes.iter().copied().filter(|vote| vote.stage == Stage::Accepted);
-        let bound = accepted.max_by_key(|vote| vote.ballot).or_else(|| {
+        let forced = accepted.max_by_key(|vote| vote.ballot).or_else(|| {
             // A leader that has promised has not committed on the fast path, and never will.
-            let is_silent = !answers.contains_key(&instance.leader);
-            is_silent.then(|| self.perhaps_fast(&votes, out)).flatten()
+            let is_leader_absent = !replies.contains_key(&instance.leader);
+            is_leader_absent.then(|| self.possible_fast_vote(&votes, out)).flatten()
         });
-        let bound = bound.map(|vote| vote.proposal.clone());
-        match (bound, votes.iter().find_map(|vote| vote.proposal.command)) {
+        let forced = forced.map(|vote| vote.proposal.clone());
+        match (forced, votes.iter().find_map(|vote| vote.proposal.command)) {
             (Some(proposal), _) => replica.begin_accept(instance, proposal, out),
             (None, Some(command)) => replica.begin_pre_accept(instance, command, out),
             (None, None) => replica.begin_accept(instance, Proposal::default(), out),
@@ -72,13 +72,13 @@ impl EPaxos {
 
     /// Line 32. A fast quorum lacks one replica, so f of f + 1 have its vote. With the leader those
     /// f are a majority that had nothing to add, so the vote is safe even if it was not committed.
-    fn perhaps_fast<'a>(&self, votes: &[&'a Vote], out: &mut Out) -> Option<&'a Vote> {
-        let counts = |vote: &&Vote| match self.bug {
+    fn possible_fast_vote<'a>(&self, votes: &[&'a Vote], out: &mut Out) -> Option<&'a Vote> {
+        let is_candidate = |vote: &&Vote| match self.bug {
             Some(Bug::AnyPreAccept) => vote.ballot.round == 0,
             _ => vote.stage == Stage::Unchanged,
         };
         let is_shared = |vote: &&Vote| votes.iter().filter(|it| *it == vote).count() >= self.f;
-        let vote = votes.iter().copied().filter(counts).find(is_shared)?;
+        let vote = votes.iter().copied().filter(is_candidate).find(is_shared)?;
         if vote.stage != Stage::Unchanged {
             out.mark(Bug::AnyPreAccept.name());
         }

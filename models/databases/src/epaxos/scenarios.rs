@@ -1,9 +1,11 @@
 //! The scenarios: which replicas receive commands, recover instances and crash.
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
 use splitbrain::play::Highlights;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
 use splitbrain_models::parts::ballot::Ballot;
 use splitbrain_models::parts::counted::{self, Request};
@@ -42,16 +44,16 @@ impl Listed for EPaxosModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<EPaxos>, String> {
-    let f = usize::from(ask.count("f"));
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<EPaxos>, String> {
+    let f = usize::from(request.count("f"));
     let nodes = 2 * f + 1;
-    let named = |parameter| nodes_named(ask, parameter, 0..nodes as u8, "set `f` higher");
-    let recoveries = match named("turns")? {
-        turns if turns.is_empty() => Firing::Times(ask.count("recoveries")),
-        turns => Firing::Turns(turns),
+    let node_list = |parameter| nodes_named(request, parameter, 0..nodes as u8, "set `f` higher");
+    let recoveries = match node_list("turns")? {
+        turns if turns.is_empty() => TimerBound::Times(request.count("recoveries")),
+        turns => TimerBound::Turns(turns),
     };
-    let (crashes, restarts) = (ask.count("crashes"), ask.count("restarts"));
-    let protocol = EPaxos { f, bug: ask.bug.and_then(Bug::named) };
+    let (crashes, restarts) = (request.count("crashes"), request.count("restarts"));
+    let protocol = EPaxos { f, bug: request.bug.and_then(Bug::named) };
     let mut scenario = Scenario::new("epaxos", protocol, nodes)
         .links(Links::Set)
         .faults(Faults { crashes, restarts, ..Faults::NONE })
@@ -59,34 +61,36 @@ fn build(ask: &Ask<'_>) -> Result<Scenario<EPaxos>, String> {
         .invariant(invariants::consistency())
         .invariant(invariants::interference_ordered())
         .invariant(invariants::execution_consistency());
-    scenario = match ask.scenario {
+    scenario = match request.scenario {
         // Abandoned commands have too many orders for a linearizability check.
-        "storm-busy" => scenario.storm(busy()),
-        _ => scenario.storm(storm()).invariant(counted::linearizability()),
+        "storm-busy" => scenario.simulation(busy_config()),
+        _ => scenario.simulation(simulation_config()).invariant(counted::linearizability()),
     };
     // Checking recovery from every state costs many times the search itself.
-    if ask.get("calm") == 1 {
-        scenario = scenario.invariant(match ask.scenario.starts_with("storm") {
+    if request.get("calm") == 1 {
+        scenario = scenario.invariant(match request.scenario.starts_with("storm") {
             true => invariants::all_executed_in_time(),
             false => invariants::all_executed(),
         });
     }
-    let updates = named("updates")?.into_iter().map(|at| (at, Command::Update as fn(_) -> _));
-    let queries = named("queries")?.into_iter().map(|at| (at, Command::Query as fn(_) -> _));
-    for (client, (at, command)) in (0..).zip(updates.chain(queries)) {
-        scenario = scenario.client([(To::Node(at), command(first_request(client)))]);
+    let updates =
+        node_list("updates")?.into_iter().map(|node| (node, Command::Update as fn(_) -> _));
+    let queries =
+        node_list("queries")?.into_iter().map(|node| (node, Command::Query as fn(_) -> _));
+    for (client, (node, command)) in (0..).zip(updates.chain(queries)) {
+        scenario = scenario.client([(To::Node(node), command(first_request(client)))]);
     }
-    if ask.scenario == "ballots" {
-        if (f, ask.get("updates")) != (1, 13) {
+    if request.scenario == "ballots" {
+        if (f, request.get("updates")) != (1, 13) {
             return Err("`ballots` begins with updates at n0 and n2 of three replicas: leave `f` \
                         and `updates` as they are, or take another scenario"
                 .to_string());
         }
         scenario = scenario
-            .timer("recoveries of n0.1", |timer| timer.0.leader == NodeId(0), Firing::Times(0))
+            .timer("recoveries of n0.1", |timer| timer.0.leader == NodeId(0), TimerBound::Times(0))
             .after("n2 has accepted its own update with a dependency on that of n0", slow_path());
     }
-    Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
 fn first_request(client: u8) -> Request {
@@ -97,15 +101,15 @@ fn first_request(client: u8) -> Request {
 fn slow_path() -> Vec<Step<EPaxos>> {
     let (n0, n2) = (NodeId(0), NodeId(2));
     let update = |client| Command::Update(first_request(client));
-    let asks = |client| Act::Input { client: ClientId(client), input: update(client) };
+    let input = |client| Act::Input { client: ClientId(client), input: update(client) };
     let (instance, ballot) =
         (Instance { leader: n2, number: 1 }, Ballot { round: 0, proposer: n2 });
     let proposal = Proposal { command: Some(update(1)), deps: VersionVector::new() };
     let pre_accept = Message::PreAccept { instance, ballot, proposal };
     let added = Message::PreAcceptOk { instance, ballot, deps: [(n0, 1)].into_iter().collect() };
     vec![
-        Step::new(n0, asks(0)),
-        Step::new(n2, asks(1)),
+        Step::new(n0, input(0)),
+        Step::new(n2, input(1)),
         Step::new(n0, Act::Deliver { from: n2, message: pre_accept }),
         Step::new(n2, Act::Deliver { from: n0, message: added }),
     ]
@@ -218,29 +222,29 @@ const SCENARIOS: &[ScenarioInfo] = &[
 ];
 
 /// Returns the goals that are reachable with these parameters.
-fn goals(ask: &Ask<'_>) -> Vec<Goal<EPaxos>> {
-    let simulates = ask.scenario.starts_with("storm");
+fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<EPaxos>> {
+    let is_simulation = request.scenario.starts_with("storm");
     // The leaders of all commands, updates first.
-    let leaders = format!("{}{}", ask.get("updates"), ask.get("queries"));
-    let rivals = leaders.chars().any(|digit| digit != '0' && !leaders.starts_with(digit));
-    let recoveries = ask.get("recoveries") > 0 || ask.get("turns") > 0;
+    let leaders = format!("{}{}", request.get("updates"), request.get("queries"));
+    let has_conflict = leaders.chars().any(|digit| digit != '0' && !leaders.starts_with(digit));
+    let recoveries = request.get("recoveries") > 0 || request.get("turns") > 0;
     let reachable = [
         (true, counted::updated()),
-        (simulates || ask.get("queries") > 0, counted::queried()),
-        (ask.scenario != "ballots", invariants::fast_path()),
-        (rivals, invariants::slow_path()),
-        (rivals, invariants::cycle()),
-        (simulates || recoveries, invariants::recovered()),
-        (simulates || ask.get("recoveries") > 1, invariants::no_op()),
+        (is_simulation || request.get("queries") > 0, counted::queried()),
+        (request.scenario != "ballots", invariants::fast_path()),
+        (has_conflict, invariants::slow_path()),
+        (has_conflict, invariants::cycle()),
+        (is_simulation || recoveries, invariants::recovered()),
+        (is_simulation || request.get("recoveries") > 1, invariants::no_op()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(enabled, goal)| enabled.then_some(goal)).collect()
 }
 
 /// Three clients send eight commands each, and retry until they get a reply.
-fn storm() -> Storm<EPaxos> {
-    Storm::default()
+fn simulation_config() -> SimulationConfig<EPaxos> {
+    SimulationConfig::default()
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-        .clients(3, |_, client, asked| (asked < 8).then(|| (To::Any, command(client, asked))))
+        .clients(3, |_, client, serial| (serial < 8).then(|| (To::Any, command(client, serial))))
         .answered(|event| match event {
             Event::Replied(command, _) => {
                 Some((command.request().client, command.request().serial.0))
@@ -253,17 +257,17 @@ fn storm() -> Storm<EPaxos> {
 
 /// Eight clients send twelve commands each without waiting for replies. Only links fail, so
 /// replicas keep taking instances from each other.
-fn busy() -> Storm<EPaxos> {
-    Storm { answered: None, ..storm() }
+fn busy_config() -> SimulationConfig<EPaxos> {
+    SimulationConfig { answered: None, ..simulation_config() }
         .fault_kinds(FaultKinds { loss: true, patterns: true, ..FaultKinds::NONE })
-        .clients(8, |_, client, asked| (asked < 12).then(|| (To::Any, command(client, asked))))
+        .clients(8, |_, client, serial| (serial < 12).then(|| (To::Any, command(client, serial))))
         .lasts(20.s(), 2.s())
 }
 
-/// Returns command number `asked` of a simulated client. Every third one is a read.
-fn command(client: ClientId, asked: u32) -> Command {
-    let request = Request { client, serial: Serial(asked) };
-    match (asked + u32::from(client.0)) % 3 {
+/// Returns command number `serial` of a simulated client. Every third one is a read.
+fn command(client: ClientId, serial: u32) -> Command {
+    let request = Request { client, serial: Serial(serial) };
+    match (serial + u32::from(client.0)) % 3 {
         2 => Command::Query(request),
         _ => Command::Update(request),
     }

@@ -6,13 +6,13 @@ use super::{Broker, Bug, Epoch, Event, Kafka, Out, Role, Timer};
 impl Kafka {
     /// The broker follows in a new epoch. Even under the same leader it must compare logs first: it
     /// may have missed an epoch of another.
-    pub(super) fn follow(&self, broker: &mut Broker, out: &mut Out) {
+    pub(super) fn become_follower(&self, broker: &mut Broker, out: &mut Out) {
         out.cancel_timer(Timer::Lag);
         broker.role = match self.bug {
             _ if broker.log.end() == 0 => Role::Follower,
             Some(Bug::TruncatesToHighWatermark) => {
                 out.mark(Bug::TruncatesToHighWatermark.name());
-                broker.cut(broker.high_watermark, out);
+                broker.truncate_to(broker.high_watermark, out);
                 Role::Follower
             }
             Some(Bug::UnfencedFetch) => {
@@ -21,30 +21,30 @@ impl Kafka {
             }
             _ => Role::Truncating,
         };
-        broker.ask(out);
+        broker.send_request(out);
     }
 
     /// KIP-279: the leader's records of the epoch `found` end at `end`, and it has none of the
     /// later epochs in this log. Logs that have a record in common agree up to it.
     pub(super) fn truncate(&self, broker: &mut Broker, found: Epoch, end: usize, out: &mut Out) {
-        let has_asked = match self.bug == Some(Bug::UnfencedFetch) {
+        let is_expected = match self.bug == Some(Bug::UnfencedFetch) {
             true => broker.role == Role::Follower,
             false => broker.role == Role::Truncating,
         };
-        if !has_asked {
+        if !is_expected {
             return;
         }
         if self.bug == Some(Bug::EndOffsetAlone) && found != broker.log.last_epoch() {
             out.mark(Bug::EndOffsetAlone.name());
-            broker.cut(end, out);
+            broker.truncate_to(end, out);
             broker.role = Role::Follower;
-            return broker.ask(out);
+            return broker.send_request(out);
         }
-        broker.cut(end.min(broker.log.end_of(found)), out);
+        broker.truncate_to(end.min(broker.log.end_of(found)), out);
         if broker.log.end() == 0 || broker.log.last_epoch() == found {
             broker.role = Role::Follower;
         }
-        broker.ask(out);
+        broker.send_request(out);
     }
 }
 
@@ -58,12 +58,12 @@ impl Broker {
         self.log.0.extend(&records);
         self.high_watermark = self.high_watermark.max(high_watermark.min(self.log.end()));
         if !records.is_empty() {
-            self.ask(out);
+            self.send_request(out);
         }
     }
 
     /// Truncates the log at `offset`.
-    fn cut(&mut self, offset: usize, out: &mut Out) {
+    fn truncate_to(&mut self, offset: usize, out: &mut Out) {
         if offset < self.log.end() {
             self.log.0.truncate(offset);
             self.high_watermark = self.high_watermark.min(offset);

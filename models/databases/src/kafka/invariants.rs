@@ -1,7 +1,9 @@
 //! The invariants and goals.
 
 use splitbrain::invariants::{LeaderCompleteness, common_prefix};
-use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, broken};
+use splitbrain::{
+    Goal, Invariant, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig, violated,
+};
 
 use super::{Broker, CONTROLLER, Epoch, Event, Kafka, Partition, State};
 
@@ -15,8 +17,8 @@ fn partition(nodes: &Nodes<Kafka>) -> &Partition {
 
 /// Returns all brokers, including crashed ones, whose logs are on disk.
 fn brokers(nodes: &Nodes<Kafka>) -> impl Iterator<Item = (NodeId, &Broker)> {
-    nodes.iter().enumerate().filter_map(|(at, node)| match &node.state {
-        State::Broker(broker) => Some((NodeId::at(at), broker)),
+    nodes.iter().enumerate().filter_map(|(index, node)| match &node.state {
+        State::Broker(broker) => Some((NodeId::at(index), broker)),
         State::Controller(_) => None,
     })
 }
@@ -34,12 +36,12 @@ pub(super) fn strong_isr() -> Invariant<Kafka> {
          controller's ISR has.",
         |_, nodes| {
             let isr = &partition(nodes).isr;
-            for (one, leader) in brokers(nodes).filter(|(_, broker)| broker.leads()) {
+            for (id, leader) in brokers(nodes).filter(|(_, broker)| broker.leads()) {
                 for (other, member) in brokers(nodes).filter(|(other, _)| isr.contains(other)) {
                     let offset = common_prefix(committed(leader), &member.log.0);
                     if let Some(epoch) = committed(leader).get(offset) {
-                        return broken(format!(
-                            "{one} has committed a record of epoch {epoch} at offset {offset}, and \
+                        return violated(format!(
+                            "{id} has committed a record of epoch {epoch} at offset {offset}, and \
                              {other} is in the ISR without it"
                         ));
                     }
@@ -71,7 +73,7 @@ pub(super) fn leader_completeness() -> Invariant<Kafka> {
                     committed.lead(node, epoch, has).or_else(|lost| {
                         // The monitor speaks of Raft's terms and entries.
                         let reason = lost.reason().replace("term", "epoch");
-                        broken(reason.replace("entry", "the record at offset"))
+                        violated(reason.replace("entry", "the record at offset"))
                     })
                 }
                 Event::Truncated | Event::Shrunk | Event::Expanded => Ok(()),
@@ -86,14 +88,14 @@ pub(super) fn no_divergence() -> Invariant<Kafka> {
         "no-divergence",
         "Below their high watermarks, any two brokers have the same records.",
         |_, nodes| {
-            for (one, first) in brokers(nodes) {
-                for (other, second) in brokers(nodes).filter(|(other, _)| *other > one) {
+            for (id, first) in brokers(nodes) {
+                for (other, second) in brokers(nodes).filter(|(other, _)| *other > id) {
                     let (first, second) = (committed(first), committed(second));
                     let offset = common_prefix(first, second);
-                    if let (Some(this), Some(that)) = (first.get(offset), second.get(offset)) {
-                        return broken(format!(
-                            "at offset {offset}, {one} has committed a record of epoch {this}, and \
-                             {other} one of epoch {that}"
+                    if let (Some(left), Some(right)) = (first.get(offset), second.get(offset)) {
+                        return violated(format!(
+                            "at offset {offset}, {id} has committed a record of epoch {left}, and \
+                             {other} one of epoch {right}"
                         ));
                     }
                 }
@@ -110,33 +112,33 @@ pub(super) fn in_sync_in_the_end() -> Invariant<Kafka> {
         "Without further faults every broker that runs comes to be in the ISR, to have the \
          leader's log, and to know that all of it is committed, unless the last member of the ISR \
          stays down.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| are_in_sync(nodes),
     )
 }
 
-fn are_in_sync(nodes: &Nodes<Kafka>) -> Held {
+fn are_in_sync(nodes: &Nodes<Kafka>) -> InvariantResult {
     let Partition { epoch, leader, isr, .. } = partition(nodes);
     let is_up = |broker: &NodeId| nodes[broker.index()].up;
-    let Some((_, leading)) = brokers(nodes).find(|(one, _)| one == leader && is_up(one)) else {
+    let Some((_, leader_state)) = brokers(nodes).find(|(id, _)| id == leader && is_up(id)) else {
         return if isr.len() == 1 {
             Ok(())
         } else {
-            broken(format!("{leader} leads, and is down"))
+            violated(format!("{leader} leads, and is down"))
         };
     };
-    if !leading.leads() {
-        return broken(format!("{leader} does not lead"));
+    if !leader_state.leads() {
+        return violated(format!("{leader} does not lead"));
     }
-    for (one, broker) in brokers(nodes).filter(|(one, _)| is_up(one)) {
-        if broker.partition.epoch != *epoch || !isr.contains(&one) {
-            return broken(format!("{one} is not in the ISR of epoch {epoch}"));
+    for (id, broker) in brokers(nodes).filter(|(id, _)| is_up(id)) {
+        if broker.partition.epoch != *epoch || !isr.contains(&id) {
+            return violated(format!("{id} is not in the ISR of epoch {epoch}"));
         }
-        if broker.log != leading.log {
-            return broken(format!("{one} has another log than {leader}, which leads"));
+        if broker.log != leader_state.log {
+            return violated(format!("{id} has another log than {leader}, which leads"));
         }
         if broker.high_watermark < broker.log.end() {
-            return broken(format!("{one} has not committed offset {}", broker.high_watermark));
+            return violated(format!("{id} has not committed offset {}", broker.high_watermark));
         }
     }
     Ok(())

@@ -9,7 +9,7 @@ use super::{Broker, Bug, Epoch, Event, Kafka, Message, Out, Role, Timer};
 
 impl Kafka {
     /// KIP-320: whether the broker answers that request. A follower without an answer asks again.
-    pub(super) fn serves(&self, broker: &Broker, request: &Message, out: &mut Out) -> bool {
+    pub(super) fn should_serve(&self, broker: &Broker, request: &Message, out: &mut Out) -> bool {
         match (request, self.bug) {
             (Message::OffsetForEpoch { epoch, .. } | Message::Fetch { epoch, .. }, _)
                 if broker.leads() && *epoch == broker.partition.epoch =>
@@ -67,10 +67,10 @@ impl Kafka {
 impl Broker {
     /// The broker leads a new epoch. It keeps its whole log, and knows nothing of its followers
     /// yet.
-    pub(super) fn lead(&mut self, out: &mut Out) {
+    pub(super) fn become_leader(&mut self, out: &mut Out) {
         self.role = Role::Leader { fetched: BTreeMap::new(), proposed: None };
         out.emit(Event::Leads);
-        self.watch_lag(out);
+        self.reset_lag_timer(out);
         self.advance(out);
     }
 
@@ -79,7 +79,7 @@ impl Broker {
         let (epoch, offset) = (self.partition.epoch, self.log.end());
         self.log.0.push(epoch);
         if self.high_watermark == offset {
-            self.watch_lag(out);
+            self.reset_lag_timer(out);
         }
         self.advance(out);
         for follower in out.peers().filter(|peer| self.fetched(*peer) == Some(offset)) {
@@ -96,16 +96,16 @@ impl Broker {
 
     /// Asks to drop the followers that hold the high watermark back.
     pub(super) fn shrink_isr(&mut self, out: &mut Out) {
-        let keeps_up = |member: &NodeId| {
+        let is_caught_up = |member: &NodeId| {
             *member == out.me() || self.fetched(*member) > Some(self.high_watermark)
         };
-        self.propose(self.partition.isr.iter().copied().filter(keeps_up).collect(), out);
-        self.watch_lag(out);
+        self.propose(self.partition.isr.iter().copied().filter(is_caught_up).collect(), out);
+        self.reset_lag_timer(out);
     }
 
     /// The controller has changed the ISR within the epoch, which it does only when the leader
     /// asks.
-    pub(super) fn learn_isr(&mut self, before: &BTreeSet<NodeId>, out: &mut Out) {
+    pub(super) fn on_isr_change(&mut self, before: &BTreeSet<NodeId>, out: &mut Out) {
         let Role::Leader { proposed, .. } = &mut self.role else { return };
         *proposed = None;
         let has_shrunk = self.partition.isr.len() < before.len();
@@ -119,7 +119,7 @@ impl Broker {
             && isr != self.partition.isr
         {
             *proposed = Some(isr);
-            self.ask(out);
+            self.send_request(out);
         }
     }
 
@@ -129,19 +129,19 @@ impl Broker {
         let Role::Leader { proposed, .. } = &self.role else { unreachable!("followers are told") };
         let members = self.partition.isr.iter().chain(proposed.iter().flatten());
         let followers = members.filter(|member| **member != out.me());
-        let everywhere = followers
+        let replicated = followers
             .map(|follower| self.fetched(*follower).unwrap_or(0))
             .fold(self.log.end(), usize::min);
-        if everywhere > self.high_watermark {
-            (self.high_watermark..everywhere)
+        if replicated > self.high_watermark {
+            (self.high_watermark..replicated)
                 .for_each(|offset| out.emit(Event::Committed { offset }));
-            self.high_watermark = everywhere;
-            self.watch_lag(out);
+            self.high_watermark = replicated;
+            self.reset_lag_timer(out);
         }
     }
 
     /// Restarts the lag timer while a record is uncommitted.
-    fn watch_lag(&self, out: &mut Out) {
+    fn reset_lag_timer(&self, out: &mut Out) {
         match self.high_watermark < self.log.end() {
             true => out.set_timer(Timer::Lag, 400.ms()..500.ms()),
             false => out.cancel_timer(Timer::Lag),

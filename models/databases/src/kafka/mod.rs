@@ -100,7 +100,7 @@ impl Protocol for Kafka {
     type Event = Event;
 
     fn start(&self, out: &mut Out) -> State {
-        repeat_later(out);
+        schedule_retransmit(out);
         let (leader, isr) = (NodeId(1), out.nodes().skip(1).collect());
         let partition = Partition { epoch: Epoch(1), leader, isr, version: Version(1) };
         let role = match out.me() {
@@ -129,10 +129,10 @@ impl Protocol for Kafka {
                 partition.elect(partition.leader, out);
             }
             (State::Broker(broker), Message::LeaderAndIsr(partition)) => {
-                self.hear_of(broker, partition, out);
+                self.on_leader_and_isr(broker, partition, out);
             }
             (State::Broker(broker), request @ Message::OffsetForEpoch { epoch, last }) => {
-                if self.serves(broker, &request, out) {
+                if self.should_serve(broker, &request, out) {
                     out.send(from, broker.epoch_end(epoch, last));
                 }
             }
@@ -142,7 +142,7 @@ impl Protocol for Kafka {
                 }
             }
             (State::Broker(broker), request @ Message::Fetch { epoch, offset, last }) => {
-                if !self.serves(broker, &request, out) {
+                if !self.should_serve(broker, &request, out) {
                     return;
                 }
                 if self.bug == Some(Bug::UnfencedFetch) && broker.log.epoch_before(offset) != last {
@@ -172,11 +172,11 @@ impl Protocol for Kafka {
             {
                 out.mark(Bug::AltersIsrOnce.name());
             }
-            (State::Broker(broker), Timer::Repeat) => broker.ask(out),
+            (State::Broker(broker), Timer::Repeat) => broker.send_request(out),
             (State::Broker(broker), Timer::Lag) => return broker.shrink_isr(out),
             (State::Controller(_), Timer::Lag) => unreachable!("the controller has no log"),
         }
-        repeat_later(out);
+        schedule_retransmit(out);
     }
 
     fn accepts(&self, _me: NodeId, state: &State, input: &Input) -> bool {
@@ -226,22 +226,22 @@ impl Protocol for Kafka {
     fn restart(&self, crashed: &State, out: &mut Out) -> State {
         let State::Broker(crashed) = crashed else { unreachable!("the controller is replicated") };
         let broker = Broker { role: Role::Restarted, high_watermark: 0, ..crashed.clone() };
-        broker.ask(out);
-        repeat_later(out);
+        broker.send_request(out);
+        schedule_retransmit(out);
         State::Broker(broker)
     }
 }
 
 impl Kafka {
     /// Handles a newer state of the partition.
-    fn hear_of(&self, broker: &mut Broker, partition: Partition, out: &mut Out) {
+    fn on_leader_and_isr(&self, broker: &mut Broker, partition: Partition, out: &mut Out) {
         let before = std::mem::replace(&mut broker.partition, partition);
         if broker.partition.epoch == before.epoch {
-            broker.learn_isr(&before.isr, out);
+            broker.on_isr_change(&before.isr, out);
         } else if broker.partition.leader == out.me() {
-            broker.lead(out);
+            broker.become_leader(out);
         } else {
-            self.follow(broker, out);
+            self.become_follower(broker, out);
         }
     }
 }
@@ -263,7 +263,7 @@ impl Broker {
     }
 
     /// Sends the pending request of the broker's role.
-    fn ask(&self, out: &mut Out) {
+    fn send_request(&self, out: &mut Out) {
         let Partition { epoch, leader, version, .. } = self.partition;
         let (offset, last) = (self.log.end(), self.log.last_epoch());
         match &self.role {
@@ -279,6 +279,6 @@ impl Broker {
     }
 }
 
-fn repeat_later(out: &mut Out) {
+fn schedule_retransmit(out: &mut Out) {
     out.set_timer(Timer::Repeat, 200.ms()..300.ms());
 }

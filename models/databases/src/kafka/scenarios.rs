@@ -1,8 +1,8 @@
 //! The systems in which Kafka is checked: brokers, records, elections and faults.
 
-use splitbrain::catalog::Ask;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
 use splitbrain_models::parts::detector::Suspect;
 use splitbrain_models::parts::named::nodes_named;
@@ -10,21 +10,26 @@ use splitbrain_models::parts::named::nodes_named;
 use super::{Bug, CONTROLLER, Event, Input, Kafka, Timer, invariants};
 
 /// Builds a scenario.
-pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Kafka>, String> {
-    let brokers = ask.get("brokers") as u8;
-    let (crashes, restarts) = (ask.count("crashes"), ask.count("restarts"));
-    let leaders = nodes_named(ask, "leaders", 1..brokers + 1, "set `brokers` higher")?;
-    let (protocol, nodes) = (Kafka { bug: ask.bug.and_then(Bug::named) }, usize::from(brokers) + 1);
-    let mut scenario = Scenario::new(ask.scenario, protocol, nodes)
+pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Kafka>, String> {
+    let brokers = request.get("brokers") as u8;
+    let (crashes, restarts) = (request.count("crashes"), request.count("restarts"));
+    let leaders = nodes_named(request, "leaders", 1..brokers + 1, "set `brokers` higher")?;
+    let (protocol, nodes) =
+        (Kafka { bug: request.bug.and_then(Bug::named) }, usize::from(brokers) + 1);
+    let mut scenario = Scenario::new(request.scenario, protocol, nodes)
         .names(&["controller", "n1", "n2", "n3", "n4", "n5"][..nodes])
         .faults(Faults { crashes, restarts, ..Faults::NONE })
         .may_crash((1..=brokers).map(NodeId))
-        .timer("repeats", |timer| *timer == Timer::Repeat, Firing::Times(ask.count("repeats")))
-        .timer("lags", |timer| *timer == Timer::Lag, Firing::Times(ask.count("lags")))
-        .client(vec![(To::Any, Input::Produce); usize::from(ask.count("records"))])
+        .timer(
+            "repeats",
+            |timer| *timer == Timer::Repeat,
+            TimerBound::Times(request.count("repeats")),
+        )
+        .timer("lags", |timer| *timer == Timer::Lag, TimerBound::Times(request.count("lags")))
+        .client(vec![(To::Any, Input::Produce); usize::from(request.count("records"))])
         .client(leaders.iter().map(|leader| (To::Node(CONTROLLER), Input::Elect(*leader))))
-        .input_guard_about(about, |input, node| !matches!(input, Input::Report(_)) || !node.up)
-        .storm(storm(brokers))
+        .input_guard_about(subject, |input, node| !matches!(input, Input::Report(_)) || !node.up)
+        .simulation(simulation_config(brokers))
         .invariant(invariants::strong_isr())
         .invariant(invariants::leader_completeness())
         .invariant(invariants::no_divergence());
@@ -35,14 +40,14 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Kafka>, String> {
             scenario = scenario.client(vec![report; usize::from(crashes)]);
         }
     }
-    if ask.get("recovery") == 1 {
+    if request.get("recovery") == 1 {
         scenario = scenario.invariant(invariants::in_sync_in_the_end());
     }
-    Ok(goals(ask, &leaders).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request, &leaders).into_iter().fold(scenario, Scenario::goal))
 }
 
 /// Returns the node that an input concerns. For a report, that is the suspected broker.
-fn about(input: &Input) -> NodeId {
+fn subject(input: &Input) -> NodeId {
     match input {
         Input::Report(Suspect(broker)) => *broker,
         Input::Produce | Input::Elect(_) => CONTROLLER,
@@ -50,32 +55,35 @@ fn about(input: &Input) -> NodeId {
 }
 
 /// Returns the goals that are reachable with these parameters.
-fn goals(ask: &Ask<'_>, leaders: &[NodeId]) -> Vec<Goal<Kafka>> {
-    let is_storm = ask.scenario == "storm";
-    let lags = ask.get("lags") > 0;
+fn goals(request: &ScenarioRequest<'_>, leaders: &[NodeId]) -> Vec<Goal<Kafka>> {
+    let is_simulation = request.scenario == "storm";
+    let lags = request.get("lags") > 0;
     let reachable = [
         (true, invariants::record_committed()),
-        (!leaders.is_empty() || ask.get("crashes") > 0, invariants::inherited()),
+        (!leaders.is_empty() || request.get("crashes") > 0, invariants::inherited()),
         (leaders.iter().any(|leader| *leader != NodeId(1)), invariants::truncated()),
         (lags, invariants::shrunk()),
         (lags, invariants::expanded()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| (is || is_storm).then_some(goal)).collect()
+    reachable
+        .into_iter()
+        .filter_map(|(enabled, goal)| (enabled || is_simulation).then_some(goal))
+        .collect()
 }
 
 /// Bugs appear around elections, so short runs work best.
-fn storm(brokers: u8) -> Storm<Kafka> {
-    Storm::default()
+fn simulation_config(brokers: u8) -> SimulationConfig<Kafka> {
+    SimulationConfig::default()
         .lasts(3.s(), 1.s())
         .fault_kinds(FaultKinds { clocks: false, slow: true, ..FaultKinds::ALL })
-        .clients(3 * brokers, request)
+        .clients(3 * brokers, client_input)
         .counts("elections", |event| *event == Event::Leads)
         .counts("truncations", |event| *event == Event::Truncated)
 }
 
 /// Each broker has three clients: one requests its election, one produces, and one reports it when
 /// it is down.
-fn request(_: &Kafka, client: ClientId, _: u32) -> Option<(To, Input)> {
+fn client_input(_: &Kafka, client: ClientId, _: u32) -> Option<(To, Input)> {
     let broker = NodeId(1 + client.0 / 3);
     Some(match client.0 % 3 {
         0 => (To::Node(CONTROLLER), Input::Elect(broker)),

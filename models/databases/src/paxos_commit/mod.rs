@@ -49,7 +49,8 @@ pub use scenarios::PaxosCommitModel;
 pub use state::{Accepted, Message, Role, Site, Vote, Votes};
 
 use crate::atomic_commit::{
-    AtomicCommit, COORDINATOR, Event, Phase, Timer, conclude, is_decided, votes_yes, wait,
+    AtomicCommit, COORDINATOR, Event, Phase, Timer, cast_vote, emit_decision, is_decided,
+    set_timeout,
 };
 
 /// A coordinator, n0, and participants. The first of these sites are the acceptors.
@@ -72,11 +73,11 @@ impl Protocol for PaxosCommit {
 
     fn start(&self, out: &mut Out) -> Site {
         if out.me() != COORDINATOR {
-            wait(Timer::GiveUp, out);
+            set_timeout(Timer::GiveUp, out);
             return Site::new(Phase::Working);
         }
         // The coordinator has no vote, so it may never abort alone.
-        wait(Timer::TakeOver, out);
+        set_timeout(Timer::TakeOver, out);
         out.broadcast(Message::Prepare);
         let role = Role::Proposing { commits: true, accepted: BTreeSet::new() };
         Site { role, ..Site::new(Phase::Collecting) }
@@ -87,7 +88,7 @@ impl Protocol for PaxosCommit {
             return;
         }
         match (site.phase, message) {
-            (_, Message::Prepare) => match votes_yes(&mut site.phase, out) {
+            (_, Message::Prepare) => match cast_vote(&mut site.phase, out) {
                 true => {
                     let votes = Votes::from([(out.me(), Vote::Prepared)]);
                     self.send_to_acceptors(
@@ -101,7 +102,7 @@ impl Protocol for PaxosCommit {
             (Phase::Committed, Message::Phase1a { .. }) => out.send(from, Message::Commit),
             (Phase::Aborted, Message::Phase1a { .. }) => out.send(from, Message::Abort),
             (_, Message::Phase1a { ballot }) => {
-                if site.follows(ballot) {
+                if site.join_ballot(ballot) {
                     let accepted = site.accepted.clone();
                     self.send(site, from, Message::Phase1b { ballot, accepted }, out);
                 }
@@ -124,7 +125,7 @@ impl Protocol for PaxosCommit {
         match timer {
             Timer::GiveUp => site.decide(Phase::Aborted, out),
             Timer::TakeOver => {
-                wait(Timer::TakeOver, out);
+                set_timeout(Timer::TakeOver, out);
                 site.ballot = site.ballot.next_for(out.me());
                 site.role = Role::Preparing { promised: BTreeSet::new(), found: Accepted::new() };
                 self.send_to_acceptors(site, Message::Phase1a { ballot: site.ballot }, out);
@@ -155,18 +156,18 @@ impl Protocol for PaxosCommit {
         let mut site = Site { role: Role::Follower, ..crashed.clone() };
         match site.phase {
             Phase::Working => site.decide(Phase::Aborted, out),
-            Phase::Collecting | Phase::InDoubt => wait(Timer::TakeOver, out),
+            Phase::Collecting | Phase::InDoubt => set_timeout(Timer::TakeOver, out),
             Phase::Committed | Phase::Aborted => {}
         }
         site
     }
 
     fn terms_in_state(&self, site: &mut Site, terms: &mut Terms<'_>) {
-        site.show_rounds(terms);
+        site.visit_rounds(terms);
     }
 
     fn terms_in_message(&self, message: &mut Message, terms: &mut Terms<'_>) {
-        message.show_rounds(terms);
+        message.visit_rounds(terms);
     }
 }
 
@@ -177,7 +178,7 @@ impl AtomicCommit for PaxosCommit {
 }
 
 impl PaxosCommit {
-    /// Phase 2a: with the promises of a majority, the leader proposes a vote forevery participant.
+    /// Phase 2a: with the promises of a majority, the leader proposes a vote for every participant.
     fn count_promise(&self, site: &mut Site, from: NodeId, accepted: Accepted, out: &mut Out) {
         let Role::Preparing { promised, found } = &mut site.role else {
             unreachable!("it ignores promises")
@@ -213,11 +214,12 @@ impl PaxosCommit {
     /// Phase 2b: an acceptor accepts votes, and answers when it has one of that ballot in every
     /// instance.
     fn accept(&self, site: &mut Site, ballot: Ballot, votes: Votes, out: &mut Out) {
-        if !site.follows(ballot) {
+        if !site.join_ballot(ballot) {
             return;
         }
         site.accepted.extend(votes.into_iter().map(|(voter, vote)| (voter, (ballot, vote))));
-        if site.accepted.values().filter(|(of, _)| *of == ballot).count() == out.cluster() - 1 {
+        if site.accepted.values().filter(|(voted, _)| *voted == ballot).count() == out.cluster() - 1
+        {
             self.send(site, ballot.proposer, Message::Phase2b { ballot }, out);
         }
     }
@@ -263,7 +265,7 @@ impl PaxosCommit {
 
 impl Site {
     /// Joins `ballot` if it is higher, and returns whether it is now the site's ballot.
-    fn follows(&mut self, ballot: Ballot) -> bool {
+    fn join_ballot(&mut self, ballot: Ballot) -> bool {
         if ballot > self.ballot {
             (self.ballot, self.role) = (ballot, Role::Follower);
         }
@@ -279,6 +281,6 @@ impl Site {
     /// Writes the decision down. From here on the site answers every leader with it.
     fn decide(&mut self, outcome: Phase, out: &mut Out) {
         *self = Site::new(outcome);
-        conclude(outcome, out);
+        emit_decision(outcome, out);
     }
 }

@@ -1,7 +1,9 @@
 //! Paxos Commit in the catalog: its parameters and scenarios by name.
 
 use splitbrain::Scenario;
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
 use splitbrain::play::Highlights;
 
 use super::bugs::BUGS;
@@ -35,15 +37,17 @@ impl Listed for PaxosCommitModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<PaxosCommit>, String> {
-    let (acceptors, sites) = (ask.get("acceptors") as u8, ask.get("participants") as u8 + 1);
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<PaxosCommit>, String> {
+    let (acceptors, sites) =
+        (request.get("acceptors") as u8, request.get("participants") as u8 + 1);
     if acceptors > sites {
         return Err(format!(
             "{acceptors} acceptors need as many sites, and there are {sites}: set `acceptors` \
              lower, or `participants` higher"
         ));
     }
-    let mut scenario = scenario(ask, PaxosCommit { acceptors, bug: ask.bug.and_then(Bug::named) });
+    let mut scenario =
+        scenario(request, PaxosCommit { acceptors, bug: request.bug.and_then(Bug::named) });
     // The only acceptor is the coordinator's, which decides as soon as it has all votes.
     scenario.goals.retain(|goal| acceptors > 1 || goal.name != "committed-without-coordinator");
     Ok(scenario)

@@ -77,7 +77,7 @@ pub enum Message {
     Phase2a {
         /// The ballot of the leader, or 0 from a participant.
         ballot: Ballot,
-        /// A vote forevery instance, or the participant's own.
+        /// A vote for every instance, or the participant's own.
         votes: Votes,
     },
     /// Acknowledges that the acceptor has accepted a vote in every instance.
@@ -98,22 +98,22 @@ impl Site {
     }
 
     /// Exposes the ballot rounds to `terms`, so that endless takeovers are recognised as a cycle.
-    pub(super) fn show_rounds(&mut self, terms: &mut Terms<'_>) {
+    pub(super) fn visit_rounds(&mut self, terms: &mut Terms<'_>) {
         terms.current(&mut self.ballot.round);
-        show_rounds(&mut self.accepted, terms);
+        visit_rounds(&mut self.accepted, terms);
         if let Role::Preparing { found, .. } = &mut self.role {
-            show_rounds(found, terms);
+            visit_rounds(found, terms);
         }
     }
 }
 
 impl Message {
     /// Exposes the ballot rounds to `terms`.
-    pub(super) fn show_rounds(&mut self, terms: &mut Terms<'_>) {
+    pub(super) fn visit_rounds(&mut self, terms: &mut Terms<'_>) {
         match self {
             Message::Phase1b { ballot, accepted } => {
                 terms.current(&mut ballot.round);
-                show_rounds(accepted, terms);
+                visit_rounds(accepted, terms);
             }
             Message::Phase1a { ballot }
             | Message::Phase2a { ballot, .. }
@@ -124,6 +124,6 @@ impl Message {
     }
 }
 
-fn show_rounds(accepted: &mut Accepted, terms: &mut Terms<'_>) {
+fn visit_rounds(accepted: &mut Accepted, terms: &mut Terms<'_>) {
     accepted.values_mut().for_each(|(ballot, _)| terms.recorded(&mut ballot.round));
 }

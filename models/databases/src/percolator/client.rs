@@ -87,13 +87,13 @@ impl Percolator {
 
     fn enter(&self, client: &mut Client, phase: Phase, out: &mut Out) {
         client.phase = phase;
-        self.ask(client, out);
+        self.send_request(client, out);
     }
 
     /// Sends the request of its phase, for the first time or again.
-    pub(super) fn ask(&self, client: &Client, out: &mut Out) {
-        let work = client.work.as_ref().expect("who asks has a transaction");
-        let (start, (rows, written)) = (work.start, work.program.rows());
+    pub(super) fn send_request(&self, client: &Client, out: &mut Out) {
+        let txn = client.work.as_ref().expect("who asks has a transaction");
+        let (start, (rows, written)) = (txn.start, txn.program.rows());
         let (to, request) = match client.phase {
             Phase::Starting | Phase::Prewritten => {
                 (ORACLE, Message::GetTimestamp { after: client.last })
@@ -102,9 +102,9 @@ impl Percolator {
             Phase::CleaningUp(_, lock) => {
                 (lock.primary.node(), Message::CleanUp { start: lock.start })
             }
-            Phase::Prewriting(at) => {
-                let lock = Lock { start, primary: rows[0], writes: at < written };
-                (rows[at].node(), Message::Prewrite(lock))
+            Phase::Prewriting(index) => {
+                let lock = Lock { start, primary: rows[0], writes: index < written };
+                (rows[index].node(), Message::Prewrite(lock))
             }
             Phase::Committing => (rows[0].node(), Message::Commit { start, commit: client.last }),
             Phase::Idle | Phase::Waiting(..) => unreachable!("these ask nothing"),
@@ -114,24 +114,30 @@ impl Percolator {
     }
 
     /// The rows that a transaction locks, the primary first.
-    fn locked(&self, program: Program) -> &'static [Key] {
+    fn locked_rows(&self, program: Program) -> &'static [Key] {
         let (rows, written) = program.rows();
         if self.for_update && written > 0 { rows } else { &rows[..written] }
     }
 
-    pub(super) fn hear(&self, client: &mut Client, from: NodeId, answer: Message, out: &mut Out) {
+    pub(super) fn on_response(
+        &self,
+        client: &mut Client,
+        from: NodeId,
+        reply: Message,
+        out: &mut Out,
+    ) {
         // Its transaction is over, or was lost in a crash.
-        let Some(work) = &mut client.work else { return };
-        let (own, locked) = (work.start, self.locked(work.program));
-        let is_from = |key: Key, start| from == key.node() && start == own;
-        match (client.phase, answer) {
+        let Some(txn) = &mut client.work else { return };
+        let (own_start, locked) = (txn.start, self.locked_rows(txn.program));
+        let is_from = |key: Key, start| from == key.node() && start == own_start;
+        match (client.phase, reply) {
             (Phase::Starting, Message::Timestamp { after, now }) if after == client.last => {
-                (work.start, client.last) = (now, now);
-                self.read_on(client, out);
+                (txn.start, client.last) = (now, now);
+                self.read_next(client, out);
             }
             (Phase::Reading(key), Message::Value { start, value }) if is_from(key, start) => {
-                work.read.push(value);
-                self.read_on(client, out);
+                txn.read.push(value);
+                self.read_next(client, out);
             }
             (Phase::Reading(key), Message::Locked { start, lock }) if is_from(key, start) => {
                 client.phase = Phase::Waiting(key, lock);
@@ -149,17 +155,17 @@ impl Percolator {
                 }
                 self.enter(client, Phase::Reading(key), out);
             }
-            (Phase::Prewriting(at), Message::Prewritten { start })
-                if is_from(locked[at], start) =>
+            (Phase::Prewriting(index), Message::Prewritten { start })
+                if is_from(locked[index], start) =>
             {
-                let is_last = at + 1 == locked.len();
-                let next = if is_last { Phase::Prewritten } else { Phase::Prewriting(at + 1) };
+                let is_last = index + 1 == locked.len();
+                let next = if is_last { Phase::Prewritten } else { Phase::Prewriting(index + 1) };
                 self.enter(client, next, out);
             }
-            (Phase::Prewriting(at), Message::Conflict { start, locked: is_locked })
-                if is_from(locked[at], start) =>
+            (Phase::Prewriting(index), Message::Conflict { start, locked: is_locked })
+                if is_from(locked[index], start) =>
             {
-                if at == 0 && !is_locked && out.triggers(self.bug, Bug::LostUpdate, Bug::name) {
+                if index == 0 && !is_locked && out.triggers(self.bug, Bug::LostUpdate, Bug::name) {
                     return self.enter(client, Phase::Starting, out);
                 }
                 client.end(Event::Aborted, out);
@@ -168,7 +174,7 @@ impl Percolator {
                 client.last = now;
                 self.enter(client, Phase::Committing, out);
             }
-            (Phase::Committing, Message::Outcome { start, commit }) if start == own => {
+            (Phase::Committing, Message::Outcome { start, commit }) if start == own_start => {
                 // If these are lost, a reader will do the same.
                 for key in &locked[1..] {
                     out.send(key.node(), Message::Resolve { start, commit });
@@ -181,14 +187,14 @@ impl Percolator {
     }
 
     /// Reads the next row, or starts to commit after the last.
-    fn read_on(&self, client: &mut Client, out: &mut Out) {
-        let work = client.work.as_ref().expect("who reads has a transaction");
-        let (rows, written) = work.program.rows();
-        match rows.get(work.read.len()) {
+    fn read_next(&self, client: &mut Client, out: &mut Out) {
+        let txn = client.work.as_ref().expect("who reads has a transaction");
+        let (rows, written) = txn.program.rows();
+        match rows.get(txn.read.len()) {
             Some(key) => self.enter(client, Phase::Reading(*key), out),
             None if written == 0 => client.end(Event::Committed, out),
             None => {
-                out.emit(Event::Prewrites(work.clone()));
+                out.emit(Event::Prewrites(txn.clone()));
                 self.enter(client, Phase::Prewriting(0), out);
             }
         }
@@ -207,9 +213,9 @@ impl Percolator {
 }
 
 impl Client {
-    fn end(&mut self, how: fn(Work) -> Event, out: &mut Out) {
+    fn end(&mut self, event: fn(Work) -> Event, out: &mut Out) {
         self.phase = Phase::Idle;
         out.cancel_timer(Timer::Retry);
-        out.emit(how(self.work.take().expect("who ends a transaction has one")));
+        out.emit(event(self.work.take().expect("who ends a transaction has one")));
     }
 }

@@ -1,26 +1,26 @@
 //! The invariants and goals.
 
-use splitbrain::invariants::{Access, Fate, Isolated, Isolation, Transaction};
-use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Observed, broken};
+use splitbrain::invariants::{Access, Isolated, Isolation, Transaction, TransactionOutcome};
+use splitbrain::{Goal, Invariant, InvariantResult, NodeId, Observed, RecoveryConfig, violated};
 
 use super::{Client, Event, Key, Percolator, Phase, State, Timestamp};
 
 /// Passes what a client knows of its transaction to the monitor.
 fn observe(
-    seen: &mut Isolated<Timestamp, Key, Timestamp>,
+    monitor: &mut Isolated<Timestamp, Key, Timestamp>,
     observed: &Observed<'_, Percolator>,
-) -> Held {
+) -> InvariantResult {
     let Observed::Event { event, .. } = observed else { return Ok(()) };
-    let (work, fate) = match event {
-        Event::Prewrites(work) => (work, Fate::Unknown),
-        Event::Committed(work) => (work, Fate::Committed),
-        Event::Aborted(work) => (work, Fate::Aborted),
+    let (txn, fate) = match event {
+        Event::Prewrites(txn) => (txn, TransactionOutcome::Unknown),
+        Event::Committed(txn) => (txn, TransactionOutcome::Committed),
+        Event::Aborted(txn) => (txn, TransactionOutcome::Aborted),
         Event::RollsForward(_) | Event::RollsBack(_) => return Ok(()),
     };
-    let (rows, written) = work.program.rows();
-    let reads = rows.iter().zip(&work.read).map(|(key, value)| Access::Read(*key, *value));
-    let writes = rows[..written].iter().map(|key| Access::Write(*key, work.start));
-    seen.tell(Transaction { name: work.start, fate, accesses: reads.chain(writes).collect() })
+    let (rows, written) = txn.program.rows();
+    let reads = rows.iter().zip(&txn.read).map(|(key, value)| Access::Read(*key, *value));
+    let writes = rows[..written].iter().map(|key| Access::Write(*key, txn.start));
+    monitor.record(Transaction { name: txn.start, fate, accesses: reads.chain(writes).collect() })
 }
 
 pub(super) fn read_committed() -> Invariant<Percolator> {
@@ -58,14 +58,14 @@ pub(super) fn transactions_end() -> Invariant<Percolator> {
     Invariant::recovers_despite_loss(
         "transactions-end",
         "Without further faults every client that is up comes to the end of its transaction.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| {
-            for (at, node) in nodes.iter().enumerate().filter(|(_, node)| node.up) {
-                if let State::Client(Client { work: Some(work), .. }) = &node.state {
-                    return broken(format!(
+            for (index, node) in nodes.iter().enumerate().filter(|(_, node)| node.up) {
+                if let State::Client(Client { work: Some(txn), .. }) = &node.state {
+                    return violated(format!(
                         "{} does not finish {:?}",
-                        NodeId::at(at),
-                        work.program
+                        NodeId::at(index),
+                        txn.program
                     ));
                 }
             }
@@ -103,15 +103,15 @@ pub(super) fn rolled_back() -> Goal<Percolator> {
 }
 
 /// The owner was only slow.
-pub(super) fn taken_for_dead() -> Goal<Percolator> {
+pub(super) fn presumed_dead() -> Goal<Percolator> {
     Goal::nodes(
         "taken-for-dead",
         "A client is about to commit, and its primary lock has been cleaned up.",
         |_, nodes| {
             nodes.iter().filter(|node| node.up).any(|node| match &node.state {
-                State::Client(Client { phase: Phase::Committing, work: Some(work), .. }) => {
-                    let primary = &nodes[work.program.rows().0[0].node().index()].state;
-                    matches!(primary, State::Row(row) if row.rolled_back.contains(&work.start))
+                State::Client(Client { phase: Phase::Committing, work: Some(txn), .. }) => {
+                    let primary = &nodes[txn.program.rows().0[0].node().index()].state;
+                    matches!(primary, State::Row(row) if row.rolled_back.contains(&txn.start))
                 }
                 State::Oracle(_) | State::Row(_) | State::Client(_) => false,
             })
@@ -126,7 +126,9 @@ pub(super) fn write_skew() -> Goal<Percolator> {
         "Two transactions have each written a row, and neither has seen the other's write.",
         |_, nodes| {
             let first = |key: Key| match &nodes[key.node().index()].state {
-                State::Row(row) => row.versions.first_key_value().map(|(at, it)| (it.start, *at)),
+                State::Row(row) => {
+                    row.versions.first_key_value().map(|(commit, it)| (it.start, *commit))
+                }
                 State::Oracle(_) | State::Client(_) => None,
             };
             first(Key::X).zip(first(Key::Y)).is_some_and(|(x, y)| x != y && x.0 < y.1 && y.0 < x.1)

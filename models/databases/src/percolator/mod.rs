@@ -203,18 +203,18 @@ impl Protocol for Percolator {
             }
             (State::Oracle(_), _) => unreachable!("the oracle is asked for timestamps alone"),
             (State::Row(row), request) => {
-                if let Some(answer) = self.serve(row, request, out) {
-                    out.send(from, answer);
+                if let Some(reply) = self.serve(row, request, out) {
+                    out.send(from, reply);
                 }
             }
-            (State::Client(client), answer) => self.hear(client, from, answer, out),
+            (State::Client(client), reply) => self.on_response(client, from, reply, out),
         }
     }
 
     fn on_timeout(&self, state: &mut State, timer: Timer, out: &mut Out) {
         let State::Client(client) = state else { unreachable!("only clients set timers") };
         match timer {
-            Timer::Retry => self.ask(client, out),
+            Timer::Retry => self.send_request(client, out),
             Timer::Patience => self.on_lock_timeout(client, out),
         }
     }

@@ -79,15 +79,15 @@ impl Percolator {
             return Message::Prewritten { start };
         }
         match row.lock {
-            Some(held) if held == lock => return Message::Prewritten { start },
+            Some(existing) if existing == lock => return Message::Prewritten { start },
             Some(_) => return Message::Conflict { start, locked: true },
             None => {}
         }
-        let is_overtaken = row.versions.range(start..).next().is_some()
+        let has_newer_write = row.versions.range(start..).next().is_some()
             && (lock.writes || !out.triggers(self.bug, Bug::ReadOnlyAnomaly, Bug::name));
-        let is_over = row.rolled_back.contains(&start)
+        let is_rolled_back = row.rolled_back.contains(&start)
             && !out.triggers(self.bug, Bug::ForgetsRollback, Bug::name);
-        if is_overtaken || is_over {
+        if has_newer_write || is_rolled_back {
             return Message::Conflict { start, locked: false };
         }
         row.lock = Some(lock);

@@ -1,9 +1,11 @@
 //! The scenarios: the clients' programs, their timeouts and the crashes.
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
 use splitbrain::play::Highlights;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Faults, Goal, NodeId, Scenario, To, Units};
 
 use super::Key::{X, Y};
@@ -53,37 +55,45 @@ fn programs(scenario: &str) -> &'static [&'static [Program]] {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<Percolator>, String> {
-    let programs = programs(ask.scenario);
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Percolator>, String> {
+    let programs = programs(request.scenario);
     let nodes = FIRST_CLIENT.index() + programs.len();
     let clients = (FIRST_CLIENT.index()..nodes).map(NodeId::at);
-    let for_update = ask.get("for-update") == 1;
-    let protocol = Percolator { for_update, bug: ask.bug.and_then(Bug::named) };
+    let for_update = request.get("for-update") == 1;
+    let protocol = Percolator { for_update, bug: request.bug.and_then(Bug::named) };
     let mut scenario = Scenario::new("percolator", protocol, nodes)
         .names(&["oracle", "x", "y", "n3", "n4", "n5"][..nodes])
         .faults(Faults {
-            crashes: ask.count("crashes"),
-            restarts: ask.count("restarts"),
+            crashes: request.count("crashes"),
+            restarts: request.count("restarts"),
             ..Faults::NONE
         })
-        .timer("retries", |timer| *timer == Timer::Retry, Firing::Times(ask.count("retries")))
-        .timer("clean-ups", |it| *it == Timer::Patience, Firing::Times(ask.count("clean-ups")))
-        .storm(storm())
+        .timer(
+            "retries",
+            |timer| *timer == Timer::Retry,
+            TimerBound::Times(request.count("retries")),
+        )
+        .timer(
+            "clean-ups",
+            |it| *it == Timer::Patience,
+            TimerBound::Times(request.count("clean-ups")),
+        )
+        .simulation(simulation_config())
         .invariant(invariants::read_committed())
         .invariant(invariants::snapshot_isolation());
     // The scenarios about serializability check it whatever their parameters.
-    if for_update || ["on-call", "bank", "storm-for-update"].contains(&ask.scenario) {
+    if for_update || ["on-call", "bank", "storm-for-update"].contains(&request.scenario) {
         scenario = scenario.invariant(invariants::serializable());
     }
     // No transaction can finish without the oracle and the rows.
-    if ask.get("restarts") == 0 {
+    if request.get("restarts") == 0 {
         scenario = scenario.may_crash(clients.clone());
     }
     for (client, programs) in clients.zip(programs).filter(|(_, programs)| !programs.is_empty()) {
         scenario = scenario.client(programs.iter().map(|program| (To::Node(client), *program)));
     }
     let scenario = scenario.invariant(invariants::transactions_end());
-    Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
 const PARAMETERS: &[Parameter] = &[
@@ -185,39 +195,43 @@ const SCENARIOS: &[ScenarioInfo] = &[
 ];
 
 /// Returns the goals that are reachable with these parameters.
-fn goals(ask: &Ask<'_>) -> Vec<Goal<Percolator>> {
-    let (storm, for_update) = (ask.scenario.starts_with("storm"), ask.get("for-update") == 1);
-    let is = |names: &[&str]| names.contains(&ask.scenario);
-    let cleans = storm || ask.get("clean-ups") > 0;
-    let transfers = storm || is(&["transfer", "crash", "retry", "conflict", "deep"]);
+fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Percolator>> {
+    let (is_simulation, for_update) =
+        (request.scenario.starts_with("storm"), request.get("for-update") == 1);
+    let matches = |names: &[&str]| names.contains(&request.scenario);
+    let has_cleanups = is_simulation || request.get("clean-ups") > 0;
+    let transfers = is_simulation || matches(&["transfer", "crash", "retry", "conflict", "deep"]);
     let reachable = [
         (true, invariants::committed()),
-        (cleans || for_update && is(&["skew", "on-call", "bank"]), invariants::aborted()),
-        (cleans && transfers, invariants::rolled_forward()),
-        (cleans && transfers, invariants::rolled_back()),
-        (cleans, invariants::taken_for_dead()),
-        (is(&["skew"]) && !for_update, invariants::write_skew()),
+        (
+            has_cleanups || for_update && matches(&["skew", "on-call", "bank"]),
+            invariants::aborted(),
+        ),
+        (has_cleanups && transfers, invariants::rolled_forward()),
+        (has_cleanups && transfers, invariants::rolled_back()),
+        (has_cleanups, invariants::presumed_dead()),
+        (matches(&["skew"]) && !for_update, invariants::write_skew()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(matches, goal)| matches.then_some(goal)).collect()
 }
 
 /// The maximum number of transactions per client in a simulation. The monitors keep them all.
 const TRANSACTIONS: u32 = 10;
 
 /// The simulation settings.
-fn storm() -> Storm<Percolator> {
-    Storm::default()
+fn simulation_config() -> SimulationConfig<Percolator> {
+    SimulationConfig::default()
         .lasts(10.s(), 10.s())
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-        .operations(3, &["deposit", "withdraw", "transfer", "report"], 2, |_, asked| {
-            let key = if asked.key == 0 { X } else { Y };
-            let program = match asked.operation {
+        .operations(3, &["deposit", "withdraw", "transfer", "report"], 2, |_, sampled| {
+            let key = if sampled.key == 0 { X } else { Y };
+            let program = match sampled.operation {
                 "deposit" => Deposit(key),
                 "withdraw" => Withdraw(key),
                 "transfer" => Transfer(key),
                 _ => Report(key),
             };
-            let client = NodeId(FIRST_CLIENT.0 + asked.client.0 % 3);
-            (asked.number < TRANSACTIONS).then_some((To::Node(client), program))
+            let client = NodeId(FIRST_CLIENT.0 + sampled.client.0 % 3);
+            (sampled.number < TRANSACTIONS).then_some((To::Node(client), program))
         })
 }

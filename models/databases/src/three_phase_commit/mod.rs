@@ -58,7 +58,8 @@ pub use scenarios::ThreePhaseCommitModel;
 pub use state::{Attempt, Message, Role, Site, Towards};
 
 use crate::atomic_commit::{
-    AtomicCommit, COORDINATOR, Event, Phase, Timer, conclude, is_decided, votes_yes, wait,
+    AtomicCommit, COORDINATOR, Event, Phase, Timer, cast_vote, emit_decision, is_decided,
+    set_timeout,
 };
 
 /// A coordinator, n0, and participants.
@@ -81,7 +82,7 @@ impl Protocol for ThreePhaseCommit {
     type Event = Event;
 
     fn start(&self, out: &mut Out) -> Site {
-        wait(Timer::GiveUp, out);
+        set_timeout(Timer::GiveUp, out);
         if out.me() != COORDINATOR {
             return Site::new(Phase::Working);
         }
@@ -94,7 +95,7 @@ impl Protocol for ThreePhaseCommit {
             return;
         }
         match (site.phase, message) {
-            (_, Message::VoteRequest) => match votes_yes(&mut site.phase, out) {
+            (_, Message::VoteRequest) => match cast_vote(&mut site.phase, out) {
                 true => out.send(from, Message::Yes),
                 false => {
                     site.decide(Phase::Aborted, out);
@@ -108,7 +109,7 @@ impl Protocol for ThreePhaseCommit {
             (Phase::Committed, Message::StateRequest { .. }) => out.send(from, Message::Commit),
             (Phase::Aborted, Message::StateRequest { .. }) => out.send(from, Message::Abort),
             (Phase::InDoubt, Message::StateRequest { ballot }) => {
-                if site.follows(ballot) {
+                if site.join_ballot(ballot) {
                     out.send(from, Message::State { ballot, attempt: site.attempt });
                 }
             }
@@ -162,7 +163,7 @@ impl Protocol for ThreePhaseCommit {
                 site.ballot = site.ballot.next_for(out.me());
                 site.role = Role::Polling { states: BTreeMap::from([(out.me(), site.attempt)]) };
                 out.broadcast(Message::StateRequest { ballot: site.ballot });
-                wait(Timer::TakeOver, out);
+                set_timeout(Timer::TakeOver, out);
             }
         }
     }
@@ -195,18 +196,18 @@ impl Protocol for ThreePhaseCommit {
             Phase::InDoubt if self.bug == Some(Bug::WaitsToBeTold) => {
                 out.mark(Bug::WaitsToBeTold.name())
             }
-            Phase::InDoubt => wait(Timer::TakeOver, out),
+            Phase::InDoubt => set_timeout(Timer::TakeOver, out),
             Phase::Committed | Phase::Aborted => {}
         }
         site
     }
 
     fn terms_in_state(&self, site: &mut Site, terms: &mut Terms<'_>) {
-        site.show_rounds(terms);
+        site.visit_rounds(terms);
     }
 
     fn terms_in_message(&self, message: &mut Message, terms: &mut Terms<'_>) {
-        message.show_rounds(terms);
+        message.visit_rounds(terms);
     }
 }
 
@@ -244,8 +245,8 @@ fn latest(states: &BTreeMap<NodeId, Option<Attempt>>) -> Option<Towards> {
 /// Skeen's rule of 1982: an attempt needs a majority of sites that hold none towards the other
 /// outcome, and one towards a commit needs a pre-commit, too.
 fn unopposed(states: &BTreeMap<NodeId, Option<Attempt>>, out: &Out) -> Option<Towards> {
-    let holding = |towards| states.values().flatten().filter(|it| it.towards == towards).count();
-    let (commits, aborts) = (holding(Towards::Commit), holding(Towards::Abort));
+    let count = |towards| states.values().flatten().filter(|it| it.towards == towards).count();
+    let (commits, aborts) = (count(Towards::Commit), count(Towards::Abort));
     if commits > 0 && is_majority(states.len() - aborts, out) {
         return Some(Towards::Commit);
     }
@@ -278,11 +279,11 @@ impl Site {
             Towards::Commit => Message::PreCommit { ballot },
             Towards::Abort => Message::PreAbort { ballot },
         });
-        wait(Timer::TakeOver, out);
+        set_timeout(Timer::TakeOver, out);
     }
 
     /// Joins `ballot` if it is higher, and returns whether it is now the site's ballot.
-    fn follows(&mut self, ballot: Ballot) -> bool {
+    fn join_ballot(&mut self, ballot: Ballot) -> bool {
         if ballot > self.ballot {
             (self.ballot, self.role) = (ballot, Role::Participant);
         }
@@ -290,7 +291,7 @@ impl Site {
     }
 
     fn acknowledge(&mut self, attempt: Attempt, out: &mut Out) {
-        if self.follows(attempt.ballot) {
+        if self.join_ballot(attempt.ballot) {
             self.attempt = Some(attempt);
             out.send(attempt.ballot.proposer, Message::Acknowledge { ballot: attempt.ballot });
         }
@@ -320,6 +321,6 @@ impl Site {
     /// Writes the decision down. It is all that the site needs from here on.
     fn decide(&mut self, outcome: Phase, out: &mut Out) {
         *self = Site::new(outcome);
-        conclude(outcome, out);
+        emit_decision(outcome, out);
     }
 }

@@ -1,7 +1,9 @@
 //! Three-phase commit in the catalog: its parameters and scenarios by name.
 
 use splitbrain::Scenario;
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
 use splitbrain::play::Highlights;
 
 use super::bugs::BUGS;
@@ -37,9 +39,9 @@ impl Listed for ThreePhaseCommitModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<ThreePhaseCommit>, String> {
-    let (numbered, bug) = (ask.get("numbered") == 1, ask.bug.and_then(Bug::named));
-    Ok(scenario(ask, ThreePhaseCommit { numbered, bug }))
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ThreePhaseCommit>, String> {
+    let (numbered, bug) = (request.get("numbered") == 1, request.bug.and_then(Bug::named));
+    Ok(scenario(request, ThreePhaseCommit { numbered, bug }))
 }
 
 const NUMBERED: Parameter = Parameter {

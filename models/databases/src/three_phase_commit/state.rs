@@ -112,22 +112,22 @@ impl Site {
     }
 
     /// Exposes the ballot rounds to `terms`, so that endless takeovers are recognised as a cycle.
-    pub(super) fn show_rounds(&mut self, terms: &mut Terms<'_>) {
+    pub(super) fn visit_rounds(&mut self, terms: &mut Terms<'_>) {
         terms.current(&mut self.ballot.round);
-        show_round(&mut self.attempt, terms);
+        visit_round(&mut self.attempt, terms);
         if let Role::Polling { states } = &mut self.role {
-            states.values_mut().for_each(|attempt| show_round(attempt, terms));
+            states.values_mut().for_each(|attempt| visit_round(attempt, terms));
         }
     }
 }
 
 impl Message {
     /// Exposes the ballot rounds to `terms`.
-    pub(super) fn show_rounds(&mut self, terms: &mut Terms<'_>) {
+    pub(super) fn visit_rounds(&mut self, terms: &mut Terms<'_>) {
         match self {
             Message::State { ballot, attempt } => {
                 terms.current(&mut ballot.round);
-                show_round(attempt, terms);
+                visit_round(attempt, terms);
             }
             Message::StateRequest { ballot }
             | Message::PreCommit { ballot }
@@ -140,7 +140,7 @@ impl Message {
     }
 }
 
-fn show_round(attempt: &mut Option<Attempt>, terms: &mut Terms<'_>) {
+fn visit_round(attempt: &mut Option<Attempt>, terms: &mut Terms<'_>) {
     if let Some(attempt) = attempt {
         terms.recorded(&mut attempt.ballot.round);
     }

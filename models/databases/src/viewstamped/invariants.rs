@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use splitbrain::invariants::{Agreement, Monotonic};
-use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Nodes, Observed, broken};
+use splitbrain::{
+    Goal, Invariant, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig, violated,
+};
 use splitbrain_models::parts::counted::{Counted, Request, Seen};
 
 use super::{Event, Source, View, Viewstamped};
@@ -21,7 +23,7 @@ impl Counted for Viewstamped {
 }
 
 /// Formats a request.
-fn named(request: &Request) -> String {
+fn describe(request: &Request) -> String {
     format!("request {} of {}", request.serial.0, request.client)
 }
 
@@ -42,10 +44,10 @@ pub(super) fn acknowledged_survive() -> Invariant<Viewstamped> {
                     earlier < view && state.log.get(*op - 1) != Some(request)
                 });
                 lost.map_or(Ok(()), |(op, (request, earlier))| {
-                    broken(format!(
+                    violated(format!(
                         "{node} starts view {view} without {}, which was acknowledged as operation \
                          {op} in view {earlier}",
-                        named(request)
+                        describe(request)
                     ))
                 })
             }
@@ -63,7 +65,7 @@ pub(super) fn agreement() -> Invariant<Viewstamped> {
         |executed, observed| match observed {
             Observed::Event { node, event: Event::Executed(op, request), .. } => {
                 executed.agree_or(*op, *request, |op, first, second| {
-                    let (first, second) = (named(first), named(second));
+                    let (first, second) = (describe(first), describe(second));
                     format!("{node} executes {second} as operation {op}, which was {first}")
                 })
             }
@@ -83,7 +85,7 @@ pub(super) fn views_only_grow() -> Invariant<Viewstamped> {
                 node, event: Event::Changes(view) | Event::Joins(view, _), ..
             } => match views.last(node) {
                 Some(later) if later > view => {
-                    broken(format!("{node} is back in view {view}, and was in view {later}"))
+                    violated(format!("{node} is back in view {view}, and was in view {later}"))
                 }
                 Some(_) | None => views.observe(*node, *view),
             },
@@ -98,26 +100,26 @@ pub(super) fn all_catch_up() -> Invariant<Viewstamped> {
         "all-catch-up",
         "Without further faults all replicas come to be in one view and to execute its whole log, \
          unless more than f have lost theirs.",
-        Calm::default(),
+        RecoveryConfig::default(),
         have_caught_up,
     )
 }
 
-fn have_caught_up(group: &Viewstamped, nodes: &Nodes<Viewstamped>) -> Held {
+fn have_caught_up(group: &Viewstamped, nodes: &Nodes<Viewstamped>) -> InvariantResult {
     if nodes.iter().filter(|node| !node.up || node.state.recovers()).count() > group.f {
         return Ok(());
     }
     let primaries = nodes.iter().filter(|node| node.up && node.state.leads());
     let Some(primary) = primaries.map(|node| &node.state).max_by_key(|state| state.view) else {
-        return broken("there is no primary");
+        return violated("there is no primary");
     };
-    for (at, node) in nodes.iter().enumerate() {
-        let (who, replica) = (NodeId::at(at), &node.state);
+    for (index, node) in nodes.iter().enumerate() {
+        let (id, replica) = (NodeId::at(index), &node.state);
         if !node.up || !replica.is_normal() || replica.view != primary.view {
-            return broken(format!("{who} does not work in view {}", primary.view));
+            return violated(format!("{id} does not work in view {}", primary.view));
         }
         if replica.commit < primary.log.len() {
-            return broken(format!("{who} has not executed operation {}", replica.commit + 1));
+            return violated(format!("{id} has not executed operation {}", replica.commit + 1));
         }
     }
     Ok(())
@@ -151,10 +153,10 @@ pub(super) fn recovered() -> Goal<Viewstamped> {
     )
 }
 
-fn joins_with_log(observed: &Observed<'_, Viewstamped>, by: Source) -> bool {
+fn joins_with_log(observed: &Observed<'_, Viewstamped>, expected: Source) -> bool {
     match observed {
         Observed::Event { event: Event::Joins(_, source), state, .. } => {
-            *source == by && !state.log.is_empty()
+            *source == expected && !state.log.is_empty()
         }
         _ => false,
     }

@@ -86,11 +86,11 @@ impl Protocol for Viewstamped {
 
     fn start(&self, out: &mut Out) -> Replica {
         if self.primary(View(0)) == out.me() {
-            wait_for(Timer::Heartbeat, out);
-            return blank(Status::Primary { prepared: BTreeMap::new() });
+            switch_timer(Timer::Heartbeat, out);
+            return empty_replica(Status::Primary { prepared: BTreeMap::new() });
         }
-        wait_for(Timer::GiveUp, out);
-        blank(Status::Backup)
+        switch_timer(Timer::GiveUp, out);
+        empty_replica(Status::Backup)
     }
 
     fn on_message(&self, replica: &mut Replica, from: NodeId, message: Message, out: &mut Out) {
@@ -99,31 +99,33 @@ impl Protocol for Viewstamped {
         }
         let view = message.view();
         if view > replica.view {
-            self.hear_of_view_change(replica, &message, out);
+            self.on_later_view(replica, &message, out);
         }
         let is_current = view == replica.view && replica.is_normal();
         match (&replica.status, message) {
             (Status::Recovering { .. }, Message::RecoveryResponse { log, .. }) => {
-                self.note_response(replica, from, view, log, out);
+                self.on_recovery_response(replica, from, view, log, out);
             }
             // It may have promised anything before its crash, so it takes part in nothing.
             (Status::Recovering { .. }, _) => {}
 
             (Status::Backup, Message::Prepare { op, request, commit, .. }) if is_current => {
-                self.prepare(replica, op, request, commit, out);
+                self.on_prepare(replica, op, request, commit, out);
             }
             (Status::Backup, Message::Commit { commit, .. }) if is_current => {
-                self.hear_primary(replica, commit, commit, out);
+                self.on_primary_progress(replica, commit, commit, out);
             }
             (_, Message::Prepare { .. } | Message::Commit { .. }) => {
-                self.ask_for_view(replica, view, out);
+                self.request_state(replica, view, out);
             }
             (Status::Primary { .. }, Message::PrepareOk { op, .. }) if is_current => {
-                self.note_prepared(replica, from, op, out);
+                self.on_prepare_ok(replica, from, op, out);
             }
 
-            (_, Message::StartViewChange { .. }) => self.note_agreed(replica, from, out),
-            (_, Message::DoViewChange { offer, .. }) => self.note_offer(replica, from, offer, out),
+            (_, Message::StartViewChange { .. }) => self.on_start_view_change(replica, from, out),
+            (_, Message::DoViewChange { offer, .. }) => {
+                self.on_do_view_change(replica, from, offer, out)
+            }
             (_, Message::StartView { log, .. }) => {
                 self.join(replica, view, log, Source::StartView, out);
             }
@@ -154,12 +156,12 @@ impl Protocol for Viewstamped {
         match timer {
             Timer::Heartbeat => normal::send_latest(replica, out),
             Timer::GiveUp => self.change_view(replica, View(replica.view.0 + 1), out),
-            Timer::Recovery => views::ask_to_recover(replica, out),
+            Timer::Recovery => views::request_recovery(replica, out),
         }
     }
 
     fn on_input(&self, replica: &mut Replica, request: Request, out: &mut Out) {
-        self.take_request(replica, request, out);
+        self.on_request(replica, request, out);
     }
 
     /// Only a primary takes requests. A client tries one replica after the other.
@@ -175,12 +177,13 @@ impl Protocol for Viewstamped {
     /// The number of the view survives, and the counter from which nonces come. The log does not.
     fn restart(&self, crashed: &Replica, out: &mut Out) -> Replica {
         let status = Status::Recovering { views: BTreeMap::new(), log: None };
-        let mut replica = Replica { view: crashed.view, nonce: crashed.nonce + 1, ..blank(status) };
+        let mut replica =
+            Replica { view: crashed.view, nonce: crashed.nonce + 1, ..empty_replica(status) };
         if self.bug == Some(Bug::ViewForgotten) && replica.view > View(0) {
             out.mark(Bug::ViewForgotten.name());
             replica.view = View(0);
         }
-        views::ask_to_recover(&replica, out);
+        views::request_recovery(&replica, out);
         replica
     }
 }
@@ -215,7 +218,7 @@ impl Viewstamped {
 }
 
 /// A replica that knows nothing.
-fn blank(status: Status) -> Replica {
+fn empty_replica(status: Status) -> Replica {
     Replica {
         view: View(0),
         status,
@@ -228,7 +231,7 @@ fn blank(status: Status) -> Replica {
 }
 
 /// Starts `timer` and cancels the others.
-fn wait_for(timer: Timer, out: &mut Out) {
+fn switch_timer(timer: Timer, out: &mut Out) {
     for other in [Timer::Heartbeat, Timer::GiveUp, Timer::Recovery] {
         if other != timer {
             out.cancel_timer(other);

@@ -5,11 +5,11 @@ use splitbrain_models::parts::counted::Request;
 use splitbrain_models::parts::machine::{self, Add, Seen};
 
 use super::{Bug, Event, Log, Message, Out, Replica, Source, Status, Timer, View};
-use super::{Viewstamped, wait_for};
+use super::{Viewstamped, switch_timer};
 
 impl Viewstamped {
     /// Steps 2 and 3: a client asks the primary, perhaps once more.
-    pub(super) fn take_request(&self, replica: &mut Replica, request: Request, out: &mut Out) {
+    pub(super) fn on_request(&self, replica: &mut Replica, request: Request, out: &mut Out) {
         match replica.applied.seen(request.client, request.serial) {
             Seen::Again(total) => return out.emit(Event::Replied(request, total)),
             // The client has moved on to a later request.
@@ -29,7 +29,7 @@ impl Viewstamped {
     }
 
     /// Step 4: a backup appends operations in order.
-    pub(super) fn prepare(
+    pub(super) fn on_prepare(
         &self,
         replica: &mut Replica,
         op: usize,
@@ -43,11 +43,11 @@ impl Viewstamped {
         if op <= replica.log.len() {
             out.send(self.primary(replica.view), Message::PrepareOk { view: replica.view, op });
         }
-        self.hear_primary(replica, op, commit, out);
+        self.on_primary_progress(replica, op, commit, out);
     }
 
     /// Step 5: the primary commits what f backups have.
-    pub(super) fn note_prepared(
+    pub(super) fn on_prepare_ok(
         &self,
         replica: &mut Replica,
         from: NodeId,
@@ -59,15 +59,16 @@ impl Viewstamped {
         };
         let known = prepared.entry(from).or_default();
         *known = op.max(*known);
-        let is_held = |op: &usize| prepared.values().filter(|has| *has >= op).count() >= self.f;
-        if let Some(commit) = prepared.values().copied().filter(is_held).max() {
-            prepared.retain(|_, has| *has > commit);
+        let is_replicated =
+            |op: &usize| prepared.values().filter(|acked| *acked >= op).count() >= self.f;
+        if let Some(commit) = prepared.values().copied().filter(is_replicated).max() {
+            prepared.retain(|_, acked| *acked > commit);
             execute(replica, commit, out);
         }
     }
 
     /// Step 7: a backup learns that the primary has operations up to `op`, and has committed some.
-    pub(super) fn hear_primary(
+    pub(super) fn on_primary_progress(
         &self,
         replica: &mut Replica,
         op: usize,
@@ -79,7 +80,7 @@ impl Viewstamped {
             out.send(self.primary(view), Message::GetState { view, after });
         }
         execute(replica, commit, out);
-        wait_for(Timer::GiveUp, out);
+        switch_timer(Timer::GiveUp, out);
     }
 
     /// §5.2, in the same view: the answer may overlap with what has come meanwhile.
@@ -91,8 +92,8 @@ impl Viewstamped {
     }
 
     /// §5.2: a view has started without this replica. Only its committed entries are sure to be in
-    /// that view's log, so it asks foreverything after them.
-    pub(super) fn ask_for_view(&self, replica: &mut Replica, view: View, out: &mut Out) {
+    /// that view's log, so it asks for everything after them.
+    pub(super) fn request_state(&self, replica: &mut Replica, view: View, out: &mut Out) {
         let mut after = replica.commit;
         match self.bug {
             Some(Bug::TransferTruncates) => {
@@ -134,7 +135,7 @@ pub(super) fn send_latest(replica: &Replica, out: &mut Out) {
         Some(&request) if op > commit => Message::Prepare { view, op, request, commit },
         Some(_) | None => Message::Commit { view, commit },
     });
-    wait_for(Timer::Heartbeat, out);
+    switch_timer(Timer::Heartbeat, out);
 }
 
 /// Executes the operations up to that number, as far as the log has them. The primary answers.

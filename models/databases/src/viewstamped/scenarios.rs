@@ -1,8 +1,10 @@
 //! The scenarios: what clients ask, whose timers fire, and who crashes.
 
-use splitbrain::catalog::{Adapter, Ask, Engine, Listed, ModelInfo, Parameter, ScenarioInfo};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Keeps, Storm};
+use splitbrain::catalog::{
+    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, MinAvailable, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
 use splitbrain_models::parts::counted::{self, Request};
 use splitbrain_models::parts::machine::Serial;
@@ -37,43 +39,43 @@ impl Listed for ViewstampedModel {
     }
 }
 
-fn build(ask: &Ask<'_>) -> Result<Scenario<Viewstamped>, String> {
-    let f = usize::from(ask.count("f"));
+fn build(params: &ScenarioRequest<'_>) -> Result<Scenario<Viewstamped>, String> {
+    let f = usize::from(params.count("f"));
     let nodes = 2 * f + 1;
-    let named = |parameter| nodes_named(ask, parameter, 0..nodes as u8, "set `f` higher");
-    let timeouts = match named("turns")? {
-        turns if turns.is_empty() => Firing::Times(ask.count("timeouts")),
-        turns => Firing::Turns(turns),
+    let node_list = |parameter| nodes_named(params, parameter, 0..nodes as u8, "set `f` higher");
+    let timeouts = match node_list("turns")? {
+        turns if turns.is_empty() => TimerBound::Times(params.count("timeouts")),
+        turns => TimerBound::Turns(turns),
     };
-    let heartbeats = Firing::Times(ask.count("heartbeats"));
-    let crashes = ask.count("crashes");
-    let protocol = Viewstamped { f, bug: ask.bug.and_then(Bug::named) };
+    let heartbeats = TimerBound::Times(params.count("heartbeats"));
+    let crashes = params.count("crashes");
+    let protocol = Viewstamped { f, bug: params.bug.and_then(Bug::named) };
     let mut scenario = Scenario::new("viewstamped", protocol, nodes)
         .links(Links::Set)
         .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
         .timer("timeouts", |timer| *timer == Timer::GiveUp, timeouts)
         .timer("heartbeats", |timer| *timer == Timer::Heartbeat, heartbeats)
-        .storm(storm())
+        .simulation(simulation_config())
         .invariant(invariants::acknowledged_survive())
         .invariant(invariants::agreement())
         .invariant(invariants::views_only_grow())
         .invariant(counted::linearizability());
     // Checking recovery from every state costs many times the search itself.
-    if ask.get("calm") == 1 {
+    if params.get("calm") == 1 {
         scenario = scenario.invariant(invariants::all_catch_up());
     }
-    if ask.scenario == "two-crashes" {
+    if params.scenario == "two-crashes" {
         scenario = scenario.may_crash([NodeId(1), NodeId(2)]);
     }
-    let at = named("at")?;
-    for client in 0..ask.get("requests") as u8 {
-        let to = at.get(usize::from(client)).map_or(To::Any, |node| To::Node(*node));
-        let retries = if client == 0 { usize::from(ask.count("retries")) } else { 0 };
-        let tries = [to].into_iter().chain(std::iter::repeat_n(To::Any, retries));
+    let targets = node_list("at")?;
+    for client in 0..params.get("requests") as u8 {
+        let to = targets.get(usize::from(client)).map_or(To::Any, |node| To::Node(*node));
+        let retries = if client == 0 { usize::from(params.count("retries")) } else { 0 };
+        let attempts = [to].into_iter().chain(std::iter::repeat_n(To::Any, retries));
         let request = Request { client: ClientId(client), serial: Serial(0) };
-        scenario = scenario.client(tries.map(|to| (to, request)));
+        scenario = scenario.client(attempts.map(|to| (to, request)));
     }
-    Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(params).into_iter().fold(scenario, Scenario::goal))
 }
 
 const PARAMETERS: &[Parameter] = &[
@@ -187,25 +189,28 @@ const SCENARIOS: &[ScenarioInfo] = &[
 ];
 
 /// Returns the goals that are reachable with these parameters.
-fn goals(ask: &Ask<'_>) -> Vec<Goal<Viewstamped>> {
-    let simulates = ask.scenario.starts_with("storm");
-    let changes = ask.get("timeouts") > 0 || ask.get("turns") > 0;
+fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Viewstamped>> {
+    let is_simulation = request.scenario.starts_with("storm");
+    let has_view_change = request.get("timeouts") > 0 || request.get("turns") > 0;
     let reachable = [
         (true, counted::updated()),
-        (changes, invariants::carried_over()),
-        (simulates || changes && ask.get("heartbeats") > 0, invariants::transferred()),
-        (ask.get("crashes") > 0, invariants::recovered()),
+        (has_view_change, invariants::carried_over()),
+        (
+            is_simulation || has_view_change && request.get("heartbeats") > 0,
+            invariants::transferred(),
+        ),
+        (request.get("crashes") > 0, invariants::recovered()),
     ];
-    reachable.into_iter().filter_map(|(is, goal)| is.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(enabled, goal)| enabled.then_some(goal)).collect()
 }
 
 /// The simulation settings. A majority stays up, because a group that has lost most of its logs
 /// does nothing for the rest of the run.
-fn storm() -> Storm<Viewstamped> {
-    Storm::default()
+fn simulation_config() -> SimulationConfig<Viewstamped> {
+    SimulationConfig::default()
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-        .keeps(Keeps::Majority)
-        .clients(3, |_, client, asked| Some((To::Any, Request { client, serial: Serial(asked) })))
+        .keeps(MinAvailable::Majority)
+        .clients(3, |_, client, serial| Some((To::Any, Request { client, serial: Serial(serial) })))
         .answered(|event| match event {
             Event::Replied(request, _) => Some((request.client, request.serial.0)),
             _ => None,

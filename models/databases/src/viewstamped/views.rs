@@ -6,17 +6,12 @@ use splitbrain::NodeId;
 
 use super::normal::execute;
 use super::{Bug, Event, Log, Message, Offer, Out, Replica, Source, Status, Timer, View};
-use super::{Viewstamped, wait_for};
+use super::{Viewstamped, switch_timer};
 
 impl Viewstamped {
     /// §4.2, step 1: a replica follows another into a later view. That includes a recovering
     /// replica, which cannot go back and would otherwise wait forever.
-    pub(super) fn hear_of_view_change(
-        &self,
-        replica: &mut Replica,
-        message: &Message,
-        out: &mut Out,
-    ) {
+    pub(super) fn on_later_view(&self, replica: &mut Replica, message: &Message, out: &mut Out) {
         let (Message::StartViewChange { view }
         | Message::DoViewChange { view, .. }
         | Message::Recovery { view, .. }) = *message
@@ -38,7 +33,7 @@ impl Viewstamped {
         replica.status = Status::ViewChange { agreed: BTreeSet::new(), offers: BTreeMap::new() };
         out.emit(Event::Changes(view));
         out.broadcast(Message::StartViewChange { view });
-        wait_for(Timer::GiveUp, out);
+        switch_timer(Timer::GiveUp, out);
         if self.bug == Some(Bug::WaitsForNewPrimary) {
             out.mark(Bug::WaitsForNewPrimary.name());
             out.cancel_timer(Timer::GiveUp);
@@ -47,19 +42,19 @@ impl Viewstamped {
 
     /// §4.2, step 2. The new primary needs no such count: any replica that sends it a log has left
     /// the old view.
-    pub(super) fn note_agreed(&self, replica: &mut Replica, from: NodeId, out: &mut Out) {
+    pub(super) fn on_start_view_change(&self, replica: &mut Replica, from: NodeId, out: &mut Out) {
         let Status::ViewChange { agreed, .. } = &mut replica.status else {
             unreachable!("the message has begun a view change, or is stale");
         };
         let (view, primary) = (replica.view, self.primary(replica.view));
-        let counts = primary != out.me() && agreed.len() < self.f;
-        if counts && agreed.insert(from) && agreed.len() == self.f {
+        let is_needed = primary != out.me() && agreed.len() < self.f;
+        if is_needed && agreed.insert(from) && agreed.len() == self.f {
             out.send(primary, Message::DoViewChange { view, offer: replica.offer() });
         }
     }
 
     /// §4.2, steps 3 and 4: with f logs and its own, the new primary starts the view.
-    pub(super) fn note_offer(
+    pub(super) fn on_do_view_change(
         &self,
         replica: &mut Replica,
         from: NodeId,
@@ -83,7 +78,7 @@ impl Viewstamped {
         out.emit(Event::Leads(replica.view));
         execute(replica, commit, out);
         out.broadcast(Message::StartView { view: replica.view, log: replica.log_after(0) });
-        wait_for(Timer::Heartbeat, out);
+        switch_timer(Timer::Heartbeat, out);
     }
 
     /// §4.2, step 5: the replica becomes a backup of that view, and takes its log in the same step.
@@ -100,11 +95,11 @@ impl Viewstamped {
         replica.log = log.entries;
         out.emit(Event::Joins(view, source));
         self.acknowledge(replica, log.commit, out);
-        wait_for(Timer::GiveUp, out);
+        switch_timer(Timer::GiveUp, out);
     }
 
     /// §4.3, step 3: f + 1 answers, among them that of the primary of the latest view.
-    pub(super) fn note_response(
+    pub(super) fn on_recovery_response(
         &self,
         replica: &mut Replica,
         from: NodeId,
@@ -130,7 +125,7 @@ impl Viewstamped {
 }
 
 /// §4.3, step 1, repeated until enough replicas have responded.
-pub(super) fn ask_to_recover(replica: &Replica, out: &mut Out) {
+pub(super) fn request_recovery(replica: &Replica, out: &mut Out) {
     out.broadcast(Message::Recovery { view: replica.view, nonce: replica.nonce });
-    wait_for(Timer::Recovery, out);
+    switch_timer(Timer::Recovery, out);
 }

@@ -10,7 +10,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use splitbrain::catalog::{AnyModel, Engine, Request};
-use splitbrain::engine::Undisturbed;
+use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::report::wording;
 use splitbrain::simulate::{Campaign, Sampler};
@@ -76,7 +76,7 @@ fn check_all(runs: u64, out: &mut dyn Write) -> Result<u8> {
         let (verdict, size) = if check.simulated {
             let campaign = Campaign { threads: cores(), ..Campaign::new(runs, SEED) };
             let (report, paced) =
-                MODEL.simulate_with(&request, &campaign, Sampler::Both, None, &mut Undisturbed)?;
+                MODEL.simulate_with(&request, &campaign, Sampler::Both, None, &mut NoObserver)?;
             check.add("faults", [report::fault_kinds(&report.tally)]);
             check.add("note", wording::notes(&report.untested));
             let (runs, steps) = (count(report.runs, "run"), count(report.tally.steps, "step"));
@@ -84,7 +84,7 @@ fn check_all(runs: u64, out: &mut dyn Write) -> Result<u8> {
             (report.verdict, format!("{runs} and {paced} (seed {SEED}), {steps}"))
         } else {
             let limits = Limits { threads: cores(), ..Limits::default() };
-            let report = MODEL.explore(&request, &limits, &mut Undisturbed)?;
+            let report = MODEL.explore(&request, &limits, &mut NoObserver)?;
             check.add("after faults", wording::recovery(&report.recovery));
             check.add("note", wording::notes(&report.untested));
             let states = count(report.states as u64, "state");
@@ -109,7 +109,7 @@ fn find_bug(name: &str, out: &mut dyn Write) -> Result<u8> {
     let (scenario, only) = (bug.explored.0.to_string(), Some(bug.invariant.to_string()));
     let request = Request { scenario, bug: Some(name.to_string()), ..Request::default() };
     let limits = Limits { only, threads: cores(), ..Limits::default() };
-    let report = MODEL.explore(&request, &limits, &mut Undisturbed)?;
+    let report = MODEL.explore(&request, &limits, &mut NoObserver)?;
     let found = report.counterexamples.iter().find(|found| found.invariant == bug.invariant);
     if let Some(found) = found {
         writeln!(out, "{}", found.story.to_text())?;

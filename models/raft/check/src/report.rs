@@ -49,9 +49,9 @@ impl Check {
 
 /// Returns whether a bound applies to most checks, or to all checks by one engine.
 fn is_shared(checks: &[Check], bound: &str) -> bool {
-    let of_engine = |it| checks.iter().filter(move |check| check.simulated == it);
+    let by_engine = |it| checks.iter().filter(move |check| check.simulated == it);
     2 * checks.iter().filter(|check| check.has(bound)).count() > checks.len()
-        || [false, true].into_iter().any(|it| of_engine(it).all(|check| check.has(bound)))
+        || [false, true].into_iter().any(|it| by_engine(it).all(|check| check.has(bound)))
 }
 
 /// Prints the verdict of a check, and the bounds that are not shared.
@@ -69,7 +69,10 @@ pub(crate) fn print_check(
         true => writeln!(out, "✓ {:width$}  {}, {size}", title(check) + " holds", check.nodes)?,
         false => writeln!(out, "✗ {} {verdict}; {}, {size}", title(check), check.nodes)?,
     }
-    let own = check.facts.iter().filter(|(of, text)| *of == "bounds" && !is_shared(checks, text));
+    let own = check
+        .facts
+        .iter()
+        .filter(|(fact_label, text)| *fact_label == "bounds" && !is_shared(checks, text));
     print_list("    ", &own.map(|(_, text)| text.clone()).collect::<Vec<_>>(), out)
 }
 
@@ -78,8 +81,8 @@ pub(crate) fn print_shared(checks: &[Check], out: &mut dyn Write) -> io::Result<
     writeln!(out)?;
     for label in ["bounds", "faults", "after faults", "note"] {
         let mut rows: Vec<(String, Vec<String>)> = Vec::new();
-        for (of, text) in checks.iter().flat_map(|check| &check.facts) {
-            if *of == label && (label != "bounds" || is_shared(checks, text)) {
+        for (fact_label, text) in checks.iter().flat_map(|check| &check.facts) {
+            if *fact_label == label && (label != "bounds" || is_shared(checks, text)) {
                 let scope = scope(checks, text);
                 match rows.iter_mut().find(|(known, _)| *known == scope) {
                     Some((_, texts)) if texts.contains(text) => {}
@@ -115,14 +118,14 @@ fn scope(checks: &[Check], text: &str) -> String {
 
 /// Prints a list after a margin. Lines break between items where possible.
 fn print_list(margin: &str, items: &[String], out: &mut dyn Write) -> io::Result<()> {
-    let room = WIDTH - margin.len();
+    let max_width = WIDTH - margin.len();
     let mut lines: Vec<String> = Vec::new();
     for (index, item) in items.iter().enumerate() {
         let item = format!("{item}{}", if index + 1 < items.len() { " ·" } else { "" });
-        let is_long = item.chars().count() > room;
-        for piece in item.split(|letter| is_long && letter == ' ') {
+        let is_long = item.chars().count() > max_width;
+        for piece in item.split(|ch| is_long && ch == ' ') {
             match lines.last_mut() {
-                Some(line) if line.chars().count() + piece.chars().count() < room => {
+                Some(line) if line.chars().count() + piece.chars().count() < max_width => {
                     *line = format!("{line} {piece}");
                 }
                 _ => lines.push(piece.to_string()),
@@ -155,10 +158,10 @@ pub(crate) fn fault_kinds(tally: &Tally) -> String {
 }
 
 /// Formats a number of things: `11,699 states`.
-pub(crate) fn count(number: u64, thing: &str) -> String {
+pub(crate) fn count(number: u64, noun: &str) -> String {
     let mut digits = number.to_string();
-    for place in (1..digits.len()).rev().skip(2).step_by(3) {
-        digits.insert(place, ',');
+    for index in (1..digits.len()).rev().skip(2).step_by(3) {
+        digits.insert(index, ',');
     }
-    format!("{digits} {thing}{}", if number == 1 { "" } else { "s" })
+    format!("{digits} {noun}{}", if number == 1 { "" } else { "s" })
 }

@@ -25,8 +25,8 @@ fn the_report_is_that_of_the_command_line_and_fits_on_a_screen() {
     let expected = include_str!("../../../../cli/tests/goldens/check-raft.txt");
     assert_eq!(report(&out), report(expected));
     for info in RaftModel.scenarios() {
-        let held = out.matches(&format!("✓ raft {}, ", info.name)).count();
-        assert_eq!(held, usize::from(info.engine != Engine::ExploreDeep), "{}: {out}", info.name);
+        let passed = out.matches(&format!("✓ raft {}, ", info.name)).count();
+        assert_eq!(passed, usize::from(info.engine != Engine::ExploreDeep), "{}: {out}", info.name);
     }
 }
 

@@ -9,7 +9,7 @@ use crate::parts::machine::StateMachine;
 
 impl<S: StateMachine> Raft<S> {
     /// Gives a majority another election timeout to respond, if CheckQuorum is enabled.
-    pub(in super::super) fn wait_for_majority(&self, out: &mut Out<S>) {
+    pub(in super::super) fn reset_quorum_timer(&self, out: &mut Out<S>) {
         match self.options.check_quorum {
             true => out.set_timer(Timer::Election, self.options.timing.election()),
             false => out.cancel_timer(Timer::Election),
@@ -17,7 +17,7 @@ impl<S: StateMachine> Raft<S> {
     }
 
     /// Records a follower's response, whether it is a success or a failure.
-    pub(in super::super) fn note_answer(
+    pub(in super::super) fn record_response(
         &self,
         state: &mut State<S>,
         from: NodeId,
@@ -29,27 +29,27 @@ impl<S: StateMachine> Raft<S> {
         if !self.options.check_quorum {
             return;
         }
-        if let Err(at) = leader.answered.binary_search(&from) {
-            leader.answered.insert(at, from);
+        if let Err(index) = leader.answered.binary_search(&from) {
+            leader.answered.insert(index, from);
         }
-        let there = |node| node == out.me() || leader.answered.contains(&node);
-        if state.members.decided_if(there) {
+        let responded = |node| node == out.me() || leader.answered.contains(&node);
+        if state.members.decided_if(responded) {
             leader.answered.clear();
-            self.wait_for_majority(out);
+            self.reset_quorum_timer(out);
         }
     }
 
     /// Handles a leader's timeout without responses from a majority. A leader that is a majority by
     /// itself stays leader.
-    pub(in super::super) fn miss_majority(&self, state: &mut State<S>, out: &mut Out<S>) {
+    pub(in super::super) fn on_quorum_timeout(&self, state: &mut State<S>, out: &mut Out<S>) {
         if state.members.decided_by(&[out.me()]) {
-            return self.wait_for_majority(out);
+            return self.reset_quorum_timer(out);
         }
         out.emit(Event::SteppedDown { term: state.term });
         if self.bug == Some(Bug::NoStepDown) {
             out.mark(Bug::NoStepDown.name());
-            return self.wait_for_majority(out);
+            return self.reset_quorum_timer(out);
         }
-        self.stop_leading(state, out);
+        self.step_down(state, out);
     }
 }

@@ -1,6 +1,6 @@
 //! The invariants and goals of the extensions, in addition to Raft's.
 
-use splitbrain::{Goal, Held, Invariant, Nodes, Observed, broken, data};
+use splitbrain::{Goal, Invariant, InvariantResult, Nodes, Observed, data, violated};
 
 use super::super::log::{Entry, Index};
 use super::super::state::{Event, Role, State, Wait};
@@ -22,14 +22,14 @@ pub fn snapshot_matching<S: StateMachine>(machine: S) -> Invariant<Raft<S>> {
         "snapshot-matching",
         "A snapshot equals the result of applying the entries that it replaces.",
         Past { applied: Vec::new(), start: machine },
-        |past, observed| match observed {
+        |log, observed| match observed {
             Observed::Event { event: Event::Applied { index, entry }, .. } => {
-                past.note(*index, entry);
+                log.record(*index, entry);
                 Ok(())
             }
             Observed::Event {
                 event: Event::Compacted | Event::Installed { .. }, state, ..
-            } => past.explains(state),
+            } => log.check_snapshot(state),
             _ => Ok(()),
         },
     )
@@ -43,28 +43,28 @@ struct Past<S: StateMachine> {
 }
 
 impl<S: StateMachine> Past<S> {
-    fn note(&mut self, index: Index, entry: &Entry<S::Operation>) {
+    fn record(&mut self, index: Index, entry: &Entry<S::Operation>) {
         if index.before().0 as usize == self.applied.len() {
             self.applied.push(entry.clone());
         }
     }
 
     /// Checks a server's snapshot against the result of applying the recorded entries.
-    fn explains(&self, state: &State<S>) -> Held {
+    fn check_snapshot(&self, state: &State<S>) -> InvariantResult {
         let base = state.log.base();
         let Some(entries) = self.applied.get(..base.index.0 as usize) else {
-            return broken(format!("entries up to {} were never applied", base.index));
+            return violated(format!("entries up to {} were never applied", base.index));
         };
         let term = entries.last().map(|entry| entry.term);
         if term.is_some_and(|term| term != base.term) {
-            return broken(format!(
+            return violated(format!(
                 "a snapshot says that entry {} is of term {}, but it is of {term:?}",
                 base.index, base.term
             ));
         }
         let members = entries.iter().rev().find_map(|entry| entry.payload.members());
         if members != base.members.as_ref() {
-            return broken(format!(
+            return violated(format!(
                 "a snapshot of entries up to {} names {:?} as members, but they name {members:?}",
                 base.index, base.members
             ));
@@ -77,7 +77,7 @@ impl<S: StateMachine> Past<S> {
         }
         match &state.snapshot {
             Some(snapshot) if *snapshot == expected => Ok(()),
-            snapshot => broken(format!(
+            snapshot => violated(format!(
                 "the snapshot of entries up to {} is {snapshot:?}, but they make {expected:?}",
                 base.index
             )),
@@ -95,9 +95,9 @@ pub fn mutual_block<S: StateMachine>() -> Invariant<Raft<S>> {
         |_, nodes| {
             let running = || nodes.iter().filter(|node| node.up).map(|node| &node.state);
             let latest = running().map(|state| state.term).max();
-            let stuck = |state: &&State<S>| asks_for_pre_votes(state) && Some(state.term) < latest;
+            let stuck = |state: &&State<S>| is_pre_candidate(state) && Some(state.term) < latest;
             match running().find(stuck) {
-                Some(state) => broken(format!(
+                Some(state) => violated(format!(
                     "a server asks for pre-votes in term {} and no answer will come, where \
                      another is in term {latest:?}",
                     state.term
@@ -119,14 +119,14 @@ pub fn no_unheard_leader<S: StateMachine>() -> Invariant<Raft<S>> {
             Observed::Event { node, event: Event::SteppedDown { term }, state }
                 if state.leads() =>
             {
-                broken(format!("{node} leads term {term} on, and no majority answers it"))
+                violated(format!("{node} leads term {term} on, and no majority answers it"))
             }
             _ => Ok(()),
         },
     )
 }
 
-fn asks_for_pre_votes<S: StateMachine>(state: &State<S>) -> bool {
+fn is_pre_candidate<S: StateMachine>(state: &State<S>) -> bool {
     matches!(state.role, Role::PreCandidate { .. })
 }
 
@@ -182,10 +182,10 @@ pub(super) fn pre_vote_refused<S: StateMachine>() -> Goal<Raft<S>> {
         "pre-vote-refused",
         "A server requests pre-votes while a majority is in contact with a leader.",
         |_, nodes| {
-            let asks = nodes.iter().any(|node| asks_for_pre_votes(&node.state));
-            let refuse = |state: &State<S>| state.leads() || state.hears_leader;
-            let refusing = nodes.iter().filter(|node| refuse(&node.state)).count();
-            asks && refusing > nodes.len() / 2
+            let has_pre_candidate = nodes.iter().any(|node| is_pre_candidate(&node.state));
+            let rejects = |state: &State<S>| state.leads() || state.hears_leader;
+            let rejecting = nodes.iter().filter(|node| rejects(&node.state)).count();
+            has_pre_candidate && rejecting > nodes.len() / 2
         },
     )
 }

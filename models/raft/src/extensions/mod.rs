@@ -81,7 +81,7 @@ use crate::parts::machine::StateMachine;
 pub use catalog::RaftExtensionsModel;
 pub use invariants::{mutual_block, no_unheard_leader, snapshot_matching};
 pub use reads::{Pending, Reads, Round, Rounds};
-pub(super) use snapshots::{lacks_discarded, send_snapshot};
+pub(super) use snapshots::{needs_snapshot, send_snapshot};
 
 impl<S: StateMachine> Raft<S> {
     /// Handles the extensions' messages for each role. The server has already adopted any later
@@ -98,7 +98,7 @@ impl<S: StateMachine> Raft<S> {
         match (&state.role, message) {
             // The only request that is handled regardless of its term, because it raises no term.
             (_, Message::RequestPreVote { term, last_index, last_term }) => {
-                self.consider_pre_vote(state, from, term, (last_term, last_index), out);
+                self.on_request_pre_vote(state, from, term, (last_term, last_index), out);
             }
             // Reject a request from an older term, so that the sender learns the current one.
             (_, Message::RequestTransferVote { .. }) if stale => {
@@ -120,24 +120,24 @@ impl<S: StateMachine> Raft<S> {
             (Role::Leader(_), Message::TimeoutNow { .. }) => {
                 unreachable!("{from} transfers term {term}, which this server leads");
             }
-            (_, Message::TimeoutNow { .. }) => self.take_over(state, out),
+            (_, Message::TimeoutNow { .. }) => self.on_timeout_now(state, out),
             (
                 Role::Follower | Role::PreCandidate { .. },
                 Message::RequestTransferVote { last_index, last_term, .. },
-            ) => self.consider_successor(state, from, (last_term, last_index), out),
+            ) => self.on_transfer_vote(state, from, (last_term, last_index), out),
             // It has voted for itself in this term, and a refusal would change nothing.
             (Role::Candidate { .. } | Role::Leader(_), Message::RequestTransferVote { .. }) => {}
 
             (Role::Leader(_), Message::Confirm { .. } | Message::InstallSnapshot { .. }) => {
                 unreachable!("{from} leads term {term}, which this server leads");
             }
-            (_, Message::Confirm { round, .. }) => self.confirm(state, from, round, out),
+            (_, Message::Confirm { round, .. }) => self.on_confirm(state, from, round, out),
             (_, Message::InstallSnapshot { base, applied, .. }) => {
-                self.install(state, from, base, applied, out);
+                self.install_snapshot(state, from, base, applied, out);
             }
 
             (Role::Leader(_), Message::Confirmed { round, .. }) => {
-                self.note_confirmed(state, from, round, out);
+                self.on_confirmed(state, from, round, out);
             }
             // The server led this term, but has since stepped down or restarted.
             (_, Message::Confirmed { .. }) => {}
@@ -156,17 +156,17 @@ impl<S: StateMachine> Raft<S> {
 
 /// Returns whether this extension message has no effect on the server, now or later.
 pub(super) fn ignores_extension<S: StateMachine>(state: &State<S>, message: &Message<S>) -> bool {
-    let is_now = message.term() == state.term;
-    let is_past = message.term() < state.term;
+    let is_current = message.term() == state.term;
+    let is_stale = message.term() < state.term;
     match message {
-        Message::PreVote { granted: false, .. } => is_past || is_now,
+        Message::PreVote { granted: false, .. } => is_stale || is_current,
         // A server may request pre-votes several times in a term, and counts earlier grants.
-        Message::PreVote { granted: true, .. } | Message::TimeoutNow { .. } => is_past,
+        Message::PreVote { granted: true, .. } | Message::TimeoutNow { .. } => is_stale,
         // A server is a candidate at most once per term, so it will not lead this term again.
         Message::Confirmed { round, .. } => match &state.role {
-            Role::Leader(leader) => is_past || is_now && leader.rounds.are_past(*round),
-            Role::Candidate { .. } => is_past,
-            Role::Follower | Role::PreCandidate { .. } => is_past || is_now,
+            Role::Leader(leader) => is_stale || is_current && leader.rounds.is_obsolete(*round),
+            Role::Candidate { .. } => is_stale,
+            Role::Follower | Role::PreCandidate { .. } => is_stale || is_current,
         },
         _ => false,
     }

@@ -10,41 +10,41 @@ use crate::parts::machine::StateMachine;
 
 impl<S: StateMachine> Raft<S> {
     /// Handles an election timeout at a server that is not the leader.
-    pub(in super::super) fn miss_leader(&self, state: &mut State<S>, out: &mut Out<S>) {
+    pub(in super::super) fn on_election_timeout(&self, state: &mut State<S>, out: &mut Out<S>) {
         if self.bug == Some(Bug::LeaderHeardForever) && state.hears_leader {
             out.mark(Bug::LeaderHeardForever.name());
         } else {
-            self.hear_no_leader(state, out);
+            self.forget_leader(state, out);
         }
-        if self.is_bound(state, out) {
-            self.wait_for_leader(state, out);
+        if self.has_active_promise(state, out) {
+            self.reset_election_timer(state, out);
         } else if self.options.pre_vote {
-            self.ask_for_pre_votes(state, out);
+            self.start_pre_vote(state, out);
         } else {
-            self.stand_for_election(state, request_vote, out);
+            self.start_election(state, request_vote, out);
         }
     }
 
     /// Requests pre-votes without changing the term or the vote.
-    fn ask_for_pre_votes(&self, state: &mut State<S>, out: &mut Out<S>) {
+    fn start_pre_vote(&self, state: &mut State<S>, out: &mut Out<S>) {
         if self.bug == Some(Bug::PreVoteClearsVote) && state.voted_for.take().is_some() {
             out.mark(Bug::PreVoteClearsVote.name());
         }
         state.role = Role::PreCandidate { votes: Vec::new() };
-        self.wait_for_leader(state, out);
+        self.reset_election_timer(state, out);
         let (last_index, last_term) = (state.log.last(), state.log.last_term());
-        let call = Message::RequestPreVote { term: state.term, last_index, last_term };
-        self.ask_electors(state, &call, out);
+        let request = Message::RequestPreVote { term: state.term, last_index, last_term };
+        self.send_to_voters(state, &request, out);
         self.count_pre_vote(state, out.me(), out);
     }
 
-    /// Responds to a pre-vote request. `end` is the term and index of the sender's last entry.
-    pub(super) fn consider_pre_vote(
+    /// Responds to a pre-vote request. `last_log` is the term and index of the sender's last entry.
+    pub(super) fn on_request_pre_vote(
         &self,
         state: &State<S>,
         from: NodeId,
         term: Term,
-        end: (Term, Index),
+        last_log: (Term, Index),
         out: &mut Out<S>,
     ) {
         if term < state.term {
@@ -55,8 +55,8 @@ impl<S: StateMachine> Raft<S> {
             return out.send(from, Message::PreVote { term: state.term, granted: false });
         }
         // Any other rejection would carry no information.
-        let misses_leader = !state.leads() && !state.hears_leader;
-        if misses_leader && self.is_up_to_date(state, end, out) {
+        let leaderless = !state.leads() && !state.hears_leader;
+        if leaderless && self.is_up_to_date(state, last_log, out) {
             out.send(from, Message::PreVote { term, granted: true });
         }
     }
@@ -66,11 +66,11 @@ impl<S: StateMachine> Raft<S> {
         let Role::PreCandidate { votes } = &mut state.role else {
             unreachable!("only pre-candidates count pre-votes");
         };
-        if let Err(at) = votes.binary_search(&voter) {
-            votes.insert(at, voter);
+        if let Err(index) = votes.binary_search(&voter) {
+            votes.insert(index, voter);
         }
         if state.members.decided_by(votes) {
-            self.stand_for_election(state, request_vote, out);
+            self.start_election(state, request_vote, out);
         }
     }
 }

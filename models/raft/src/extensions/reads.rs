@@ -47,7 +47,7 @@ pub struct Rounds {
 
 impl Rounds {
     /// Returns whether a response to `round` is obsolete.
-    pub(super) fn are_past(&self, round: Round) -> bool {
+    pub(super) fn is_obsolete(&self, round: Round) -> bool {
         Some(round) <= self.confirmed
     }
 
@@ -61,20 +61,20 @@ impl Rounds {
 
     /// Records a response and updates the confirmed round. `me` counts without responding.
     pub fn note(&mut self, from: NodeId, round: Round, members: &Configuration, me: NodeId) {
-        if self.are_past(round) {
+        if self.is_obsolete(round) {
             return;
         }
         match self.answers.binary_search_by_key(&from, |(node, _)| *node) {
-            Ok(at) => self.answers[at].1 = self.answers[at].1.max(round),
-            Err(at) => self.answers.insert(at, (from, round)),
+            Ok(index) => self.answers[index].1 = self.answers[index].1.max(round),
+            Err(index) => self.answers.insert(index, (from, round)),
         }
-        let decided = |round: &Round| {
-            let late = self.answers.iter().filter(|(_, answered)| answered >= round);
-            let nodes: Vec<NodeId> = late.map(|(node, _)| *node).chain([me]).collect();
+        let has_quorum = |round: &Round| {
+            let acks = self.answers.iter().filter(|(_, answered)| answered >= round);
+            let nodes: Vec<NodeId> = acks.map(|(node, _)| *node).chain([me]).collect();
             members.decided_by(&nodes)
         };
         let answered = self.answers.iter().map(|(_, answered)| *answered);
-        if let Some(confirmed) = answered.filter(decided).max() {
+        if let Some(confirmed) = answered.filter(has_quorum).max() {
             self.confirmed = Some(confirmed);
             self.answers.retain(|(_, answered)| *answered > confirmed);
         }
@@ -102,7 +102,7 @@ impl<S: StateMachine> Raft<S> {
     }
 
     /// Handles a client's read, which may be a retry.
-    pub(in super::super) fn take_read(
+    pub(in super::super) fn on_read(
         &self,
         state: &mut State<S>,
         request: Request<S::Operation>,
@@ -112,7 +112,7 @@ impl<S: StateMachine> Raft<S> {
             unreachable!("only leaders accept reads");
         };
         if self.reads_by_log(leader) {
-            return self.take_command(state, request, out);
+            return self.on_command(state, request, out);
         }
         let is_same = |pending: &Pending<_>| pending.request == request;
         if leader.reads.iter().any(is_same) {
@@ -146,7 +146,7 @@ impl<S: StateMachine> Raft<S> {
             return;
         }
         leader.rounds.begin(round, &state.members, out.me());
-        self.ask_electors(state, &Message::Confirm { term: state.term, round }, out);
+        self.send_to_voters(state, &Message::Confirm { term: state.term, round }, out);
     }
 
     /// Ends the lease on a configuration change. The lease depends on promises from a majority of
@@ -159,7 +159,7 @@ impl<S: StateMachine> Raft<S> {
     }
 
     /// On a heartbeat timeout, renews the lease or repeats a request that may have been lost.
-    pub(in super::super) fn confirm_again(&self, state: &mut State<S>, out: &mut Out<S>) {
+    pub(in super::super) fn resend_confirm(&self, state: &mut State<S>, out: &mut Out<S>) {
         let Role::Leader(leader) = &state.role else {
             unreachable!("only leaders send heartbeats");
         };
@@ -167,8 +167,8 @@ impl<S: StateMachine> Raft<S> {
             Reads::Log => {}
             Reads::Index => {
                 if let Some(round) = leader.rounds.begun.filter(|_| !leader.reads.is_empty()) {
-                    let call = Message::Confirm { term: state.term, round };
-                    self.ask_electors(state, &call, out);
+                    let message = Message::Confirm { term: state.term, round };
+                    self.send_to_voters(state, &message, out);
                 }
             }
             Reads::Lease { .. } if leader.resigned => {}
@@ -177,14 +177,14 @@ impl<S: StateMachine> Raft<S> {
     }
 
     /// Confirms the sender's leadership. With leases this is also a promise.
-    pub(super) fn confirm(
+    pub(super) fn on_confirm(
         &self,
         state: &mut State<S>,
         leader: NodeId,
         round: Round,
         out: &mut Out<S>,
     ) {
-        self.hear_leader(state, out);
+        self.on_leader_contact(state, out);
         if let Reads::Lease { lease, skew } = self.options.reads {
             state.promise = out.now() + lease + skew;
         }
@@ -192,7 +192,7 @@ impl<S: StateMachine> Raft<S> {
     }
 
     /// Records that a follower has confirmed a round.
-    pub(super) fn note_confirmed(
+    pub(super) fn on_confirmed(
         &self,
         state: &mut State<S>,
         from: NodeId,
@@ -214,7 +214,7 @@ impl<S: StateMachine> Raft<S> {
         out: &mut Out<S>,
     ) {
         let Role::Leader(leader) = &state.role else { return };
-        if leader.reads.is_empty() || !self.knows_committed(state, out) {
+        if leader.reads.is_empty() || !self.committed_in_term(state, out) {
             return;
         }
         let has_lease = self.has_lease(leader, out);
@@ -239,13 +239,13 @@ impl<S: StateMachine> Raft<S> {
 
     /// Returns whether the leader has committed an entry of its own term, and so knows everything
     /// committed before (§8).
-    fn knows_committed(&self, state: &State<S>, out: &mut Out<S>) -> bool {
-        let knows = state.log.term_at(state.commit) == Some(state.term);
-        if self.bug == Some(Bug::ReadindexNoNoop) && !knows {
+    fn committed_in_term(&self, state: &State<S>, out: &mut Out<S>) -> bool {
+        let committed = state.log.term_at(state.commit) == Some(state.term);
+        if self.bug == Some(Bug::ReadindexNoNoop) && !committed {
             out.mark(Bug::ReadindexNoNoop.name());
             return true;
         }
-        knows
+        committed
     }
 
     /// Returns whether the lease is valid by the leader's clock. The servers that confirmed a round
@@ -253,33 +253,33 @@ impl<S: StateMachine> Raft<S> {
     /// of those.
     fn has_lease(&self, leader: &Leader<S::Operation>, out: &mut Out<S>) -> bool {
         let Reads::Lease { lease, skew } = self.options.reads else { return false };
-        let Some(Round(began)) = leader.rounds.confirmed else { return false };
+        let Some(Round(start)) = leader.rounds.confirmed else { return false };
         if leader.resigned || leader.rounds.confirmed == leader.rounds.outlived {
             return false;
         }
         let now = out.now();
-        let holds = now + skew < began + lease;
-        if self.bug == Some(Bug::LeaseDrift) && !holds && now < began + lease + skew {
+        let valid = now + skew < start + lease;
+        if self.bug == Some(Bug::LeaseDrift) && !valid && now < start + lease + skew {
             out.mark(Bug::LeaseDrift.name());
             return true;
         }
-        holds
+        valid
     }
 
     /// Returns whether this server's promise to elect nobody, including itself, is still in effect.
-    pub(super) fn is_bound(&self, state: &State<S>, out: &mut Out<S>) -> bool {
+    pub(super) fn has_active_promise(&self, state: &State<S>, out: &mut Out<S>) -> bool {
         state.promise > 0 && out.now() < state.promise
     }
 
     /// Returns whether a promise makes this server ignore the message, including its term. Vote
     /// requests of a leadership transfer are exempt.
-    pub(in super::super) fn keeps_promise(
+    pub(in super::super) fn blocked_by_promise(
         &self,
         state: &State<S>,
         message: &Message<S>,
         out: &mut Out<S>,
     ) -> bool {
-        matches!(message, Message::RequestVote { .. }) && self.is_bound(state, out)
+        matches!(message, Message::RequestVote { .. }) && self.has_active_promise(state, out)
     }
 
     /// Returns the promise that a restarted server assumes: the longest that it could have made

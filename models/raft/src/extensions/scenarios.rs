@@ -1,12 +1,14 @@
 //! The scenarios for Raft's extensions.
 
-use splitbrain::catalog::Ask;
-use splitbrain::settings::{Clocks, Firing};
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::settings::{Clocks, TimerBound};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
 
 use super::super::log::{Entry, Index, Payload};
-use super::super::scenarios::{ask_command, elected, elections, first_request, lanes, nodes_named};
+use super::super::scenarios::{
+    command_step, election_steps, elections, first_request, nodes_named, scripts,
+};
 use super::super::state::{Event, Input, Message, Term, Timer};
 use super::super::{Bug, Options, Raft, invariants as core};
 use super::invariants;
@@ -16,7 +18,7 @@ use crate::parts::machine::{Add, Request, Serial, Total};
 type Counter = Raft<Total>;
 
 /// The scenarios that check recovery after faults stop.
-const RECOVERS: [&str; 7] = [
+const RECOVERY_SCENARIOS: [&str; 7] = [
     "pre-vote",
     "pre-vote-terms",
     "check-quorum",
@@ -27,94 +29,97 @@ const RECOVERS: [&str; 7] = [
 ];
 
 /// Builds the requested scenario.
-pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
-    let protocol =
-        Raft { bug: ask.bug.and_then(Bug::named), options: options(ask)?, ..Raft::new(Total(0)) };
-    let nodes = ask.get("nodes") as usize;
-    let mut scenario = Scenario::new(ask.scenario, protocol, nodes)
-        .timer("elections", |timer| *timer == Timer::Election, elections(ask)?)
+pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
+    let protocol = Raft {
+        bug: request.bug.and_then(Bug::named),
+        options: options(request)?,
+        ..Raft::new(Total(0))
+    };
+    let nodes = request.get("nodes") as usize;
+    let mut scenario = Scenario::new(request.scenario, protocol, nodes)
+        .timer("elections", |timer| *timer == Timer::Election, elections(request)?)
         .timer(
             "heartbeats",
             |timer| *timer == Timer::Heartbeat,
-            Firing::Times(ask.count("heartbeats")),
+            TimerBound::Times(request.count("heartbeats")),
         )
         .faults(Faults {
-            crashes: ask.count("crashes"),
-            restarts: ask.count("crashes"),
-            drops: ask.count("drops"),
+            crashes: request.count("crashes"),
+            restarts: request.count("crashes"),
+            drops: request.count("drops"),
             ..Faults::NONE
         })
-        .clocks(clocks(ask, nodes))
+        .clocks(clocks(request, nodes))
         .shrinks_to(nodes.min(3))
-        .storm(storm(ask));
-    if ask.get("set-links") == 1 {
+        .simulation(simulation(request));
+    if request.get("set-links") == 1 {
         scenario = scenario.links(Links::Set);
     }
-    for lane in lanes(ask)? {
-        scenario = scenario.client(lane);
+    for script in scripts(request)? {
+        scenario = scenario.client(script);
     }
-    let anywhere = (ask.scenario == "any-read").then_some(To::Any);
-    let named = nodes_named(ask, "reads")?.into_iter().map(To::Node);
-    for (at, to) in named.chain(anywhere).enumerate() {
-        let reader = ClientId(ask.get("commands") as u8 + at as u8);
+    let anywhere = (request.scenario == "any-read").then_some(To::Any);
+    let named = nodes_named(request, "reads")?.into_iter().map(To::Node);
+    for (index, to) in named.chain(anywhere).enumerate() {
+        let reader = ClientId(request.get("commands") as u8 + index as u8);
         scenario = scenario.client([(to, read(reader, 0))]);
     }
-    if !ask.scenario.starts_with("storm") {
-        for to in nodes_named(ask, "transfer")? {
+    if !request.scenario.starts_with("storm") {
+        for to in nodes_named(request, "transfer")? {
             scenario = scenario.client([(To::Any, Input::Transfer(to))]);
         }
     }
     for invariant in invariants::all(Total(0)) {
         scenario = scenario.invariant(invariant);
     }
-    if ask.get("pre-vote") == 1 && ask.get("set-links") == 0 {
+    if request.get("pre-vote") == 1 && request.get("set-links") == 0 {
         scenario = scenario.invariant(invariants::mutual_block());
     }
-    if ask.get("check-quorum") == 1 {
+    if request.get("check-quorum") == 1 {
         scenario = scenario.invariant(invariants::no_unheard_leader());
     }
-    if RECOVERS.contains(&ask.scenario) {
-        scenario = scenario.invariant(core::leader_once_calm());
+    if RECOVERY_SCENARIOS.contains(&request.scenario) {
+        scenario = scenario.invariant(core::leader_after_recovery());
     }
-    if let Some((name, steps)) = prefix(ask) {
+    if let Some((name, steps)) = prefix(request) {
         scenario = scenario.after(name, steps);
     }
-    Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
 /// Returns the extensions that the parameters enable.
-fn options(ask: &Ask<'_>) -> Result<Options, String> {
-    let (lease, skew) = (ask.get("lease"), ask.get("skew"));
-    if ask.get("by") == 2 && lease <= skew {
+fn options(request: &ScenarioRequest<'_>) -> Result<Options, String> {
+    let (lease, skew) = (request.get("lease"), request.get("skew"));
+    if request.get("by") == 2 && lease <= skew {
         return Err(format!(
             "a lease of {lease} ticks expires at once if clocks may drift by {skew}: make `lease` \
              greater than `skew`"
         ));
     }
     Ok(Options {
-        noop: ask.get("noop") == 1,
-        pre_vote: ask.get("pre-vote") == 1,
-        check_quorum: ask.get("check-quorum") == 1,
-        reads: match ask.get("by") {
+        noop: request.get("noop") == 1,
+        pre_vote: request.get("pre-vote") == 1,
+        check_quorum: request.get("check-quorum") == 1,
+        reads: match request.get("by") {
             0 => Reads::Log,
             1 => Reads::Index,
             _ => Reads::Lease { lease, skew },
         },
-        compact: Some(ask.get("compact") as u32).filter(|enough| *enough > 0),
+        compact: Some(request.get("compact") as u32).filter(|threshold| *threshold > 0),
         ..Options::default()
     })
 }
 
 /// With leases, every server has a clock. In simulation a tick is a quarter of a second.
-fn clocks(ask: &Ask<'_>, nodes: usize) -> Clocks {
-    if ask.get("by") != 2 {
+fn clocks(request: &ScenarioRequest<'_>, nodes: usize) -> Clocks {
+    if request.get("by") != 2 {
         return Clocks::none();
     }
     Clocks {
         of: (0..nodes).map(NodeId::at).collect(),
-        until: ask.get("ticks"),
-        apart: match ask.get("apart") {
-            0 => ask.get("skew"),
+        until: request.get("ticks"),
+        apart: match request.get("apart") {
+            0 => request.get("skew"),
             apart => apart,
         },
         tick: 250.ms(),
@@ -122,17 +127,17 @@ fn clocks(ask: &Ask<'_>, nodes: usize) -> Clocks {
 }
 
 /// Returns the steps that precede a scenario, with their description.
-fn prefix(ask: &Ask<'_>) -> Option<(&'static str, Vec<Step<Counter>>)> {
+fn prefix(request: &ScenarioRequest<'_>) -> Option<(&'static str, Vec<Step<Counter>>)> {
     let (n0, n1) = (NodeId(0), NodeId(1));
-    let first = elected(n0, n1, Term(1), (Index(0), Term(0)));
-    let noop = stored(n0, n1, Index(0), Payload::Noop, Index(0));
-    let leads = [first, noop].concat();
-    match ask.scenario {
-        "read-index" => Some(("n0 leads term 1, and its empty entry is committed", leads)),
+    let election = election_steps(n0, n1, Term(1), (Index(0), Term(0)));
+    let noop = replicate_steps(n0, n1, Index(0), Payload::Noop, Index(0));
+    let setup = [election, noop].concat();
+    match request.scenario {
+        "read-index" => Some(("n0 leads term 1, and its empty entry is committed", setup)),
         "lease" | "deep-lease" | "deep-transfer" => {
             let (term, round) = (Term(1), Round(0));
-            let reader = ClientId(ask.get("commands") as u8);
-            let leased = vec![
+            let reader = ClientId(request.get("commands") as u8);
+            let lease_steps = vec![
                 Step::new(n0, Act::Input { client: reader, input: read(reader, 0) }),
                 Step::new(n1, Act::Deliver { from: n0, message: Message::Confirm { term, round } }),
                 Step::new(
@@ -141,17 +146,17 @@ fn prefix(ask: &Ask<'_>) -> Option<(&'static str, Vec<Step<Counter>>)> {
                 ),
             ];
             let name = "n0 leads term 1, and has a lease since a read, which n1 confirmed";
-            Some((name, [leads, leased].concat()))
+            Some((name, [setup, lease_steps].concat()))
         }
         "no-op" => {
             let command = match first_request(0) {
-                Input::Command(request) => Payload::Command(request),
+                Input::Command(client_request) => Payload::Command(client_request),
                 Input::Change(_) | Input::Read(_) | Input::Transfer(_) => {
                     unreachable!("the first request is a command")
                 }
             };
-            let stored = stored(n0, n1, Index(1), command, Index(1));
-            let steps = [leads, vec![ask_command(0, n0)], stored].concat();
+            let replication = replicate_steps(n0, n1, Index(1), command, Index(1));
+            let steps = [setup, vec![command_step(0, n0)], replication].concat();
             Some(("n0 leads term 1, and answered a command that n1 stored", steps))
         }
         _ => None,
@@ -160,7 +165,7 @@ fn prefix(ask: &Ask<'_>) -> Option<(&'static str, Vec<Step<Counter>>)> {
 
 /// Returns the steps by which a follower stores its leader's next entry of term 1, and the leader
 /// learns of it.
-fn stored(
+fn replicate_steps(
     leader: NodeId,
     follower: NodeId,
     prev_index: Index,
@@ -179,14 +184,14 @@ fn stored(
 }
 
 /// Returns a read request, which adds zero.
-fn read(client: ClientId, asked: u32) -> Input<Add> {
-    Input::Read(Request { client, serial: Serial(asked), command: Add { add: 0 } })
+fn read(client: ClientId, serial: u32) -> Input<Add> {
+    Input::Read(Request { client, serial: Serial(serial), command: Add { add: 0 } })
 }
 
 /// Returns the goals of each scenario.
-fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
-    let by = ask.get("by");
-    match ask.scenario {
+fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
+    let read_mode = request.get("by");
+    match request.scenario {
         "read-index" | "any-read" => vec![
             core::second_leader(),
             core::command_committed(),
@@ -223,7 +228,7 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
         "deep-snapshot" => vec![core::second_leader(), invariants::snapshot_installed()],
         "storm-pre-vote" => vec![core::command_committed(), invariants::pre_vote_refused()],
         "storm-check-quorum" => vec![core::command_committed(), invariants::leader_stepped_down()],
-        _ if by == 2 => vec![
+        _ if read_mode == 2 => vec![
             core::command_committed(),
             invariants::read_at_once(),
             invariants::read_confirmed(),
@@ -243,11 +248,11 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
 
 /// Simulation settings: clients that add and read, retrying until answered, and optionally an
 /// operator, under every fault except disk loss.
-fn storm(ask: &Ask<'_>) -> Storm<Counter> {
-    let operated = ask.get("transfer") > 0;
-    Storm::default()
-        .fault_kinds(FaultKinds { clocks: ask.get("by") == 2, ..FaultKinds::ALL })
-        .clients(if operated { 4 } else { 3 }, request)
+fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
+    let has_operator = request.get("transfer") > 0;
+    SimulationConfig::default()
+        .fault_kinds(FaultKinds { clocks: request.get("by") == 2, ..FaultKinds::ALL })
+        .clients(if has_operator { 4 } else { 3 }, client_request)
         .answered(Event::answers)
         .counts("elections", |event| matches!(event, Event::Elected { .. }))
         .lasts(30.s(), 20.s())
@@ -257,13 +262,13 @@ fn storm(ask: &Ask<'_>) -> Storm<Counter> {
 }
 
 /// Returns a client's k-th request; every other one is a read. The fourth client is the operator.
-fn request(_: &Counter, client: ClientId, asked: u32) -> Option<(To, Input<Add>)> {
-    let input = match (client, (asked + u32::from(client.0)) % 2) {
-        (ClientId(3), _) => Input::Transfer(NodeId(asked as u8 % 3)),
+fn client_request(_: &Counter, client: ClientId, serial: u32) -> Option<(To, Input<Add>)> {
+    let input = match (client, (serial + u32::from(client.0)) % 2) {
+        (ClientId(3), _) => Input::Transfer(NodeId(serial as u8 % 3)),
         (_, 0) => {
-            Input::Command(Request { client, serial: Serial(asked), command: Add { add: 1 } })
+            Input::Command(Request { client, serial: Serial(serial), command: Add { add: 1 } })
         }
-        _ => read(client, asked),
+        _ => read(client, serial),
     };
     Some((To::Any, input))
 }

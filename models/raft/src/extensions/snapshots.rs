@@ -9,7 +9,7 @@ use crate::parts::machine::{Applied, StateMachine};
 use crate::parts::segments::Segments;
 
 /// Returns whether the next entry for this follower was discarded.
-pub(in super::super) fn lacks_discarded<S: StateMachine>(state: &State<S>, to: NodeId) -> bool {
+pub(in super::super) fn needs_snapshot<S: StateMachine>(state: &State<S>, to: NodeId) -> bool {
     let Role::Leader(leader) = &state.role else {
         unreachable!("only leaders track followers");
     };
@@ -34,18 +34,18 @@ pub(in super::super) fn send_snapshot<S: StateMachine>(
 }
 
 /// The term and index that precede a leader's entries, and the entries.
-type Sent<C> = ((Term, Index), Segments<Entry<C>>);
+type EntryBatch<C> = ((Term, Index), Segments<Entry<C>>);
 
 impl<S: StateMachine> Raft<S> {
     /// Removes the entries that this server's snapshot covers from what a leader sent. They are
     /// committed, so every later leader's log agrees with them.
-    pub(in super::super) fn behind_base(
+    pub(in super::super) fn skip_compacted(
         &self,
         state: &mut State<S>,
         prev: (Term, Index),
         entries: Segments<Entry<S::Operation>>,
         out: &mut Out<S>,
-    ) -> Sent<S::Operation> {
+    ) -> EntryBatch<S::Operation> {
         let (_, prev_index) = prev;
         let base = (state.log.base().term, state.log.base().index);
         let covered = base.1.0.saturating_sub(prev_index.0) as usize;
@@ -56,14 +56,14 @@ impl<S: StateMachine> Raft<S> {
             out.mark(Bug::PurgedPrevDeletesAll.name());
             state.log.truncate(base.1);
         }
-        (base, entries.behind(covered))
+        (base, entries.skip(covered))
     }
 
     /// Replaces the applied entries with a snapshot once there are enough of them.
     pub(in super::super) fn compact(&self, state: &mut State<S>, out: &mut Out<S>) {
-        let Some(enough) = self.options.compact else { return };
+        let Some(threshold) = self.options.compact else { return };
         let mut end = state.commit;
-        if end.0 - state.log.base().index.0 < enough {
+        if end.0 - state.log.base().index.0 < threshold {
             return;
         }
         if self.bug == Some(Bug::SnapshotMislabel) {
@@ -80,7 +80,7 @@ impl<S: StateMachine> Raft<S> {
     }
 
     /// Installs the leader's snapshot (Figure 13).
-    pub(super) fn install(
+    pub(super) fn install_snapshot(
         &self,
         state: &mut State<S>,
         leader: NodeId,
@@ -91,28 +91,28 @@ impl<S: StateMachine> Raft<S> {
         state.role = Role::Follower;
         let end = base.index;
         // A snapshot of entries that are already committed here adds nothing.
-        let mut is_news = end > state.commit;
-        if self.bug == Some(Bug::SnapshotTruncatesSuffix) && self.truncates(state, &base) {
+        let mut is_new = end > state.commit;
+        if self.bug == Some(Bug::SnapshotTruncatesSuffix) && self.has_suffix_after(state, &base) {
             out.mark(Bug::SnapshotTruncatesSuffix.name());
             state.log.truncate(end);
-            is_news = true;
+            is_new = true;
         }
-        if is_news {
+        if is_new {
             // Entries after the snapshot stay, if they continue it.
             state.log.rebase(base);
             state.commit = end;
-            state.members = self.members_in_force(&state.log, end, out.cluster());
+            state.members = self.effective_members(&state.log, end, out.cluster());
             state.snapshot = Some(applied.clone());
             state.applied = applied;
             out.emit(Event::Installed { suffix: state.log.last() > end });
         }
-        self.hear_leader(state, out);
+        self.on_leader_contact(state, out);
         out.send(leader, Message::Appended { term: state.term, matched: end });
     }
 
     /// Returns whether there are entries that continue this snapshot, which is no older than the
     /// server's own.
-    fn truncates(&self, state: &State<S>, base: &Base) -> bool {
+    fn has_suffix_after(&self, state: &State<S>, base: &Base) -> bool {
         let continues = state.log.term_at(base.index) == Some(base.term);
         continues && state.log.last() > base.index
     }

@@ -2,7 +2,7 @@
 
 use splitbrain::NodeId;
 
-use super::super::election::Call;
+use super::super::election::VoteRequestFn;
 use super::super::log::Index;
 use super::super::replication::send_entries;
 use super::super::state::{Message, Role, State, Term, Timer};
@@ -12,7 +12,12 @@ use crate::parts::machine::StateMachine;
 
 impl<S: StateMachine> Raft<S> {
     /// Starts a leadership transfer, which times out after an election timeout.
-    pub(in super::super) fn hand_over(&self, state: &mut State<S>, to: NodeId, out: &mut Out<S>) {
+    pub(in super::super) fn start_transfer(
+        &self,
+        state: &mut State<S>,
+        to: NodeId,
+        out: &mut Out<S>,
+    ) {
         let Role::Leader(leader) = &mut state.role else {
             unreachable!("only leaders transfer leadership");
         };
@@ -21,12 +26,12 @@ impl<S: StateMachine> Raft<S> {
         out.set_timer(Timer::Transfer, self.options.timing.election());
         match lacks_entries {
             true => send_entries(state, to, out),
-            false => self.hand_over_if_caught_up(state, out),
+            false => self.transfer_if_caught_up(state, out),
         }
     }
 
     /// Sends TimeoutNow to the transfer target, if there is one and its log is up to date.
-    pub(in super::super) fn hand_over_if_caught_up(&self, state: &mut State<S>, out: &mut Out<S>) {
+    pub(in super::super) fn transfer_if_caught_up(&self, state: &mut State<S>, out: &mut Out<S>) {
         // The leader may have just committed its own removal.
         let Role::Leader(leader) = &mut state.role else { return };
         let Some(to) = leader.transfer else { return };
@@ -49,32 +54,30 @@ impl<S: StateMachine> Raft<S> {
 
     /// Starts an election on TimeoutNow, skipping PreVote. A server that has since been removed
     /// does not, because it would only retire again.
-    pub(super) fn take_over(&self, state: &mut State<S>, out: &mut Out<S>) {
-        if !self.stands(state, out) {
+    pub(super) fn on_timeout_now(&self, state: &mut State<S>, out: &mut Out<S>) {
+        if !self.can_campaign(state, out) {
             return;
         }
-        let call: Call<S> = |term, last_index, last_term| Message::RequestTransferVote {
-            term,
-            last_index,
-            last_term,
+        let make_request: VoteRequestFn<S> = |term, last_index, last_term| {
+            Message::RequestTransferVote { term, last_index, last_term }
         };
-        self.stand_for_election(state, call, out);
+        self.start_election(state, make_request, out);
     }
 
-    /// Handles a transfer target's vote request like any other, but ignores lease promises. `end`
+    /// Handles a transfer target's vote request like any other, but ignores lease promises. `last_log`
     /// is the term and index of the target's last entry.
-    pub(super) fn consider_successor(
+    pub(super) fn on_transfer_vote(
         &self,
         state: &mut State<S>,
         successor: NodeId,
-        mut end: (Term, Index),
+        mut last_log: (Term, Index),
         out: &mut Out<S>,
     ) {
-        let own_end = (state.log.last_term(), state.log.last());
-        if self.bug == Some(Bug::TransferUnchecked) && end < own_end {
+        let own_last_log = (state.log.last_term(), state.log.last());
+        if self.bug == Some(Bug::TransferUnchecked) && last_log < own_last_log {
             out.mark(Bug::TransferUnchecked.name());
-            end = own_end;
+            last_log = own_last_log;
         }
-        self.consider(state, successor, end, out);
+        self.on_request_vote(state, successor, last_log, out);
     }
 }

@@ -47,9 +47,9 @@ impl Configuration {
                 members.next = Some(next.clone());
             }
         }
-        let votes = |voters: &Vec<NodeId>| !voters.is_empty();
-        let is_one = votes(&members.voters) && members.next.as_ref().is_none_or(votes);
-        (is_one && members != *self).then_some(members)
+        let non_empty = |voters: &Vec<NodeId>| !voters.is_empty();
+        let is_valid = non_empty(&members.voters) && members.next.as_ref().is_none_or(non_empty);
+        (is_valid && members != *self).then_some(members)
     }
 
     /// Returns C_new, if this is C_old,new.
@@ -61,20 +61,20 @@ impl Configuration {
 
 impl<S: StateMachine> Raft<S> {
     /// Returns the initial configuration.
-    pub(in super::super) fn first_members(&self, servers: usize) -> Configuration {
+    pub(in super::super) fn initial_members(&self, servers: usize) -> Configuration {
         let members = self.options.members.map_or(servers, usize::from);
         Configuration::of((0..members).map(NodeId::at))
     }
 
     /// Returns the configuration in effect: the latest in the log, committed or not (§6).
-    pub(in super::super) fn members_in_force(
+    pub(in super::super) fn effective_members(
         &self,
         log: &Log<S::Operation>,
         commit: Index,
         servers: usize,
     ) -> Configuration {
         let end = if self.bug == Some(Bug::ConfigOnCommitOnly) { commit } else { log.last() };
-        log.members_at(end).cloned().unwrap_or_else(|| self.first_members(servers))
+        log.members_at(end).cloned().unwrap_or_else(|| self.initial_members(servers))
     }
 
     /// Adopts the configuration that was just appended.
@@ -82,7 +82,7 @@ impl<S: StateMachine> Raft<S> {
         if self.bug == Some(Bug::ConfigOnCommitOnly) {
             return out.mark(Bug::ConfigOnCommitOnly.name());
         }
-        state.members = self.members_in_force(&state.log, state.commit, out.cluster());
+        state.members = self.effective_members(&state.log, state.commit, out.cluster());
     }
 
     /// Adopts the last committed configuration, if that bug is enabled. A server may be slow to
@@ -91,7 +91,7 @@ impl<S: StateMachine> Raft<S> {
         if self.bug != Some(Bug::ConfigOnCommitOnly) {
             return;
         }
-        let members = self.members_in_force(&state.log, state.commit, out.cluster());
+        let members = self.effective_members(&state.log, state.commit, out.cluster());
         if members != state.members && (state.leads() || out.choose(2) == 0) {
             state.members = members;
         }
@@ -103,7 +103,7 @@ impl<S: StateMachine> Raft<S> {
         if self.bug == Some(Bug::ConfigOnCommitOnly) {
             return;
         }
-        let members = self.members_in_force(&state.log, state.commit, out.cluster());
+        let members = self.effective_members(&state.log, state.commit, out.cluster());
         if self.bug == Some(Bug::ConfigNotRolledBack) && members != state.members {
             out.mark(Bug::ConfigNotRolledBack.name());
             return;
@@ -122,10 +122,10 @@ impl<S: StateMachine> Raft<S> {
     /// requires a majority of the old configuration.
     ///
     /// A learner must have all committed entries before it is promoted (dissertation §4.2.1).
-    pub(in super::super) fn may_begin(&self, state: &State<S>, change: &Change) -> bool {
+    pub(in super::super) fn can_begin_change(&self, state: &State<S>, change: &Change) -> bool {
         let Role::Leader(leader) = &state.role else { return false };
         let is_committed = state.log.last_change().is_none_or(|(index, _)| index <= state.commit);
-        let is_free = is_committed && !state.members.is_joint();
+        let is_idle = is_committed && !state.members.is_joint();
         let is_ready = match change {
             Change::Voter(server) if state.members.learners.contains(server) => {
                 leader.followers[server.index()].matched >= state.commit
@@ -133,9 +133,9 @@ impl<S: StateMachine> Raft<S> {
             Change::Learner(_) | Change::Voter(_) | Change::Remove(_) | Change::Joint(_) => true,
         };
         let is_safe = matches!(change, Change::Joint(_))
-            || has_committed(state)
+            || has_committed_in_term(state)
             || self.bug == Some(Bug::SingleServerNoBarrier);
-        is_free && is_ready && is_safe
+        is_idle && is_ready && is_safe
     }
 
     /// Appends the requested configuration to the leader's log, where it takes effect at once.
@@ -148,7 +148,7 @@ impl<S: StateMachine> Raft<S> {
         let change = request.command;
         out.emit(Event::ChangeTaken { client: request.client, serial: request.serial });
         let Some(mut members) = state.members.after(&change) else { return };
-        if !members.is_joint() && !has_committed(state) {
+        if !members.is_joint() && !has_committed_in_term(state) {
             out.mark(Bug::SingleServerNoBarrier.name());
         }
         if self.bug == Some(Bug::MultiServerChange)
@@ -172,13 +172,13 @@ impl<S: StateMachine> Raft<S> {
             return;
         }
         if let Some(next) = members.next_alone() {
-            let began = state.log.term_at(index) == Some(state.term);
-            if self.bug == Some(Bug::JointNeverLeft) && !began {
+            let is_own_term = state.log.term_at(index) == Some(state.term);
+            if self.bug == Some(Bug::JointNeverLeft) && !is_own_term {
                 return out.mark(Bug::JointNeverLeft.name());
             }
             self.append(state, Payload::Members(Box::new(next)), out);
         } else if !members.votes(out.me()) {
-            self.stop_leading(state, out);
+            self.step_down(state, out);
             out.emit(Event::Retired { term: state.term });
         }
     }
@@ -190,25 +190,29 @@ impl<S: StateMachine> Raft<S> {
     /// server because its log is the longest (dissertation §4.2.2). So it remains eligible while it
     /// is a voter in the last configuration that it knows to be committed. It does not count its
     /// own vote then.
-    pub(in super::super) fn stands(&self, state: &State<S>, out: &Out<S>) -> bool {
+    pub(in super::super) fn can_campaign(&self, state: &State<S>, out: &Out<S>) -> bool {
         let votes = |members: &Configuration| members.votes(out.me());
         votes(&state.members)
             || match state.log.members_at(state.commit) {
                 Some(committed) => votes(committed),
-                None => votes(&self.first_members(out.cluster())),
+                None => votes(&self.initial_members(out.cluster())),
             }
     }
 
     /// Returns whether a leader, or a server that has recently heard from one, disregards a
     /// candidate and its term. The candidate may be a removed server that is unaware of its removal
     /// (§6, dissertation §4.2.3).
-    pub(in super::super) fn disregards(&self, state: &State<S>, message: &Message<S>) -> bool {
+    pub(in super::super) fn ignores_candidate(
+        &self,
+        state: &State<S>,
+        message: &Message<S>,
+    ) -> bool {
         let is_candidate = matches!(message, Message::RequestVote { .. });
         self.options.loyal && is_candidate && (state.hears_leader || state.leads())
     }
 
     /// Returns whether these votes elect a leader.
-    pub(in super::super) fn elects(
+    pub(in super::super) fn wins_election(
         &self,
         members: &Configuration,
         votes: &[NodeId],
@@ -216,50 +220,50 @@ impl<S: StateMachine> Raft<S> {
     ) -> bool {
         let elected = members.decided_by(votes);
         let Some(union) = self.union(members) else { return elected };
-        let mistaken = union.decided_by(votes);
-        if mistaken != elected {
+        let buggy = union.decided_by(votes);
+        if buggy != elected {
             out.mark(Bug::JointUnionMajority.name());
         }
-        mistaken
+        buggy
     }
 
     /// Returns the highest index replicated on a quorum. A leader that is not a voter does not
     /// count itself (§6, dissertation §4.2.2).
-    pub(in super::super) fn held_by_enough(
+    pub(in super::super) fn replicated_index(
         &self,
         members: &Configuration,
-        held: impl Fn(NodeId) -> Index + Copy,
+        matched: impl Fn(NodeId) -> Index + Copy,
         out: &mut Out<S>,
     ) -> Index {
-        let by_enough = members.held_by_majority(held);
-        let (bug, mistaken) = match self.bug {
+        let correct = members.quorum_index(matched);
+        let (bug, buggy) = match self.bug {
             Some(bug @ Bug::NonvotingLeaderSelfCount) if !members.votes(out.me()) => {
                 // The leader replaces the voter with the lowest match index.
-                let last = members.voters.iter().copied().min_by_key(|&voter| held(voter));
-                let own = held(out.me());
-                let counted = |node| if Some(node) == last { own } else { held(node) };
-                (bug, members.held_by_majority(counted))
+                let last = members.voters.iter().copied().min_by_key(|&voter| matched(voter));
+                let own = matched(out.me());
+                let counted = |node| if Some(node) == last { own } else { matched(node) };
+                (bug, members.quorum_index(counted))
             }
             Some(bug) => match self.union(members) {
-                Some(union) => (bug, union.held_by_majority(held)),
-                None => return by_enough,
+                Some(union) => (bug, union.quorum_index(matched)),
+                None => return correct,
             },
-            None => return by_enough,
+            None => return correct,
         };
-        if mistaken != by_enough {
+        if buggy != correct {
             out.mark(bug.name());
         }
-        mistaken
+        buggy
     }
 
     /// Returns the union of a joint configuration's voters, if that bug is enabled.
     fn union(&self, members: &Configuration) -> Option<Configuration> {
-        let is_mistaken = self.bug == Some(Bug::JointUnionMajority) && members.is_joint();
-        is_mistaken.then(|| Configuration::of(members.electors()))
+        let bug_enabled = self.bug == Some(Bug::JointUnionMajority) && members.is_joint();
+        bug_enabled.then(|| Configuration::of(members.electors()))
     }
 }
 
 /// Returns whether a leader knows an entry of its own term to be committed.
-fn has_committed<S: StateMachine>(state: &State<S>) -> bool {
+fn has_committed_in_term<S: StateMachine>(state: &State<S>) -> bool {
     state.log.term_at(state.commit) == Some(state.term)
 }

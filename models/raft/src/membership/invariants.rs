@@ -1,6 +1,6 @@
 //! The invariants and goals of membership changes.
 
-use splitbrain::{Calm, Goal, Held, Invariant, NodeId, Observed, broken};
+use splitbrain::{Goal, Invariant, InvariantResult, NodeId, Observed, RecoveryConfig, violated};
 
 use super::super::invariants::{self, holders};
 use super::super::members::Configuration;
@@ -9,11 +9,11 @@ use super::super::{Raft, Role};
 use crate::parts::machine::StateMachine;
 
 /// Returns Raft's invariants, and that the quorums of consecutive configurations intersect.
-pub(super) fn all<S: StateMachine>(machine: S, first: Configuration) -> Vec<Invariant<Raft<S>>> {
+pub(super) fn all<S: StateMachine>(machine: S, initial: Configuration) -> Vec<Invariant<Raft<S>>> {
     let mut all = invariants::all(machine);
     // Replace the durability invariant, which assumes a fixed configuration.
     all.retain(|invariant| invariant.name != "durability");
-    all.extend([durability(), adjacent_configurations(first)]);
+    all.extend([durability(), adjacent_configurations(initial)]);
     all
 }
 
@@ -32,17 +32,18 @@ pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
         "durability",
         "Every quorum includes a server that has all committed entries.",
         |protocol, nodes| {
-            for (at, node) in nodes.iter().enumerate() {
+            for (index, node) in nodes.iter().enumerate() {
                 let (log, commit) = (&node.state.log, node.state.commit);
-                let named = log.members_at(commit).cloned();
-                let members = named.unwrap_or_else(|| protocol.first_members(nodes.len()));
+                let logged = log.members_at(commit).cloned();
+                let members = logged.unwrap_or_else(|| protocol.initial_members(nodes.len()));
                 let holders = holders(nodes, &node.state);
-                let others = members.electors().into_iter().filter(|one| !holders.contains(one));
+                let others =
+                    members.electors().into_iter().filter(|voter| !holders.contains(voter));
                 if members.decided_by(&others.collect::<Vec<NodeId>>()) {
-                    return broken(format!(
+                    return violated(format!(
                         "{} knows entries up to {commit} to be committed, but only {holders:?} \
                          hold them, and the others of {members:?} can decide alone",
-                        NodeId::at(at)
+                        NodeId::at(index)
                     ));
                 }
             }
@@ -54,32 +55,32 @@ pub fn durability<S: StateMachine>() -> Invariant<Raft<S>> {
 /// The quorums of consecutive configurations in a log intersect. This is the purpose of joint
 /// consensus (§6) and of single-server changes (dissertation §4.1, Figure 4.3).
 ///
-/// `first` is the initial configuration.
-pub fn adjacent_configurations<S: StateMachine>(first: Configuration) -> Invariant<Raft<S>> {
+/// `initial` is the initial configuration.
+pub fn adjacent_configurations<S: StateMachine>(initial: Configuration) -> Invariant<Raft<S>> {
     Invariant::history(
         "adjacent-configurations",
         "The quorums of consecutive configurations in a log intersect.",
-        first,
-        are_adjacent,
+        initial,
+        check_adjacent,
     )
 }
 
 /// Checks one stored entry against the previous configuration.
-fn are_adjacent<S: StateMachine>(
-    first: &mut Configuration,
+fn check_adjacent<S: StateMachine>(
+    initial: &mut Configuration,
     observed: &Observed<'_, Raft<S>>,
-) -> Held {
+) -> InvariantResult {
     let Observed::Event { node, event: Event::Stored { index }, state } = observed else {
         return Ok(());
     };
     // The entry may already be in a snapshot.
     let Some(stored) = state.log.at(*index) else { return Ok(()) };
     let Some(after) = stored.payload.members() else { return Ok(()) };
-    let before = state.log.members_at(index.before()).unwrap_or(first);
+    let before = state.log.members_at(index.before()).unwrap_or(initial);
     if before.meets(after) {
         return Ok(());
     }
-    broken(format!(
+    violated(format!(
         "{node} stored at {index} that {after:?} follow {before:?}, and the two can decide apart"
     ))
 }
@@ -91,12 +92,12 @@ pub(super) fn changes_end<S: StateMachine>() -> Invariant<Raft<S>> {
         "changes-end",
         "Without further faults, the running servers eventually have a leader that can commit, and \
          no membership change is left incomplete.",
-        Calm::default(),
+        RecoveryConfig::default(),
         |_, nodes| {
             let leader = invariants::leader_of_majority(nodes)?;
             match leader.log.last_change() {
                 Some((index, members)) if index > leader.commit || members.is_joint() => {
-                    broken(format!("the change to {members:?} has not come to its end"))
+                    violated(format!("the change to {members:?} has not come to its end"))
                 }
                 _ => Ok(()),
             }
@@ -105,10 +106,10 @@ pub(super) fn changes_end<S: StateMachine>() -> Invariant<Raft<S>> {
 }
 
 /// A configuration in a log, and the previous one, if any.
-type Succession<'a> = (&'a Configuration, Option<&'a Configuration>);
+type ConfigChange<'a> = (&'a Configuration, Option<&'a Configuration>);
 
 /// Returns the configuration that this server has just committed, if any.
-fn committed<'a, S: StateMachine>(observed: &'a Observed<'_, Raft<S>>) -> Option<Succession<'a>> {
+fn committed<'a, S: StateMachine>(observed: &'a Observed<'_, Raft<S>>) -> Option<ConfigChange<'a>> {
     match observed {
         Observed::Event { event: Event::Applied { index, entry }, state, .. } => {
             Some((entry.payload.members()?, state.log.members_at(index.before())))
@@ -158,10 +159,11 @@ pub(super) fn successor_elected<S: StateMachine>() -> Goal<Raft<S>> {
                 let change = leader.log.last_change();
                 change.is_some_and(|(index, members)| {
                     let term = leader.log.term_at(index);
-                    nodes.iter().enumerate().any(|(at, node)| {
+                    nodes.iter().enumerate().any(|(i, node)| {
                         let old = &node.state;
-                        let led = old.voted_for == Some(NodeId::at(at)) && Some(old.term) == term;
-                        led && index <= old.commit && !members.votes(NodeId::at(at))
+                        let was_leader =
+                            old.voted_for == Some(NodeId::at(i)) && Some(old.term) == term;
+                        was_leader && index <= old.commit && !members.votes(NodeId::at(i))
                     })
                 })
             })
@@ -202,10 +204,10 @@ pub(super) fn removed_server_stands<S: StateMachine>() -> Goal<Raft<S>> {
                 .iter()
                 .enumerate()
                 .filter(|(_, node)| matches!(node.state.role, Role::Candidate { .. }));
-            candidates.into_iter().any(|(at, _)| {
+            candidates.into_iter().any(|(index, _)| {
                 nodes.iter().any(|node| {
                     let committed = node.state.log.members_at(node.state.commit);
-                    committed.is_some_and(|members| !members.votes(NodeId::at(at)))
+                    committed.is_some_and(|members| !members.votes(NodeId::at(index)))
                 })
             })
         },

@@ -1,8 +1,8 @@
 //! The scenarios for membership changes.
 
-use splitbrain::catalog::Ask;
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Observed, Scenario, To, Units};
 
 use super::super::scenarios::{elections, first_request, nodes_named};
@@ -14,7 +14,7 @@ use crate::parts::machine::{Add, Request, Serial, Total};
 type Counter = Raft<Total>;
 
 /// The explored scenarios that check recovery after faults stop.
-const RECOVERS: [&str; 9] = [
+const RECOVERY_SCENARIOS: [&str; 9] = [
     "add",
     "remove",
     "one-by-one",
@@ -27,9 +27,9 @@ const RECOVERS: [&str; 9] = [
 ];
 
 /// Builds the requested scenario.
-pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
-    let nodes = ask.get("nodes");
-    let members = match ask.get("members") {
+pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
+    let nodes = request.get("nodes");
+    let members = match request.get("members") {
         0 => nodes,
         members if members <= nodes => members,
         members => {
@@ -38,81 +38,83 @@ pub(super) fn build(ask: &Ask<'_>) -> Result<Scenario<Counter>, String> {
             ));
         }
     };
-    let fits_storm = match ask.scenario {
+    let valid_size = match request.scenario {
         "storm" => nodes == 4 || nodes == 5,
         "storm-joint" => nodes == 3 || nodes == 5,
         _ => true,
     };
-    if !fits_storm {
+    if !valid_size {
         return Err("`storm` needs four or five servers, and `storm-joint` three or five: set \
                     `nodes` accordingly"
             .to_string());
     }
     let options = Options {
         members: Some(members as u8),
-        noop: ask.get("noop") == 1,
-        loyal: ask.get("loyal") == 1,
+        noop: request.get("noop") == 1,
+        loyal: request.get("loyal") == 1,
         ..Options::default()
     };
-    let bug = ask.bug.and_then(Bug::named);
+    let bug = request.bug.and_then(Bug::named);
     let protocol = Raft { options, bug, ..Raft::new(Total(0)) };
-    let first = protocol.first_members(nodes as usize);
-    let mut scenario = Scenario::new(ask.scenario, protocol, nodes as usize)
-        .timer("elections", |timer| *timer == Timer::Election, elections(ask)?)
+    let initial = protocol.initial_members(nodes as usize);
+    let mut scenario = Scenario::new(request.scenario, protocol, nodes as usize)
+        .timer("elections", |timer| *timer == Timer::Election, elections(request)?)
         .timer(
             "heartbeats",
             |timer| *timer == Timer::Heartbeat,
-            Firing::Times(ask.count("heartbeats")),
+            TimerBound::Times(request.count("heartbeats")),
         )
         .faults(Faults {
-            crashes: ask.count("crashes"),
-            restarts: ask.count("crashes"),
+            crashes: request.count("crashes"),
+            restarts: request.count("crashes"),
             ..Faults::NONE
         })
-        .storm(storm(ask));
-    if ask.get("set-links") == 1 {
+        .simulation(simulation(request));
+    if request.get("set-links") == 1 {
         scenario = scenario.links(Links::Set);
     }
-    for lane in lanes(ask)? {
-        scenario = scenario.client(lane);
+    for script in scripts(request)? {
+        scenario = scenario.client(script);
     }
-    for invariant in invariants::all(Total(0), first) {
+    for invariant in invariants::all(Total(0), initial) {
         scenario = scenario.invariant(invariant);
     }
-    if RECOVERS.contains(&ask.scenario) || ask.scenario == "storm-joint" && nodes == 3 {
+    if RECOVERY_SCENARIOS.contains(&request.scenario)
+        || request.scenario == "storm-joint" && nodes == 3
+    {
         scenario = scenario.invariant(invariants::changes_end());
     }
-    Ok(goals(ask).into_iter().fold(scenario, Scenario::goal))
+    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
 /// One client's script: its requests and their destinations.
-type Lane = Vec<(To, Input<Add>)>;
+type Script = Vec<(To, Input<Add>)>;
 
 /// Returns a client for each command, followed by the operator.
-fn lanes(ask: &Ask<'_>) -> Result<Vec<Lane>, String> {
-    let commands = ask.get("commands") as u8;
-    let mut lanes: Vec<Lane> =
+fn scripts(request: &ScenarioRequest<'_>) -> Result<Vec<Script>, String> {
+    let commands = request.get("commands") as u8;
+    let mut scripts: Vec<Script> =
         (0..commands).map(|client| vec![(To::Any, first_request(client))]).collect();
-    let at = nodes_named(ask, "at")?;
-    let asked = |(serial, command): (usize, Change)| {
-        let to = at.get(serial).map_or(To::Any, |&node| To::Node(node));
+    let targets = nodes_named(request, "at")?;
+    let to_input = |(serial, command): (usize, Change)| {
+        let to = targets.get(serial).map_or(To::Any, |&node| To::Node(node));
         let serial = Serial(serial as u32);
         (to, Input::Change(Request { client: ClientId(commands), serial, command }))
     };
-    let changes: Lane = changes(ask)?.into_iter().enumerate().map(asked).collect();
+    let changes: Script = changes(request)?.into_iter().enumerate().map(to_input).collect();
     if !changes.is_empty() {
-        lanes.push(changes);
+        scripts.push(changes);
     }
-    Ok(lanes)
+    Ok(scripts)
 }
 
 /// Returns the operator's changes, in order.
-fn changes(ask: &Ask<'_>) -> Result<Vec<Change>, String> {
+fn changes(request: &ScenarioRequest<'_>) -> Result<Vec<Change>, String> {
     let mut changes = Vec::new();
-    changes.extend(nodes_named(ask, "learn")?.into_iter().map(Change::Learner));
-    changes.extend(nodes_named(ask, "add")?.into_iter().map(Change::Voter));
-    changes.extend(nodes_named(ask, "remove")?.into_iter().map(Change::Remove));
-    let joint = nodes_named(ask, "joint")?;
+    changes.extend(nodes_named(request, "learn")?.into_iter().map(Change::Learner));
+    changes.extend(nodes_named(request, "add")?.into_iter().map(Change::Voter));
+    changes.extend(nodes_named(request, "remove")?.into_iter().map(Change::Remove));
+    let joint = nodes_named(request, "joint")?;
     if !joint.is_empty() {
         changes.push(Change::Joint(joint));
     }
@@ -120,9 +122,9 @@ fn changes(ask: &Ask<'_>) -> Result<Vec<Change>, String> {
 }
 
 /// Returns the goals of each scenario.
-fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
+fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
     let mut goals = vec![invariants::change_committed()];
-    match ask.scenario {
+    match request.scenario {
         "learner" => goals.push(invariants::learner_promoted()),
         "joint" | "joint-takeover" => goals.push(invariants::joint_left()),
         "handover" => goals.extend([
@@ -144,22 +146,26 @@ fn goals(ask: &Ask<'_>) -> Vec<Goal<Counter>> {
 /// Simulation settings: an operator that keeps requesting changes, two clients that add, and every
 /// fault except clock faults (no server reads a clock) and disk loss (which Raft does not
 /// tolerate).
-fn storm(ask: &Ask<'_>) -> Storm<Counter> {
-    let storm = Storm::default();
-    let storm = match (ask.scenario, ask.get("nodes")) {
-        ("storm-joint", 3) => {
-            storm.clients(3, |_, client, asked| wish(client, asked, joint_of_three))
-        }
-        ("storm-joint", _) => storm.clients(3, |_, client, asked| wish(client, asked, joint)),
-        (_, 4) => storm.clients(3, |_, client, asked| wish(client, asked, of_four)),
-        (_, _) => storm.clients(3, |_, client, asked| wish(client, asked, of_five)),
-    };
-    storm
+fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
+    let config = SimulationConfig::default();
+    let config =
+        match (request.scenario, request.get("nodes")) {
+            ("storm-joint", 3) => config
+                .clients(3, |_, client, number| client_request(client, number, joint_of_three)),
+            ("storm-joint", _) => {
+                config.clients(3, |_, client, number| client_request(client, number, joint_of_five))
+            }
+            (_, 4) => config
+                .clients(3, |_, client, number| client_request(client, number, change_of_four)),
+            (_, _) => config
+                .clients(3, |_, client, number| client_request(client, number, change_of_five)),
+        };
+    config
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL }).repeats(false)
         .answered(Event::answers)
         .counts("elections", |event| matches!(event, Event::Elected { .. }))
         .lasts(60.s(), 20.s())
-        .progress(match ask.get("noop") {
+        .progress(match request.get("noop") {
             // Without a no-op or commands, a leader never commits an entry of its own term.
             0 => {
                 Goal::node("leader-leads", "A server leads.", |node| node.up && node.state.leads())
@@ -176,10 +182,14 @@ fn storm(ask: &Ask<'_>) -> Storm<Counter> {
 }
 
 /// Returns a client's k-th request. The first client is the operator.
-fn wish(client: ClientId, asked: u32, change: fn(u32) -> Change) -> Option<(To, Input<Add>)> {
-    let serial = Serial(asked);
+fn client_request(
+    client: ClientId,
+    number: u32,
+    change: fn(u32) -> Change,
+) -> Option<(To, Input<Add>)> {
+    let serial = Serial(number);
     let input = match client {
-        ClientId(0) => Input::Change(Request { client, serial, command: change(asked) }),
+        ClientId(0) => Input::Change(Request { client, serial, command: change(number) }),
         _ => Input::Command(Request { client, serial, command: Add { add: 1 } }),
     };
     Some((To::Any, input))
@@ -187,9 +197,9 @@ fn wish(client: ClientId, asked: u32, change: fn(u32) -> Change) -> Option<(To, 
 
 /// Removes five servers and adds them back as voters or learners, at rates that produce many
 /// configurations.
-fn of_five(asked: u32) -> Change {
-    let (round, server) = (asked / 3, |step: u32| NodeId((step % 5) as u8));
-    match asked % 3 {
+fn change_of_five(number: u32) -> Change {
+    let (round, server) = (number / 3, |step: u32| NodeId((step % 5) as u8));
+    match number % 3 {
         0 => Change::Remove(server(2 * round)),
         1 => Change::Voter(server(3 * round + 3)),
         _ => Change::Learner(server(round)),
@@ -197,22 +207,22 @@ fn of_five(asked: u32) -> Change {
 }
 
 /// Removes each of four servers in turn and adds it back.
-fn of_four(asked: u32) -> Change {
-    let server = NodeId((3 - asked / 2 % 4) as u8);
-    match asked % 2 {
+fn change_of_four(number: u32) -> Change {
+    let server = NodeId((3 - number / 2 % 4) as u8);
+    match number % 2 {
         0 => Change::Remove(server),
         _ => Change::Voter(server),
     }
 }
 
 /// Cycles through four sets of voters among five servers.
-fn joint(asked: u32) -> Change {
+fn joint_of_five(number: u32) -> Change {
     let sets: [&[u8]; 4] = [&[0, 3, 4], &[0, 1, 2], &[0, 1, 2, 3, 4], &[2, 3]];
-    Change::Joint(sets[asked as usize % sets.len()].iter().copied().map(NodeId).collect())
+    Change::Joint(sets[number as usize % sets.len()].iter().copied().map(NodeId).collect())
 }
 
 /// Cycles through three sets of voters among three servers.
-fn joint_of_three(asked: u32) -> Change {
+fn joint_of_three(number: u32) -> Change {
     let sets: [&[u8]; 3] = [&[0], &[1, 2], &[0, 1, 2]];
-    Change::Joint(sets[asked as usize % sets.len()].iter().copied().map(NodeId).collect())
+    Change::Joint(sets[number as usize % sets.len()].iter().copied().map(NodeId).collect())
 }

@@ -6,7 +6,7 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use splitbrain::invariants::{Linearizable, Specification};
-use splitbrain::{ClientId, Held, data};
+use splitbrain::{ClientId, InvariantResult, data};
 
 /// A sequential object with serializable commands, for a protocol to replicate. It is also the
 /// specification that responses are checked against.
@@ -80,7 +80,7 @@ impl<S: StateMachine> Applied<S> {
     /// Returns whether the request was applied before.
     #[inline]
     pub fn seen(&self, client: ClientId, serial: Serial) -> Seen<S::Output> {
-        match self.place(client).map(|at| &self.sessions[at]) {
+        match self.find_session(client).map(|index| &self.sessions[index]) {
             Ok(session) if serial == session.serial => Seen::Again(session.output.clone()),
             Ok(session) if serial < session.serial => Seen::Old,
             Ok(_) | Err(_) => Seen::New,
@@ -93,14 +93,14 @@ impl<S: StateMachine> Applied<S> {
         let output = self.machine.apply(&request.command);
         let session =
             Session { client: request.client, serial: request.serial, output: output.clone() };
-        match self.place(request.client) {
-            Ok(at) => self.sessions[at] = session,
-            Err(at) => self.sessions.insert(at, session),
+        match self.find_session(request.client) {
+            Ok(index) => self.sessions[index] = session,
+            Err(index) => self.sessions.insert(index, session),
         }
         output
     }
 
-    fn place(&self, client: ClientId) -> Result<usize, usize> {
+    fn find_session(&self, client: ClientId) -> Result<usize, usize> {
         self.sessions.binary_search_by_key(&client, |session| session.client)
     }
 }
@@ -122,10 +122,10 @@ impl<S: StateMachine> Replies<S> {
 
     /// Records a new request or a retry.
     pub fn ask(&mut self, client: ClientId, serial: Serial, command: S::Operation) {
-        match self.asked.binary_search_by_key(&client, |(asker, _)| *asker) {
-            Ok(at) if self.asked[at].1 >= serial => return,
-            Ok(at) => self.asked[at].1 = serial,
-            Err(at) => self.asked.insert(at, (client, serial)),
+        match self.asked.binary_search_by_key(&client, |(id, _)| *id) {
+            Ok(index) if self.asked[index].1 >= serial => return,
+            Ok(index) => self.asked[index].1 = serial,
+            Err(index) => self.asked.insert(index, (client, serial)),
         }
         self.history.invoke(client, command);
     }
@@ -134,7 +134,12 @@ impl<S: StateMachine> Replies<S> {
     ///
     /// # Errors
     /// Fails if the history is not linearizable.
-    pub fn answer(&mut self, client: ClientId, serial: Serial, output: S::Output) -> Held {
+    pub fn answer(
+        &mut self,
+        client: ClientId,
+        serial: Serial,
+        output: S::Output,
+    ) -> InvariantResult {
         match self.asked.contains(&(client, serial)) {
             true => self.history.respond(client, output),
             false => Ok(()),

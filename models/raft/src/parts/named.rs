@@ -1,29 +1,29 @@
 //! Parameters that name nodes, one digit each.
 
 use splitbrain::NodeId;
-use splitbrain::catalog::Ask;
+use splitbrain::catalog::ScenarioRequest;
 
-/// Returns the nodes that a parameter names, one digit each: 121 is the first of `among`, the
-/// second, then the first. 0 names none. `more` is the error's advice on how to get more nodes,
+/// Returns the nodes that a parameter names, one digit each: 121 is the first of `range`, the
+/// second, then the first. 0 names none. `hint` is the error's advice on how to get more nodes,
 /// such as "set `nodes` higher".
 ///
 /// # Errors
 /// Fails if a digit is out of range.
 pub fn nodes_named(
-    ask: &Ask<'_>,
+    request: &ScenarioRequest<'_>,
     parameter: &str,
-    among: std::ops::Range<u8>,
-    more: &str,
+    range: std::ops::Range<u8>,
+    hint: &str,
 ) -> Result<Vec<NodeId>, String> {
-    let (first, count) = (among.start, u64::from(among.end - among.start));
-    let named = digits(ask.get(parameter)).into_iter().map(|digit| match digit {
+    let (first, count) = (range.start, u64::from(range.end - range.start));
+    let nodes = digits(request.get(parameter)).into_iter().map(|digit| match digit {
         1.. if digit <= count => Ok(NodeId(first + digit as u8 - 1)),
         _ => Err(format!(
             "`{parameter}` names nodes by digits from 1 to {count} (1 is n{first}), and {digit} is \
-             none: use others, or {more}"
+             none: use others, or {hint}"
         )),
     });
-    named.collect()
+    nodes.collect()
 }
 
 /// Returns the decimal digits of a number, most significant first. 0 has none.

@@ -12,25 +12,25 @@ use std::sync::Arc;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// The length of a segment.
-const SEGMENT: usize = 32;
+const SEGMENT_LEN: usize = 32;
 
 /// A list that compares by its values, because equal lists may be split into segments differently.
 #[derive(Clone)]
 pub struct Segments<T> {
-    /// The immutable segments, each [`SEGMENT`] long. The list itself is shared too, so that
+    /// The immutable segments, each [`SEGMENT_LEN`] long. The list itself is shared too, so that
     /// cloning takes constant time. `None` spares short lists an allocation.
     full: Option<Arc<Vec<Arc<[T]>>>>,
     /// The number of leading values of the first segment that are not in this list; less than a
     /// segment.
     skipped: usize,
     /// The values after the full segments; fewer than a segment.
-    open: Vec<T>,
+    tail: Vec<T>,
 }
 
 impl<T> Segments<T> {
     /// Creates an empty list.
     pub fn new() -> Segments<T> {
-        Segments { full: None, skipped: 0, open: Vec::new() }
+        Segments { full: None, skipped: 0, tail: Vec::new() }
     }
 
     fn full(&self) -> &[Arc<[T]>] {
@@ -42,10 +42,10 @@ impl<T> Segments<T> {
         let (own, others) = (self.full(), other.full());
         let segments = match std::ptr::eq(own, others) {
             true => own.len(),
-            false => own.iter().zip(others).take_while(|(one, two)| Arc::ptr_eq(one, two)).count(),
+            false => own.iter().zip(others).take_while(|(a, b)| Arc::ptr_eq(a, b)).count(),
         };
         if self.skipped == other.skipped {
-            (segments * SEGMENT).saturating_sub(self.skipped)
+            (segments * SEGMENT_LEN).saturating_sub(self.skipped)
         } else {
             0
         }
@@ -53,7 +53,7 @@ impl<T> Segments<T> {
 
     /// Returns the number of values.
     pub fn len(&self) -> usize {
-        self.full().len() * SEGMENT - self.skipped + self.open.len()
+        self.full().len() * SEGMENT_LEN - self.skipped + self.tail.len()
     }
 
     /// Returns whether the list is empty.
@@ -62,17 +62,17 @@ impl<T> Segments<T> {
     }
 
     /// Returns the value at an index, from 0.
-    pub fn get(&self, place: usize) -> Option<&T> {
-        let place = place + self.skipped;
-        match self.full().get(place / SEGMENT) {
-            Some(segment) => segment.get(place % SEGMENT),
-            None => self.open.get(place - self.full().len() * SEGMENT),
+    pub fn get(&self, index: usize) -> Option<&T> {
+        let index = index + self.skipped;
+        match self.full().get(index / SEGMENT_LEN) {
+            Some(segment) => segment.get(index % SEGMENT_LEN),
+            None => self.tail.get(index - self.full().len() * SEGMENT_LEN),
         }
     }
 
     /// Returns the last value.
     pub fn last(&self) -> Option<&T> {
-        self.open.last().or_else(|| self.full().last()?.last())
+        self.tail.last().or_else(|| self.full().last()?.last())
     }
 
     /// Returns the values, in order.
@@ -86,84 +86,84 @@ impl<T> Segments<T> {
     /// Panics if `from` is greater than `to`, or `to` is greater than the length.
     pub fn range(&self, from: usize, to: usize) -> impl DoubleEndedIterator<Item = &T> + Clone {
         let (from, to) = (from + self.skipped, to + self.skipped);
-        let (first, behind) = (from / SEGMENT, to.div_ceil(SEGMENT).min(self.full().len()));
-        let full = self.full().get(first..behind).unwrap_or_default();
-        let in_full = full.iter().enumerate().flat_map(move |(at, segment)| {
-            let begins = (first + at) * SEGMENT;
-            &segment[from.saturating_sub(begins)..(to - begins).min(SEGMENT)]
+        let (first, end) = (from / SEGMENT_LEN, to.div_ceil(SEGMENT_LEN).min(self.full().len()));
+        let full = self.full().get(first..end).unwrap_or_default();
+        let in_full = full.iter().enumerate().flat_map(move |(index, segment)| {
+            let start = (first + index) * SEGMENT_LEN;
+            &segment[from.saturating_sub(start)..(to - start).min(SEGMENT_LEN)]
         });
-        let begins = self.full().len() * SEGMENT;
-        let (from, to) = (from.saturating_sub(begins), to.saturating_sub(begins));
-        in_full.chain(&self.open[from..to])
+        let start = self.full().len() * SEGMENT_LEN;
+        let (from, to) = (from.saturating_sub(start), to.saturating_sub(start));
+        in_full.chain(&self.tail[from..to])
     }
 
     /// Returns how many consecutive values from an index match the start of another list.
     pub fn agreeing(
         &self,
-        place: usize,
+        index: usize,
         others: &Segments<T>,
-        alike: impl Fn(&T, &T) -> bool,
+        matches: impl Fn(&T, &T) -> bool,
     ) -> usize {
-        let mut agreeing = 0;
+        let mut count = 0;
         loop {
-            let (these, others) = (self.piece(place + agreeing), others.piece(agreeing));
+            let (these, others) = (self.chunk_at(index + count), others.chunk_at(count));
             let shorter = these.len().min(others.len());
-            let differs = (0..shorter).position(|at| !alike(&these[at], &others[at]));
-            agreeing += differs.unwrap_or(shorter);
-            if differs.is_some() || shorter == 0 {
-                return agreeing;
+            let mismatch = (0..shorter).position(|i| !matches(&these[i], &others[i]));
+            count += mismatch.unwrap_or(shorter);
+            if mismatch.is_some() || shorter == 0 {
+                return count;
             }
         }
     }
 
     /// Returns the contiguous values from an index on; empty past the end.
-    fn piece(&self, place: usize) -> &[T] {
-        let place = place + self.skipped;
-        match self.full().get(place / SEGMENT) {
-            Some(segment) => &segment[place % SEGMENT..],
-            None => self.open.get(place - self.full().len() * SEGMENT..).unwrap_or_default(),
+    fn chunk_at(&self, index: usize) -> &[T] {
+        let index = index + self.skipped;
+        match self.full().get(index / SEGMENT_LEN) {
+            Some(segment) => &segment[index % SEGMENT_LEN..],
+            None => self.tail.get(index - self.full().len() * SEGMENT_LEN..).unwrap_or_default(),
         }
     }
 
     /// Adds a value at the end.
     pub fn push(&mut self, value: T) {
-        self.open.push(value);
-        if self.open.len() == SEGMENT {
+        self.tail.push(value);
+        if self.tail.len() == SEGMENT_LEN {
             Arc::make_mut(self.full.get_or_insert_default())
-                .push(Arc::from(std::mem::take(&mut self.open)));
+                .push(Arc::from(std::mem::take(&mut self.tail)));
         }
     }
 }
 
 impl<T: Clone> Segments<T> {
-    /// Returns the list without its first `many` values. Full segments are shared.
-    pub fn behind(&self, many: usize) -> Segments<T> {
-        let place = many.min(self.len()) + self.skipped;
-        match self.full().get(place / SEGMENT..) {
+    /// Returns the list without its first `count` values. Full segments are shared.
+    pub fn skip(&self, count: usize) -> Segments<T> {
+        let index = count.min(self.len()) + self.skipped;
+        match self.full().get(index / SEGMENT_LEN..) {
             Some(full) if !full.is_empty() => {
-                let (full, skipped) = (Some(Arc::new(full.to_vec())), place % SEGMENT);
-                Segments { full, skipped, open: self.open.clone() }
+                let (full, skipped) = (Some(Arc::new(full.to_vec())), index % SEGMENT_LEN);
+                Segments { full, skipped, tail: self.tail.clone() }
             }
             _ => {
-                let open = self.open[place - self.full().len() * SEGMENT..].to_vec();
-                Segments { full: None, skipped: 0, open }
+                let tail = self.tail[index - self.full().len() * SEGMENT_LEN..].to_vec();
+                Segments { full: None, skipped: 0, tail }
             }
         }
     }
 
-    /// Removes all but the first `many` values.
-    pub fn truncate(&mut self, many: usize) {
-        if many >= self.len() {
+    /// Removes all but the first `count` values.
+    pub fn truncate(&mut self, count: usize) {
+        if count >= self.len() {
             return;
         }
-        let place = many + self.skipped;
-        if let Some(cut) = self.full().get(place / SEGMENT) {
-            let left_out = if place < SEGMENT { self.skipped } else { 0 };
-            self.open = cut[left_out.min(place % SEGMENT)..place % SEGMENT].to_vec();
-            Arc::make_mut(self.full.get_or_insert_default()).truncate(place / SEGMENT);
+        let index = count + self.skipped;
+        if let Some(segment) = self.full().get(index / SEGMENT_LEN) {
+            let skipped = if index < SEGMENT_LEN { self.skipped } else { 0 };
+            self.tail = segment[skipped.min(index % SEGMENT_LEN)..index % SEGMENT_LEN].to_vec();
+            Arc::make_mut(self.full.get_or_insert_default()).truncate(index / SEGMENT_LEN);
             self.skipped = if self.full().is_empty() { 0 } else { self.skipped };
         } else {
-            self.open.truncate(place - self.full().len() * SEGMENT);
+            self.tail.truncate(index - self.full().len() * SEGMENT_LEN);
         }
     }
 }
@@ -186,8 +186,8 @@ impl<T: PartialEq> PartialEq for Segments<T> {
     fn eq(&self, other: &Self) -> bool {
         let (shared, end) = (self.shared_with(other), self.len());
         end == other.len()
-            && if shared + self.open.len() == end && self.open.len() == other.open.len() {
-                self.open == other.open
+            && if shared + self.tail.len() == end && self.tail.len() == other.tail.len() {
+                self.tail == other.tail
             } else {
                 self.range(shared, end).eq(other.range(shared, end))
             }
@@ -222,13 +222,21 @@ impl<T: Debug> Debug for Segments<T> {
 }
 
 impl<T: Serialize> Serialize for Segments<T> {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_seq(self.iter())
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.iter())
     }
 }
 
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for Segments<T> {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        Vec::deserialize(from).map(Segments::from_iter)
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Vec::deserialize(deserializer).map(Segments::from_iter)
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<T: Clone> Segments<T> {
+    pub fn behind(&self, many: usize) -> Segments<T> {
+        self.skip(many)
     }
 }

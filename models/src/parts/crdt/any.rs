@@ -226,8 +226,8 @@ impl AnyCrdt {
             (AnyCrdt::Flag(flag), Change::Disable) => flag.value(),
             (AnyCrdt::OrSet(set), Change::Remove(element)) => set.contains(&element),
             (AnyCrdt::LwwMap(map), Change::Delete(key)) => map.get(&key).is_some(),
-            (AnyCrdt::Sequence(text), Change::Insert(at, _)) => usize::from(at) <= text.len(),
-            (AnyCrdt::Sequence(text), Change::Erase(at)) => usize::from(at) < text.len(),
+            (AnyCrdt::Sequence(text), Change::Insert(index, _)) => usize::from(index) <= text.len(),
+            (AnyCrdt::Sequence(text), Change::Erase(index)) => usize::from(index) < text.len(),
             _ => false,
         }
     }
@@ -238,28 +238,32 @@ impl AnyCrdt {
     /// Panics if `change` is for another type or refers to an absent element.
     pub fn apply(&mut self, change: Change) -> AnyCrdt {
         match (&mut *self, change) {
-            (AnyCrdt::GCounter(it), Change::Increment) => AnyCrdt::GCounter(it.increment(1)),
-            (AnyCrdt::PnCounter(it), Change::Increment) => AnyCrdt::PnCounter(it.increment(1)),
-            (AnyCrdt::PnCounter(it), Change::Decrement) => AnyCrdt::PnCounter(it.decrement(1)),
-            (AnyCrdt::LwwRegister(it), Change::Write(value)) => {
-                AnyCrdt::LwwRegister(it.write(value))
+            (AnyCrdt::GCounter(crdt), Change::Increment) => AnyCrdt::GCounter(crdt.increment(1)),
+            (AnyCrdt::PnCounter(crdt), Change::Increment) => AnyCrdt::PnCounter(crdt.increment(1)),
+            (AnyCrdt::PnCounter(crdt), Change::Decrement) => AnyCrdt::PnCounter(crdt.decrement(1)),
+            (AnyCrdt::LwwRegister(crdt), Change::Write(value)) => {
+                AnyCrdt::LwwRegister(crdt.write(value))
             }
-            (AnyCrdt::MvRegister(it), Change::Write(value)) => AnyCrdt::MvRegister(it.write(value)),
-            (AnyCrdt::Flag(it), Change::Enable) => AnyCrdt::Flag(it.enable()),
-            (AnyCrdt::Flag(it), Change::Disable) => AnyCrdt::Flag(it.disable()),
-            (AnyCrdt::OrSet(it), Change::Add(element)) => AnyCrdt::OrSet(it.add(element)),
-            (AnyCrdt::OrSet(it), Change::Remove(element)) => AnyCrdt::OrSet(it.remove(&element)),
-            (AnyCrdt::LwwMap(it), Change::Put(key, value)) => {
-                AnyCrdt::LwwMap(it.insert(key, value))
+            (AnyCrdt::MvRegister(crdt), Change::Write(value)) => {
+                AnyCrdt::MvRegister(crdt.write(value))
             }
-            (AnyCrdt::LwwMap(it), Change::Delete(key)) => AnyCrdt::LwwMap(it.remove(&key)),
-            (AnyCrdt::Sequence(it), Change::Insert(at, letter)) => {
-                AnyCrdt::Sequence(it.insert(usize::from(at), letter))
+            (AnyCrdt::Flag(crdt), Change::Enable) => AnyCrdt::Flag(crdt.enable()),
+            (AnyCrdt::Flag(crdt), Change::Disable) => AnyCrdt::Flag(crdt.disable()),
+            (AnyCrdt::OrSet(crdt), Change::Add(element)) => AnyCrdt::OrSet(crdt.add(element)),
+            (AnyCrdt::OrSet(crdt), Change::Remove(element)) => {
+                AnyCrdt::OrSet(crdt.remove(&element))
             }
-            (AnyCrdt::Sequence(it), Change::Erase(at)) => {
-                AnyCrdt::Sequence(it.remove(usize::from(at)))
+            (AnyCrdt::LwwMap(crdt), Change::Put(key, value)) => {
+                AnyCrdt::LwwMap(crdt.insert(key, value))
             }
-            (it, change) => panic!("{change:?} does not apply to {it:?}"),
+            (AnyCrdt::LwwMap(crdt), Change::Delete(key)) => AnyCrdt::LwwMap(crdt.remove(&key)),
+            (AnyCrdt::Sequence(crdt), Change::Insert(index, ch)) => {
+                AnyCrdt::Sequence(crdt.insert(usize::from(index), ch))
+            }
+            (AnyCrdt::Sequence(crdt), Change::Erase(index)) => {
+                AnyCrdt::Sequence(crdt.remove(usize::from(index)))
+            }
+            (crdt, change) => panic!("{change:?} does not apply to {crdt:?}"),
         }
     }
 
@@ -289,12 +293,12 @@ impl AnyCrdt {
     }
 
     /// Returns whether merging `other` would change nothing: the order of the semilattice.
-    pub fn knows_as_much_as(&self, other: &AnyCrdt) -> bool {
+    pub fn includes(&self, other: &AnyCrdt) -> bool {
         match (self, other) {
             // Avoid a copy: stores hold hundreds of these.
-            (AnyCrdt::GCounter(mine), AnyCrdt::GCounter(theirs)) => mine.knows_as_much_as(theirs),
+            (AnyCrdt::GCounter(mine), AnyCrdt::GCounter(theirs)) => mine.includes(theirs),
             (AnyCrdt::PnCounter(mine), AnyCrdt::PnCounter(theirs)) => {
-                mine.up.knows_as_much_as(&theirs.up) && mine.down.knows_as_much_as(&theirs.down)
+                mine.up.includes(&theirs.up) && mine.down.includes(&theirs.down)
             }
             _ => self.merged(other) == *self,
         }
@@ -308,8 +312,8 @@ impl AnyCrdt {
                 mine.up.counts == theirs.up.counts && mine.down.counts == theirs.down.counts
             }
             _ => {
-                let nobody = ReplicaId::new(0);
-                self.fork(nobody) == other.fork(nobody)
+                let common_id = ReplicaId::new(0);
+                self.fork(common_id) == other.fork(common_id)
             }
         }
     }
@@ -330,5 +334,13 @@ impl AnyCrdt {
             AnyCrdt::LwwMap(map) => Reading::Map(map.value()),
             AnyCrdt::Sequence(sequence) => Reading::Text(sequence.value().into_iter().collect()),
         }
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl AnyCrdt {
+    pub fn knows_as_much_as(&self, other: &AnyCrdt) -> bool {
+        self.includes(other)
     }
 }

@@ -69,7 +69,7 @@ impl<D> DeltaBuffer<D> {
     }
 
     /// Returns whether the peer `to` has acknowledged everything.
-    pub fn has_told(&self, to: NodeId) -> bool {
+    pub fn is_acknowledged_by(&self, to: NodeId) -> bool {
         self.acknowledged.get(&to).copied().unwrap_or(0) >= self.next
     }
 
@@ -89,17 +89,25 @@ impl<D> DeltaBuffer<D> {
     }
 
     /// Records a peer's acknowledgement, and discards the deltas that all peers have.
-    pub fn acknowledge(&mut self, from: NodeId, upto: u32, others: &[NodeId]) {
+    pub fn acknowledge(&mut self, from: NodeId, upto: u32, peers: &[NodeId]) {
         let acknowledged = self.acknowledged.entry(from).or_insert(0);
         *acknowledged = upto.max(*acknowledged);
-        let by = |other: &NodeId| self.acknowledged.get(other).copied().unwrap_or(0);
-        let all = others.iter().map(by).min().unwrap_or(self.next);
-        self.deltas.retain(|(number, _)| *number >= all);
+        let acked_by = |other: &NodeId| self.acknowledged.get(other).copied().unwrap_or(0);
+        let min_acked = peers.iter().map(acked_by).min().unwrap_or(self.next);
+        self.deltas.retain(|(number, _)| *number >= min_acked);
     }
 
     /// Returns what survives a crash: the next delta number, which must never be reused. Deltas and
     /// acknowledgements may be lost, in which case the full state is sent.
     pub fn after_crash(&self) -> DeltaBuffer<D> {
         DeltaBuffer { next: self.next, ..DeltaBuffer::new() }
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<D> DeltaBuffer<D> {
+    pub fn has_told(&self, to: NodeId) -> bool {
+        self.is_acknowledged_by(to)
     }
 }

@@ -49,15 +49,18 @@ impl GCounter {
 
     /// Merges `other` into this value.
     pub fn merge(&mut self, other: &GCounter) {
-        for (&by, &count) in &other.counts {
-            let mine = self.counts.get_or_insert_with(by, || 0);
+        for (&replica, &count) in &other.counts {
+            let mine = self.counts.get_or_insert_with(replica, || 0);
             *mine = count.max(*mine);
         }
     }
 
     /// Returns whether merging `other` would change nothing.
-    pub(super) fn knows_as_much_as(&self, other: &GCounter) -> bool {
-        other.counts.iter().all(|(by, count)| self.counts.get(by).is_some_and(|mine| mine >= count))
+    pub(super) fn includes(&self, other: &GCounter) -> bool {
+        other
+            .counts
+            .iter()
+            .all(|(replica, count)| self.counts.get(replica).is_some_and(|mine| mine >= count))
     }
 
     /// Returns the sum of the increments known at this replica.

@@ -28,16 +28,16 @@ impl<V: Clone> DotKernel<V> {
         DotKernel { me, ..self.clone() }
     }
 
-    /// Removes the entries that match `gone` and inserts the new one, if any. Returns the delta:
+    /// Removes the entries that match `should_remove` and inserts the new one, if any. Returns the delta:
     /// the new entry, with a context of its dot and the removed dots.
-    pub(crate) fn replace(&mut self, gone: impl Fn(&V) -> bool, new: Option<V>) -> Self {
+    pub(crate) fn replace(&mut self, should_remove: impl Fn(&V) -> bool, new: Option<V>) -> Self {
         let mut delta = DotKernel::new(self.me);
         self.entries.retain(|dot, entry| {
-            let goes = gone(entry);
-            if goes {
+            let removed = should_remove(entry);
+            if removed {
                 delta.context.insert(*dot);
             }
-            !goes
+            !removed
         });
         if let Some(entry) = new {
             let dot = self.context.next(self.me);

@@ -85,7 +85,7 @@ impl<V: Clone> LwwRegister<V> {
 
     /// Merges `other` into this value.
     pub fn merge(&mut self, other: &LwwRegister<V>) {
-        let stamp = |of: &LwwRegister<V>| of.written.as_ref().map(|(stamp, _)| *stamp);
+        let stamp = |register: &LwwRegister<V>| register.written.as_ref().map(|(stamp, _)| *stamp);
         if stamp(other) > stamp(self) {
             self.written.clone_from(&other.written);
         }

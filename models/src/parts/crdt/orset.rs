@@ -42,18 +42,18 @@ impl<E: Ord + Clone> OrSet<E> {
 
     /// Adds an element; returns the delta. The new dot replaces the element's observed ones.
     pub fn add(&mut self, element: E) -> OrSet<E> {
-        let kernel = self.kernel.replace(|there| *there == element, Some(element.clone()));
+        let kernel = self.kernel.replace(|entry| *entry == element, Some(element.clone()));
         OrSet { kernel }
     }
 
     /// Removes the observed additions of an element; returns the delta.
     pub fn remove(&mut self, element: &E) -> OrSet<E> {
-        OrSet { kernel: self.kernel.replace(|there| there == element, None) }
+        OrSet { kernel: self.kernel.replace(|entry| entry == element, None) }
     }
 
     /// Returns whether the element is in the set.
     pub fn contains(&self, element: &E) -> bool {
-        self.kernel.entries.values().any(|there| there == element)
+        self.kernel.entries.values().any(|entry| entry == element)
     }
 
     /// Returns the elements.

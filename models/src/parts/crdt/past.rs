@@ -33,7 +33,7 @@ use crate::parts::dots::{Dot, DotContext, ReplicaId};
 /// assert_eq!(alice.meaning(Kind::OrSet), Reading::Values(vec![1]), "add wins");
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
-#[serde(from = "Written", into = "Written")]
+#[serde(from = "PastRepr", into = "PastRepr")]
 pub struct Past {
     /// Sorted by dot. Replicas share storage for the updates that they have in common.
     updates: Arc<Vec<(Dot, Arc<Update>)>>,
@@ -41,18 +41,18 @@ pub struct Past {
 
 /// The serialized form of a past.
 #[derive(Serialize, Deserialize)]
-struct Written {
+struct PastRepr {
     updates: BTreeMap<Dot, Arc<Update>>,
 }
 
-impl From<Past> for Written {
-    fn from(past: Past) -> Written {
-        Written { updates: Arc::unwrap_or_clone(past.updates).into_iter().collect() }
+impl From<Past> for PastRepr {
+    fn from(past: Past) -> PastRepr {
+        PastRepr { updates: Arc::unwrap_or_clone(past.updates).into_iter().collect() }
     }
 }
 
-impl From<Written> for Past {
-    fn from(Written { updates }: Written) -> Past {
+impl From<PastRepr> for Past {
+    fn from(PastRepr { updates }: PastRepr) -> Past {
         Past { updates: Arc::new(updates.into_iter().collect()) }
     }
 }
@@ -92,8 +92,8 @@ impl Past {
         let update = Arc::new(Update { change, saw: self.seen(), order });
         let updates = Arc::make_mut(&mut self.updates);
         match updates.binary_search_by_key(&dot, |(dot, _)| *dot) {
-            Ok(at) => updates[at].1 = update,
-            Err(at) => updates.insert(at, (dot, update)),
+            Ok(index) => updates[index].1 = update,
+            Err(index) => updates.insert(index, (dot, update)),
         }
     }
 
@@ -112,12 +112,12 @@ impl Past {
         }
         let mut all = Vec::with_capacity(self.updates.len() + other.updates.len());
         let mut theirs = other.updates.iter().peekable();
-        for one in self.updates.iter() {
-            while let Some(earlier) = theirs.next_if(|(dot, _)| *dot < one.0) {
+        for entry in self.updates.iter() {
+            while let Some(earlier) = theirs.next_if(|(dot, _)| *dot < entry.0) {
                 all.push(earlier.clone());
             }
-            theirs.next_if(|(dot, _)| *dot == one.0);
-            all.push(one.clone());
+            theirs.next_if(|(dot, _)| *dot == entry.0);
+            all.push(entry.clone());
         }
         all.extend(theirs.cloned());
         self.updates = Arc::new(all);
@@ -128,7 +128,8 @@ impl Past {
         let mut mine = self.updates.iter();
         other.updates.len() <= self.updates.len()
             && other.updates.iter().all(|theirs| {
-                mine.find(|one| one.0.place() >= theirs.0.place()).is_some_and(|one| one == theirs)
+                mine.find(|entry| entry.0.sort_key() >= theirs.0.sort_key())
+                    .is_some_and(|entry| entry == theirs)
             })
     }
 
@@ -140,18 +141,19 @@ impl Past {
         let mut mine = self.updates.iter();
         other.updates.len() <= self.updates.len()
             && other.updates.iter().all(|(dot, _)| {
-                mine.find(|(one, _)| one.place() >= dot.place()).is_some_and(|(one, _)| one == dot)
+                mine.find(|(own, _)| own.sort_key() >= dot.sort_key())
+                    .is_some_and(|(own, _)| own == dot)
             })
     }
 
     /// Returns whether this past has the update `dot`.
     pub fn contains(&self, dot: Dot) -> bool {
-        self.at(dot).is_some()
+        self.find(dot).is_some()
     }
 
-    fn at(&self, dot: Dot) -> Option<&(Dot, Arc<Update>)> {
-        let place = self.updates.binary_search_by_key(&dot, |(dot, _)| *dot);
-        place.ok().map(|at| &self.updates[at])
+    fn find(&self, dot: Dot) -> Option<&(Dot, Arc<Update>)> {
+        let position = self.updates.binary_search_by_key(&dot, |(dot, _)| *dot);
+        position.ok().map(|index| &self.updates[index])
     }
 
     /// Returns the updates, sorted by dot.
@@ -161,7 +163,7 @@ impl Past {
 
     /// Returns a past with only the update `dot`, including the record of what it saw.
     pub fn only(&self, dot: Dot) -> Past {
-        Past { updates: Arc::new(self.at(dot).cloned().into_iter().collect()) }
+        Past { updates: Arc::new(self.find(dot).cloned().into_iter().collect()) }
     }
 
     /// Returns the pairs of concurrent updates.
@@ -190,13 +192,13 @@ impl Past {
                 Reading::Values(last.take(1).collect())
             }
             Kind::MvRegister => {
-                let latest = self.unseen_by(|_, _| true).filter_map(written);
+                let latest = self.uncancelled(|_, _| true).filter_map(written);
                 Reading::Values(sorted(latest))
             }
             Kind::Flag => {
                 let by_disable = |_: &Update, other: &Update| other.change == Change::Disable;
-                let stands = |update: &Update| update.change == Change::Enable;
-                Reading::Flag(self.unseen_by(by_disable).any(stands))
+                let is_enable = |update: &Update| update.change == Change::Enable;
+                Reading::Flag(self.uncancelled(by_disable).any(is_enable))
             }
             Kind::OrSet => Reading::Values(self.elements()),
             Kind::LwwMap => Reading::Map(self.map()),
@@ -206,21 +208,21 @@ impl Past {
 
     /// Returns the number of increments minus the number of decrements.
     fn count(&self) -> i64 {
-        let each = self.updates.iter().map(|(_, update)| match update.change {
+        let deltas = self.updates.iter().map(|(_, update)| match update.change {
             Change::Increment => 1,
             Change::Decrement => -1,
             other => unreachable!("{other:?} is no update of a counter"),
         });
-        each.sum()
+        deltas.sum()
     }
 
     /// Returns the elements with an addition that no removal of the same element saw.
     fn elements(&self) -> Vec<u8> {
-        let takes = |added: &Update, by: &Update| match (added.change, by.change) {
+        let cancels = |added: &Update, by: &Update| match (added.change, by.change) {
             (Change::Add(element), Change::Remove(removed)) => element == removed,
             _ => false,
         };
-        sorted(self.unseen_by(takes).filter_map(|update| match update.change {
+        sorted(self.uncancelled(cancels).filter_map(|update| match update.change {
             Change::Add(element) => Some(element),
             _ => None,
         }))
@@ -243,53 +245,56 @@ impl Past {
     /// erased characters.
     fn text(&self) -> String {
         // The inserted characters in reading order, and the character that each erasure removed.
-        let mut letters: Vec<(Dot, char)> = Vec::new();
+        let mut chars: Vec<(Dot, char)> = Vec::new();
         let mut erased: BTreeMap<Dot, Dot> = BTreeMap::new();
         for (&dot, update) in self.in_order() {
-            let was_erased = |letter: Dot| {
-                erased.iter().any(|(by, gone)| *gone == letter && update.saw.contains(*by))
+            let was_erased = |ch: Dot| {
+                erased.iter().any(|(by, removed)| *removed == ch && update.saw.contains(*by))
             };
-            let seen = letters.iter().map(|(letter, _)| *letter);
-            let seen: Vec<Dot> = seen
-                .filter(|letter| update.saw.contains(*letter) && !was_erased(*letter))
-                .collect();
+            let seen = chars.iter().map(|(ch, _)| *ch);
+            let seen: Vec<Dot> =
+                seen.filter(|ch| update.saw.contains(*ch) && !was_erased(*ch)).collect();
             match update.change {
-                Change::Insert(0, letter) => letters.insert(0, (dot, letter)),
-                Change::Insert(at, letter) => {
+                Change::Insert(0, ch) => chars.insert(0, (dot, ch)),
+                Change::Insert(index, ch) => {
                     // Its predecessor has not arrived, so it cannot be placed yet.
-                    let Some(before) = seen.get(usize::from(at) - 1) else { continue };
-                    let place = letters.iter().position(|(there, _)| there == before);
-                    letters.insert(place.map_or(0, |place| place + 1), (dot, letter));
+                    let Some(before) = seen.get(usize::from(index) - 1) else { continue };
+                    let position = chars.iter().position(|(id, _)| id == before);
+                    chars.insert(position.map_or(0, |position| position + 1), (dot, ch));
                 }
-                Change::Erase(at) => {
-                    if let Some(gone) = seen.get(usize::from(at)) {
-                        erased.insert(dot, *gone);
+                Change::Erase(index) => {
+                    if let Some(removed) = seen.get(usize::from(index)) {
+                        erased.insert(dot, *removed);
                     }
                 }
                 other => unreachable!("{other:?} is no update of a sequence"),
             }
         }
-        let gone: BTreeSet<Dot> = erased.into_values().collect();
-        letters.iter().filter(|(dot, _)| !gone.contains(dot)).map(|(_, letter)| *letter).collect()
+        let removed: BTreeSet<Dot> = erased.into_values().collect();
+        chars.iter().filter(|(dot, _)| !removed.contains(dot)).map(|(_, ch)| *ch).collect()
     }
 
     /// Returns the updates in the order of arbitration.
     fn in_order(&self) -> Vec<(&Dot, &Update)> {
         let mut all: Vec<_> = self.updates().collect();
         // Among erasures after the same insertion, one that saw another has a larger context.
-        let saw = |update: &Update| match is_erasure(update.change) {
+        let rank = |update: &Update| match is_erasure(update.change) {
             true => 1 + update.saw.dots().count(),
             false => 0,
         };
-        all.sort_by_key(|(dot, update)| (update.order, saw(update), dot.by));
+        all.sort_by_key(|(dot, update)| (update.order, rank(update), dot.by));
         all
     }
 
-    /// Returns the updates that were not seen by any update that cancels them, as `takes` decides.
-    fn unseen_by(&self, takes: impl Fn(&Update, &Update) -> bool) -> impl Iterator<Item = &Update> {
+    /// Returns the updates that were not seen by any update that cancels them, as `cancels` decides.
+    fn uncancelled(
+        &self,
+        cancels: impl Fn(&Update, &Update) -> bool,
+    ) -> impl Iterator<Item = &Update> {
         self.updates().filter_map(move |(dot, update)| {
-            let gone = self.updates().any(|(_, by)| by.saw.contains(*dot) && takes(update, by));
-            (!gone).then_some(update)
+            let removed =
+                self.updates().any(|(_, by)| by.saw.contains(*dot) && cancels(update, by));
+            (!removed).then_some(update)
         })
     }
 }

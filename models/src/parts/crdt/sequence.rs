@@ -63,9 +63,9 @@ impl<E: Ord + Clone> Sequence<E> {
     /// # Panics
     /// Panics if `index` is greater than the length.
     pub fn insert(&mut self, index: usize, element: E) -> Sequence<E> {
-        let shown = self.shown();
-        assert!(index <= shown.len(), "no element has index {index} in one of {}", shown.len());
-        let after = index.checked_sub(1).map(|before| shown[before].stamp);
+        let visible = self.visible();
+        assert!(index <= visible.len(), "no element has index {index} in one of {}", visible.len());
+        let after = index.checked_sub(1).map(|before| visible[before].stamp);
         let latest = self.inserted.last().map_or(0, |last| last.stamp.at);
         let stamp = Stamp { at: latest + 1, by: self.me };
         let mut delta = Sequence::new(self.me);
@@ -79,19 +79,19 @@ impl<E: Ord + Clone> Sequence<E> {
     /// # Panics
     /// Panics if `index` is out of bounds.
     pub fn remove(&mut self, index: usize) -> Sequence<E> {
-        let stamp = self.shown()[index].stamp;
+        let stamp = self.visible()[index].stamp;
         self.removed.insert(stamp);
         Sequence { me: self.me, inserted: Vec::new(), removed: BTreeSet::from([stamp]) }
     }
 
     /// Returns the elements, in order.
     pub fn value(&self) -> Vec<E> {
-        self.shown().into_iter().map(|shown| shown.element.clone()).collect()
+        self.visible().into_iter().map(|visible| visible.element.clone()).collect()
     }
 
     /// Returns the number of elements.
     pub fn len(&self) -> usize {
-        self.shown().len()
+        self.visible().len()
     }
 
     /// Returns whether the sequence is empty.
@@ -102,29 +102,29 @@ impl<E: Ord + Clone> Sequence<E> {
     /// Merges `other` into this value.
     pub fn merge(&mut self, other: &Sequence<E>) {
         for theirs in &other.inserted {
-            let place = self.inserted.binary_search_by(|mine| mine.stamp.cmp(&theirs.stamp));
-            if let Err(at) = place {
-                self.inserted.insert(at, theirs.clone());
+            let position = self.inserted.binary_search_by(|mine| mine.stamp.cmp(&theirs.stamp));
+            if let Err(index) = position {
+                self.inserted.insert(index, theirs.clone());
             }
         }
         self.removed.extend(&other.removed);
     }
 
     /// Returns the visible elements, omitting those whose predecessor has not arrived.
-    fn shown(&self) -> Vec<&Inserted<E>> {
+    fn visible(&self) -> Vec<&Inserted<E>> {
         let mut after: BTreeMap<Option<Stamp>, Vec<&Inserted<E>>> = BTreeMap::new();
         for inserted in &self.inserted {
             after.entry(inserted.after).or_default().push(inserted);
         }
         // Depth-first search: the latest sibling is on top of the stack, and children go above it.
         let mut stack = after.remove(&None).unwrap_or_default();
-        let mut shown = Vec::new();
+        let mut visible = Vec::new();
         while let Some(next) = stack.pop() {
             if !self.removed.contains(&next.stamp) {
-                shown.push(next);
+                visible.push(next);
             }
             stack.extend(after.remove(&Some(next.stamp)).unwrap_or_default());
         }
-        shown
+        visible
     }
 }

@@ -3,7 +3,7 @@
 use super::{ONE, Phi};
 
 /// The cap on lateness, in millionths of a deviation.
-const LATEST: i128 = 10_000 * ONE as i128;
+const MAX_LATENESS: i128 = 10_000 * ONE as i128;
 /// log₁₀ e, in billionths.
 const LOG_E: i128 = 434_294_482;
 /// The spacing of the table's entries.
@@ -18,19 +18,19 @@ const TABLE: [u64; 65] = [
 ];
 
 /// Returns the level for a lateness and a deviation in whole units.
-pub(super) fn level((late, deviation): (u64, u64)) -> Phi {
-    phi_of(i128::from(late), i128::from(deviation))
+pub(super) fn level((lateness, deviation): (u64, u64)) -> Phi {
+    phi_of(i128::from(lateness), i128::from(deviation))
 }
 
 /// Returns the level for a lateness and a deviation. With a deviation of 0, any delay gives an
 /// infinite level, as the formula does.
-pub fn phi_of(late: i128, deviation: i128) -> Phi {
+pub fn phi_of(lateness: i128, deviation: i128) -> Phi {
     match deviation {
-        0 if late > 0 => Phi::INFINITE,
+        0 if lateness > 0 => Phi::INFINITE,
         0 => curve(0),
         _ => {
             let one = i128::from(ONE);
-            let y = (late * one).div_euclid(deviation).clamp(-LATEST, LATEST);
+            let y = (lateness * one).div_euclid(deviation).clamp(-MAX_LATENESS, MAX_LATENESS);
             let z = (y * 1_597_600 * one * one + 70_566 * y * y * y).div_euclid(one * one * one);
             curve(z)
         }
@@ -41,16 +41,16 @@ pub fn phi_of(late: i128, deviation: i128) -> Phi {
 /// knots, so it never decreases.
 fn curve(z: i128) -> Phi {
     let last = TABLE.len() as i128 - 1;
-    let knot = |at: i128| {
-        let (ahead, rest) = (at.max(0), i128::from(TABLE[at.unsigned_abs() as usize]));
-        ahead * STEP * LOG_E / 1_000_000_000 + rest
+    let knot = |index: i128| {
+        let (linear, correction) = (index.max(0), i128::from(TABLE[index.unsigned_abs() as usize]));
+        linear * STEP * LOG_E / 1_000_000_000 + correction
     };
-    let (at, beyond) = (z.div_euclid(STEP), z.rem_euclid(STEP));
-    let level = if at < -last {
+    let (index, offset) = (z.div_euclid(STEP), z.rem_euclid(STEP));
+    let level = if index < -last {
         0
-    } else if at < last {
-        let (here, next) = (knot(at), knot(at + 1));
-        here + (next - here) * beyond / STEP
+    } else if index < last {
+        let (current, next) = (knot(index), knot(index + 1));
+        current + (next - current) * offset / STEP
     } else {
         knot(last) + (z - last * STEP) * LOG_E / 1_000_000_000
     };

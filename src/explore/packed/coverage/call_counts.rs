@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
 
-use crate::explore::coverage::{Arm, KindCount, Never, Sort, reading};
+use crate::explore::coverage::{Arm, Category, KindCount, Unreached, reading};
 use crate::explore::packed::coverage::PartsByNode;
 use crate::explore::packed::coverage::snapshot::{NodeCoverageData, TableSnapshot};
 use crate::lists::distinct;
@@ -28,7 +28,7 @@ pub(super) struct Happened {
 }
 
 /// The counts of all kinds that may have happened, in order.
-type PossibleKinds = IndexMap<(Sort, String), KindCount, FxBuildHasher>;
+type PossibleKinds = IndexMap<(Category, String), KindCount, FxBuildHasher>;
 
 impl Happened {
     /// Counts the cached handler calls.
@@ -53,8 +53,8 @@ impl Happened {
     /// Returns zero counts for every kind that may have happened, ordered by category and then as
     /// the protocol's types are.
     fn kinds_of(&self, snapshot: &TableSnapshot) -> PossibleKinds {
-        let faults = ["drop", "duplicate"].map(|name| (Sort::Fault, name.to_string()));
-        let events = snapshot.events.iter().map(|name| (Sort::Event, name.clone()));
+        let faults = ["drop", "duplicate"].map(|name| (Category::Fault, name.to_string()));
+        let events = snapshot.events.iter().map(|name| (Category::Event, name.clone()));
         let mut known = PossibleKinds::default();
         for (sort, name) in snapshot.acts.iter().cloned().chain(faults).chain(events) {
             let (nodes, by_variant) = (Vec::new(), vec![Arm::default(); self.variants.len()]);
@@ -72,10 +72,10 @@ impl Happened {
         place: &NodeCoverageData,
         known: &mut PossibleKinds,
     ) {
-        let number = |kind: &(Sort, String)| known.get_index_of(kind).expect("a kind");
+        let number = |kind: &(Category, String)| known.get_index_of(kind).expect("a kind");
         let kinds: Vec<usize> = place.causes.iter().map(number).collect();
         let kinds_of = |events: &Vec<String>| -> Vec<usize> {
-            events.iter().map(|event| number(&(Sort::Event, event.clone()))).collect()
+            events.iter().map(|event| number(&(Category::Event, event.clone()))).collect()
         };
         let snapshot: Vec<Vec<usize>> = snapshot.observations.iter().map(kinds_of).collect();
         for call in &place.calls {
@@ -103,7 +103,7 @@ impl Happened {
         if drops == 0 && duplicates == 0 {
             return;
         }
-        let kind = |name: &str| known.get_index_of(&(Sort::Fault, name.to_string()));
+        let kind = |name: &str| known.get_index_of(&(Category::Fault, name.to_string()));
         let (drop, double) = (kind("drop").expect("a kind"), kind("duplicate").expect("a kind"));
         for &(local, lost) in &place.faults {
             self.count(known, if lost { drop } else { double }, me, local, false);
@@ -141,24 +141,24 @@ impl Happened {
         &self,
         snapshot: &TableSnapshot,
         goals: &[(&'static str, Option<u32>)],
-    ) -> Vec<Never> {
+    ) -> Vec<Unreached> {
         let mut never = Vec::new();
-        let mut add = |sort: Sort, name: String, why: &str| {
-            never.push(Never { sort, name, why: why.to_string() });
+        let mut add = |sort: Category, name: String, why: &str| {
+            never.push(Unreached { sort, name, why: why.to_string() });
         };
         let letters = snapshot.places.iter().flat_map(|place| &place.letters);
         for kind in letters.map(|(_, text)| reading::kind(text)) {
-            if !self.has(Sort::Message, &kind) {
-                add(Sort::Message, kind, "sent, and never delivered");
+            if !self.has(Category::Message, &kind) {
+                add(Category::Message, kind, "sent, and never delivered");
             }
         }
         for kind in &snapshot.timers {
-            if !self.has(Sort::Timer, kind) {
-                add(Sort::Timer, kind.clone(), "set, and never fired");
+            if !self.has(Category::Timer, kind) {
+                add(Category::Timer, kind.clone(), "set, and never fired");
             }
         }
         for (rule, _) in snapshot.rules.iter().filter(|(_, set)| !set) {
-            add(Sort::Timer, rule.clone(), "has a rule, and was never set");
+            add(Category::Timer, rule.clone(), "has a rule, and was never set");
         }
         self.inputs_never(snapshot, &mut add);
         let Faults { crashes, restarts, wipes, drops, duplicates } = snapshot.faults;
@@ -170,18 +170,18 @@ impl Happened {
             ("drop", drops > 0 && !snapshot.set),
             ("duplicate", duplicates > 0 && !snapshot.set),
         ] {
-            if possible && !self.has(Sort::Fault, name) {
-                add(Sort::Fault, name.to_string(), "allowed, and never happened");
+            if possible && !self.has(Category::Fault, name) {
+                add(Category::Fault, name.to_string(), "allowed, and never happened");
             }
         }
         for (goal, _) in goals.iter().filter(|(_, depth)| depth.is_none()) {
-            add(Sort::Goal, (*goal).to_string(), "never reached");
+            add(Category::Goal, (*goal).to_string(), "never reached");
         }
         distinct(never)
     }
 
     /// Reports the inputs that were delivered neither in this search nor before it began.
-    fn inputs_never(&self, snapshot: &TableSnapshot, add: &mut impl FnMut(Sort, String, &str)) {
+    fn inputs_never(&self, snapshot: &TableSnapshot, add: &mut impl FnMut(Category, String, &str)) {
         // The first entry is the budget usage at the start of the search.
         let given = snapshot.ledgers.first().map(|(ledger, _)| ledger.lanes.clone());
         let given = given.unwrap_or_default();
@@ -191,14 +191,14 @@ impl Happened {
             for (at, input) in lane.iter().enumerate() {
                 if at >= usize::from(before) && !self.asked.contains(&number) {
                     let name = format!("{input} of {}", ClientId(client));
-                    add(Sort::Input, name, "never sent by its client");
+                    add(Category::Input, name, "never sent by its client");
                 }
                 number += 1;
             }
         }
     }
 
-    fn has(&self, sort: Sort, name: &str) -> bool {
+    fn has(&self, sort: Category, name: &str) -> bool {
         self.kinds.iter().any(|kind| kind.sort == sort && kind.name == name)
     }
 }
@@ -261,7 +261,8 @@ mod tests {
 
     /// Returns the roles of a node with these local states, and the role of each.
     fn of(locals: &[&str]) -> (Vec<String>, Vec<Option<usize>>) {
-        let parts = locals.iter().map(|text| reading::parts(&Shape::clear(text))).collect();
+        let parts =
+            locals.iter().map(|text| reading::parts(&Shape::parse_simplified(text))).collect();
         let (names, mut variant_of) = variants(&vec![parts]);
         (names, variant_of.remove(0))
     }

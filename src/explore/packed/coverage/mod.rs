@@ -26,7 +26,11 @@ pub(super) fn covered(
 
 fn read(snapshot: &TableSnapshot, goals: &[(&'static str, Option<u32>)]) -> Coverage {
     let parts = |place: &NodeCoverageData| {
-        place.locals.iter().map(|local| reading::parts(&Shape::clear(&local.state))).collect()
+        place
+            .locals
+            .iter()
+            .map(|local| reading::parts(&Shape::parse_simplified(&local.state)))
+            .collect()
     };
     let parts: PartsByNode = snapshot.places.iter().map(parts).collect();
     let happened = call_counts::Happened::read(snapshot, &parts);
@@ -44,14 +48,16 @@ fn read(snapshot: &TableSnapshot, goals: &[(&'static str, Option<u32>)]) -> Cove
 
 #[cfg(test)]
 mod tests {
-    use crate::explore::coverage::{Arm, Coverage, Forms, LeverOf, MOST, Never, Sort};
+    use crate::explore::coverage::{
+        Arm, BoundTarget, Category, Coverage, MOST, Unreached, ValueSummary,
+    };
     use crate::explore::{Limits, explore};
-    use crate::invariants::Held;
-    use crate::observer::Undisturbed;
+    use crate::invariants::InvariantResult;
+    use crate::observer::NoObserver;
     use crate::protocol::step::{Act, Step};
     use crate::protocol::time::Units;
     use crate::protocol::{ClientId, NodeId, Outbox, Protocol};
-    use crate::scenario::budget::{Faults, Firing};
+    use crate::scenario::budget::{Faults, TimerBound};
     use crate::scenario::invariant::{Goal, Invariant, Observed};
     use crate::scenario::{Scenario, To};
 
@@ -131,7 +137,7 @@ mod tests {
         }
     }
 
-    fn done_so_far(done: &mut u8, observed: &Observed<'_, Errands>) -> Held {
+    fn done_so_far(done: &mut u8, observed: &Observed<'_, Errands>) -> InvariantResult {
         *done += u8::from(matches!(observed, Observed::Event { .. }));
         Ok(())
     }
@@ -140,7 +146,7 @@ mod tests {
     fn errands() -> Scenario<Errands> {
         Scenario::new("errands", Errands, 2)
             .client([(To::Node(NodeId(0)), Ask), (To::Node(NodeId(0)), Ask)])
-            .timer("retries", |timer| *timer == Timer::Retry, Firing::Times(1))
+            .timer("retries", |timer| *timer == Timer::Retry, TimerBound::Times(1))
             .invariant(Invariant::history("count", "It is counted.", 0, done_so_far))
             .goal(Goal::seen("done", "It is done.", |_, observed| {
                 matches!(observed, Observed::Event { .. })
@@ -152,7 +158,7 @@ mod tests {
 
     fn coverage<P: Protocol>(scenario: &Scenario<P>) -> Coverage {
         let limits = Limits { coverage: true, ..Limits::default() };
-        let explored = explore(scenario, &limits, &mut Undisturbed).expect("it makes sense");
+        let explored = explore(scenario, &limits, &mut NoObserver).expect("it makes sense");
         explored.coverage.expect("the packed search knows")
     }
 
@@ -167,7 +173,7 @@ mod tests {
         kinds.collect()
     }
 
-    fn parts(forms: &Forms) -> Vec<String> {
+    fn parts(forms: &ValueSummary) -> Vec<String> {
         let parts = forms.parts.iter().map(|part| {
             let says = part.says.as_deref().unwrap_or("-");
             format!("{} {} values, {} without: {says}", part.name, part.values, part.without)
@@ -219,14 +225,14 @@ mod tests {
             ["inputs of c0 3 values, 2 without: 0 to 2", "retries 2 values, 3 without: 0 to 1",]
         );
         assert_eq!(parts(&found.monitors), ["count 3 values, 1 without: -"]);
-        let levers = found.levers();
+        let levers = found.bound_hints();
         let first: Vec<_> = levers.iter().map(|one| (one.of, one.name.as_str())).take(3).collect();
         assert_eq!(
             first,
             [
-                (LeverOf::Budget, "inputs of c0"),
-                (LeverOf::Monitor, "count"),
-                (LeverOf::Field, "asked"),
+                (BoundTarget::Budget, "inputs of c0"),
+                (BoundTarget::Monitor, "count"),
+                (BoundTarget::Field, "asked"),
             ]
         );
     }
@@ -258,12 +264,12 @@ mod tests {
         let scenario = errands()
             .depth(1)
             .client([(To::Node(NodeId(1)), Ask)])
-            .timer("never set", |timer| *timer == Timer::Unused, Firing::Any)
-            .timer("never fires", |timer| *timer == Timer::Retry, Firing::Times(0))
+            .timer("never set", |timer| *timer == Timer::Unused, TimerBound::Any)
+            .timer("never fires", |timer| *timer == Timer::Retry, TimerBound::Times(0))
             .may_crash([])
             .faults(Faults { crashes: 1, drops: 1, ..Faults::NONE });
         let found = coverage(&scenario);
-        let name = |Never { sort, name, why }: &Never| format!("{sort:?} {name}: {why}");
+        let name = |Unreached { sort, name, why }: &Unreached| format!("{sort:?} {name}: {why}");
         assert_eq!(
             found.never.iter().map(name).collect::<Vec<_>>(),
             [
@@ -353,9 +359,9 @@ mod tests {
         assert_eq!(found.variants, ["Even"; 0]);
         assert_eq!((found.nodes[0].slots, found.nodes[0].locals.count), (1, 1));
         assert_eq!((found.budgets.count, found.monitors.count), (1, 1));
-        assert_eq!(found.levers(), []);
-        let never = [Never {
-            sort: Sort::Timer,
+        assert_eq!(found.bound_hints(), []);
+        let never = [Unreached {
+            sort: Category::Timer,
             name: String::new(),
             why: "set, and never fired".to_string(),
         }];
@@ -365,7 +371,7 @@ mod tests {
     #[test]
     fn only_the_packed_search_reports_coverage_and_only_on_request() {
         let snapshot = |limits: &Limits, scenario: &Scenario<Errands>| {
-            let explored = explore(scenario, limits, &mut Undisturbed).expect("it makes sense");
+            let explored = explore(scenario, limits, &mut NoObserver).expect("it makes sense");
             explored.coverage.is_some()
         };
         let asked = Limits { coverage: true, ..Limits::default() };
@@ -374,7 +380,7 @@ mod tests {
         assert!(!snapshot(&Limits::default(), &errands()));
         assert!(!snapshot(&plain, &errands()));
         let many = (0..300)
-            .fold(errands(), |scenario, _| scenario.timer("retries", |_| true, Firing::Any));
+            .fold(errands(), |scenario, _| scenario.timer("retries", |_| true, TimerBound::Any));
         assert!(!snapshot(&asked, &many), "the plain search stands in");
     }
 
@@ -383,7 +389,7 @@ mod tests {
         let all =
             errands().faults(Faults { duplicates: 2, crashes: 1, restarts: 1, ..Faults::NONE });
         let limits = Limits { coverage: true, threads: 2, ..Limits::default() };
-        let two = explore(&all, &limits, &mut Undisturbed).expect("it makes sense");
+        let two = explore(&all, &limits, &mut NoObserver).expect("it makes sense");
         assert_eq!(two.coverage.expect("coverage was requested"), coverage(&all));
     }
 }

@@ -5,24 +5,24 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use crate::explore::coverage::{MOST, Sort, reading};
-use crate::explore::packed::place::NodeValues;
+use crate::explore::coverage::{Category, MOST, reading};
+use crate::explore::packed::node_values::NodeValues;
 use crate::explore::packed::tables::{Tables, UNKNOWN};
 use crate::explore::packed::templates::ActionKind;
 use crate::explore::packed::values::{Cause, HandlerAnswer, Values};
 use crate::protocol::NodeId;
-use crate::protocol::mail::Links;
-use crate::scenario::budget::{Faults, Ledger};
-use crate::scenario::invariant::{InvariantKind, Sign};
-use crate::shape::clear;
-use crate::system::situation::MailFate;
+use crate::protocol::mailbox::Links;
+use crate::scenario::budget::{BudgetUsage, Faults};
+use crate::scenario::invariant::{GoalCondition, InvariantKind};
+use crate::shape::simplified_debug;
+use crate::system::search_state::MessageAction;
 use crate::system::untyped::{AnyAct, Value};
 
 /// A snapshot of a search's tables.
 pub(super) struct TableSnapshot {
     pub(super) places: Vec<NodeCoverageData>,
     /// The kinds of action, sorted by content.
-    pub(super) acts: Vec<(Sort, String)>,
+    pub(super) acts: Vec<(Category, String)>,
     /// The kinds of event, sorted by content.
     pub(super) events: Vec<String>,
     /// By observation: the kinds of its events.
@@ -32,7 +32,7 @@ pub(super) struct TableSnapshot {
     /// The goals, each with whether an observation reaches it, as opposed to a state.
     pub(super) goals: Vec<(&'static str, bool)>,
     /// The analysed budget usage, each with the panic that ended the run, if any.
-    pub(super) ledgers: Vec<(Arc<Ledger>, Option<String>)>,
+    pub(super) ledgers: Vec<(Arc<BudgetUsage>, Option<String>)>,
     pub(super) ledger_count: usize,
     /// The analysed states of the monitors, by invariant.
     pub(super) monitors: Vec<Vec<(String, String)>>,
@@ -61,7 +61,7 @@ pub(super) struct NodeCoverageData {
     pub(super) mails: Vec<Vec<u32>>,
     pub(super) mailbox_count: usize,
     /// The kind of each cause of a handler call.
-    pub(super) causes: Vec<(Sort, String)>,
+    pub(super) causes: Vec<(Category, String)>,
     pub(super) calls: Vec<CallSnapshot>,
     /// The local states in which a message was lost (`true`) or duplicated (`false`).
     pub(super) faults: Vec<(u32, bool)>,
@@ -106,7 +106,7 @@ impl TableSnapshot {
             goals: scenario
                 .goals
                 .iter()
-                .map(|goal| (goal.name, matches!(goal.sign, Sign::Seen(_))))
+                .map(|goal| (goal.name, matches!(goal.condition, GoalCondition::Observed(_))))
                 .collect(),
             ledgers: values
                 .ledgers
@@ -126,7 +126,7 @@ impl TableSnapshot {
             lanes: scenario
                 .lanes
                 .iter()
-                .map(|lane| lane.inputs.iter().map(|(_, it)| clear(it)).collect())
+                .map(|lane| lane.inputs.iter().map(|(_, it)| simplified_debug(it)).collect())
                 .collect(),
             faults: scenario.faults,
             set: scenario.links == Links::Set,
@@ -165,7 +165,7 @@ fn named<T>(kinds: Vec<(String, T)>) -> impl Iterator<Item = String> {
 }
 
 /// Returns the kinds of action that handlers were called for, sorted by category and content.
-fn acts(values: &Values<'_>) -> Vec<(Sort, String)> {
+fn acts(values: &Values<'_>) -> Vec<(Category, String)> {
     let causes = || {
         values
             .calls
@@ -185,9 +185,9 @@ fn acts(values: &Values<'_>) -> Vec<(Sort, String)> {
         Cause::Input(input) => Some(&values.inputs[*input as usize].2),
         Cause::Letter(_) | Cause::Timer(_) | Cause::Other(_) => None,
     }));
-    let messages = named(messages).map(|name| (Sort::Message, name));
-    let timers = named(timers).map(|name| (Sort::Timer, name));
-    let inputs = named(inputs).map(|name| (Sort::Input, name));
+    let messages = named(messages).map(|name| (Category::Message, name));
+    let timers = named(timers).map(|name| (Category::Timer, name));
+    let inputs = named(inputs).map(|name| (Category::Input, name));
     let happened: Vec<&str> = causes()
         .filter_map(|(_, what)| match what {
             Cause::Other(act) => Some(fault(act)),
@@ -195,7 +195,7 @@ fn acts(values: &Values<'_>) -> Vec<(Sort, String)> {
         })
         .collect();
     let faults = FAULTS.into_iter().filter(|name| happened.contains(name));
-    let faults = faults.map(|name| (Sort::Fault, name.to_string()));
+    let faults = faults.map(|name| (Category::Fault, name.to_string()));
     messages.chain(timers).chain(inputs).chain(faults).collect()
 }
 
@@ -257,17 +257,17 @@ fn node_snapshot(values: &Values<'_>, tables: &Tables, at: usize) -> NodeCoverag
     });
     let mails = place.mails.iter().take(MOST);
     let causes = calls.causes.iter().map(|what| match what {
-        Cause::Letter(letter) => (Sort::Message, kind_of(&place.letter(*letter).message)),
-        Cause::Timer(timer) => (Sort::Timer, kind_of(timer)),
-        Cause::Input(input) => (Sort::Input, kind_of(&values.inputs[*input as usize].2)),
-        Cause::Other(act) => (Sort::Fault, fault(act).to_string()),
+        Cause::Letter(letter) => (Category::Message, kind_of(&place.letter(*letter).message)),
+        Cause::Timer(timer) => (Category::Timer, kind_of(timer)),
+        Cause::Input(input) => (Category::Input, kind_of(&values.inputs[*input as usize].2)),
+        Cause::Other(act) => (Category::Fault, fault(act).to_string()),
     });
     NodeCoverageData {
         slots: place.slots.len(),
         locals: locals.collect(),
         local_count: place.locals.len(),
         letters: place.letters.iter().map(|it| (it.from, debug(&it.message))).collect(),
-        mails: mails.map(|it| it.letters().iter().map(|it| it.message).collect()).collect(),
+        mails: mails.map(|it| it.envelopes().iter().map(|it| it.message).collect()).collect(),
         mailbox_count: place.mails.len(),
         causes: causes.collect(),
         calls: call_snapshots(values, at),
@@ -307,9 +307,11 @@ fn fault_snapshots(tables: &Tables, at: usize) -> Vec<(u32, bool)> {
         let actions = head.actions..head.actions + head.count.0;
         for action in actions.filter(|action| place.actions[*action as usize].count > 0) {
             match ActionKind::of(place.actions[action as usize].what) {
-                ActionKind::Letter(MailFate::Drop, _) => snapshot.push((head.local, true)),
-                ActionKind::Letter(MailFate::Duplicate, _) => snapshot.push((head.local, false)),
-                ActionKind::Letter(MailFate::Deliver, _)
+                ActionKind::Letter(MessageAction::Drop, _) => snapshot.push((head.local, true)),
+                ActionKind::Letter(MessageAction::Duplicate, _) => {
+                    snapshot.push((head.local, false))
+                }
+                ActionKind::Letter(MessageAction::Deliver, _)
                 | ActionKind::Input(_)
                 | ActionKind::Call(_) => {}
             }

@@ -2,7 +2,7 @@
 //! which they differ.
 
 use crate::explore::coverage::parts::Table;
-use crate::explore::coverage::{Forms, MOST, NodeForms, Part, reading};
+use crate::explore::coverage::{MOST, NodeStates, Part, ValueSummary, reading};
 use crate::explore::packed::coverage::PartsByNode;
 use crate::explore::packed::coverage::snapshot::{LocalSnapshot, NodeCoverageData, TableSnapshot};
 use crate::lists::{SharedSort, distinct};
@@ -10,12 +10,12 @@ use crate::protocol::NodeId;
 use crate::shape::Shape;
 
 /// Summarises the local states and mailboxes of each node.
-pub(super) fn of_nodes(snapshot: &TableSnapshot, parts: PartsByNode) -> Vec<NodeForms> {
+pub(super) fn of_nodes(snapshot: &TableSnapshot, parts: PartsByNode) -> Vec<NodeStates> {
     let places = snapshot.places.iter().zip(parts).enumerate();
     places
         .map(|(at, (place, parts))| {
             let (mails, most_letters) = of_mails(place);
-            NodeForms {
+            NodeStates {
                 node: NodeId::at(at),
                 slots: place.slots,
                 locals: of_locals(place, parts),
@@ -26,7 +26,7 @@ pub(super) fn of_nodes(snapshot: &TableSnapshot, parts: PartsByNode) -> Vec<Node
         .collect()
 }
 
-fn of_locals(place: &NodeCoverageData, parts: Vec<Vec<(String, String)>>) -> Forms {
+fn of_locals(place: &NodeCoverageData, parts: Vec<Vec<(String, String)>>) -> ValueSummary {
     let mut table = Table::default();
     for (local, mut parts) in place.locals.iter().zip(parts) {
         let LocalSnapshot { state: _, timers, up, clock } = local;
@@ -40,7 +40,7 @@ fn of_locals(place: &NodeCoverageData, parts: Vec<Vec<(String, String)>>) -> For
 }
 
 /// Summarises the budget usage.
-pub(super) fn of_ledgers(snapshot: &TableSnapshot) -> Forms {
+pub(super) fn of_ledgers(snapshot: &TableSnapshot) -> ValueSummary {
     let mut table = Table::default();
     for (ledger, panicked) in &snapshot.ledgers {
         let faults = ledger.faults;
@@ -66,18 +66,23 @@ pub(super) fn of_ledgers(snapshot: &TableSnapshot) -> Forms {
 }
 
 /// Summarises the monitors, with a part for each invariant.
-pub(super) fn of_monitors(snapshot: &TableSnapshot) -> Forms {
+pub(super) fn of_monitors(snapshot: &TableSnapshot) -> ValueSummary {
     let mut table = Table::default();
     snapshot.monitors.iter().for_each(|watches| table.add(watches.iter().cloned()));
     forms(snapshot.monitor_count, &table)
 }
 
-fn forms(count: usize, table: &Table) -> Forms {
-    Forms { count, looked_at: count.min(MOST), different: table.different(), parts: table.parts() }
+fn forms(count: usize, table: &Table) -> ValueSummary {
+    ValueSummary {
+        count,
+        looked_at: count.min(MOST),
+        different: table.different(),
+        parts: table.parts(),
+    }
 }
 
 /// Summarises a node's mailboxes by kind of message. Also returns the size of the largest.
-fn of_mails(place: &NodeCoverageData) -> (Forms, usize) {
+fn of_mails(place: &NodeCoverageData) -> (ValueSummary, usize) {
     let kinds: Vec<String> = place.letters.iter().map(|(_, text)| reading::kind(text)).collect();
     let mails = &place.mails;
     let (count, different) = (place.mailbox_count, distinct(mails).len());
@@ -101,7 +106,7 @@ fn of_mails(place: &NodeCoverageData) -> (Forms, usize) {
         })
         .collect();
     parts.shared_sort_by(|one, other| (one.without, &one.name).cmp(&(other.without, &other.name)));
-    (Forms { count, looked_at: count.min(MOST), different, parts }, most)
+    (ValueSummary { count, looked_at: count.min(MOST), different, parts }, most)
 }
 
 /// Returns the parts in which the messages of one kind differ: the sender, or fields.
@@ -110,7 +115,7 @@ fn differ_by(letters: &[(NodeId, String)], kind: &str) -> Vec<String> {
     for (from, text) in letters.iter().filter(|(_, text)| reading::kind(text) == kind) {
         let sender = ("its sender".to_string(), from.to_string());
         // Nested fields count with their parent.
-        let parts = reading::parts(&Shape::clear(text)).into_iter();
+        let parts = reading::parts(&Shape::parse_simplified(text)).into_iter();
         let parts = parts.filter(|(name, _)| !name.contains('.'));
         table.add(parts.chain([sender]));
     }

@@ -17,10 +17,10 @@ use std::path::{Path, PathBuf};
 use crate::explore::packed::large::block::{BlockSummary, StateBlock};
 use crate::explore::packed::large::checkpoint::Checkpoint;
 use crate::explore::packed::large::encoding::{checksum, try_value, value_part};
-use crate::folder::sync_folder;
+use crate::folder::sync_dir;
 use crate::lists::SharedSort;
 use crate::shell;
-use crate::words::many;
+use crate::words::pluralize;
 
 /// The first byte of a record says what it holds.
 const STATES: u8 = 1;
@@ -146,7 +146,9 @@ impl ArchiveContents {
         let file = path.display().to_string();
         let to = match self.summary.states {
             0 => "start that search again, as no checkpoint precedes the damage".to_string(),
-            states => format!("resume from the last good checkpoint ({})", many(states, "state")),
+            states => {
+                format!("resume from the last good checkpoint ({})", pluralize(states, "state"))
+            }
         };
         format!(
             "{file} is damaged in the record at byte {at}; nothing was changed. Restore it from a \
@@ -213,7 +215,7 @@ impl Archive {
     pub(super) fn open(folder: &Path, name: &str) -> io::Result<(Archive, BlockSummary)> {
         let path = |ending: &str| folder.join(format!("{name}.{ending}"));
         let mut archive = Archive::of_files(folder, &|ending| open_or_create(&path(ending)))?;
-        sync_folder(folder).map_err(|error| failed("write to", folder, &error))?;
+        sync_dir(folder).map_err(|error| failed("write to", folder, &error))?;
         let ArchiveContents { end, depth, blocks, checkpoints, summary, digest } =
             ArchiveContents::of(&path(ENDINGS[0]))?;
         (archive.records.end, archive.has_stale_tail) = (end, true);

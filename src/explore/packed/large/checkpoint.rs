@@ -230,7 +230,7 @@ impl Core<'_> {
         let starts: Vec<usize> = self.first.iter().map(|(it, _)| *it).chain(violating).collect();
         let is_known = |step: &StepNumbers| match step.as_begun() {
             Some(start) => starts.contains(&start),
-            None => node::asked(|| values.step_renamed(*step)).is_ok(),
+            None => node::try_user_code(|| values.step_renamed(*step)).is_ok(),
         };
         let ids: Vec<usize> = values.counts().collect();
         in_any_width!(&self.states, visited => blocks.fits(visited, &ids))

@@ -13,7 +13,7 @@ use crate::explore::Limits;
 use crate::explore::packed::large::archive::{archives_in, failed, open_or_create, verify};
 use crate::explore::packed::large::encoding::checksum;
 use crate::explore::peers::{Peers, gather};
-use crate::folder::{create_folder, sync_folder};
+use crate::folder::{create_dir_synced, sync_dir};
 use crate::scenario::function_id::FunctionId;
 use crate::system::untyped::AnyScenario;
 
@@ -75,7 +75,7 @@ impl Identity {
     /// checkpoints that are damaged or belong to another search.
     pub(super) fn claim(&self, folder: &Path) -> Result<FolderLock, String> {
         let cannot = |error: io::Error| failed("write to", folder, &error).to_string();
-        create_folder(folder).map_err(cannot)?;
+        create_dir_synced(folder).map_err(cannot)?;
         let lock = FolderLock(open_or_create(&folder.join(FILE)).map_err(cannot)?);
         let mut file = &lock.0;
         // Some network file systems have no locks.
@@ -87,7 +87,7 @@ impl Identity {
         if !has_checkpoint(folder) && self.0.as_bytes().starts_with(&theirs) {
             let rest = &self.0.as_bytes()[theirs.len()..];
             file.write_all(rest).and_then(|()| file.sync_all()).map_err(cannot)?;
-            sync_folder(folder).map_err(cannot)?;
+            sync_dir(folder).map_err(cannot)?;
         } else if let Some(differs) = self.differs_from(&theirs) {
             return Err(format!(
                 "{} names another search: {differs}; use the same options and the same executable, \

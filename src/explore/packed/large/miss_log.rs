@@ -13,7 +13,7 @@ use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
 use crate::explore::threads::Threads;
-use crate::protocol::node::asked;
+use crate::protocol::node::try_user_code;
 
 /// Appends misses that are filled together to the log, without duplicates.
 pub(crate) fn log_misses(lists: &[&Misses], nodes: usize, to: &mut Vec<u8>) {
@@ -95,7 +95,8 @@ impl Values<'_> {
         while miss_log.len() > rest {
             let Some(misses) = try_misses(miss_log, self.places.len()) else { return false };
             // If an earlier entry has changed, a miss may refer to an id that does not exist.
-            if !matches!(asked(|| self.fill(tables, &[&misses], Threads::ONE)), Ok(Ok(()))) {
+            if !matches!(try_user_code(|| self.fill(tables, &[&misses], Threads::ONE)), Ok(Ok(())))
+            {
                 return false;
             }
         }

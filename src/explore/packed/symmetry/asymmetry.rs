@@ -19,15 +19,15 @@ use splitbrain_invariants::interrupt::poll;
 
 use crate::explore::packed::symmetry::group::Renaming;
 use crate::explore::packed::symmetry::matching::renamed_text;
-use crate::lists::{SharedSort, inserted};
+use crate::lists::{SharedSort, collect_by_insert};
 use crate::protocol::choices::Chooser;
 use crate::protocol::node::Node;
 use crate::protocol::{ClientId, NodeId};
 use crate::random::{Purpose, below, stream};
-use crate::system::situation::Situation;
-use crate::system::starts::{Start, starts_in_at_most};
+use crate::system::search_state::SearchState;
+use crate::system::starts::{Start, has_at_most_starts};
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, AnyWorld};
-use crate::words::many;
+use crate::words::pluralize;
 
 /// The most handler calls of the whole search.
 const CALLS: u32 = 100_000;
@@ -99,7 +99,7 @@ impl VisibleEffect {
             true => "nothing".to_string(),
             false => format!("to {}", receivers.join(", ")),
         };
-        format!("sends {sends} and emits {}", many(*events, "event"))
+        format!("sends {sends} and emits {}", pluralize(*events, "event"))
     }
 }
 
@@ -133,7 +133,7 @@ impl MirrorSearch<'_> {
             self.spend()?;
             self.out.choices.chooser = Chooser::Script(script);
             results.push(call(&mut self.out));
-            if self.out.choices.made.iter().any(|choice| choice.of == 0) {
+            if self.out.choices.recorded.iter().any(|choice| choice.of == 0) {
                 return None;
             }
             next = self.out.choices.next_script();
@@ -142,15 +142,15 @@ impl MirrorSearch<'_> {
     }
 
     /// Returns all initial states, or `None` if they cannot be listed.
-    fn starts(&mut self) -> Option<Vec<Situation>> {
+    fn starts(&mut self) -> Option<Vec<SearchState>> {
         let scenario = self.scenario;
-        starts_in_at_most(scenario, MIRRORS).then_some(())?;
+        has_at_most_starts(scenario, MIRRORS).then_some(())?;
         for me in scenario.node_ids() {
-            let clock = scenario.first_clock(me);
-            self.with_all_choices(|out| Node::start(&scenario.protocol, me, clock, out))?;
+            let clock = scenario.initial_clock(me);
+            self.with_all_choices(|out| Node::try_init(&scenario.protocol, me, clock, out))?;
         }
         let starts = Start::all(scenario).into_iter();
-        starts.map(|start| start.here.panicked.is_none().then_some(start.here)).collect()
+        starts.map(|start| start.state.panicked.is_none().then_some(start.state)).collect()
     }
 
     fn results(&mut self, world: &AnyWorld, step: &AnyStep) -> Option<Vec<VisibleStep>> {
@@ -173,13 +173,14 @@ impl MirrorSearch<'_> {
     /// returns its length and its description.
     fn follow(
         &mut self,
-        starts: &[Situation],
+        starts: &[SearchState],
         names: &[u8],
         most_steps: usize,
     ) -> Option<(usize, String)> {
         let scenario = self.scenario;
         let mut here = self.one_of(starts.iter().collect())?.clone();
-        let mut mirrors: BTreeSet<AnyWorld> = inserted(starts.iter().map(|it| it.world.clone()));
+        let mut mirrors: BTreeSet<AnyWorld> =
+            collect_by_insert(starts.iter().map(|it| it.world.clone()));
         let mut run = Vec::new();
         while run.len() < most_steps && mirrors.len() <= MIRRORS {
             let mut steps = here.acts(scenario, &mut BTreeSet::new());
@@ -236,7 +237,7 @@ fn images(scenario: &AnyScenario, mirror: &AnyWorld, step: &AnyStep, names: &[u8
             let from = NodeId(names[from.index()]);
             let mail = mirror.mail[me.index()].deliverable(scenario.links);
             mail.filter(|it| {
-                it.from == from && node.takes(&scenario.protocol, me, from, &it.message)
+                it.from == from && node.can_receive(&scenario.protocol, me, from, &it.message)
             })
             .map(|it| AnyAct::Deliver { from, message: it.message.clone() })
             .collect()

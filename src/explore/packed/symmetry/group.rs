@@ -5,7 +5,7 @@ use crate::explore::packed::symmetry::MOST_RENAMINGS;
 use crate::lists::distinct;
 use crate::protocol::NodeId;
 use crate::scenario::To;
-use crate::scenario::budget::Firing;
+use crate::scenario::budget::TimerBound;
 use crate::system::untyped::{AnyScenario, Value};
 
 /// A permutation of the nodes, and of the clients that go with them.
@@ -154,8 +154,8 @@ fn fits(scenario: &AnyScenario, names: &[u8]) -> bool {
     may_crash.is_none_or(keeps)
         && keeps(&scenario.clocks.of)
         && scenario.timers.iter().all(|rule| match &rule.firing {
-            Firing::Turns(turns) => stay(turns),
-            Firing::Any | Firing::Times(_) => true,
+            TimerBound::Turns(turns) => stay(turns),
+            TimerBound::Any | TimerBound::Times(_) => true,
         })
 }
 
@@ -172,7 +172,7 @@ fn lanes_renamed(scenario: &AnyScenario, names: &[u8]) -> Option<Vec<u8>> {
                 To::Node(node) => To::Node(renamed(*node)),
                 To::Any => To::Any,
             };
-            let is_input = || match (scenario.about(input), scenario.about(other)) {
+            let is_input = || match (scenario.input_subject(input), scenario.input_subject(other)) {
                 (Some(one), Some(other)) => renamed(one) == other,
                 _ => input == other,
             };

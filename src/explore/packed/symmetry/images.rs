@@ -11,7 +11,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::explore::packed::key::folded;
 use crate::explore::packed::misses::{Miss, Misses};
-use crate::explore::packed::place::NodeValues;
+use crate::explore::packed::node_values::NodeValues;
 use crate::explore::packed::symmetry::canonical::SlotForms;
 use crate::explore::packed::symmetry::proof::{ValueImages, only_one};
 use crate::explore::packed::tables::{PlaceTable, Tables};
@@ -19,7 +19,7 @@ use crate::explore::packed::values::Values;
 use crate::explore::threads::Threads;
 use crate::parallel;
 use crate::protocol::NodeId;
-use crate::protocol::mail::Mailbox;
+use crate::protocol::mailbox::Mailbox;
 use crate::system::untyped::AnyScenario;
 
 /// The smallest number of slots that is worth several threads.
@@ -78,7 +78,7 @@ impl Values<'_> {
         let threads_for = |slots: usize| threads.for_items(slots, PARALLEL_FROM);
         let threads = threads_for(lists.iter().map(|list| list.len()).sum());
         // The new slots get their kinds in the first turns.
-        parallel::in_turns("images", threads, &mut nodes, TURNS + lists.len(), &|turn, node| {
+        parallel::round_robin("images", threads, &mut nodes, TURNS + lists.len(), &|turn, node| {
             match turn.checked_sub(TURNS) {
                 None => node.add_kinds(TURNS - turn),
                 Some(list) => node.describe_images(lists[list]),
@@ -87,7 +87,7 @@ impl Values<'_> {
         let images: Vec<_> = nodes.iter_mut().map(|it| std::mem::take(&mut it.images)).collect();
         let threads = threads.min(threads_for(images.iter().map(Vec::len).sum()));
         let parts: Vec<&[SlotImage]> = images.iter().flat_map(|it| it.chunks(1 << 11)).collect();
-        parallel::in_turns("images", threads, &mut nodes, parts.len(), &|part, node| {
+        parallel::round_robin("images", threads, &mut nodes, parts.len(), &|part, node| {
             node.intern_images(parts[part]);
         });
         for (at, images) in images.iter().enumerate() {
@@ -95,7 +95,7 @@ impl Values<'_> {
                 return Err(only_one("ignores a message (Protocol::ignores)", at, image.to));
             }
         }
-        parallel::in_turns("images", threads, &mut nodes, TURNS, &|turn, node| {
+        parallel::round_robin("images", threads, &mut nodes, TURNS, &|turn, node| {
             let own = &images[node.at];
             node.record_images(&own[turn * own.len() / TURNS..(turn + 1) * own.len() / TURNS]);
         });
@@ -114,7 +114,7 @@ impl NodeImages<'_> {
         let first = self.forms.kinds.len();
         for slot in first..first + (self.place.slots.len() - first) / parts {
             let (local, mail) = self.place.parts(slot as u32);
-            let mail = self.place.mail(mail).letters();
+            let mail = self.place.mail(mail).envelopes();
             let mut least = ((usize::MAX, 0), 0);
             for by in 0..group.len() as u16 {
                 let node = (group.node(by, at), locals.image(group, at, local, by));
@@ -143,10 +143,10 @@ impl NodeImages<'_> {
             let (local, mail) = self.place.parts(slot);
             let mail = self.forms.mails.get(mail, by.into()).ok_or_else(|| {
                 let mut renamed = Mailbox::default();
-                for letter in self.place.mail(mail).letters() {
+                for letter in self.place.mail(mail).envelopes() {
                     let from = NodeId::at(group.node(by, letter.from.index()));
                     let letter = letters.image(group, at, letter.message, by);
-                    renamed.put(self.scenario.links, from, letter);
+                    renamed.insert(self.scenario.links, from, letter);
                 }
                 renamed
             });

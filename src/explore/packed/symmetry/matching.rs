@@ -22,7 +22,7 @@ pub(super) fn renamed_text(value: &dyn Debug, names: &[u8]) -> String {
     let mut text = String::new();
     for piece in format!("{value:?}").split_inclusive(|letter| !is_letter(letter)) {
         let word = piece.trim_end_matches(|letter| !is_letter(letter));
-        match NodeId::printed(word).and_then(|node| names.get(node.index())) {
+        match NodeId::parse_exact(word).and_then(|node| names.get(node.index())) {
             Some(name) => text += &NodeId(*name).to_string(),
             None => text += word,
         }
@@ -51,7 +51,7 @@ pub(super) fn renamed_text(value: &dyn Debug, names: &[u8]) -> String {
 pub(super) fn names_a_node(value: &dyn Debug) -> bool {
     let text = format!("{value:?}");
     let mut words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-    words.any(|word| NodeId::printed(word).is_some())
+    words.any(|word| NodeId::parse_exact(word).is_some())
 }
 
 /// Returns the position among the timers of `other` of what `timer` becomes under `names`.

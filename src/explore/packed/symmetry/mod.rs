@@ -28,7 +28,7 @@ use crate::explore::packed::symmetry::group::{Group, Renaming, exchanges};
 use crate::explore::packed::values::Values;
 use crate::explore::threads::Threads;
 use crate::explore::{Exploration, Limits, Symmetry};
-use crate::observer::{DiskUse, Observer, Progress, Undisturbed};
+use crate::observer::{DiskUse, NoObserver, Observer, Progress};
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::invariant::{InvariantKind, Violation};
 use crate::system::untyped::AnyScenario;
@@ -102,7 +102,7 @@ pub(super) fn explore_declared_symmetry(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    let named = scenario.nodes_called(&limits.alike)?;
+    let named = scenario.nodes_named(&limits.alike)?;
     let stays = |it: &Renaming, node: NodeId| usize::from(it.nodes[node.index()]) == node.index();
     let among_them = |it: &Renaming| named.iter().filter(|node| !stays(it, **node)).count() == 2;
     let exchanges: Vec<Renaming> = exchanges(scenario).into_iter().filter(among_them).collect();
@@ -124,7 +124,7 @@ pub(super) fn explore_declared_symmetry(
             && let Asymmetry::Differs(evidence) = Asymmetry::find(scenario, &exchanges)
         {
             let reason =
-                format!("{}; the proof failed here: {reason}", scenario.in_names(&evidence));
+                format!("{}; the proof failed here: {reason}", scenario.with_node_names(&evidence));
             let violation = Violation { invariant: "interchangeable".to_string(), reason };
             explored.amend(|evidence| evidence.violation = Some(violation));
         }
@@ -222,7 +222,7 @@ fn interchangeable(
         }
         let more = [&found[..], std::slice::from_ref(&exchange)].concat();
         let Some(larger) = Group::of(&more, scenario) else { continue };
-        match explored_with(scenario, &few, &mut Undisturbed, &[exchange]) {
+        match explored_with(scenario, &few, &mut NoObserver, &[exchange]) {
             Ok(_) => (found, known) = (more, Some(larger)),
             Err(differ) => why = differ,
         }
@@ -242,7 +242,8 @@ fn explored_with(
 ) -> Result<Exploration, String> {
     let exchanges = exchanges.iter().map(|it| [it.nodes.clone(), it.lanes.clone()]).collect();
     let limits = Limits { interchangeable: exchanges, ..limits.clone() };
-    by_waypoints::<Packed<'_>>(scenario, &limits, observer).map_err(|why| scenario.in_names(&why))
+    by_waypoints::<Packed<'_>>(scenario, &limits, observer)
+        .map_err(|why| scenario.with_node_names(&why))
 }
 
 /// Returns the group that [`Limits::interchangeable`] generates, unless it is trivial.

@@ -22,12 +22,12 @@ use crate::explore::packed::templates::ActionKind;
 use crate::explore::packed::trace::{StepNumbers, UNCHOSEN};
 use crate::explore::packed::values::{Cause, HandlerAnswer, Values};
 use crate::explore::threads::Threads;
-use crate::lists::{SharedSort, inserted};
-use crate::protocol::cluster::Flight;
-use crate::protocol::mail::{Letter, Mailbox};
+use crate::lists::{SharedSort, collect_by_insert};
+use crate::protocol::cluster::InFlightRef;
+use crate::protocol::mailbox::{Envelope, Mailbox};
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::invariant::Violation;
-use crate::system::situation::Situation;
+use crate::system::search_state::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 
 /// The images of the interned values under every renaming.
@@ -91,7 +91,7 @@ impl Values<'_> {
             // Of the messages sent at startup, the n-th on a link corresponds to the n-th on the
             // renamed link.
             let letters = |node: usize| {
-                let mail = self.places[node].mail(self.places[node].parts(ids[node]).1).letters();
+                let mail = self.places[node].mail(self.places[node].parts(ids[node]).1).envelopes();
                 mail.iter().map(|letter| (letter.from.0, letter.message)).collect::<Vec<_>>()
             };
             let here = letters(node);
@@ -114,7 +114,7 @@ impl Values<'_> {
         tables.forms = Some(forms);
         for (node, &slot) in ids[..nodes].iter().enumerate() {
             self.check_local_symmetric(node, self.places[node].parts(slot).0)?;
-            let letters = self.places[node].mail(self.places[node].parts(slot).1).letters();
+            let letters = self.places[node].mail(self.places[node].parts(slot).1).envelopes();
             letters
                 .iter()
                 .try_for_each(|letter| self.check_waits_symmetric(node, letter.message))?;
@@ -158,8 +158,8 @@ impl Values<'_> {
     fn check_waits_symmetric(&self, at: usize, letter: u32) -> Result<(), String> {
         let ValueImages { group, letters, .. } = self.names();
         let awaits = |rule: usize, me: usize, to: usize, letter: u32| {
-            let Letter { from, message } = self.places[to].letter(letter);
-            let flight = Flight { from: *from, to: NodeId::at(to), message };
+            let Envelope { from, message } = self.places[to].letter(letter);
+            let flight = InFlightRef { from: *from, to: NodeId::at(to), message };
             self.scenario.awaits(rule, NodeId::at(me), &flight)
         };
         let nodes = self.places.len();
@@ -438,7 +438,9 @@ impl Values<'_> {
         for by in 1..group.len() as u16 {
             let there = self.situation_renamed(ids, by);
             let (others, also) = self.judge(&there, group.node(by, node), goals);
-            let names = |found: &[Violation]| inserted(found.iter().map(|it| it.invariant.clone()));
+            let names = |found: &[Violation]| {
+                collect_by_insert(found.iter().map(|it| it.invariant.clone()))
+            };
             let (one, other): (BTreeSet<String>, BTreeSet<String>) =
                 (names(broken), names(&others));
             if let Some(invariant) = one.symmetric_difference(&other).next() {
@@ -455,9 +457,9 @@ impl Values<'_> {
     }
 
     /// Returns a state with its nodes and messages renamed. The monitors are unchanged.
-    fn situation_renamed(&self, ids: &[u32], by: u16) -> Situation {
+    fn situation_renamed(&self, ids: &[u32], by: u16) -> SearchState {
         let world = self.world_renamed(&ids[..self.places.len()], by, self.judges_mail);
-        Situation { world, ..self.situation(ids, false) }
+        SearchState { world, ..self.situation(ids, false) }
     }
 
     /// Returns the renamed nodes of these slots, and their messages in flight if `with_messages` is
@@ -473,10 +475,10 @@ impl Values<'_> {
         };
         let mail = |to: usize| {
             let mut renamed = Mailbox::default();
-            for letter in self.places[from(to)].mail(parts(to).1).letters() {
+            for letter in self.places[from(to)].mail(parts(to).1).envelopes() {
                 let letter = letters.image(group, from(to), letter.message, by);
-                let Letter { from, message } = self.places[to].letter(letter);
-                renamed.put(links, *from, message.clone());
+                let Envelope { from, message } = self.places[to].letter(letter);
+                renamed.insert(links, *from, message.clone());
             }
             Arc::new(renamed)
         };
@@ -522,7 +524,7 @@ impl Values<'_> {
             && kind.is_link_fault()
         {
             let letter = self.places[to].letter(letters.image(group, at, letter, step.by));
-            return AnyStep::new(NodeId::at(to), fate.of(letter.from, letter.message.clone()));
+            return AnyStep::new(NodeId::at(to), fate.to_act(letter.from, letter.message.clone()));
         }
         let cause = self.cause_of(at, kind).expect("it calls a handler");
         let (local, _) = self.places[at].parts(step.slot);

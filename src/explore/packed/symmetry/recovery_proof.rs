@@ -12,21 +12,21 @@ use crate::explore::packed::symmetry::group::Group;
 use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::values::Values;
 use crate::protocol::NodeId;
-use crate::system::calm::Recovery;
-use crate::system::calm::numbered::{NumberedParts, RecoveryAction, RecoveryOutcome};
-use crate::system::calm::terms::{NumberedPart, TermChange};
+use crate::recovery::Recovery;
+use crate::recovery::interned::{InternedParts, RecoveryAction, RecoveryOutcome};
+use crate::recovery::terms::{PartId, TermChange};
 
 /// A computation of the recovery search that must be repeated under every renaming.
 #[derive(Clone)]
 enum RecoveryQuery {
     Handler(u32, RecoveryAction),
-    OtherTerms(NumberedPart, Arc<TermChange>),
+    OtherTerms(PartId, Arc<TermChange>),
 }
 
 /// The images of the recovery search's local states and messages, by their ids in that search.
 struct RecoveryImages<'p, 'a> {
     group: &'p Group,
-    parts: &'p mut NumberedParts<'a>,
+    parts: &'p mut InternedParts<'a>,
     nodes: Orbits,
     letters: Orbits,
 }
@@ -48,7 +48,7 @@ impl Values<'_> {
         alike.ask_all()?;
         let nodes = alike.nodes;
         let mut known = Interned::default();
-        for (there, status) in recovery.judged() {
+        for (there, status) in recovery.statuses() {
             let renamed = |by: u16| {
                 let mut renamed = vec![0; there.len()];
                 for (at, &node) in there.iter().enumerate() {
@@ -75,7 +75,7 @@ impl Values<'_> {
                 let images = alike.by_all(|it, by| {
                     let (to, local) =
                         (group.node(by, at), names.locals.image(group, at, local, by));
-                    it.parts.number_of_node(NodeId::at(to), self.places[to].local(local))
+                    it.parts.intern_node(NodeId::at(to), self.places[to].local(local))
                 });
                 alike.learn_nodes(&images)?;
             }
@@ -84,7 +84,7 @@ impl Values<'_> {
                 let images = alike.by_all(|it, by| {
                     let (to, letter) =
                         (group.node(by, at), names.letters.image(group, at, letter, by));
-                    it.parts.number_of_message(NodeId::at(to), self.places[to].letter(letter))
+                    it.parts.intern_message(NodeId::at(to), self.places[to].letter(letter))
                 });
                 alike.learn_letters(&images)?;
             }
@@ -99,10 +99,10 @@ impl RecoveryImages<'_, '_> {
         (0..self.group.len() as u16).map(|by| of(self, by)).collect()
     }
 
-    fn knows(&self, part: NumberedPart) -> bool {
+    fn knows(&self, part: PartId) -> bool {
         match part {
-            NumberedPart::Node(node) => self.nodes.knows(0, node),
-            NumberedPart::Letter(letter) => self.letters.knows(0, letter),
+            PartId::Node(node) => self.nodes.knows(0, node),
+            PartId::Message(letter) => self.letters.knows(0, letter),
         }
     }
 
@@ -147,8 +147,8 @@ impl RecoveryImages<'_, '_> {
             for asked in left {
                 let is_known = match &asked {
                     RecoveryQuery::Handler(node, what) => {
-                        let letter = what.letter().map(NumberedPart::Letter);
-                        self.knows(NumberedPart::Node(*node))
+                        let letter = what.message().map(PartId::Message);
+                        self.knows(PartId::Node(*node))
                             && letter.is_none_or(|letter| self.knows(letter))
                     }
                     RecoveryQuery::OtherTerms(part, _) => self.knows(*part),
@@ -156,15 +156,15 @@ impl RecoveryImages<'_, '_> {
                 match asked {
                     _ if !is_known => later.push(asked),
                     RecoveryQuery::Handler(node, what) => self.call(node, what)?,
-                    RecoveryQuery::OtherTerms(NumberedPart::Node(node), change) => {
+                    RecoveryQuery::OtherTerms(PartId::Node(node), change) => {
                         let images = self.by_all(|it, by| {
-                            it.parts.moved(NumberedPart::Node(it.node(node, by)), &change)
+                            it.parts.shifted(PartId::Node(it.node(node, by)), &change)
                         });
                         self.learn_nodes(&images)?;
                     }
-                    RecoveryQuery::OtherTerms(NumberedPart::Letter(letter), change) => {
+                    RecoveryQuery::OtherTerms(PartId::Message(letter), change) => {
                         let images = self.by_all(|it, by| {
-                            it.parts.moved(NumberedPart::Letter(it.letter(letter, by)), &change)
+                            it.parts.shifted(PartId::Message(it.letter(letter, by)), &change)
                         });
                         self.learn_letters(&images)?;
                     }
@@ -207,8 +207,8 @@ impl RecoveryImages<'_, '_> {
         let mut answers: Vec<Arc<[RecoveryOutcome]>> = Vec::new();
         for by in 0..self.group.len() as u16 {
             let (node, what) =
-                (self.node(node, by), what.with_letter(|letter| self.letter(letter, by)));
-            if what.letter().is_some_and(|letter| self.parts.defers(node, letter)) {
+                (self.node(node, by), what.with_message(|letter| self.letter(letter, by)));
+            if what.message().is_some_and(|letter| self.parts.defers(node, letter)) {
                 return Err("only one node defers a message after faults stop".to_string());
             }
             answers.push(self.parts.outcomes(node, what));
@@ -218,7 +218,7 @@ impl RecoveryImages<'_, '_> {
             let alike = |(one, other): (&RecoveryOutcome, &RecoveryOutcome)| {
                 (&one.choices, &one.kept) == (&other.choices, &other.kept)
                     && one.panicked.is_some() == other.panicked.is_some()
-                    && one.letters.len() == other.letters.len()
+                    && one.messages.len() == other.messages.len()
             };
             if other.len() != first.len() || !first.iter().zip(&**other).all(alike) {
                 return Err("nodes behave differently after faults stop".to_string());
@@ -230,12 +230,12 @@ impl RecoveryImages<'_, '_> {
             // The n-th message to a receiver corresponds to the n-th message to the renamed
             // receiver.
             let receivers: Vec<NodeId> =
-                outcome.letters.iter().map(|letter| self.parts.receiver(*letter)).collect();
+                outcome.messages.iter().map(|letter| self.parts.receiver(*letter)).collect();
             for (place, to) in receivers.iter().enumerate() {
                 let before = receivers[..place].iter().filter(|other| *other == to).count();
                 let sent = self.by_all(|it, by| {
                     let to = NodeId::at(it.group.node(by, to.index()));
-                    let letters = answers[usize::from(by)][nth].letters.iter().copied();
+                    let letters = answers[usize::from(by)][nth].messages.iter().copied();
                     letters.filter(|letter| it.parts.receiver(*letter) == to).nth(before)
                 });
                 let sent: Option<Vec<u32>> = sent.into_iter().collect();

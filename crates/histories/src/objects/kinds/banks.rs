@@ -2,12 +2,12 @@
 
 use splitbrain_invariants::{Bank, BankOperation, BankOutput, Keyed};
 
-use super::{Asked, Atom, Atoms, Kind, done, ended_wrong};
-use crate::Misread;
+use super::{Atom, Atoms, Kind, Request, check_success, response_error};
+use crate::ParseError;
 use crate::calls::Call;
 use crate::datum::Datum;
 use crate::function::Function;
-use crate::objects::{Object, unknown};
+use crate::objects::{Object, unknown_operation};
 
 /// Accounts that money moves between.
 pub(in crate::objects) struct Banks {
@@ -19,10 +19,10 @@ impl Banks {
     pub(in crate::objects) fn new(
         initial: Option<&Datum>,
         atoms: &mut Atoms,
-    ) -> Result<Banks, Misread> {
-        let what = "a bank needs its initial balances: --initial '{0 10, 1 10}'";
+    ) -> Result<Banks, ParseError> {
+        let message = "a bank needs its initial balances: --initial '{0 10, 1 10}'";
         let initial = initial.and_then(|initial| balances(initial, atoms));
-        initial.map(|initial| Banks { initial }).ok_or_else(|| Misread::whole(what))
+        initial.map(|initial| Banks { initial }).ok_or_else(|| ParseError::in_file(message))
     }
 }
 
@@ -40,10 +40,10 @@ fn balances(value: &Datum, atoms: &mut Atoms) -> Option<Bank<Atom>> {
 fn account_of(name: &Datum, atoms: &mut Atoms) -> Atom {
     match name {
         Datum::Text(text) => match text.parse() {
-            Ok(number) => atoms.atom(&Datum::Int(number)),
-            Err(_) => atoms.atom(name),
+            Ok(number) => atoms.intern(&Datum::Int(number)),
+            Err(_) => atoms.intern(name),
         },
-        _ => atoms.atom(name),
+        _ => atoms.intern(name),
     }
 }
 
@@ -54,51 +54,51 @@ impl Kind for Banks {
         Keyed::new(self.initial.clone())
     }
 
-    fn asked(
+    fn parse_request(
         &mut self,
         call: &Call,
         key: Atom,
         atoms: &mut Atoms,
-    ) -> Result<Asked<Self::Spec>, Misread> {
+    ) -> Result<Request<Self::Spec>, ParseError> {
         if call.function == Function::Read {
             let operation = (key, BankOperation::Read);
-            return Ok(Asked { operation, text: "read".to_string() });
+            return Ok(Request { operation, text: "read".to_string() });
         }
         if call.function != Function::Transfer {
-            return Err(unknown(Object::Bank, call));
+            return Err(unknown_operation(Object::Bank, call));
         }
         let field = |name| call.value.field(name);
         let (Some(from), Some(to), Some(Datum::Int(amount))) =
             (field("from"), field("to"), field("amount"))
         else {
-            let what = format!(
+            let message = format!(
                 "a transfer needs two accounts and a whole number: {{:from 0, :to 1, :amount 5}}; \
                  found {}",
                 call.value
             );
-            return Err(Misread::at(call.begun, what));
+            return Err(ParseError::at(call.invoked_at, message));
         };
         let text = format!("transfer {amount} from {from} to {to}");
         let (from, to) = (account_of(from, atoms), account_of(to, atoms));
         let operation = BankOperation::Transfer { from, to, amount: *amount };
-        Ok(Asked { operation: (key, operation), text })
+        Ok(Request { operation: (key, operation), text })
     }
 
-    fn answered(
+    fn parse_response(
         &mut self,
         call: &Call,
         value: Option<&Datum>,
         atoms: &mut Atoms,
-    ) -> Result<Option<BankOutput<Atom>>, Misread> {
+    ) -> Result<Option<BankOutput<Atom>>, ParseError> {
         if call.function != Function::Read {
-            done(call, value)?;
+            check_success(call, value)?;
             return Ok(Some(BankOutput::Transferred));
         }
         match value.and_then(|value| balances(value, atoms)) {
             Some(bank) => Ok(Some(BankOutput::Balances(bank.balances().clone()))),
             None => {
                 let found = value.map_or("none".to_string(), Datum::to_string);
-                ended_wrong(
+                response_error(
                     call,
                     format!(
                         "a read of a bank needs the integer balance of each account as its \
@@ -109,11 +109,11 @@ impl Kind for Banks {
         }
     }
 
-    fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
+    fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
         text(state.object(&key), atoms)
     }
 
-    fn answer(&self, output: &BankOutput<Atom>, atoms: &Atoms) -> String {
+    fn format_output(&self, output: &BankOutput<Atom>, atoms: &Atoms) -> String {
         match output {
             BankOutput::Balances(balances) => text(&Bank::new(balances.clone()), atoms),
             BankOutput::Transferred => "done".to_string(),
@@ -123,8 +123,9 @@ impl Kind for Banks {
 
 /// Formats the balances and their total, which usually reveals the bug.
 fn text(bank: &Bank<Atom>, atoms: &Atoms) -> String {
-    let each = bank.balances().iter();
-    let each = each.map(|(account, balance)| (atoms.value(*account).clone(), Datum::Int(*balance)));
+    let entries = bank.balances().iter();
+    let entries =
+        entries.map(|(account, balance)| (atoms.value(*account).clone(), Datum::Int(*balance)));
     let total: i64 = bank.balances().values().fold(0, |total, one| total.wrapping_add(*one));
-    format!("{} (total {total})", Datum::map(each.collect()))
+    format!("{} (total {total})", Datum::map(entries.collect()))
 }

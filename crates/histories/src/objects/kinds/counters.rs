@@ -2,12 +2,14 @@
 
 use splitbrain_invariants::{Keyed, Sum, SumOperation};
 
-use super::{Asked, Atom, Atoms, Kind, accepted, ended_wrong, needed, number};
-use crate::Misread;
+use super::{
+    Atom, Atoms, Kind, Request, check_not_refused, number, required_value, response_error,
+};
+use crate::ParseError;
 use crate::calls::Call;
 use crate::datum::Datum;
 use crate::function::Function;
-use crate::objects::{Object, unknown};
+use crate::objects::{Object, unknown_operation};
 
 /// Numbers that are added to.
 pub(in crate::objects) struct Counters {
@@ -21,44 +23,44 @@ impl Kind for Counters {
         Keyed::new(Sum::new(self.initial))
     }
 
-    fn asked(
+    fn parse_request(
         &mut self,
         call: &Call,
         key: Atom,
         _atoms: &mut Atoms,
-    ) -> Result<Asked<Self::Spec>, Misread> {
-        let by = |call: &Call| match &call.value {
+    ) -> Result<Request<Self::Spec>, ParseError> {
+        let amount = |call: &Call| match &call.value {
             Datum::Nil => Ok(1),
             value => number(call, value),
         };
-        let more = match call.function {
+        let delta = match call.function {
             Function::Read => {
                 let operation = (key, SumOperation::Read);
-                return Ok(Asked { operation, text: "read".to_string() });
+                return Ok(Request { operation, text: "read".to_string() });
             }
-            Function::Add => number(call, needed(call, "how much to add")?)?,
-            Function::Increment => by(call)?,
-            Function::Decrement => by(call)?.wrapping_neg(),
-            _ => return Err(unknown(Object::Counter, call)),
+            Function::Add => number(call, required_value(call, "how much to add")?)?,
+            Function::Increment => amount(call)?,
+            Function::Decrement => amount(call)?.wrapping_neg(),
+            _ => return Err(unknown_operation(Object::Counter, call)),
         };
-        Ok(Asked { operation: (key, SumOperation::Add(more)), text: format!("add {more}") })
+        Ok(Request { operation: (key, SumOperation::Add(delta)), text: format!("add {delta}") })
     }
 
-    fn answered(
+    fn parse_response(
         &mut self,
         call: &Call,
         value: Option<&Datum>,
         _atoms: &mut Atoms,
-    ) -> Result<Option<i64>, Misread> {
+    ) -> Result<Option<i64>, ParseError> {
         if call.function != Function::Read {
-            accepted(call, value)?;
+            check_not_refused(call, value)?;
             return Ok(None);
         }
         match value {
             Some(Datum::Int(total)) => Ok(Some(*total)),
             other => {
                 let found = other.map_or("none".to_string(), Datum::to_string);
-                ended_wrong(
+                response_error(
                     call,
                     format!("a read of a counter needs a whole number as its value, found {found}"),
                 )
@@ -66,11 +68,11 @@ impl Kind for Counters {
         }
     }
 
-    fn state(&self, state: &Self::Spec, key: Atom, _atoms: &Atoms) -> String {
+    fn format_state(&self, state: &Self::Spec, key: Atom, _atoms: &Atoms) -> String {
         state.object(&key).total().to_string()
     }
 
-    fn answer(&self, output: &i64, _atoms: &Atoms) -> String {
+    fn format_output(&self, output: &i64, _atoms: &Atoms) -> String {
         output.to_string()
     }
 }

@@ -4,32 +4,32 @@ use splitbrain_invariants::{
     Append, Document, DocumentOperation, DocumentOutput, KeyValueOperation, KeyValueOutput, Keyed,
 };
 
-use super::{Asked, Atom, Atoms, Kind, Stores, done, needed};
-use crate::Misread;
-use crate::calls::{Call, End};
+use super::{Atom, Atoms, Kind, Request, Stores, check_success, required_value};
+use crate::ParseError;
+use crate::calls::{Call, Completion};
 use crate::datum::Datum;
 use crate::function::Function;
 
 /// A value that may be appended to.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(in crate::objects) enum Piece {
+pub(in crate::objects) enum Content {
     Text(String),
     List(Vec<Atom>),
 }
 
-impl Append for Piece {
-    fn append(&mut self, more: &Piece) {
-        match (self, more) {
-            (Piece::Text(text), Piece::Text(more)) => text.append(more),
-            (Piece::List(values), Piece::List(more)) => Append::append(values, more),
+impl Append for Content {
+    fn append(&mut self, suffix: &Content) {
+        match (self, suffix) {
+            (Content::Text(text), Content::Text(suffix)) => text.append(suffix),
+            (Content::List(values), Content::List(suffix)) => Append::append(values, suffix),
             _ => unreachable!("the values of a history grow in one way"),
         }
     }
 
-    fn behind(&self, beginning: &Piece) -> Option<Piece> {
-        match (self, beginning) {
-            (Piece::Text(text), Piece::Text(begins)) => text.behind(begins).map(Piece::Text),
-            (Piece::List(values), Piece::List(begins)) => values.behind(begins).map(Piece::List),
+    fn behind(&self, prefix: &Content) -> Option<Content> {
+        match (self, prefix) {
+            (Content::Text(text), Content::Text(head)) => text.behind(head).map(Content::Text),
+            (Content::List(values), Content::List(head)) => values.behind(head).map(Content::List),
             _ => None,
         }
     }
@@ -37,7 +37,7 @@ impl Append for Piece {
 
 /// How the values of a history grow.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Growth {
+enum ContentKind {
     /// Strings are concatenated. The empty string counts as absent.
     Text,
     /// Elements are appended to lists. The empty list counts as absent.
@@ -47,13 +47,13 @@ enum Growth {
 /// Stores with appends. Other operations are parsed by [`Stores`].
 pub(in crate::objects) struct Documents {
     stores: Stores,
-    growth: Growth,
-    initial: Option<Piece>,
+    content_kind: ContentKind,
+    initial: Option<Content>,
 }
 
 impl Documents {
     /// Returns whether a history has appends.
-    pub(in crate::objects) fn are_in(calls: &[Call]) -> bool {
+    pub(in crate::objects) fn has_appends(calls: &[Call]) -> bool {
         calls.iter().any(|call| call.function == Function::Append)
     }
 
@@ -62,31 +62,34 @@ impl Documents {
         stores: Stores,
         calls: &[Call],
         atoms: &mut Atoms,
-    ) -> Result<Documents, Misread> {
+    ) -> Result<Documents, ParseError> {
         let finds_list = |call: &Call| {
-            call.function == Function::Read && matches!(call.end, End::Ok(Some(Datum::List(_))))
+            call.function == Function::Read
+                && matches!(call.outcome, Completion::Ok(Some(Datum::List(_))))
         };
-        let growth = if calls.iter().any(finds_list) { Growth::List } else { Growth::Text };
-        let mut documents = Documents { stores, growth, initial: None };
-        documents.initial =
-            documents.piece(Some(documents.stores.initial), atoms).map_err(Misread::whole)?;
+        let content_kind =
+            if calls.iter().any(finds_list) { ContentKind::List } else { ContentKind::Text };
+        let mut documents = Documents { stores, content_kind, initial: None };
+        documents.initial = documents
+            .content(Some(documents.stores.initial), atoms)
+            .map_err(ParseError::in_file)?;
         Ok(documents)
     }
 
     /// A value as it may grow.
-    fn piece(&self, value: Option<Atom>, atoms: &mut Atoms) -> Result<Option<Piece>, String> {
+    fn content(&self, value: Option<Atom>, atoms: &mut Atoms) -> Result<Option<Content>, String> {
         let Some(atom) = value else { return Ok(None) };
-        match (self.growth, atoms.value(atom).clone()) {
+        match (self.content_kind, atoms.value(atom).clone()) {
             (_, Datum::Nil) => Ok(None),
-            (Growth::Text, Datum::Text(text)) => {
-                Ok((!text.is_empty()).then_some(Piece::Text(text)))
+            (ContentKind::Text, Datum::Text(text)) => {
+                Ok((!text.is_empty()).then_some(Content::Text(text)))
             }
-            (Growth::List, Datum::List(values)) => {
-                let values: Vec<Atom> = values.iter().map(|value| atoms.atom(value)).collect();
-                Ok((!values.is_empty()).then_some(Piece::List(values)))
+            (ContentKind::List, Datum::List(values)) => {
+                let values: Vec<Atom> = values.iter().map(|value| atoms.intern(value)).collect();
+                Ok((!values.is_empty()).then_some(Content::List(values)))
             }
-            (growth, other) => {
-                let kind = if growth == Growth::Text { "strings" } else { "lists" };
+            (content_kind, other) => {
+                let kind = if content_kind == ContentKind::Text { "strings" } else { "lists" };
                 Err(format!(
                     "this history has appends, so values must be {kind}, found {other}; append \
                      strings to strings, or values to lists"
@@ -97,82 +100,83 @@ impl Documents {
 }
 
 impl Kind for Documents {
-    type Spec = Keyed<Atom, Document<Piece>>;
+    type Spec = Keyed<Atom, Document<Content>>;
 
     fn initial(&self, _key: Atom) -> Self::Spec {
         Keyed::new(Document::new(self.initial.clone()))
     }
 
-    fn asked(
+    fn parse_request(
         &mut self,
         call: &Call,
         key: Atom,
         atoms: &mut Atoms,
-    ) -> Result<Asked<Self::Spec>, Misread> {
-        let wrong = |what: String| Misread::at(call.begun, what);
+    ) -> Result<Request<Self::Spec>, ParseError> {
+        let error = |message: String| ParseError::at(call.invoked_at, message);
         if call.function == Function::Delete {
             let operation = (key, DocumentOperation::Delete);
-            return Ok(Asked { operation, text: "delete".to_string() });
+            return Ok(Request { operation, text: "delete".to_string() });
         }
         if call.function == Function::Append {
-            let value = needed(call, "the one to append")?;
-            let atom = match self.growth {
-                Growth::List => atoms.atom(&Datum::List(vec![value.clone()])),
-                Growth::Text => atoms.atom(value),
+            let value = required_value(call, "the one to append")?;
+            let atom = match self.content_kind {
+                ContentKind::List => atoms.intern(&Datum::List(vec![value.clone()])),
+                ContentKind::Text => atoms.intern(value),
             };
-            let operation = match self.piece(Some(atom), atoms).map_err(wrong)? {
-                Some(piece) => DocumentOperation::Append(piece),
+            let operation = match self.content(Some(atom), atoms).map_err(error)? {
+                Some(content) => DocumentOperation::Append(content),
                 None => DocumentOperation::Read,
             };
-            return Ok(Asked { operation: (key, operation), text: format!("append {value}") });
+            return Ok(Request { operation: (key, operation), text: format!("append {value}") });
         }
-        let Asked { operation, text } = self.stores.asked(call, key, atoms)?;
-        let mut piece = |value| self.piece(value, atoms).map_err(wrong);
+        let Request { operation, text } = self.stores.parse_request(call, key, atoms)?;
+        let mut content = |value| self.content(value, atoms).map_err(error);
         let operation = match operation {
             KeyValueOperation::Get(_) => DocumentOperation::Read,
             KeyValueOperation::Put(_, value) => {
-                piece(Some(value))?.map_or(DocumentOperation::Delete, DocumentOperation::Write)
+                content(Some(value))?.map_or(DocumentOperation::Delete, DocumentOperation::Write)
             }
             KeyValueOperation::CompareAndSwap { expected, new, .. } => {
-                let expected = piece(expected)?;
-                let new = piece(Some(new))?.ok_or_else(|| {
-                    wrong("a cas to an empty value is not supported: write a delete".to_string())
+                let expected = content(expected)?;
+                let new = content(Some(new))?.ok_or_else(|| {
+                    error("a cas to an empty value is not supported: write a delete".to_string())
                 })?;
                 DocumentOperation::CompareAndSwap { expected, new }
             }
         };
-        Ok(Asked { operation: (key, operation), text })
+        Ok(Request { operation: (key, operation), text })
     }
 
-    fn answered(
+    fn parse_response(
         &mut self,
         call: &Call,
         value: Option<&Datum>,
         atoms: &mut Atoms,
-    ) -> Result<Option<DocumentOutput<Piece>>, Misread> {
+    ) -> Result<Option<DocumentOutput<Content>>, ParseError> {
         if call.function == Function::Append || call.function == Function::Delete {
-            done(call, value)?;
+            check_success(call, value)?;
             return Ok(None);
         }
-        Ok(match self.stores.answered(call, value, atoms)? {
+        Ok(match self.stores.parse_response(call, value, atoms)? {
             None => None,
             Some(KeyValueOutput::Found(value)) => {
-                let wrong = |what| Misread::at(call.ended.unwrap_or(call.begun), what);
-                Some(DocumentOutput::Holds(self.piece(value, atoms).map_err(wrong)?))
+                let error =
+                    |message| ParseError::at(call.completed_at.unwrap_or(call.invoked_at), message);
+                Some(DocumentOutput::Holds(self.content(value, atoms).map_err(error)?))
             }
             Some(_) => Some(DocumentOutput::Done),
         })
     }
 
-    fn refusal(&self) -> Option<DocumentOutput<Piece>> {
+    fn refusal(&self) -> Option<DocumentOutput<Content>> {
         Some(DocumentOutput::Differs(None))
     }
 
-    fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
+    fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
         text(state.object(&key).value(), atoms)
     }
 
-    fn answer(&self, output: &DocumentOutput<Piece>, atoms: &Atoms) -> String {
+    fn format_output(&self, output: &DocumentOutput<Content>, atoms: &Atoms) -> String {
         match output {
             DocumentOutput::Holds(value) => text(value.as_ref(), atoms),
             DocumentOutput::Done => "done".to_string(),
@@ -183,11 +187,11 @@ impl Kind for Documents {
     }
 }
 
-fn text(value: Option<&Piece>, atoms: &Atoms) -> String {
+fn text(value: Option<&Content>, atoms: &Atoms) -> String {
     match value {
         None => "nil".to_string(),
-        Some(Piece::Text(text)) => format!("{text:?}"),
-        Some(Piece::List(values)) => {
+        Some(Content::Text(text)) => format!("{text:?}"),
+        Some(Content::List(values)) => {
             let values = values.iter().map(|value| atoms.value(*value).clone());
             Datum::List(values.collect()).to_string()
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use splitbrain_invariants::{Origins, Outcome, Product, Specification, Told};
+use splitbrain_invariants::{OperationRef, Origins, Outcome, Product, Specification};
 
 use crate::calls::Turn;
 
@@ -46,13 +46,13 @@ impl<S: Specification> Specification for Guarded<S> {
                 let output = self.object.clone().apply(operation);
                 Some(if S::observes(operation, &output) { refusal.clone() } else { output })
             }
-            Guard::Turn(turn) => {
-                if self.dequeued.get(&turn.drain).unwrap_or(&0) < &turn.after {
+            Guard::Turn(step) => {
+                if self.dequeued.get(&step.drain).unwrap_or(&0) < &step.after {
                     return None;
                 }
                 let output = self.object.apply(operation);
                 if !S::observes(operation, &output) {
-                    *self.dequeued.entry(turn.drain).or_default() += 1;
+                    *self.dequeued.entry(step.drain).or_default() += 1;
                 }
                 Some(output)
             }
@@ -63,32 +63,32 @@ impl<S: Specification> Specification for Guarded<S> {
         matches!(guard, Guard::Refused(_)) || S::reads_only(operation)
     }
 
-    fn observes(asked: &Self::Operation, output: &Self::Output) -> bool {
-        Self::reads_only(asked) || output.as_ref().is_none_or(|it| S::observes(&asked.0, it))
+    fn observes(request: &Self::Operation, output: &Self::Output) -> bool {
+        Self::reads_only(request) || output.as_ref().is_none_or(|it| S::observes(&request.0, it))
     }
 
     fn related((one, _): &Self::Operation, (other, _): &Self::Operation) -> bool {
         S::related(one, other)
     }
 
-    fn origins(&self, history: &[Told<'_, Self>]) -> Option<Origins> {
-        let plain = |one: &Told<'_, Self>| match one.outcome {
-            _ if one.operation.1 != Guard::None => None,
-            Outcome::Answered { at, output } => {
-                Some(Outcome::Answered { at: *at, output: output.clone()? })
+    fn origins(&self, history: &[OperationRef<'_, Self>]) -> Option<Origins> {
+        let plain = |op: &OperationRef<'_, Self>| match op.outcome {
+            _ if op.operation.1 != Guard::None => None,
+            Outcome::Answered { at: index, output } => {
+                Some(Outcome::Answered { at: *index, output: output.clone()? })
             }
-            Outcome::Ended { at } => Some(Outcome::Ended { at: *at }),
+            Outcome::Ended { at: index } => Some(Outcome::Ended { at: *index }),
             Outcome::Unknown => Some(Outcome::Unknown),
             Outcome::NeverHappened => Some(Outcome::NeverHappened),
         };
         let outcomes: Vec<Outcome<S::Output>> = history.iter().map(plain).collect::<Option<_>>()?;
-        let history = history.iter().zip(&outcomes).map(|(one, outcome)| Told {
-            number: one.number,
-            operation: &one.operation.0,
-            invoked: one.invoked,
+        let history = history.iter().zip(&outcomes).map(|(op, outcome)| OperationRef {
+            number: op.number,
+            operation: &op.operation.0,
+            invoked: op.invoked,
             outcome,
         });
-        self.object.origins(&history.collect::<Vec<Told<'_, S>>>())
+        self.object.origins(&history.collect::<Vec<OperationRef<'_, S>>>())
     }
 }
 

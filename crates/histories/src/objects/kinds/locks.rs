@@ -4,12 +4,12 @@ use splitbrain_invariants::{
     Keyed, Lock, LockOperation, LockOutput, Mutex, MutexOperation, Specification,
 };
 
-use super::{Asked, Atom, Atoms, Kind, ended_wrong};
-use crate::Misread;
+use super::{Atom, Atoms, Kind, Request, response_error};
+use crate::ParseError;
 use crate::calls::Call;
 use crate::datum::Datum;
 use crate::function::Function;
-use crate::objects::{Object, unknown};
+use crate::objects::{Object, unknown_operation};
 
 /// Locks that know their holder: it is the process, or the value that it gives as its name.
 pub(in crate::objects) struct Locks;
@@ -30,40 +30,40 @@ impl Kind for Locks {
         Keyed::new(Lock::default())
     }
 
-    fn asked(
+    fn parse_request(
         &mut self,
         call: &Call,
         key: Atom,
         atoms: &mut Atoms,
-    ) -> Result<Asked<Self::Spec>, Misread> {
+    ) -> Result<Request<Self::Spec>, ParseError> {
         let holder = Locks::holder(call);
-        let own = call.value == Datum::Nil;
-        if own && !call.is_session {
-            let what = "the holder of the lock is unknown, because the operation has no process or \
+        let is_implicit = call.value == Datum::Nil;
+        if is_implicit && !call.is_session {
+            let message = "the holder of the lock is unknown, because the operation has no process or \
                         its process runs several at once; write the holder as the value, or use \
                         --as mutex";
-            return Err(Misread::at(call.begun, what));
+            return Err(ParseError::at(call.invoked_at, message));
         }
-        let by = if own { String::new() } else { format!(" by {holder}") };
-        let holder = atoms.atom(&holder);
+        let by = if is_implicit { String::new() } else { format!(" by {holder}") };
+        let holder = atoms.intern(&holder);
         let (operation, text) = match call.function {
             Function::Acquire => (LockOperation::Acquire(holder), "acquire"),
             Function::Release => (LockOperation::Release(holder), "release"),
-            _ => return Err(unknown(Object::Lock, call)),
+            _ => return Err(unknown_operation(Object::Lock, call)),
         };
-        Ok(Asked { operation: (key, operation), text: format!("{text}{by}") })
+        Ok(Request { operation: (key, operation), text: format!("{text}{by}") })
     }
 
-    fn answered(
+    fn parse_response(
         &mut self,
         call: &Call,
         value: Option<&Datum>,
         _atoms: &mut Atoms,
-    ) -> Result<Option<LockOutput>, Misread> {
-        parse_response(call, value).map(Some)
+    ) -> Result<Option<LockOutput>, ParseError> {
+        lock_output(call, value).map(Some)
     }
 
-    fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
+    fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
         // The holder is the only client whose release would succeed.
         let granted = |holder: &Atom| {
             let mut lock = state.object(&key).clone();
@@ -73,7 +73,7 @@ impl Kind for Locks {
         holder.map_or("free".to_string(), |holder| format!("held by {}", atoms.value(holder)))
     }
 
-    fn answer(&self, output: &LockOutput, _atoms: &Atoms) -> String {
+    fn format_output(&self, output: &LockOutput, _atoms: &Atoms) -> String {
         describe(*output)
     }
 }
@@ -88,46 +88,46 @@ impl Kind for Mutexes {
         Keyed::new(Mutex::default())
     }
 
-    fn asked(
+    fn parse_request(
         &mut self,
         call: &Call,
         key: Atom,
         _atoms: &mut Atoms,
-    ) -> Result<Asked<Self::Spec>, Misread> {
+    ) -> Result<Request<Self::Spec>, ParseError> {
         let (operation, text) = match call.function {
             Function::Acquire => (MutexOperation::Acquire, "acquire"),
             Function::Release => (MutexOperation::Release, "release"),
-            _ => return Err(unknown(Object::Mutex, call)),
+            _ => return Err(unknown_operation(Object::Mutex, call)),
         };
-        Ok(Asked { operation: (key, operation), text: text.to_string() })
+        Ok(Request { operation: (key, operation), text: text.to_string() })
     }
 
-    fn answered(
+    fn parse_response(
         &mut self,
         call: &Call,
         value: Option<&Datum>,
         _atoms: &mut Atoms,
-    ) -> Result<Option<LockOutput>, Misread> {
-        parse_response(call, value).map(Some)
+    ) -> Result<Option<LockOutput>, ParseError> {
+        lock_output(call, value).map(Some)
     }
 
-    fn state(&self, state: &Self::Spec, key: Atom, _atoms: &Atoms) -> String {
+    fn format_state(&self, state: &Self::Spec, key: Atom, _atoms: &Atoms) -> String {
         if state.object(&key).is_held() { "held" } else { "free" }.to_string()
     }
 
-    fn answer(&self, output: &LockOutput, _atoms: &Atoms) -> String {
+    fn format_output(&self, output: &LockOutput, _atoms: &Atoms) -> String {
         describe(*output)
     }
 }
 
 /// Parses the response of a lock operation.
-fn parse_response(call: &Call, value: Option<&Datum>) -> Result<LockOutput, Misread> {
+fn lock_output(call: &Call, value: Option<&Datum>) -> Result<LockOutput, ParseError> {
     let done = match value {
         None | Some(Datum::Nil | Datum::Bool(true)) => true,
         Some(Datum::Bool(false)) => false,
         Some(value) if *value == call.value => true,
         Some(value) => {
-            return ended_wrong(
+            return response_error(
                 call,
                 format!(
                     "the {} is ok with {value}; expected nil or true for done, false for \

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 use splitbrain_invariants::{Product, Specification};
 
-use super::super::Misread;
+use super::super::ParseError;
 use super::super::calls::Call;
 use super::super::datum::Datum;
 use super::super::function::Function;
@@ -41,7 +41,7 @@ pub(super) struct Atoms {
 }
 
 impl Atoms {
-    pub(super) fn atom(&mut self, value: &Datum) -> Atom {
+    pub(super) fn intern(&mut self, value: &Datum) -> Atom {
         if let Some(&atom) = self.numbers.get(value) {
             return atom;
         }
@@ -61,7 +61,7 @@ impl Atoms {
 }
 
 /// A parsed operation and its description.
-pub(super) struct Asked<S: Specification> {
+pub(super) struct Request<S: Specification> {
     pub(super) operation: S::Operation,
     pub(super) text: String,
 }
@@ -73,19 +73,19 @@ pub(super) trait Kind {
     /// Returns the initial state of the object for `key`.
     fn initial(&self, key: Atom) -> Self::Spec;
     /// Parses an invocation.
-    fn asked(
+    fn parse_request(
         &mut self,
         call: &Call,
         key: Atom,
         atoms: &mut Atoms,
-    ) -> Result<Asked<Self::Spec>, Misread>;
+    ) -> Result<Request<Self::Spec>, ParseError>;
     /// Parses a response. Returns `None` if it carries no information.
-    fn answered(
+    fn parse_response(
         &mut self,
         call: &Call,
         value: Option<&Datum>,
         atoms: &mut Atoms,
-    ) -> Result<Option<<Self::Spec as Specification>::Output>, Misread>;
+    ) -> Result<Option<<Self::Spec as Specification>::Output>, ParseError>;
     /// Returns whether the response to `function` depends on the state.
     fn has_answer(function: Function) -> bool {
         function.has_answer()
@@ -95,60 +95,67 @@ pub(super) trait Kind {
         None
     }
     /// Formats the state of the object for `key`.
-    fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String;
+    fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String;
     /// Formats an output.
-    fn answer(&self, output: &<Self::Spec as Specification>::Output, atoms: &Atoms) -> String;
+    fn format_output(
+        &self,
+        output: &<Self::Spec as Specification>::Output,
+        atoms: &Atoms,
+    ) -> String;
 }
 
-fn ended_wrong<T>(call: &Call, what: String) -> Result<T, Misread> {
-    Err(Misread::at(call.ended.unwrap_or(call.begun), what))
+fn response_error<T>(call: &Call, message: String) -> Result<T, ParseError> {
+    Err(ParseError::at(call.completed_at.unwrap_or(call.invoked_at), message))
 }
 
 /// Checks that the completion value of an update indicates success.
-fn done(call: &Call, value: Option<&Datum>) -> Result<(), Misread> {
+fn check_success(call: &Call, value: Option<&Datum>) -> Result<(), ParseError> {
     match value {
         None | Some(Datum::Nil | Datum::Bool(true)) => Ok(()),
         Some(value) if *value == call.value => Ok(()),
         Some(Datum::Bool(false)) => {
             let f = &call.f;
-            ended_wrong(call, format!("the {f} is ok with false; if it was refused, write fail"))
+            response_error(call, format!("the {f} is ok with false; if it was refused, write fail"))
         }
         Some(value) => {
-            let Call { f, value: asked, .. } = call;
-            let with_version = match (asked.pair(), value.pair()) {
+            let Call { f, value: argument, .. } = call;
+            let with_version = match (argument.pair(), value.pair()) {
                 (Some((Datum::Nil, one)), Some((_, other))) => one == other,
                 _ => false,
             };
-            let how = match with_version {
+            let hint = match with_version {
                 true => "if values have versions: --as versioned-register",
                 false => "repeat its value, or leave it out",
             };
-            ended_wrong(call, format!("the {f} of {asked} is ok with {value}; {how}"))
+            response_error(call, format!("the {f} of {argument} is ok with {value}; {hint}"))
         }
     }
 }
 
-/// Like [`done`], for an update that may return a value of its own, such as a length.
-fn accepted(call: &Call, value: Option<&Datum>) -> Result<(), Misread> {
-    done(call, value.filter(|value| **value == Datum::Bool(false)))
+/// Like [`check_success`], for an update that may return a value of its own, such as a length.
+fn check_not_refused(call: &Call, value: Option<&Datum>) -> Result<(), ParseError> {
+    check_success(call, value.filter(|value| **value == Datum::Bool(false)))
 }
 
 /// Returns the required argument of `call`.
-fn needed<'a>(call: &'a Call, what: &str) -> Result<&'a Datum, Misread> {
+fn required_value<'a>(call: &'a Call, message: &str) -> Result<&'a Datum, ParseError> {
     match &call.value {
-        Datum::Nil => Err(Misread::at(
-            call.begun,
-            format!("a {} needs a value, {what}, other than nil; write it with the invoke", call.f),
+        Datum::Nil => Err(ParseError::at(
+            call.invoked_at,
+            format!(
+                "a {} needs a value, {message}, other than nil; write it with the invoke",
+                call.f
+            ),
         )),
         value => Ok(value),
     }
 }
 
-fn number(call: &Call, value: &Datum) -> Result<i64, Misread> {
+fn number(call: &Call, value: &Datum) -> Result<i64, ParseError> {
     match value {
         Datum::Int(number) => Ok(*number),
-        other => Err(Misread::at(
-            call.begun,
+        other => Err(ParseError::at(
+            call.invoked_at,
             format!("a {} needs a whole number of 64 bits, found {other}", call.f),
         )),
     }

@@ -5,12 +5,12 @@ use splitbrain_invariants::{
     UnorderedQueueOutput,
 };
 
-use super::{Asked, Atom, Atoms, Kind, accepted, ended_wrong, needed};
-use crate::Misread;
-use crate::calls::{Call, End};
+use super::{Atom, Atoms, Kind, Request, check_not_refused, required_value, response_error};
+use crate::ParseError;
+use crate::calls::{Call, Completion};
 use crate::datum::Datum;
 use crate::function::Function;
-use crate::objects::{Object, unknown};
+use crate::objects::{Object, unknown_operation};
 
 /// Queues: first in, first out.
 pub(in crate::objects) struct Queues;
@@ -22,40 +22,40 @@ impl Kind for Queues {
         Keyed::new(Queue::default())
     }
 
-    fn asked(
+    fn parse_request(
         &mut self,
         call: &Call,
         key: Atom,
         atoms: &mut Atoms,
-    ) -> Result<Asked<Self::Spec>, Misread> {
+    ) -> Result<Request<Self::Spec>, ParseError> {
         if call.function == Function::Dequeue {
             let operation = (key, QueueOperation::Dequeue);
-            let is_last = call.turn.is_some_and(|turn| turn.is_last);
+            let is_last = call.drain_step.is_some_and(|step| step.is_last);
             let text = if is_last { "end of drain" } else { "dequeue" };
-            return Ok(Asked { operation, text: text.to_string() });
+            return Ok(Request { operation, text: text.to_string() });
         }
         if call.function != Function::Enqueue {
-            return Err(unknown(Object::Queue, call));
+            return Err(unknown_operation(Object::Queue, call));
         }
-        let value = needed(call, "the one to enqueue")?;
-        let operation = (key, QueueOperation::Enqueue(atoms.atom(value)));
-        Ok(Asked { operation, text: format!("enqueue {value}") })
+        let value = required_value(call, "the one to enqueue")?;
+        let operation = (key, QueueOperation::Enqueue(atoms.intern(value)));
+        Ok(Request { operation, text: format!("enqueue {value}") })
     }
 
-    fn answered(
+    fn parse_response(
         &mut self,
         call: &Call,
         value: Option<&Datum>,
         atoms: &mut Atoms,
-    ) -> Result<Option<QueueOutput<Atom>>, Misread> {
+    ) -> Result<Option<QueueOutput<Atom>>, ParseError> {
         if call.function == Function::Enqueue {
-            accepted(call, value)?;
+            check_not_refused(call, value)?;
             return Ok(Some(QueueOutput::Enqueued));
         }
         match value {
             Some(Datum::Nil) => Ok(Some(QueueOutput::Empty)),
-            Some(value) => Ok(Some(QueueOutput::Dequeued(atoms.atom(value)))),
-            None => ended_wrong(
+            Some(value) => Ok(Some(QueueOutput::Dequeued(atoms.intern(value)))),
+            None => response_error(
                 call,
                 "the dequeue is ok and has no value; write what came out, nil if it was empty"
                     .to_string(),
@@ -63,11 +63,11 @@ impl Kind for Queues {
         }
     }
 
-    fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
-        some_of(state.object(&key).waiting(), atoms)
+    fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
+        format_prefix(state.object(&key).waiting(), atoms)
     }
 
-    fn answer(&self, output: &QueueOutput<Atom>, atoms: &Atoms) -> String {
+    fn format_output(&self, output: &QueueOutput<Atom>, atoms: &Atoms) -> String {
         match output {
             QueueOutput::Enqueued => "enqueued".to_string(),
             QueueOutput::Dequeued(value) => atoms.value(*value).to_string(),
@@ -86,33 +86,33 @@ impl Kind for UnorderedQueues {
         Keyed::new(UnorderedQueue::default())
     }
 
-    fn asked(
+    fn parse_request(
         &mut self,
         call: &Call,
         key: Atom,
         atoms: &mut Atoms,
-    ) -> Result<Asked<Self::Spec>, Misread> {
-        let Asked { operation: (_, operation), text } = Queues.asked(call, key, atoms)?;
-        let operation = match (operation, &call.end) {
+    ) -> Result<Request<Self::Spec>, ParseError> {
+        let Request { operation: (_, operation), text } = Queues.parse_request(call, key, atoms)?;
+        let operation = match (operation, &call.outcome) {
             (QueueOperation::Enqueue(value), _) => UnorderedQueueOperation::Enqueue(value),
-            (QueueOperation::Dequeue, End::Ok(Some(Datum::Nil))) => {
+            (QueueOperation::Dequeue, Completion::Ok(Some(Datum::Nil))) => {
                 UnorderedQueueOperation::FindEmpty
             }
-            (QueueOperation::Dequeue, End::Ok(Some(value))) => {
-                UnorderedQueueOperation::Dequeue(atoms.atom(value))
+            (QueueOperation::Dequeue, Completion::Ok(Some(value))) => {
+                UnorderedQueueOperation::Dequeue(atoms.intern(value))
             }
             (QueueOperation::Dequeue, _) => UnorderedQueueOperation::DequeueAny,
         };
-        Ok(Asked { operation: (key, operation), text })
+        Ok(Request { operation: (key, operation), text })
     }
 
-    fn answered(
+    fn parse_response(
         &mut self,
         call: &Call,
         value: Option<&Datum>,
         atoms: &mut Atoms,
-    ) -> Result<Option<UnorderedQueueOutput<Atom>>, Misread> {
-        let answer = Queues.answered(call, value, atoms)?;
+    ) -> Result<Option<UnorderedQueueOutput<Atom>>, ParseError> {
+        let answer = Queues.parse_response(call, value, atoms)?;
         Ok(answer.map(|answer| match answer {
             QueueOutput::Enqueued => UnorderedQueueOutput::Enqueued,
             QueueOutput::Dequeued(value) => UnorderedQueueOutput::Dequeued(value),
@@ -120,11 +120,11 @@ impl Kind for UnorderedQueues {
         }))
     }
 
-    fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
-        some_of(state.object(&key).waiting().iter(), atoms)
+    fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
+        format_prefix(state.object(&key).waiting().iter(), atoms)
     }
 
-    fn answer(&self, output: &UnorderedQueueOutput<Atom>, atoms: &Atoms) -> String {
+    fn format_output(&self, output: &UnorderedQueueOutput<Atom>, atoms: &Atoms) -> String {
         match output {
             UnorderedQueueOutput::Enqueued => "enqueued".to_string(),
             UnorderedQueueOutput::Dequeued(value) => atoms.value(*value).to_string(),
@@ -135,11 +135,11 @@ impl Kind for UnorderedQueues {
 }
 
 /// Formats the first few elements of a queue.
-fn some_of<'a>(waiting: impl ExactSizeIterator<Item = &'a Atom>, atoms: &Atoms) -> String {
-    const SHOWN: usize = 5;
-    let more = waiting.len().saturating_sub(SHOWN);
+fn format_prefix<'a>(waiting: impl ExactSizeIterator<Item = &'a Atom>, atoms: &Atoms) -> String {
+    const MAX_SHOWN: usize = 5;
+    let more = waiting.len().saturating_sub(MAX_SHOWN);
     let first: Vec<String> =
-        waiting.take(SHOWN).map(|atom| atoms.value(*atom).to_string()).collect();
+        waiting.take(MAX_SHOWN).map(|atom| atoms.value(*atom).to_string()).collect();
     match (first.is_empty(), more) {
         (true, _) => "empty".to_string(),
         (false, 0) => format!("[{}]", first.join(" ")),

@@ -4,23 +4,23 @@ use std::collections::BTreeSet;
 
 use splitbrain_invariants::{Keyed, Set, SetOperation, SetOutput};
 
-use super::{Asked, Atom, Atoms, Kind, done, ended_wrong, needed};
-use crate::Misread;
+use super::{Atom, Atoms, Kind, Request, check_success, required_value, response_error};
+use crate::ParseError;
 use crate::calls::Call;
 use crate::datum::Datum;
 use crate::function::Function;
-use crate::objects::{Object, unknown};
+use crate::objects::{Object, unknown_operation};
 
 /// Values that are in or out.
 pub(in crate::objects) struct Sets;
 
 impl Sets {
     fn text(members: &BTreeSet<Atom>, atoms: &Atoms) -> String {
-        const SHOWN: usize = 8;
+        const MAX_SHOWN: usize = 8;
         let mut texts: Vec<String> =
-            members.iter().take(SHOWN).map(|atom| atoms.value(*atom).to_string()).collect();
-        if members.len() > SHOWN {
-            texts.push(format!("and {} more", members.len() - SHOWN));
+            members.iter().take(MAX_SHOWN).map(|atom| atoms.value(*atom).to_string()).collect();
+        if members.len() > MAX_SHOWN {
+            texts.push(format!("and {} more", members.len() - MAX_SHOWN));
         }
         format!("#{{{}}}", texts.join(" "))
     }
@@ -33,33 +33,36 @@ impl Kind for Sets {
         Keyed::new(Set::default())
     }
 
-    fn asked(
+    fn parse_request(
         &mut self,
         call: &Call,
         key: Atom,
         atoms: &mut Atoms,
-    ) -> Result<Asked<Self::Spec>, Misread> {
+    ) -> Result<Request<Self::Spec>, ParseError> {
         if call.function == Function::Read {
             let operation = (key, SetOperation::Read);
-            return Ok(Asked { operation, text: "read".to_string() });
+            return Ok(Request { operation, text: "read".to_string() });
         }
-        let (of, text): (fn(Atom) -> SetOperation<Atom>, _) = match call.function {
+        let (variant, text): (fn(Atom) -> SetOperation<Atom>, _) = match call.function {
             Function::Add => (SetOperation::Add, "add"),
             Function::Remove | Function::Delete => (SetOperation::Remove, "remove"),
-            _ => return Err(unknown(Object::Set, call)),
+            _ => return Err(unknown_operation(Object::Set, call)),
         };
-        let value = needed(call, "the element")?;
-        Ok(Asked { operation: (key, of(atoms.atom(value))), text: format!("{text} {value}") })
+        let value = required_value(call, "the element")?;
+        Ok(Request {
+            operation: (key, variant(atoms.intern(value))),
+            text: format!("{text} {value}"),
+        })
     }
 
-    fn answered(
+    fn parse_response(
         &mut self,
         call: &Call,
         value: Option<&Datum>,
         atoms: &mut Atoms,
-    ) -> Result<Option<SetOutput<Atom>>, Misread> {
+    ) -> Result<Option<SetOutput<Atom>>, ParseError> {
         if call.function != Function::Read {
-            done(call, value)?;
+            check_success(call, value)?;
             return Ok(Some(SetOutput::Done));
         }
         match value {
@@ -68,33 +71,33 @@ impl Kind for Sets {
                 for value in values {
                     // No state has a member twice, so a duplicate becomes a member that no state
                     // has.
-                    if !members.insert(atoms.atom(value)) {
-                        members.insert(atoms.atom(&Datum::Name(format!("{value} again"))));
+                    if !members.insert(atoms.intern(value)) {
+                        members.insert(atoms.intern(&Datum::Name(format!("{value} again"))));
                     }
                 }
                 Ok(Some(SetOutput::Members(members)))
             }
             other => {
                 let found = other.map_or("none".to_string(), Datum::to_string);
-                let how = match other {
+                let hint = match other {
                     Some(Datum::Nil) => {
                         "; record an empty set as [] (Go writes a nil slice as null)"
                     }
                     _ => "",
                 };
-                ended_wrong(
+                response_error(
                     call,
-                    format!("a read of a set needs all members as its value, found {found}{how}"),
+                    format!("a read of a set needs all members as its value, found {found}{hint}"),
                 )
             }
         }
     }
 
-    fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
+    fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
         Sets::text(state.object(&key).members(), atoms)
     }
 
-    fn answer(&self, output: &SetOutput<Atom>, atoms: &Atoms) -> String {
+    fn format_output(&self, output: &SetOutput<Atom>, atoms: &Atoms) -> String {
         match output {
             SetOutput::Done => "done".to_string(),
             SetOutput::Members(members) => Sets::text(members, atoms),

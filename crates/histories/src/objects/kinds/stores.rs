@@ -2,12 +2,12 @@
 
 use splitbrain_invariants::{KeyValue, KeyValueOperation, KeyValueOutput, Specification};
 
-use super::{Asked, Atom, Atoms, Kind, done, ended_wrong};
-use crate::Misread;
+use super::{Atom, Atoms, Kind, Request, check_success, response_error};
+use crate::ParseError;
 use crate::calls::Call;
 use crate::datum::Datum;
 use crate::function::Function;
-use crate::objects::{Object, unknown};
+use crate::objects::{Object, unknown_operation};
 
 /// Registers and stores.
 pub(in crate::objects) struct Stores {
@@ -29,57 +29,60 @@ impl Kind for Stores {
         store
     }
 
-    fn asked(
+    fn parse_request(
         &mut self,
         call: &Call,
         key: Atom,
         atoms: &mut Atoms,
-    ) -> Result<Asked<Self::Spec>, Misread> {
+    ) -> Result<Request<Self::Spec>, ParseError> {
         if call.function == Function::Read {
-            return Ok(Asked { operation: KeyValueOperation::Get(key), text: "read".to_string() });
+            return Ok(Request {
+                operation: KeyValueOperation::Get(key),
+                text: "read".to_string(),
+            });
         }
         if call.function == Function::Delete {
             let operation = KeyValueOperation::Put(key, self.absent);
-            return Ok(Asked { operation, text: "delete".to_string() });
+            return Ok(Request { operation, text: "delete".to_string() });
         }
         if call.function == Function::Write {
             let value = &call.value;
-            let operation = KeyValueOperation::Put(key, atoms.atom(value));
-            return Ok(Asked { operation, text: format!("write {value}") });
+            let operation = KeyValueOperation::Put(key, atoms.intern(value));
+            return Ok(Request { operation, text: format!("write {value}") });
         }
         if call.function != Function::Cas {
-            return Err(unknown(self.object, call));
+            return Err(unknown_operation(self.object, call));
         }
         let Some((expected, new)) = call.value.pair() else {
-            return Err(Misread::at(
-                call.begun,
+            return Err(ParseError::at(
+                call.invoked_at,
                 format!("a cas needs two values, [expected new], found {}", call.value),
             ));
         };
         let text = format!("cas {expected} to {new}");
-        let expected = Some(atoms.atom(expected));
-        let new = atoms.atom(new);
-        Ok(Asked { operation: KeyValueOperation::CompareAndSwap { key, expected, new }, text })
+        let expected = Some(atoms.intern(expected));
+        let new = atoms.intern(new);
+        Ok(Request { operation: KeyValueOperation::CompareAndSwap { key, expected, new }, text })
     }
 
-    fn answered(
+    fn parse_response(
         &mut self,
         call: &Call,
         value: Option<&Datum>,
         atoms: &mut Atoms,
-    ) -> Result<Option<KeyValueOutput<Atom>>, Misread> {
+    ) -> Result<Option<KeyValueOutput<Atom>>, ParseError> {
         if call.function == Function::Cas {
-            done(call, value)?;
+            check_success(call, value)?;
             return Ok(Some(KeyValueOutput::Swapped));
         }
         if matches!(call.function, Function::Write | Function::Delete) {
-            done(call, value)?;
+            check_success(call, value)?;
             return Ok(Some(KeyValueOutput::Written));
         }
         match value {
             Some(Datum::Nil) if self.nil_is_unknown => Ok(None),
-            Some(value) => Ok(Some(KeyValueOutput::Found(Some(atoms.atom(value))))),
-            None => ended_wrong(
+            Some(value) => Ok(Some(KeyValueOutput::Found(Some(atoms.intern(value))))),
+            None => response_error(
                 call,
                 "the read is ok and has no value; write what was read, nil if there was nothing"
                     .to_string(),
@@ -91,14 +94,14 @@ impl Kind for Stores {
         Some(KeyValueOutput::Differs(None))
     }
 
-    fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
+    fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
         match state.clone().apply(&KeyValueOperation::Get(key)) {
             KeyValueOutput::Found(value) => atoms.text(value),
             _ => unreachable!("a get finds something or nothing"),
         }
     }
 
-    fn answer(&self, output: &KeyValueOutput<Atom>, atoms: &Atoms) -> String {
+    fn format_output(&self, output: &KeyValueOutput<Atom>, atoms: &Atoms) -> String {
         match output {
             KeyValueOutput::Found(value) => atoms.text(*value),
             KeyValueOutput::Written => "written".to_string(),

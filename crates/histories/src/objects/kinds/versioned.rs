@@ -4,12 +4,12 @@ use splitbrain_invariants::{
     Keyed, VersionedRegister, VersionedRegisterOperation, VersionedRegisterOutput,
 };
 
-use super::{Asked, Atom, Atoms, Kind, ended_wrong};
-use crate::Misread;
+use super::{Atom, Atoms, Kind, Request, response_error};
+use crate::ParseError;
 use crate::calls::Call;
 use crate::datum::Datum;
 use crate::function::Function;
-use crate::objects::{Object, unknown};
+use crate::objects::{Object, unknown_operation};
 
 /// Registers whose values are written with their versions.
 pub(in crate::objects) struct VersionedRegisters {
@@ -26,81 +26,85 @@ impl Kind for VersionedRegisters {
         Keyed::new(VersionedRegister::new(self.initial))
     }
 
-    fn asked(
+    fn parse_request(
         &mut self,
         call: &Call,
         key: Atom,
         atoms: &mut Atoms,
-    ) -> Result<Asked<Self::Spec>, Misread> {
+    ) -> Result<Request<Self::Spec>, ParseError> {
         if call.function == Function::Read {
             let operation = (key, VersionedRegisterOperation::Read);
-            return Ok(Asked { operation, text: "read".to_string() });
+            return Ok(Request { operation, text: "read".to_string() });
         }
         let is_cas = call.function == Function::Cas;
         if !is_cas && call.function != Function::Write {
-            return Err(unknown(Object::VersionedRegister, call));
+            return Err(unknown_operation(Object::VersionedRegister, call));
         }
         let value = call.value.pair().map(|(_, value)| value);
         let (operation, text) = match value.map(|value| (value, value.pair())) {
             Some((_, Some((expected, new)))) if is_cas && *new != Datum::Nil => {
                 let text = format!("cas {expected} to {new}");
-                let expected = (*expected != Datum::Nil).then(|| atoms.atom(expected));
-                let new = atoms.atom(new);
+                let expected = (*expected != Datum::Nil).then(|| atoms.intern(expected));
+                let new = atoms.intern(new);
                 (VersionedRegisterOperation::CompareAndSwap { expected, new }, text)
             }
             Some((value, _)) if !is_cas && *value != Datum::Nil => {
-                (VersionedRegisterOperation::Write(atoms.atom(value)), format!("write {value}"))
+                (VersionedRegisterOperation::Write(atoms.intern(value)), format!("write {value}"))
             }
             _ => {
                 let shape = if is_cas { "[nil [expected new]]" } else { "[nil value]" };
-                let what = format!(
+                let message = format!(
                     "a {} needs a version, which is nil before it is known, and a value: {shape}; \
                      found {}",
                     call.f, call.value
                 );
-                return Err(Misread::at(call.begun, what));
+                return Err(ParseError::at(call.invoked_at, message));
             }
         };
-        Ok(Asked { operation: (key, operation), text })
+        Ok(Request { operation: (key, operation), text })
     }
 
-    fn answered(
+    fn parse_response(
         &mut self,
         call: &Call,
         value: Option<&Datum>,
         atoms: &mut Atoms,
-    ) -> Result<Option<VersionedRegisterOutput<Atom>>, Misread> {
-        let reads = call.function == Function::Read;
-        let nothing = (reads && value == Some(&Datum::Nil)).then_some((&Datum::Nil, &Datum::Nil));
-        let Some((version, value)) = value.and_then(Datum::pair).or(nothing) else {
-            return ended_wrong(
+    ) -> Result<Option<VersionedRegisterOutput<Atom>>, ParseError> {
+        let is_read = call.function == Function::Read;
+        let absent = (is_read && value == Some(&Datum::Nil)).then_some((&Datum::Nil, &Datum::Nil));
+        let Some((version, value)) = value.and_then(Datum::pair).or(absent) else {
+            return response_error(
                 call,
                 format!("the {} is ok without a version; write [version value]", call.f),
             );
         };
-        let asked = call.value.pair().map(|(_, asked)| asked);
-        if !reads && asked != Some(value) {
-            return ended_wrong(call, format!("the {} is ok with another value, {value}", call.f));
+        let argument = call.value.pair().map(|(_, argument)| argument);
+        if !is_read && argument != Some(value) {
+            return response_error(
+                call,
+                format!("the {} is ok with another value, {value}", call.f),
+            );
         }
-        let nothing = *value == Datum::Nil;
+        let absent = *value == Datum::Nil;
         match version {
-            Datum::Nil if reads && nothing && self.nil_is_unknown => Ok(None),
-            Datum::Nil if reads && nothing => {
+            Datum::Nil if is_read && absent && self.nil_is_unknown => Ok(None),
+            Datum::Nil if is_read && absent => {
                 Ok(Some(VersionedRegisterOutput::Holds { version: 0, value: None }))
             }
             Datum::Int(version) if *version >= 0 => {
                 let version = version.unsigned_abs();
-                Ok(Some(match reads {
+                Ok(Some(match is_read {
                     true => {
-                        let value = (!nothing).then(|| atoms.atom(value));
+                        let value = (!absent).then(|| atoms.intern(value));
                         VersionedRegisterOutput::Holds { version, value }
                     }
                     false => VersionedRegisterOutput::Written { version },
                 }))
             }
-            other => {
-                ended_wrong(call, format!("expected the version as a number from 0, found {other}"))
-            }
+            other => response_error(
+                call,
+                format!("expected the version as a number from 0, found {other}"),
+            ),
         }
     }
 
@@ -113,12 +117,12 @@ impl Kind for VersionedRegisters {
         Some(VersionedRegisterOutput::Differs { version: 0, value: None })
     }
 
-    fn state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
+    fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
         let register = state.object(&key);
         versioned(register.version(), register.value().copied(), atoms)
     }
 
-    fn answer(&self, output: &VersionedRegisterOutput<Atom>, atoms: &Atoms) -> String {
+    fn format_output(&self, output: &VersionedRegisterOutput<Atom>, atoms: &Atoms) -> String {
         match output {
             VersionedRegisterOutput::Holds { version, value } => versioned(*version, *value, atoms),
             VersionedRegisterOutput::Written { version } => format!("version {version}"),

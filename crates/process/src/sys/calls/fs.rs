@@ -7,24 +7,24 @@ use crate::kernel::fs::{Path, Status};
 use crate::kernel::locks::RangeLock;
 use crate::kernel::{Kernel, Result, errno, unsupported};
 
-const BLOCK: usize = 4096;
+const BLOCK_SIZE: usize = 4096;
 /// The time that every file reports for everything, in seconds.
 const TIMESTAMP: i64 = (REALTIME_START / 1_000_000) as i64;
 
 pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result {
     let ([a, b, c, d, e, _], fd) = (arguments, arguments[0] as i32);
-    let here = |path| at(AT_FDCWD as usize, path);
+    let cwd_path = |path| path_at(AT_FDCWD as usize, path);
     match number {
-        SYS_open => kernel.open(here(a)?, b as i32),
-        SYS_openat => kernel.open(at(a, b)?, c as i32),
+        SYS_open => kernel.open(cwd_path(a)?, b as i32),
+        SYS_openat => kernel.open(path_at(a, b)?, c as i32),
         SYS_pread64 => kernel.read_file(fd, Pointer(b).slice_mut(c), Some(d)),
         SYS_pwrite64 => kernel.write_file(fd, Pointer(b).slice(c), Some(d)),
         SYS_preadv => scatter(b, c, |buffer| kernel.read_file(fd, buffer, Some(d))),
         SYS_pwritev => kernel.write_file(fd, &gather(b, c), Some(d)),
         SYS_sendfile => {
-            let at = Pointer(c).read::<usize>();
-            let sent = kernel.send_file(fd, b as i32, at, d)?;
-            Pointer(c).write(at.unwrap_or(0) + sent);
+            let offset = Pointer(c).read::<usize>();
+            let sent = kernel.send_file(fd, b as i32, offset, d)?;
+            Pointer(c).write(offset.unwrap_or(0) + sent);
             Ok(sent)
         }
         SYS_lseek => kernel.seek(fd, b as isize, c as i32),
@@ -37,38 +37,38 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_fadvise64 | SYS_readahead | SYS_sync_file_range | SYS_fchmod => {
             kernel.flags(fd).map(|_| 0)
         }
-        SYS_chmod => kernel.status(here(a)?, 0).map(|_| 0),
+        SYS_chmod => kernel.status(cwd_path(a)?, 0).map(|_| 0),
         SYS_umask => Ok(0o022),
 
-        SYS_stat | SYS_lstat => Ok(write_stat(&kernel.status(here(a)?, 0)?, b)),
+        SYS_stat | SYS_lstat => Ok(write_stat(&kernel.status(cwd_path(a)?, 0)?, b)),
         SYS_fstat => Ok(write_stat(&kernel.status((fd, ""), AT_EMPTY_PATH)?, b)),
-        SYS_newfstatat => Ok(write_stat(&kernel.status(at(a, b)?, d as i32)?, c)),
+        SYS_newfstatat => Ok(write_stat(&kernel.status(path_at(a, b)?, d as i32)?, c)),
         // The standard library probes for the call with null pointers.
         SYS_statx if e == 0 => errno(EFAULT),
-        SYS_statx => Ok(write_statx(&kernel.status(at(a, b)?, c as i32)?, e)),
-        SYS_access => access(&kernel.status(here(a)?, 0)?, b),
-        SYS_faccessat => access(&kernel.status(at(a, b)?, 0)?, c),
-        SYS_readlink => kernel.status(here(a)?, 0).and(errno(EINVAL)),
-        SYS_readlinkat => kernel.status(at(a, b)?, 0).and(errno(EINVAL)),
+        SYS_statx => Ok(write_statx(&kernel.status(path_at(a, b)?, c as i32)?, e)),
+        SYS_access => access(&kernel.status(cwd_path(a)?, 0)?, b),
+        SYS_faccessat => access(&kernel.status(path_at(a, b)?, 0)?, c),
+        SYS_readlink => kernel.status(cwd_path(a)?, 0).and(errno(EINVAL)),
+        SYS_readlinkat => kernel.status(path_at(a, b)?, 0).and(errno(EINVAL)),
 
         SYS_getdents64 => list(kernel, fd, Pointer(b).slice_mut(c as u32 as usize)),
-        SYS_mkdir => kernel.make_directory(here(a)?),
-        SYS_mkdirat => kernel.make_directory(at(a, b)?),
-        SYS_rmdir => kernel.remove(here(a)?, true),
-        SYS_unlink => kernel.remove(here(a)?, false),
-        SYS_unlinkat => kernel.remove(at(a, b)?, c as i32 & AT_REMOVEDIR != 0),
-        SYS_link => kernel.link(here(a)?, here(b)?),
-        SYS_linkat => kernel.link(at(a, b)?, at(c, d)?),
-        SYS_rename => kernel.rename(here(a)?, here(b)?, 0),
-        SYS_renameat => kernel.rename(at(a, b)?, at(c, d)?, 0),
-        SYS_renameat2 => kernel.rename(at(a, b)?, at(c, d)?, e as u32),
-        SYS_chdir => kernel.change_directory(here(a)?.1),
+        SYS_mkdir => kernel.make_directory(cwd_path(a)?),
+        SYS_mkdirat => kernel.make_directory(path_at(a, b)?),
+        SYS_rmdir => kernel.remove(cwd_path(a)?, true),
+        SYS_unlink => kernel.remove(cwd_path(a)?, false),
+        SYS_unlinkat => kernel.remove(path_at(a, b)?, c as i32 & AT_REMOVEDIR != 0),
+        SYS_link => kernel.link(cwd_path(a)?, cwd_path(b)?),
+        SYS_linkat => kernel.link(path_at(a, b)?, path_at(c, d)?),
+        SYS_rename => kernel.rename(cwd_path(a)?, cwd_path(b)?, 0),
+        SYS_renameat => kernel.rename(path_at(a, b)?, path_at(c, d)?, 0),
+        SYS_renameat2 => kernel.rename(path_at(a, b)?, path_at(c, d)?, e as u32),
+        SYS_chdir => kernel.change_directory(cwd_path(a)?.1),
         SYS_getcwd => {
             let path = kernel.working_directory()? + "\0";
-            let Some(to) = Pointer(a).slice_mut(b).get_mut(..path.len()) else {
+            let Some(dest) = Pointer(a).slice_mut(b).get_mut(..path.len()) else {
                 return errno(ERANGE);
             };
-            to.copy_from_slice(path.as_bytes());
+            dest.copy_from_slice(path.as_bytes());
             Ok(path.len())
         }
         _ => unknown(number),
@@ -78,15 +78,15 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
 /// Answers the `fcntl` commands for the locks of open file descriptions.
 pub(super) fn lock_range(kernel: &mut Kernel, fd: i32, command: i32, argument: usize) -> Result {
     let Some(mut lock) = Pointer(argument).read::<flock>() else { return errno(EFAULT) };
-    let wanted = kernel.range_request(fd, &lock)?;
+    let request = kernel.range_request(fd, &lock)?;
     if command != F_OFD_GETLK {
-        return kernel.lock_range(fd, wanted, command == F_OFD_SETLKW);
+        return kernel.lock_range(fd, request, command == F_OFD_SETLKW);
     }
-    if wanted.kind == F_UNLCK {
+    if request.kind == F_UNLCK {
         // The result depends on the version of Linux.
         return unsupported("`F_OFD_GETLK` with `F_UNLCK`");
     }
-    match kernel.range_conflict(fd, &wanted)? {
+    match kernel.range_conflict(fd, &request)? {
         Some(RangeLock { kind, bytes }) => {
             let length = if bytes.end == u64::MAX { 0 } else { bytes.end - bytes.start };
             (lock.l_type, lock.l_whence, lock.l_pid) = (kind as _, SEEK_SET as _, -1);
@@ -98,32 +98,32 @@ pub(super) fn lock_range(kernel: &mut Kernel, fd: i32, command: i32, argument: u
     Ok(0)
 }
 
-fn at<'a>(directory: usize, path: usize) -> Result<Path<'a>> {
-    let path = Pointer(path).text().to_str();
+fn path_at<'a>(directory: usize, path: usize) -> Result<Path<'a>> {
+    let path = Pointer(path).c_str().to_str();
     path.map_or_else(|_| unsupported("a path that is not UTF-8"), |it| Ok((directory as i32, it)))
 }
 
-fn access(status: &Status, wanted: usize) -> Result {
-    if (wanted as u32) << 6 & !status.mode == 0 { Ok(0) } else { errno(EACCES) }
+fn access(status: &Status, mode: usize) -> Result {
+    if (mode as u32) << 6 & !status.mode == 0 { Ok(0) } else { errno(EACCES) }
 }
 
-fn write_stat(status: &Status, to: usize) -> usize {
-    Pointer(to).fill(|it: &mut stat| {
+fn write_stat(status: &Status, dest: usize) -> usize {
+    Pointer(dest).fill(|it: &mut stat| {
         (it.st_dev, it.st_ino, it.st_mode) = (1, status.inode.into(), status.mode);
         (it.st_nlink, it.st_uid, it.st_gid) = (status.links as _, 1000, 1000);
-        (it.st_size, it.st_blksize) = (status.size as _, BLOCK as _);
+        (it.st_size, it.st_blksize) = (status.size as _, BLOCK_SIZE as _);
         it.st_blocks = status.size.div_ceil(512) as _;
         [it.st_atime, it.st_mtime, it.st_ctime] = [TIMESTAMP; 3];
     });
     0
 }
 
-fn write_statx(status: &Status, to: usize) -> usize {
-    Pointer(to).fill(|it: &mut statx| {
+fn write_statx(status: &Status, dest: usize) -> usize {
+    Pointer(dest).fill(|it: &mut statx| {
         (it.stx_mask, it.stx_dev_minor) = (STATX_BASIC_STATS, 1);
         (it.stx_ino, it.stx_mode) = (status.inode.into(), status.mode as _);
         (it.stx_nlink, it.stx_uid, it.stx_gid) = (status.links as _, 1000, 1000);
-        (it.stx_size, it.stx_blksize) = (status.size as _, BLOCK as _);
+        (it.stx_size, it.stx_blksize) = (status.size as _, BLOCK_SIZE as _);
         it.stx_blocks = status.size.div_ceil(512) as _;
         [it.stx_atime.tv_sec, it.stx_mtime.tv_sec, it.stx_ctime.tv_sec] = [TIMESTAMP; 3];
     });
@@ -132,10 +132,10 @@ fn write_statx(status: &Status, to: usize) -> usize {
 
 /// Fills `buffer` with `linux_dirent64` records.
 fn list(kernel: &mut Kernel, fd: i32, buffer: &mut [u8]) -> Result {
-    const NAME: usize = 19;
+    const NAME_OFFSET: usize = 19;
     let (mut used, mut is_full) = (0, false);
     kernel.list(fd, |name, inode, is_directory| {
-        let length = (NAME + name.len() + 1).next_multiple_of(8);
+        let length = (NAME_OFFSET + name.len() + 1).next_multiple_of(8);
         let Some(record) = buffer.get_mut(used..used + length) else {
             is_full = true;
             return false;
@@ -144,7 +144,7 @@ fn list(kernel: &mut Kernel, fd: i32, buffer: &mut [u8]) -> Result {
         record[..4].copy_from_slice(&inode.to_le_bytes());
         record[16..18].copy_from_slice(&(length as u16).to_le_bytes());
         record[18] = if is_directory { DT_DIR } else { DT_REG };
-        record[NAME..NAME + name.len()].copy_from_slice(name.as_bytes());
+        record[NAME_OFFSET..NAME_OFFSET + name.len()].copy_from_slice(name.as_bytes());
         used += length;
         true
     })?;

@@ -8,10 +8,10 @@ use libc::*;
 
 use super::memory::Pointer;
 use super::node;
-use crate::kernel::descriptors::OPEN_FILES;
+use crate::kernel::descriptors::MAX_OPEN_FILES;
 use crate::kernel::threads::{PID, Wait};
 use crate::kernel::{Kernel, Result, errno, unsupported};
-use crate::wire::End;
+use crate::wire::ExitReason;
 
 pub(super) use net::encode_address;
 
@@ -21,24 +21,26 @@ const REALTIME_START: u64 = 1_704_067_200_000_000;
 const MONOTONIC_START: u64 = 1_000_000_000_000;
 
 /// Returns the result of a system call, or the negative error number.
-pub(super) fn answer(number: c_long, arguments: [usize; 6]) -> isize {
+pub(super) fn handle_syscall(number: c_long, arguments: [usize; 6]) -> isize {
     let [a, b, c, ..] = arguments;
     node::pause_if_busy();
     // These do not borrow the kernel.
     match number {
-        SYS_clock_gettime => Pointer(b).write(split(clock(a as i32), 1000)),
-        SYS_gettimeofday => Pointer(a).write(split(clock(CLOCK_REALTIME), 1)),
+        SYS_clock_gettime => Pointer(b).write(split_micros(clock(a as i32), 1000)),
+        SYS_gettimeofday => Pointer(a).write(split_micros(clock(CLOCK_REALTIME), 1)),
         SYS_time => {
             let seconds = clock(CLOCK_REALTIME) / 1_000_000;
             Pointer(a).write(seconds);
             return seconds as isize;
         }
         SYS_exit => node::exit_thread(),
-        SYS_exit_group if a as u8 == 0 => node::end(End::Exited),
+        SYS_exit_group if a as u8 == 0 => node::end(ExitReason::Exited),
         SYS_exit_group => {
-            node::end(End::Failed(format!("the process exited with code {}", a as u8)))
+            node::end(ExitReason::Failed(format!("the process exited with code {}", a as u8)))
         }
-        SYS_tgkill if c as i32 == SIGABRT => node::end(End::Failed("the process aborted".into())),
+        SYS_tgkill if c as i32 == SIGABRT => {
+            node::end(ExitReason::Failed("the process aborted".into()))
+        }
         _ => {
             let result = node::call(|kernel| dispatch(kernel, number, arguments));
             return result.map_or_else(|error| -error as isize, |value| value as isize);
@@ -58,13 +60,13 @@ fn clock(id: clockid_t) -> u64 {
 }
 
 /// Returns a `timespec` or a `timeval`, whose fraction has `units` per microsecond.
-fn split(micros: u64, units: u64) -> [u64; 2] {
+fn split_micros(micros: u64, units: u64) -> [u64; 2] {
     [micros / 1_000_000, micros % 1_000_000 * units]
 }
 
 /// Reads a `timespec` or a `timeval` as microseconds, rounded up.
-fn duration(at: usize, units: u64) -> Option<u64> {
-    let [seconds, fraction]: [u64; 2] = Pointer(at).read()?;
+fn read_duration(address: usize, units: u64) -> Option<u64> {
+    let [seconds, fraction]: [u64; 2] = Pointer(address).read()?;
     Some(seconds.saturating_mul(1_000_000).saturating_add(fraction.div_ceil(units)))
 }
 
@@ -79,12 +81,12 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
         SYS_futex => return futex(kernel, arguments),
         SYS_getrandom => return Ok(kernel.fill_random(Pointer(a).slice_mut(b))),
         SYS_sched_yield => kernel.yield_thread()?,
-        SYS_nanosleep => kernel.wait(Wait::Time, duration(a, 1000))?,
+        SYS_nanosleep => kernel.wait(Wait::Time, read_duration(a, 1000))?,
         SYS_clock_nanosleep => {
             let start = if b as i32 == TIMER_ABSTIME { clock(a as i32) } else { 0 };
-            kernel.wait(Wait::Time, duration(c, 1000).map(|it| it.saturating_sub(start)))?;
+            kernel.wait(Wait::Time, read_duration(c, 1000).map(|it| it.saturating_sub(start)))?;
         }
-        SYS_clock_getres => Pointer(b).write(split(1, 1000)),
+        SYS_clock_getres => Pointer(b).write(split_micros(1, 1000)),
         SYS_pause => kernel.wait(Wait::Time, None)?,
         SYS_getpid => return Ok(PID),
         SYS_gettid => return Ok(kernel.threads.current().id),
@@ -129,7 +131,7 @@ fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Resul
 /// Reports a limit. None is enforced, so a program cannot change one, except that on core dumps.
 fn resource_limit(resource: u32, new: Pointer, old: Pointer) -> Result<()> {
     let limits = match resource {
-        RLIMIT_NOFILE => [OPEN_FILES as u64; 2],
+        RLIMIT_NOFILE => [MAX_OPEN_FILES as u64; 2],
         RLIMIT_STACK => [8 << 20, RLIM_INFINITY],
         _ => [RLIM_INFINITY; 2],
     };
@@ -152,7 +154,7 @@ fn futex(kernel: &mut Kernel, [address, operation, value, timeout, _, mask]: [us
         FUTEX_WAIT_BITSET if matches_all => clock(CLOCK_MONOTONIC),
         other => return unsupported(format!("the `futex` operation {other}")),
     };
-    let timeout = duration(timeout, 1000).map(|it| it.saturating_sub(start));
+    let timeout = read_duration(timeout, 1000).map(|it| it.saturating_sub(start));
     kernel.wait_futex(address, Pointer(address).read() == Some(value), timeout)
 }
 

@@ -4,7 +4,7 @@ use std::net::SocketAddrV4;
 
 use libc::*;
 
-use super::{Pointer, duration, fs, gather, milliseconds, scatter, split};
+use super::{Pointer, fs, gather, milliseconds, read_duration, scatter, split_micros};
 use crate::kernel::{Kernel, Result, errno, unsupported};
 
 pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6]) -> Result {
@@ -17,9 +17,9 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
         SYS_close => kernel.close(fd),
         SYS_dup => kernel.duplicate(fd, 0),
         SYS_dup2 | SYS_dup3 => kernel.duplicate_onto(fd, b as i32),
-        SYS_fcntl => control(kernel, fd, b as i32, c),
-        SYS_ioctl => device_control(kernel, fd, b as u32 as c_ulong, Pointer(c)),
-        SYS_eventfd2 => kernel.open_counter(u64::from(a as u32), b as i32),
+        SYS_fcntl => handle_fcntl(kernel, fd, b as i32, c),
+        SYS_ioctl => handle_ioctl(kernel, fd, b as u32 as c_ulong, Pointer(c)),
+        SYS_eventfd2 => kernel.open_eventfd(u64::from(a as u32), b as i32),
         SYS_pipe2 if b as i32 & O_DIRECT != 0 => unsupported("`O_DIRECT`"),
         SYS_pipe | SYS_pipe2 => {
             let flags = if number == SYS_pipe { 0 } else { b as i32 & O_NONBLOCK };
@@ -38,7 +38,7 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
             kernel.wait_epoll(fd, Pointer(b).slice_mut((c as i32).max(0) as usize), milliseconds(d))
         }
         SYS_poll => poll(kernel, Pointer(a).slice_mut(b), milliseconds(c)),
-        SYS_ppoll => poll(kernel, Pointer(a).slice_mut(b), duration(c, 1000)),
+        SYS_ppoll => poll(kernel, Pointer(a).slice_mut(b), read_duration(c, 1000)),
 
         SYS_socket => kernel.open_socket(fd, b as i32, c as i32),
         SYS_socketpair if (fd, b as i32 & 0xf) == (AF_UNIX, SOCK_STREAM) => {
@@ -78,7 +78,7 @@ pub(super) fn dispatch(kernel: &mut Kernel, number: c_long, arguments: [usize; 6
     }
 }
 
-fn control(kernel: &mut Kernel, fd: i32, command: i32, argument: usize) -> Result {
+fn handle_fcntl(kernel: &mut Kernel, fd: i32, command: i32, argument: usize) -> Result {
     let flags = kernel.flags(fd)?;
     match command {
         F_DUPFD | F_DUPFD_CLOEXEC => kernel.duplicate(fd, argument as i32),
@@ -99,7 +99,7 @@ fn control(kernel: &mut Kernel, fd: i32, command: i32, argument: usize) -> Resul
     }
 }
 
-fn device_control(kernel: &mut Kernel, fd: i32, request: c_ulong, argument: Pointer) -> Result {
+fn handle_ioctl(kernel: &mut Kernel, fd: i32, request: c_ulong, argument: Pointer) -> Result {
     let flags = kernel.flags(fd)?;
     match request {
         FIONBIO if argument.read() == Some(0i32) => kernel.set_flags(fd, flags & !O_NONBLOCK),
@@ -132,21 +132,21 @@ fn send_message(kernel: &mut Kernel, fd: i32, header: Pointer, flags: i32) -> Re
     kernel.send(fd, &gather(header.msg_iov as usize, header.msg_iovlen), to, flags)
 }
 
-fn receive_message(kernel: &mut Kernel, fd: i32, at: Pointer, flags: i32) -> Result {
-    let Some(mut header) = at.read::<msghdr>() else { return errno(EFAULT) };
+fn receive_message(kernel: &mut Kernel, fd: i32, ptr: Pointer, flags: i32) -> Result {
+    let Some(mut header) = ptr.read::<msghdr>() else { return errno(EFAULT) };
     let length = scatter(header.msg_iov as usize, header.msg_iovlen, |buffer| {
         let (length, from) = kernel.receive(fd, buffer, flags)?;
         write_address(from, header.msg_name as usize, &raw mut header.msg_namelen as usize);
         header.msg_flags = if length > buffer.len() { MSG_TRUNC } else { 0 };
         Ok(length)
     })?;
-    at.write(msghdr { msg_controllen: 0, ..header });
+    ptr.write(msghdr { msg_controllen: 0, ..header });
     Ok(length)
 }
 
 fn set_option(kernel: &mut Kernel, fd: i32, option: (i32, i32), value: usize) -> Result {
     let socket = kernel.socket(fd)?;
-    let timeout = || duration(value, 1).filter(|it| *it > 0);
+    let timeout = || read_duration(value, 1).filter(|it| *it > 0);
     match option {
         (SOL_SOCKET, SO_RCVTIMEO) => socket.receive_timeout = timeout(),
         (SOL_SOCKET, SO_SNDTIMEO) => socket.send_timeout = timeout(),
@@ -175,22 +175,26 @@ fn get_option(
             return Ok(0);
         }
     };
-    write_truncated(split(timeout.unwrap_or(0), 1).map(u64::to_ne_bytes).as_flattened(), to, size);
+    write_truncated(
+        split_micros(timeout.unwrap_or(0), 1).map(u64::to_ne_bytes).as_flattened(),
+        to,
+        size,
+    );
     Ok(0)
 }
 
 /// Writes as much of a value as fits in `size` bytes, and stores its full size there.
 fn write_truncated(value: &[u8], to: Pointer, size: Pointer) {
-    let room = size.read::<socklen_t>().map_or(0, |it| value.len().min(it as usize));
-    to.slice_mut(room).copy_from_slice(&value[..room]);
+    let length = size.read::<socklen_t>().map_or(0, |it| value.len().min(it as usize));
+    to.slice_mut(length).copy_from_slice(&value[..length]);
     size.write(value.len() as socklen_t);
 }
 
-fn read_address(at: usize) -> Result<SocketAddrV4> {
-    if Pointer(at).read() != Some(AF_INET as sa_family_t) {
+fn read_address(ptr: usize) -> Result<SocketAddrV4> {
+    if Pointer(ptr).read() != Some(AF_INET as sa_family_t) {
         return unsupported("a socket address that is not IPv4");
     }
-    let [_, _, high, low, a, b, c, d] = Pointer(at).read().unwrap_or([0u8; 8]);
+    let [_, _, high, low, a, b, c, d] = Pointer(ptr).read().unwrap_or([0u8; 8]);
     Ok(SocketAddrV4::new([a, b, c, d].into(), u16::from_be_bytes([high, low])))
 }
 
@@ -200,9 +204,9 @@ pub(in crate::sys) fn encode_address(address: SocketAddrV4) -> [u8; 16] {
     [AF_INET as u8, 0, high, low, a, b, c, d, 0, 0, 0, 0, 0, 0, 0, 0]
 }
 
-fn write_address(address: Option<SocketAddrV4>, at: usize, size: usize) {
-    if at != 0 {
+fn write_address(address: Option<SocketAddrV4>, ptr: usize, size: usize) {
+    if ptr != 0 {
         let bytes = address.map(encode_address);
-        write_truncated(bytes.as_slice().as_flattened(), Pointer(at), Pointer(size));
+        write_truncated(bytes.as_slice().as_flattened(), Pointer(ptr), Pointer(size));
     }
 }

@@ -12,7 +12,7 @@ use std::io::Cursor;
 use std::sync::{Arc, LazyLock};
 
 use openraft::{Config, EmptyNode, Raft, SnapshotPolicy};
-use splitbrain::foreign::Keyed;
+use splitbrain::adapters::Keyed;
 use splitbrain::{NodeId, Outbox, data};
 use splitbrain_async::tokio;
 use splitbrain_async::{Async, Net, Service};

@@ -12,7 +12,7 @@ use openraft::raft::{
 };
 use openraft::{EmptyNode, LogId, RaftNetwork, RaftNetworkFactory};
 use splitbrain::NodeId;
-use splitbrain::foreign::Keyed;
+use splitbrain::adapters::Keyed;
 use splitbrain_async::Net;
 use splitbrain_async::tokio::sync::oneshot;
 
@@ -35,8 +35,8 @@ impl fmt::Debug for Request {
             Request::Append(request) => {
                 let AppendEntriesRequest { vote, prev_log_id, entries, leader_commit } = request;
                 let entries = entries.iter().map(in_short).collect::<Vec<_>>().join(", ");
-                let (behind, committed) = (id(prev_log_id), id(leader_commit));
-                write!(f, "append {vote} [{entries}] behind {behind}, committed {committed}")
+                let (prev, committed) = (id(prev_log_id), id(leader_commit));
+                write!(f, "append {vote} [{entries}] behind {prev}, committed {committed}")
             }
         }
     }
@@ -50,7 +50,7 @@ pub enum Answer {
 impl fmt::Debug for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Answer::Append(answer) => write!(f, "{answer}"),
+            Answer::Append(response) => write!(f, "{response}"),
             Answer::Vote(VoteResponse { vote, vote_granted, last_log_id }) => {
                 write!(f, "{vote} with {}, vote_granted: {vote_granted}", id(last_log_id))
             }
@@ -66,8 +66,8 @@ impl Clone for Answer {
     fn clone(&self) -> Answer {
         use AppendEntriesResponse::*;
         match self {
-            Answer::Vote(answer) => Answer::Vote(answer.clone()),
-            Answer::Append(answer) => Answer::Append(match answer {
+            Answer::Vote(response) => Answer::Vote(response.clone()),
+            Answer::Append(response) => Answer::Append(match response {
                 Success => Success,
                 PartialSuccess(until) => PartialSuccess(*until),
                 Conflict => Conflict,
@@ -96,25 +96,25 @@ impl Peers {
         Peers { net: net.clone(), waiting: Arc::default() }
     }
 
-    pub fn answered(&self, by: NodeId, request: Keyed<Request>, answer: &Answer) {
-        let waits = self.waiting.lock().unwrap().remove(&(by, request));
+    pub fn answered(&self, from: NodeId, request: Keyed<Request>, response: &Answer) {
+        let waiter = self.waiting.lock().unwrap().remove(&(from, request));
         // The caller may have timed out.
-        let _ = waits.map(|waits| waits.send(answer.clone()));
+        let _ = waiter.map(|waiter| waiter.send(response.clone()));
     }
 }
 
 impl Peer {
     async fn ask(&self, request: Request) -> Result<Answer, Unreachable> {
         let Peer(Peers { net, waiting }, to) = self;
-        let (answer, answered) = oneshot::channel();
+        let (sender, receiver) = oneshot::channel();
         let request = Keyed::new(request);
         {
             let mut waiting = waiting.lock().unwrap();
-            waiting.retain(|_, waits| !waits.is_closed());
-            waiting.insert((*to, request.clone()), answer);
+            waiting.retain(|_, waiter| !waiter.is_closed());
+            waiting.insert((*to, request.clone()), sender);
         }
         net.send(*to, Message::Asks(request));
-        answered.await.map_err(|asked_again| Unreachable::new(&asked_again))
+        receiver.await.map_err(|error| Unreachable::new(&error))
     }
 }
 
@@ -135,7 +135,7 @@ impl RaftNetwork<Types> for Peer {
         _: RPCOption,
     ) -> Answered<AppendEntriesResponse<u64>> {
         match self.ask(Request::Append(request)).await? {
-            Answer::Append(answer) => Ok(answer),
+            Answer::Append(response) => Ok(response),
             Answer::Vote(_) => unreachable!("an answer says to which request"),
         }
     }
@@ -146,7 +146,7 @@ impl RaftNetwork<Types> for Peer {
         _: RPCOption,
     ) -> Answered<VoteResponse<u64>> {
         match self.ask(Request::Vote(request)).await? {
-            Answer::Vote(answer) => Ok(answer),
+            Answer::Vote(response) => Ok(response),
             Answer::Append(_) => unreachable!("an answer says to which request"),
         }
     }

@@ -18,12 +18,12 @@ task_local! {
 }
 
 /// Runs a node, and all tasks that it spawns.
-pub async fn run(patient: bool, node: impl Future<Output = ()>) {
-    PATIENT.scope(patient, node).await;
+pub async fn run(no_timeouts: bool, node: impl Future<Output = ()>) {
+    PATIENT.scope(no_timeouts, node).await;
 }
 
-fn limit(span: Duration) -> Duration {
-    if PATIENT.get() { Duration::MAX } else { span }
+fn limit(duration: Duration) -> Duration {
+    if PATIENT.get() { Duration::MAX } else { duration }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -37,27 +37,27 @@ impl openraft::Instant for Instant {
 
 impl Add<Duration> for Instant {
     type Output = Instant;
-    fn add(self, span: Duration) -> Instant {
-        Instant(self.0 + span)
+    fn add(self, duration: Duration) -> Instant {
+        Instant(self.0 + duration)
     }
 }
 
 impl AddAssign<Duration> for Instant {
-    fn add_assign(&mut self, span: Duration) {
-        self.0 += span;
+    fn add_assign(&mut self, duration: Duration) {
+        self.0 += duration;
     }
 }
 
 impl Sub<Duration> for Instant {
     type Output = Instant;
-    fn sub(self, span: Duration) -> Instant {
-        Instant(self.0 - span)
+    fn sub(self, duration: Duration) -> Instant {
+        Instant(self.0 - duration)
     }
 }
 
 impl SubAssign<Duration> for Instant {
-    fn sub_assign(&mut self, span: Duration) {
-        self.0 -= span;
+    fn sub_assign(&mut self, duration: Duration) {
+        self.0 -= duration;
     }
 }
 
@@ -86,14 +86,14 @@ impl AsyncRuntime for Node {
     {
         task::spawn(PATIENT.scope(PATIENT.get(), future))
     }
-    fn sleep(span: Duration) -> time::Sleep {
-        time::sleep(span)
+    fn sleep(duration: Duration) -> time::Sleep {
+        time::sleep(duration)
     }
     fn sleep_until(Instant(deadline): Instant) -> time::Sleep {
         time::sleep_until(deadline)
     }
-    fn timeout<R, F: Future<Output = R> + Send>(span: Duration, future: F) -> time::Timeout<F> {
-        time::timeout(limit(span), future)
+    fn timeout<R, F: Future<Output = R> + Send>(duration: Duration, future: F) -> time::Timeout<F> {
+        time::timeout(limit(duration), future)
     }
     fn timeout_at<R, F: Future<Output = R> + Send>(
         Instant(deadline): Instant,

@@ -3,9 +3,11 @@
 use std::fmt;
 
 use splitbrain::invariants::{Agreement, LeaderCompleteness};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Faults, Goal, Held, Invariant, NodeId, Observed, Scenario, To, Units, data};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::{
+    Faults, Goal, Invariant, InvariantResult, NodeId, Observed, Scenario, To, Units, data,
+};
 use splitbrain_async::Async;
 
 use super::store::{Disk, in_short};
@@ -29,8 +31,8 @@ fn scenario(cluster: Cluster) -> Scenario<Async<Cluster>> {
             "No two nodes apply different entries at one place.",
             Agreement::new(),
             |log, seen: &Observed<'_, Async<Cluster>>| match seen {
-                Observed::Event { event: Event::Applies { place, entry }, .. } => {
-                    log.agree_named("place", "entry", *place, entry.clone())
+                Observed::Event { event: Event::Applies { place: index, entry }, .. } => {
+                    log.agree_named("place", "entry", *index, entry.clone())
                 }
                 _ => Ok(()),
             },
@@ -49,14 +51,14 @@ fn scenario(cluster: Cluster) -> Scenario<Async<Cluster>> {
 fn leader_completeness(
     committed: &mut LeaderCompleteness<u64, String, Lead>,
     seen: &Observed<'_, Async<Cluster>>,
-) -> Held {
+) -> InvariantResult {
     let Observed::Event { node, event, state } = seen else { return Ok(()) };
     let Some(Disk { vote: Some(vote), log }) = state.disk().as_deref() else { return Ok(()) };
     let lead = Lead(vote.leader_id.term, vote.leader_id.node_id);
     match event {
-        Event::Applies { place, entry } => committed.commit(place, entry, &lead),
-        Event::Leads => committed.lead(node, &lead, |place, entry| {
-            log.get(place).is_some_and(|own| in_short(own) == *entry)
+        Event::Applies { place: index, entry } => committed.commit(index, entry, &lead),
+        Event::Leads => committed.lead(node, &lead, |index, entry| {
+            log.get(index).is_some_and(|own| in_short(own) == *entry)
         })?,
         Event::Confirms(_) => {}
     }
@@ -65,14 +67,14 @@ fn leader_completeness(
 
 /// Clients write while messages are lost, links are cut, and nodes crash.
 pub fn stormy(cluster: Cluster) -> Scenario<Async<Cluster>> {
-    let storm = Storm::<Async<Cluster>>::default()
+    let config = SimulationConfig::<Async<Cluster>>::default()
         .lasts(20.s(), 30.s())
         .fault_kinds(FaultKinds::ALL)
         .clients(2, |_, client, k| Some((To::Any, u32::from(client.0) * 1_000 + k)))
         .progress(Goal::event("confirmed", "A client's value is committed.", |event| {
             matches!(event, Event::Confirms(_))
         }));
-    scenario(cluster).storm(storm)
+    scenario(cluster).simulation(config)
 }
 
 /// The given nodes start elections in turn, with a limited number of crashes. No message is lost.
@@ -80,7 +82,7 @@ pub fn searched(cluster: Cluster, timeouts: &[u8], crashes: u16) -> Scenario<Asy
     let turns = timeouts.iter().copied().map(NodeId).collect();
     let mut scenario = scenario(Cluster { patient: true, ..cluster });
     scenario.protocol.crash_points = crashes > 0;
-    scenario.timer("timeouts", |_| true, Firing::Turns(turns)).faults(Faults {
+    scenario.timer("timeouts", |_| true, TimerBound::Turns(turns)).faults(Faults {
         crashes,
         restarts: crashes,
         ..Faults::NONE

@@ -12,7 +12,7 @@ use openraft::{
     EmptyNode, Entry, EntryPayload, LogId, LogState, Membership, RaftLogReader,
     RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StoredMembership, Vote,
 };
-use splitbrain::foreign::Keyed;
+use splitbrain::adapters::Keyed;
 use splitbrain_async::Net;
 
 use super::{Cluster, Event, Types};
@@ -150,8 +150,8 @@ impl RaftStateMachine<Types> for Machine {
     {
         let apply = |entry: Entry<Types>| {
             self.last = Some(entry.log_id);
-            let (place, text) = (entry.log_id.index, in_short(&entry));
-            self.net.emit(Event::Applies { place, entry: text });
+            let (index, text) = (entry.log_id.index, in_short(&entry));
+            self.net.emit(Event::Applies { place: index, entry: text });
             if let EntryPayload::Membership(members) = entry.payload {
                 self.members = StoredMembership::new(self.last, members);
             }

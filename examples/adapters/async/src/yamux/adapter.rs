@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::future::poll_fn;
 
 use futures::{AsyncReadExt, AsyncWriteExt};
-use splitbrain::foreign::Keyed;
+use splitbrain::adapters::Keyed;
 use splitbrain::invariants::Durability;
-use splitbrain::simulate::Storm;
+use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Goal, Invariant, Links, NodeId, Observed, Scenario, To, data};
 use splitbrain_async::tokio::{self, task::JoinSet};
 use splitbrain_async::{Async, Net, Service};
@@ -47,14 +47,14 @@ impl Service for Post {
     }
 }
 
-async fn send(mut left: u8, net: Net<Post>) {
+async fn send(mut remaining: u8, net: Net<Post>) {
     let wire = Wire::new(&net, RECEIVER);
     let mut connection = Connection::new(wire, Config::default(), Mode::Client);
     let mut writers = JoinSet::new();
-    while left > 0 || !writers.is_empty() {
+    while remaining > 0 || !writers.is_empty() {
         tokio::select! {
-            letter = net.input(), if left > 0 => {
-                left -= 1;
+            letter = net.input(), if remaining > 0 => {
+                remaining -= 1;
                 let stream = poll_fn(|context| connection.poll_new_outbound(context)).await;
                 writers.spawn(write(stream.expect("an open connection"), letter, net.clone()));
             },
@@ -67,10 +67,10 @@ async fn send(mut left: u8, net: Net<Post>) {
     poll_fn(|context| connection.poll_close(context)).await.expect("an open connection");
 }
 
-async fn write(mut stream: Stream, letter: u8, net: Net<Post>) {
-    stream.write_all(&[letter]).await.expect("an open stream");
+async fn write(mut stream: Stream, message: u8, net: Net<Post>) {
+    stream.write_all(&[message]).await.expect("an open stream");
     stream.close().await.expect("an open stream");
-    net.emit(Event::Sends(letter));
+    net.emit(Event::Sends(message));
 }
 
 async fn receive(net: Net<Post>) {
@@ -80,36 +80,36 @@ async fn receive(net: Net<Post>) {
     while let Some(stream) = poll_fn(|context| connection.poll_next_inbound(context)).await {
         readers.spawn(read(stream.expect("a sound connection")));
     }
-    let mut letters = BTreeSet::new();
-    while let Some(letter) = readers.join_next().await {
-        letters.extend(letter.expect("a reader that ends"));
+    let mut messages = BTreeSet::new();
+    while let Some(message) = readers.join_next().await {
+        messages.extend(message.expect("a reader that ends"));
     }
-    net.emit(Event::Receives(letters));
+    net.emit(Event::Receives(messages));
 }
 
 async fn read(mut stream: Stream) -> Vec<u8> {
-    let mut letter = Vec::new();
-    stream.read_to_end(&mut letter).await.expect("an open stream");
-    letter
+    let mut message = Vec::new();
+    stream.read_to_end(&mut message).await.expect("an open stream");
+    message
 }
 
 /// A client asks for the given number of letters, one after the other.
-pub fn scenario(letters: u8) -> Scenario<Async<Post>> {
-    Async::scenario("yamux", Post { letters }, 2)
+pub fn scenario(messages: u8) -> Scenario<Async<Post>> {
+    Async::scenario("yamux", Post { letters: messages }, 2)
         .names(&["sender", "receiver"])
         .links(Links::Fifo)
-        .client((1..=letters).map(|letter| (To::Node(SENDER), letter)))
+        .client((1..=messages).map(|message| (To::Node(SENDER), message)))
         .invariant(Invariant::history(
             "letters-arrive",
             "What was written before the connection was closed arrives.",
             Durability::new(),
             |sent, seen: &Observed<'_, Async<Post>>| match seen {
-                Observed::Event { event: Event::Sends(letter), .. } => {
-                    sent.acknowledge(*letter);
+                Observed::Event { event: Event::Sends(message), .. } => {
+                    sent.acknowledge(*message);
                     Ok(())
                 }
-                Observed::Event { event: Event::Receives(letters), .. } => {
-                    sent.survives(|letter| letters.contains(letter))
+                Observed::Event { event: Event::Receives(messages), .. } => {
+                    sent.survives(|message| messages.contains(message))
                 }
                 _ => Ok(()),
             },
@@ -117,5 +117,5 @@ pub fn scenario(letters: u8) -> Scenario<Async<Post>> {
         .goal(Goal::event("closed", "The connection is closed.", |event| {
             matches!(event, Event::Receives(_))
         }))
-        .storm(Storm::default())
+        .simulation(SimulationConfig::default())
 }

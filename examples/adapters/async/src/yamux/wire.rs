@@ -8,7 +8,7 @@ use std::task::{Context, Poll};
 use futures::stream::{self, BoxStream, IntoAsyncRead, StreamExt, TryStreamExt};
 use futures::{AsyncRead, AsyncWrite};
 use splitbrain::NodeId;
-use splitbrain::foreign::Keyed;
+use splitbrain::adapters::Keyed;
 use splitbrain_async::{Net, Service};
 
 /// A yamux frame: a header and a stream's data. An empty one closes the connection.
@@ -34,8 +34,8 @@ impl Frame {
     }
 
     fn is_whole(&self) -> bool {
-        let head = self.0.len() >= HEAD;
-        head && (self.kind() != "data" || self.0.len() - HEAD == self.length() as usize)
+        let has_header = self.0.len() >= HEAD;
+        has_header && (self.kind() != "data" || self.0.len() - HEAD == self.length() as usize)
     }
 }
 
@@ -66,12 +66,12 @@ pub struct Wire<S: Service> {
 
 impl<S: Service<Message = Keyed<Frame>>> Wire<S> {
     pub fn new(net: &Net<S>, to: NodeId) -> Wire<S> {
-        let hears = stream::unfold(net.clone(), |net| async {
+        let reader = stream::unfold(net.clone(), |net| async {
             let (_, frame) = net.recv().await;
             (!frame.0.is_empty()).then(|| (Ok(frame.0.clone()), net))
         });
-        let hears = hears.boxed().into_async_read();
-        Wire { net: net.clone(), to, hears, writes: Frame(Vec::new()) }
+        let reader = reader.boxed().into_async_read();
+        Wire { net: net.clone(), to, hears: reader, writes: Frame(Vec::new()) }
     }
 }
 
@@ -79,9 +79,9 @@ impl<S: Service> AsyncRead for Wire<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
-        into: &mut [u8],
+        buf: &mut [u8],
     ) -> Poll<Result<usize>> {
-        Pin::new(&mut self.hears).poll_read(context, into)
+        Pin::new(&mut self.hears).poll_read(context, buf)
     }
 }
 

@@ -8,10 +8,11 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use chitchat::transport::UdpTransport;
 use chitchat::{Chitchat, ChitchatId, KeyChangeEvent, spawn_chitchat};
-use splitbrain::settings::Firing;
-use splitbrain::simulate::{FaultKinds, Storm};
+use splitbrain::settings::TimerBound;
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{
-    Goal, Held, Invariant, Node, NodeId, Nodes, Observed, Scenario, To, Units, broken, data,
+    Goal, Invariant, InvariantResult, Node, NodeId, Nodes, Observed, Scenario, To, Units, data,
+    violated,
 };
 use splitbrain_process::{Host, Output, Process, Program};
 use tokio::sync::Notify;
@@ -117,14 +118,17 @@ type Cluster = Process<Gossip>;
 type Positions = BTreeMap<(NodeId, String), (u64, u64)>;
 type Versions = BTreeMap<(String, u64), BTreeMap<String, String>>;
 
-fn monotonic(positions: &mut Positions, seen: &Observed<'_, Cluster>) -> Held {
+fn monotonic(positions: &mut Positions, seen: &Observed<'_, Cluster>) -> InvariantResult {
     match seen {
         Observed::Crash { node, .. } => positions.retain(|(holder, _), _| holder != node),
         Observed::Event { node, event: Output::Event(it), .. } => {
             let now = (it.collected, it.version);
             let before = positions.insert((*node, it.owner.clone()), now).unwrap_or_default();
             if now < before {
-                return broken(format!("its copy of {} went from {before:?} to {now:?}", it.owner));
+                return violated(format!(
+                    "its copy of {} went from {before:?} to {now:?}",
+                    it.owner
+                ));
             }
         }
         _ => {}
@@ -132,7 +136,7 @@ fn monotonic(positions: &mut Positions, seen: &Observed<'_, Cluster>) -> Held {
     Ok(())
 }
 
-fn agreement(versions: &mut Versions, seen: &Observed<'_, Cluster>) -> Held {
+fn agreement(versions: &mut Versions, seen: &Observed<'_, Cluster>) -> InvariantResult {
     let Observed::Event { event: Output::Event(replica), .. } = seen else { return Ok(()) };
     let Replica { owner, collected, version, values } = replica;
     // A copy that is catching up after a reset lacks the keys that were deleted later.
@@ -141,7 +145,7 @@ fn agreement(versions: &mut Versions, seen: &Observed<'_, Cluster>) -> Held {
     }
     let first = versions.entry((owner.clone(), *version)).or_insert_with(|| values.clone());
     if first != values {
-        return broken(format!("version {version} of {owner} is {first:?} and {values:?}"));
+        return violated(format!("version {version} of {owner} is {first:?} and {values:?}"));
     }
     Ok(())
 }
@@ -159,7 +163,7 @@ fn scenario(name: &str, gossip: Gossip, hosts: &[&'static str]) -> Scenario<Clus
             if it.owner.starts_with("a/"))
     };
     Process::scenario(name, gossip, hosts)
-        .timer("ticks", |_| true, Firing::Turns(vec![NodeId(0)]))
+        .timer("ticks", |_| true, TimerBound::Turns(vec![NodeId(0)]))
         .invariant(Invariant::history(
             "monotonic",
             "A copy never returns to an earlier version, except in a reset.",
@@ -177,7 +181,7 @@ fn scenario(name: &str, gossip: Gossip, hosts: &[&'static str]) -> Scenario<Clus
 
 /// Three members set and delete keys under all basic faults, and must then converge.
 pub fn random_edits() -> Scenario<Cluster> {
-    let storm = Storm::default()
+    let config = SimulationConfig::default()
         .fault_kinds(FaultKinds { slow: true, ..FaultKinds::ALL })
         .lasts(20.s(), 120.s())
         .clients(3, |_, client, k| {
@@ -185,7 +189,7 @@ pub fn random_edits() -> Scenario<Cluster> {
             (k < 30).then_some((To::Node(NodeId(client.0)), edit))
         })
         .progress(Goal::nodes("converged", "All nodes see the same members and keys.", converged));
-    scenario("edits", Gossip { first_edits: Vec::new() }, &["a", "b", "c"]).storm(storm)
+    scenario("edits", Gossip { first_edits: Vec::new() }, &["a", "b", "c"]).simulation(config)
 }
 
 /// One of two members deletes a key, and one datagram is duplicated. It is small enough to search.

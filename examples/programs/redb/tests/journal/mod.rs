@@ -4,8 +4,10 @@
 use std::fs::{self, File};
 
 use redb::{Database, ReadableTable, TableDefinition};
-use splitbrain::simulate::{FaultKinds, Storm};
-use splitbrain::{Faults, Goal, Held, Invariant, Observed, Scenario, To, Units, broken, data};
+use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::{
+    Faults, Goal, Invariant, InvariantResult, Observed, Scenario, To, Units, data, violated,
+};
 use splitbrain_process::{Host, Output, Process, Program};
 
 const PATH: &str = "/tmp/journal.redb";
@@ -84,23 +86,23 @@ fn inspect(database: &Database, host: &Host<Journal>) -> u64 {
 
 type Store = Process<Journal>;
 
-fn durable(known: &mut u64, seen: &Observed<'_, Store>) -> Held {
+fn durable(known: &mut u64, seen: &Observed<'_, Store>) -> InvariantResult {
     let Observed::Event { event: Output::Event(event), .. } = seen else { return Ok(()) };
     let (Event::Opened { count, .. } | Event::Committed { count }) = *event;
     // A commit that the crash interrupted may have succeeded.
     if !(*known..=*known + 1).contains(&count) {
-        return broken(format!("the journal had {known} entries, and now has {count}"));
+        return violated(format!("the journal had {known} entries, and now has {count}"));
     }
     *known = count;
     Ok(())
 }
 
-fn atomic((): &mut (), seen: &Observed<'_, Store>) -> Held {
+fn atomic((): &mut (), seen: &Observed<'_, Store>) -> InvariantResult {
     match seen {
         Observed::Event {
             event: Output::Event(Event::Opened { count, entries, intact }), ..
         } if entries != count || intact != count => {
-            broken(format!("the count is {count}, and {intact} of {entries} entries are intact"))
+            violated(format!("the count is {count}, and {intact} of {entries} entries are intact"))
         }
         _ => Ok(()),
     }
@@ -109,7 +111,7 @@ fn atomic((): &mut (), seen: &Observed<'_, Store>) -> Held {
 /// A search appends one entry and crashes once. A simulation appends entries of many sizes, and
 /// crashes repeatedly.
 pub fn scenario(journal: Journal) -> Scenario<Store> {
-    let storm = Storm::default()
+    let config = SimulationConfig::default()
         .fault_kinds(FaultKinds { crashes: true, power: true, waves: true, ..FaultKinds::NONE })
         .lasts(20.s(), 5.s())
         .clients(1, |_, _, k| (k < 40).then(|| (To::Any, Append { bytes: 10 << (k % 3 * 5) })));
@@ -118,7 +120,7 @@ pub fn scenario(journal: Journal) -> Scenario<Store> {
         // The store reads inputs only when it is idle, so earlier ones would only add states.
         .input_guard(|nodes, node, _| nodes[node.index()].timers.is_empty())
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
-        .storm(storm)
+        .simulation(config)
         .invariant(Invariant::history("durable", "Commits survive crashes.", 0, durable))
         .invariant(Invariant::history("atomic", "Transactions are all or nothing.", (), atomic))
         .goal(Goal::event("recovered", "An entry is read after a crash.", |it| {

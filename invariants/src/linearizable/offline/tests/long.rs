@@ -3,8 +3,8 @@
 use super::*;
 
 /// What a process of a simulated system is doing.
-enum Doing<S: Specification> {
-    Nothing,
+enum ProcessState<S: Specification> {
+    Idle,
     /// The operation was asked for and has not taken effect.
     Waiting(usize, S::Operation),
     /// It has taken effect, and the answer is on its way.
@@ -12,7 +12,7 @@ enum Doing<S: Specification> {
 }
 
 /// How a system is simulated.
-pub(super) struct Simulated {
+pub(super) struct Workload {
     pub(super) operations: usize,
     pub(super) processes: u64,
     /// One operation in `lost` is abandoned; none if 0.
@@ -20,41 +20,44 @@ pub(super) struct Simulated {
     pub(super) seed: u64,
 }
 
-impl Simulated {
+impl Workload {
     /// Returns a history in which each operation takes effect at a random instant.
     pub(super) fn history<S: Specification>(
         &self,
         initial: &S,
-        mut ask: impl FnMut(&mut Rng, usize) -> S::Operation,
-    ) -> Of<S> {
+        mut generate: impl FnMut(&mut Rng, usize) -> S::Operation,
+    ) -> HistoryOf<S> {
         let mut rng = Rng(self.seed);
         let mut object = initial.clone();
         let mut history = History::new();
-        let mut doing: Vec<Doing<S>> = (0..self.processes).map(|_| Doing::Nothing).collect();
+        let mut states: Vec<ProcessState<S>> =
+            (0..self.processes).map(|_| ProcessState::Idle).collect();
         let mut orphans: Vec<S::Operation> = Vec::new();
         while history.operations().len() < self.operations {
             if !orphans.is_empty() && rng.below(50) == 0 {
                 let late = rng.below(orphans.len());
                 object.apply(&orphans.swap_remove(late));
             }
-            let process = rng.below(doing.len());
+            let process = rng.below(states.len());
             let lost = self.lost > 0 && rng.below(2 * self.lost) == 0;
-            let before = std::mem::replace(&mut doing[process], Doing::Nothing);
-            doing[process] = match before {
-                Doing::Nothing => {
-                    let operation = ask(&mut rng, history.operations().len());
+            let before = std::mem::replace(&mut states[process], ProcessState::Idle);
+            states[process] = match before {
+                ProcessState::Idle => {
+                    let operation = generate(&mut rng, history.operations().len());
                     let number = history.invoke(process as u64, operation.clone());
-                    Doing::Waiting(number, operation)
+                    ProcessState::Waiting(number, operation)
                 }
-                Doing::Waiting(_, operation) if lost => {
+                ProcessState::Waiting(_, operation) if lost => {
                     orphans.push(operation);
-                    Doing::Nothing
+                    ProcessState::Idle
                 }
-                Doing::Waiting(number, operation) => Doing::Done(number, object.apply(&operation)),
-                Doing::Done(..) if lost => Doing::Nothing,
-                Doing::Done(number, output) => {
+                ProcessState::Waiting(number, operation) => {
+                    ProcessState::Done(number, object.apply(&operation))
+                }
+                ProcessState::Done(..) if lost => ProcessState::Idle,
+                ProcessState::Done(number, output) => {
                     history.answer(number, output);
-                    Doing::Nothing
+                    ProcessState::Idle
                 }
             };
         }
@@ -62,17 +65,17 @@ impl Simulated {
     }
 }
 
-/// Changes the first output, from operation `from` on, for which `other` has an alternative.
+/// Changes the first output, from operation `from` on, for which `alter` has an alternative.
 /// Returns the new history and the number of that operation.
 pub(super) fn altered<S: Specification>(
-    history: &Of<S>,
+    history: &HistoryOf<S>,
     from: usize,
-    other: impl Fn(&S::Output) -> Option<S::Output>,
-) -> Option<(Of<S>, usize)> {
+    alter: impl Fn(&S::Output) -> Option<S::Output>,
+) -> Option<(HistoryOf<S>, usize)> {
     let mut events: Vec<(usize, usize, bool)> = Vec::new();
-    for (number, one) in history.operations().iter().enumerate() {
-        events.push((one.invoked, number, false));
-        events.extend(one.ended().map(|at| (at, number, true)));
+    for (number, op) in history.operations().iter().enumerate() {
+        events.push((op.invoked, number, false));
+        events.extend(op.ended().map(|at| (at, number, true)));
     }
     events.sort_unstable();
     let answer = |number: usize| match &history.operations()[number].outcome {
@@ -80,16 +83,16 @@ pub(super) fn altered<S: Specification>(
         Outcome::Ended { .. } | Outcome::Unknown | Outcome::NeverHappened => None,
     };
     let changed = (from..history.operations().len())
-        .find(|&number| answer(number).is_some_and(|output| other(&output).is_some()))?;
+        .find(|&number| answer(number).is_some_and(|output| alter(&output).is_some()))?;
     let mut copy = History::new();
     for (_, number, end) in events {
         match (end, answer(number)) {
             (false, _) => {
-                let one = &history.operations()[number];
-                assert_eq!(copy.invoke(one.process, one.operation.clone()), number);
+                let op = &history.operations()[number];
+                assert_eq!(copy.invoke(op.process, op.operation.clone()), number);
             }
             (true, Some(output)) if number == changed => {
-                copy.answer(number, other(&output).expect("another answer"));
+                copy.answer(number, alter(&output).expect("another answer"));
             }
             (true, Some(output)) => copy.answer(number, output),
             (true, None) => {}
@@ -108,13 +111,13 @@ fn reads_and_writes(values: u64) -> impl FnMut(&mut Rng, usize) -> RegisterOpera
 
 /// Checks that a simulated history passes, and that altering one response makes it fail there.
 /// Returns the number of states visited for each.
-fn both_ways<S: Product>(
+fn check_valid_and_altered<S: Product>(
     initial: &S,
-    simulated: &Simulated,
-    ask: impl FnMut(&mut Rng, usize) -> S::Operation,
-    other: impl Fn(&S::Output) -> Option<S::Output>,
+    workload: &Workload,
+    generate: impl FnMut(&mut Rng, usize) -> S::Operation,
+    alter: impl Fn(&S::Output) -> Option<S::Output>,
 ) -> (u64, u64) {
-    let history = simulated.history(initial, ask);
+    let history = workload.history(initial, generate);
     let visited = |parts: &[Part<S>]| parts.iter().map(|part| part.linearization.states).sum();
     let parts = linearize_parts(|_| initial.clone(), &history, &mut |states| states < 1_000_000);
     for part in &parts {
@@ -125,9 +128,9 @@ fn both_ways<S: Product>(
             .iter()
             .map(|number| part.operations.binary_search(number).expect("one of its own"))
             .collect();
-        assert_eq!(history.only(&part.operations).is_explained_by(initial, &own), Ok(()));
+        assert_eq!(history.project(&part.operations).is_explained_by(initial, &own), Ok(()));
     }
-    let bad = altered::<S>(&history, simulated.operations / 2, other);
+    let bad = altered::<S>(&history, workload.operations / 2, alter);
     let (bad, changed) = bad.expect("an answer to change");
     let bad_parts = linearize_parts(|_| initial.clone(), &bad, &mut |states| states < 1_000_000);
     let key = S::key(&bad.operations()[changed].operation);
@@ -146,25 +149,25 @@ fn both_ways<S: Product>(
 
 #[test]
 fn ten_thousand_operations_of_a_register_hold_until_an_answer_is_altered() {
-    type One = Keyed<(), Register<u64>>;
-    for (processes, values, lost, most) in [
+    type Spec = Keyed<(), Register<u64>>;
+    for (processes, values, lost, limit) in [
         (5, 5, 0, (15_000, 30_000)),
         (5, 1_000_000, 0, (16_000, 30_000)),
         (10, 5, 0, (20_000, 120_000)),
         (5, 5, 1_000, (20_000, 200_000)),
     ] {
-        let simulated = Simulated { operations: 10_000, processes, lost, seed: 1 };
-        let mut ask = reads_and_writes(values);
-        let states = both_ways::<One>(
+        let workload = Workload { operations: 10_000, processes, lost, seed: 1 };
+        let mut generate = reads_and_writes(values);
+        let states = check_valid_and_altered::<Spec>(
             &Keyed::new(Register::new(0)),
-            &simulated,
-            |rng, at| ((), ask(rng, at)),
+            &workload,
+            |rng, at| ((), generate(rng, at)),
             |output| match output {
                 RegisterOutput::Holds(value) => Some(RegisterOutput::Holds(value + 7_000_000)),
                 RegisterOutput::Written => None,
             },
         );
-        assert!(states.0 <= most.0 && states.1 <= most.1, "{processes}, {values}: {states:?}");
+        assert!(states.0 <= limit.0 && states.1 <= limit.1, "{processes}, {values}: {states:?}");
     }
 }
 
@@ -172,10 +175,10 @@ fn ten_thousand_operations_of_a_register_hold_until_an_answer_is_altered() {
 fn ten_thousand_operations_on_a_hundred_keys_hold_until_an_answer_is_altered() {
     use KeyValueOperation::{CompareAndSwap, Get, Put};
     for (processes, lost) in [(5, 0), (20, 0), (20, 100)] {
-        let simulated = Simulated { operations: 10_000, processes, lost, seed: 1 };
-        let states = both_ways::<KeyValue<usize, usize>>(
+        let workload = Workload { operations: 10_000, processes, lost, seed: 1 };
+        let states = check_valid_and_altered::<KeyValue<usize, usize>>(
             &KeyValue::new(),
-            &simulated,
+            &workload,
             |rng, _| {
                 let key = rng.below(100);
                 match rng.below(4) {
@@ -195,10 +198,10 @@ fn ten_thousand_operations_on_a_hundred_keys_hold_until_an_answer_is_altered() {
 
 #[test]
 fn thousands_of_operations_of_other_objects_hold_until_an_answer_is_altered() {
-    let simulated = Simulated { operations: 3_000, processes: 5, lost: 300, seed: 1 };
-    let states = both_ways::<Keyed<(), Sum>>(
+    let workload = Workload { operations: 3_000, processes: 5, lost: 300, seed: 1 };
+    let states = check_valid_and_altered::<Keyed<(), Sum>>(
         &Keyed::new(Sum::default()),
-        &simulated,
+        &workload,
         |rng, _| match rng.below(2) {
             0 => ((), SumOperation::Read),
             _ => ((), SumOperation::Add(1 + rng.below(3) as i64)),
@@ -206,9 +209,9 @@ fn thousands_of_operations_of_other_objects_hold_until_an_answer_is_altered() {
         |total| Some(total + 1_000_000),
     );
     assert!(states.0 < 10_000 && states.1 < 10_000, "sum: {states:?}");
-    let states = both_ways::<Keyed<(), Queue<usize>>>(
+    let states = check_valid_and_altered::<Keyed<(), Queue<usize>>>(
         &Keyed::new(Queue::default()),
-        &Simulated { lost: 0, ..simulated },
+        &Workload { lost: 0, ..workload },
         // Keep the queue short, so that the order of concurrent enqueues is soon revealed.
         |rng, at| match rng.below(3) {
             0 | 1 => ((), QueueOperation::Dequeue),
@@ -220,9 +223,9 @@ fn thousands_of_operations_of_other_objects_hold_until_an_answer_is_altered() {
         },
     );
     assert!(states.0 < 50_000 && states.1 < 50_000, "queue: {states:?}");
-    let states = both_ways::<Keyed<u64, Lock<usize>>>(
+    let states = check_valid_and_altered::<Keyed<u64, Lock<usize>>>(
         &Keyed::new(Lock::default()),
-        &Simulated { operations: 3_000, processes: 5, lost: 0, seed: 1 },
+        &Workload { operations: 3_000, processes: 5, lost: 0, seed: 1 },
         |rng, _| match (rng.below(2), rng.below(5)) {
             (0, holder) => (holder as u64 % 2, LockOperation::Acquire(holder)),
             (_, holder) => (holder as u64 % 2, LockOperation::Release(holder)),
@@ -237,31 +240,31 @@ fn thousands_of_operations_of_other_objects_hold_until_an_answer_is_altered() {
 
 /// Checks 500 simulated histories, half of them with an altered output. Returns how many pass, the
 /// number of visited states, and a hash of the orders found.
-fn answers<S: Specification>(
+fn fingerprint<S: Specification>(
     initial: &S,
-    mut ask: impl FnMut(&mut Rng, usize) -> S::Operation,
-    other: impl Fn(&S::Output) -> Option<S::Output>,
+    mut generate: impl FnMut(&mut Rng, usize) -> S::Operation,
+    alter: impl Fn(&S::Output) -> Option<S::Output>,
 ) -> (usize, u64, u64) {
     let (mut holding, mut states, mut orders) = (0, 0, 0);
-    let mut note = |number: usize| orders = (orders ^ number as u64).wrapping_mul(0x100_0000_01b3);
+    let mut mix = |number: usize| orders = (orders ^ number as u64).wrapping_mul(0x100_0000_01b3);
     for seed in 0..500 {
         let processes = 2 + seed % 5;
-        let simulated = Simulated { operations: 30, processes, lost: 10, seed };
-        let mut history = simulated.history(initial, &mut ask);
+        let workload = Workload { operations: 30, processes, lost: 10, seed };
+        let mut history = workload.history(initial, &mut generate);
         if seed % 2 == 1 {
             let from = (seed % 30) as usize;
-            history = altered::<S>(&history, from, &other).map_or(history, |(bad, _)| bad);
+            history = altered::<S>(&history, from, &alter).map_or(history, |(bad, _)| bad);
         }
         let found = linearize(initial, &history, &mut |_| true);
         states += found.states;
         match found.placement {
             Placement::Found { order } => {
                 holding += 1;
-                order.into_iter().for_each(&mut note);
+                order.into_iter().for_each(&mut mix);
             }
             Placement::Impossible(unplaceable) => {
-                note(unplaceable.operation);
-                unplaceable.placed.into_iter().for_each(&mut note);
+                mix(unplaceable.operation);
+                unplaceable.placed.into_iter().for_each(&mut mix);
             }
             Placement::GaveUp { .. } => panic!("it was not asked to"),
         }
@@ -271,12 +274,12 @@ fn answers<S: Specification>(
 
 /// Optimisations of the search must not change these values.
 #[test]
-fn random_histories_have_their_verdicts_their_orders_and_their_counts_of_states() {
-    let register = answers(&Register::new(0), reads_and_writes(3), |output| match output {
+fn search_results_are_stable() {
+    let register = fingerprint(&Register::new(0), reads_and_writes(3), |output| match output {
         RegisterOutput::Holds(value) => Some(RegisterOutput::Holds((value + 1) % 3)),
         RegisterOutput::Written => None,
     });
-    let queue = answers(
+    let queue = fingerprint(
         &Queue::default(),
         |rng, _| match rng.below(2) {
             0 => QueueOperation::Dequeue,

@@ -2,19 +2,19 @@
 
 use super::super::blocks::by_origins;
 use super::super::search;
-use super::long::{Simulated, altered};
+use super::long::{Workload, altered};
 use super::*;
 
 /// How many histories were decided without a search: those that hold, and those that do not.
 #[derive(Default)]
 struct Decided {
     holding: usize,
-    broken: usize,
+    violated: usize,
 }
 
 impl Decided {
     /// Compares `by_origins`, where it applies, with the search.
-    fn compare<S: Specification>(&mut self, initial: &S, history: &Of<S>) {
+    fn compare<S: Specification>(&mut self, initial: &S, history: &HistoryOf<S>) {
         let Some(found) = by_origins(initial, history) else { return };
         let searched = search(initial, history, &mut |_| true).placement;
         match (found, searched) {
@@ -22,25 +22,25 @@ impl Decided {
                 assert_eq!(history.is_explained_by(initial, &order), Ok(()), "{history:?}");
                 self.holding += 1;
             }
-            (Placement::Impossible(one), Placement::Impossible(other)) => {
-                assert_eq!(one.operation, other.operation, "{history:?}");
-                let end = history.operations()[one.operation].ended().expect("it has ended");
-                let explained = history.is_explained_until(end, initial, &one.placed);
+            (Placement::Impossible(direct), Placement::Impossible(other)) => {
+                assert_eq!(direct.operation, other.operation, "{history:?}");
+                let end = history.operations()[direct.operation].ended().expect("it has ended");
+                let explained = history.is_explained_until(end, initial, &direct.placed);
                 assert_eq!(explained, Ok(()), "{history:?}");
-                assert!(!one.situations.is_empty());
+                assert!(!direct.situations.is_empty());
                 // Any of the reported outputs makes the operation linearizable.
-                for (_, output) in &one.situations {
+                for (_, output) in &direct.situations {
                     let answer = |_: &_| Some(output.clone());
-                    let (better, at) =
-                        altered::<S>(history, one.operation, answer).expect("an answer");
-                    assert_eq!(at, one.operation);
-                    let first = match search(initial, &better, &mut |_| true).placement {
-                        Placement::Impossible(next) => better.operations()[next.operation].ended(),
+                    let (fixed, at) =
+                        altered::<S>(history, direct.operation, answer).expect("an answer");
+                    assert_eq!(at, direct.operation);
+                    let first = match search(initial, &fixed, &mut |_| true).placement {
+                        Placement::Impossible(next) => fixed.operations()[next.operation].ended(),
                         Placement::Found { .. } | Placement::GaveUp { .. } => None,
                     };
                     assert!(first.is_none_or(|first| first > end), "{output:?} in {history:?}");
                 }
-                self.broken += 1;
+                self.violated += 1;
             }
             (found, searched) => panic!("{found:?}, and searched {searched:?}: {history:?}"),
         }
@@ -48,21 +48,21 @@ impl Decided {
 }
 
 /// Compares both methods on many short random histories, most with altered outputs.
-fn random_ones<S: Specification>(
+fn compare_random<S: Specification>(
     initial: &S,
-    ask: impl Fn(&mut Rng, usize) -> S::Operation,
-    other: impl Fn(&mut Rng, &S::Output) -> Option<S::Output>,
+    generate: impl Fn(&mut Rng, usize) -> S::Operation,
+    alter: impl Fn(&mut Rng, &S::Output) -> Option<S::Output>,
 ) -> Decided {
     let mut decided = Decided::default();
     for seed in 0..1_500 {
         let mut rng = Rng(seed);
         let (operations, processes) = (3 + rng.below(10), 2 + rng.below(4) as u64);
-        let simulated = Simulated { operations, processes, lost: rng.below(8), seed };
-        let mut history = simulated.history(initial, &ask);
+        let workload = Workload { operations, processes, lost: rng.below(8), seed };
+        let mut history = workload.history(initial, &generate);
         for _ in 0..rng.below(3) {
             let from = rng.below(operations);
-            let drawn = rng.below(1_000) as u64;
-            let changed = altered::<S>(&history, from, |output| other(&mut Rng(drawn), output));
+            let roll = rng.below(1_000) as u64;
+            let changed = altered::<S>(&history, from, |output| alter(&mut Rng(roll), output));
             history = changed.map_or(history, |(changed, _)| changed);
         }
         decided.compare(initial, &history);
@@ -76,7 +76,7 @@ fn letter(at: usize) -> String {
 }
 
 #[test]
-fn what_values_say_is_what_a_search_finds() {
+fn origins_agree_with_search() {
     use DocumentOperation::{Append, Delete, Read, Write};
     // A random subset of the first letters, possibly reversed.
     let text = |rng: &mut Rng| {
@@ -101,23 +101,23 @@ fn what_values_say_is_what_a_search_finds() {
         (Some("z".to_string()), 2, 1, false),
         (Some("z".to_string()), 1, 0, true),
     ] {
-        let ask = |rng: &mut Rng, at: usize| match rng.below(8) {
+        let generate = |rng: &mut Rng, at: usize| match rng.below(8) {
             0..4 => Read,
-            drawn if drawn < 4 + writes => Write(letter(at)),
-            drawn if drawn < 4 + writes + deletes => Delete,
+            roll if roll < 4 + writes => Write(letter(at)),
+            roll if roll < 4 + writes + deletes => Delete,
             _ if twice => Append(letter(at / 2)),
             _ => Append(letter(at)),
         };
-        let decided = random_ones(&Document::new(initial.clone()), ask, other);
-        let enough = if twice || deletes > 0 { 75 } else { 250 };
+        let decided = compare_random(&Document::new(initial.clone()), generate, other);
+        let minimum = if twice || deletes > 0 { 75 } else { 250 };
         assert!(
-            decided.holding > enough && decided.broken > enough,
+            decided.holding > minimum && decided.violated > minimum,
             "{initial:?}, {writes}, {deletes}: {} and {}",
             decided.holding,
-            decided.broken
+            decided.violated
         );
     }
-    let decided = random_ones(
+    let decided = compare_random(
         &Register::new(100),
         |rng, at| match rng.below(2) {
             0 => RegisterOperation::Read,
@@ -128,8 +128,8 @@ fn what_values_say_is_what_a_search_finds() {
             RegisterOutput::Written => None,
         },
     );
-    assert!(decided.holding > 250 && decided.broken > 250);
-    let decided = random_ones(
+    assert!(decided.holding > 250 && decided.violated > 250);
+    let decided = compare_random(
         &KeyValue::new(),
         |rng, at| match rng.below(2) {
             0 => KeyValueOperation::Get(()),
@@ -142,27 +142,27 @@ fn what_values_say_is_what_a_search_finds() {
             _ => None,
         },
     );
-    assert!(decided.holding > 250 && decided.broken > 250);
+    assert!(decided.holding > 250 && decided.violated > 250);
 }
 
 #[test]
-fn fifty_clients_that_append_all_at_once_are_decided_in_a_few_visits_for_each_operation() {
+fn fifty_concurrent_appenders_need_few_states() {
     use DocumentOperation::{Append, Read, Write};
     type Store = Keyed<usize, Document<String>>;
     let store: Store = Keyed::new(Document::default());
     for (operations, lost) in [(2_000, 0), (2_000, 30), (4_000, 0)] {
-        let simulated = Simulated { operations, processes: 50, lost, seed: 1 };
-        let mut history = simulated.history(&store, |rng, at| {
+        let workload = Workload { operations, processes: 50, lost, seed: 1 };
+        let mut history = workload.history(&store, |rng, at| {
             let key = rng.below(10);
-            let asked = match rng.below(20) {
+            let op = match rng.below(20) {
                 0 => Write(format!("<{at}>")),
                 1..=10 => Append(format!("<{at}>")),
                 _ => Read,
             };
-            (key, asked)
+            (key, op)
         });
         // In every third key, one read loses its first piece.
-        let mut broken = Vec::new();
+        let mut violated = Vec::new();
         for key in [0, 3, 6, 9] {
             let from = history.operations().iter().enumerate().skip(operations / 2);
             let reads = from.filter(|(_, one)| one.operation == (key, Read));
@@ -181,17 +181,17 @@ fn fifty_clients_that_append_all_at_once_are_decided_in_a_few_visits_for_each_op
             let (changed, at) = changed.expect("an answer to change");
             assert_eq!(at, number);
             history = changed;
-            broken.push(key);
+            violated.push(key);
         }
         let parts = linearize_parts(|_| store.clone(), &history, &mut |_| true);
         let impossible =
             |part: &&Part<Store>| matches!(part.linearization.placement, Placement::Impossible(_));
         let found: Vec<usize> = parts.iter().filter(impossible).map(|part| part.key).collect();
-        assert_eq!(found, broken);
+        assert_eq!(found, violated);
         for part in &parts {
-            let most = EASY + 5 * part.operations.len() as u64;
+            let limit = ORIGINS_THRESHOLD + 5 * part.operations.len() as u64;
             assert!(
-                part.linearization.states < most,
+                part.linearization.states < limit,
                 "{}: {}",
                 part.key,
                 part.linearization.states
@@ -201,10 +201,10 @@ fn fifty_clients_that_append_all_at_once_are_decided_in_a_few_visits_for_each_op
 }
 
 #[test]
-fn a_key_that_is_hard_hides_no_other_one() {
+fn hard_key_does_not_block_others() {
     use RegisterOperation::{Read, Write};
     type Store = Keyed<char, Register<u8>>;
-    let mut history: Of<Store> = History::new();
+    let mut history: HistoryOf<Store> = History::new();
     // Each value is written twice concurrently, so its origin is ambiguous.
     let hard: Vec<usize> =
         (0..30).map(|at| history.invoke(at, ('a', Write(at as u8 / 2)))).collect();
@@ -222,6 +222,7 @@ fn a_key_that_is_hard_hides_no_other_one() {
         matches!(&parts[1].linearization.placement, Placement::Impossible(one) if one.operation == read)
     );
     // `linearize_parts` continues after the first violation.
-    let parts = linearize_parts(|_| store.clone(), &history, &mut |states| states < 3 * TURN / 2);
-    assert!(parts[0].linearization.states > TURN);
+    let parts =
+        linearize_parts(|_| store.clone(), &history, &mut |states| states < 3 * INITIAL_BUDGET / 2);
+    assert!(parts[0].linearization.states > INITIAL_BUDGET);
 }

@@ -14,7 +14,7 @@ type Row<S> = (
 type Case<'a, S> = (&'a str, Vec<Row<S>>, Option<usize>);
 
 /// The history of rows whose events are all different.
-fn history<S: Specification>(rows: &[Row<S>]) -> Of<S> {
+fn history<S: Specification>(rows: &[Row<S>]) -> HistoryOf<S> {
     let mut history = History::new();
     let mut numbers = BTreeMap::new();
     let events = rows.iter().flat_map(|row| [Some(row.2), row.3.as_ref().map(|end| end.0)]);
@@ -38,15 +38,19 @@ fn history<S: Specification>(rows: &[Row<S>]) -> Of<S> {
 
 /// Checks the row at which the search fails, if any, for each case.
 fn check<S: Specification>(initial: &S, table: &[Case<'_, S>]) {
-    for (sentence, rows, expected) in table {
+    for (description, rows, expected) in table {
         let history = history::<S>(rows);
         let stuck = match linearize(initial, &history, &mut |_| true).placement {
             Placement::Found { .. } => None,
             Placement::Impossible(unplaceable) => Some(unplaceable.operation),
             Placement::GaveUp { .. } => panic!("it was not asked to"),
         };
-        assert_eq!(stuck, *expected, "{sentence}");
-        assert_eq!(against_the_definition(initial, &history), expected.is_none(), "{sentence}");
+        assert_eq!(stuck, *expected, "{description}");
+        assert_eq!(
+            check_against_definition(initial, &history),
+            expected.is_none(),
+            "{description}"
+        );
     }
 }
 
@@ -55,16 +59,16 @@ fn histories_of_registers() {
     use RegisterOperation::{Read, Write};
     use RegisterOutput::{Holds, Written};
     let written = |at| Some((at, Some(Written)));
-    let held = |at, value| Some((at, Some(Holds(value))));
+    let holds = |at, value| Some((at, Some(Holds(value))));
     check(
         &Register::new(0),
         &[
             ("nothing happened", vec![], None),
-            ("the initial value is read", vec![(0, Read, 0, held(1, 0))], None),
-            ("a value comes from nowhere", vec![(0, Read, 0, held(1, 7))], Some(0)),
+            ("the initial value is read", vec![(0, Read, 0, holds(1, 0))], None),
+            ("a value comes from nowhere", vec![(0, Read, 0, holds(1, 7))], Some(0)),
             (
                 "a read sees a write that has not ended",
-                vec![(0, Write(1), 0, written(3)), (1, Read, 1, held(2, 1))],
+                vec![(0, Write(1), 0, written(3)), (1, Read, 1, holds(2, 1))],
                 None,
             ),
             (
@@ -72,8 +76,8 @@ fn histories_of_registers() {
                 vec![
                     (0, Write(1), 0, written(3)),
                     (1, Write(2), 1, written(2)),
-                    (2, Read, 4, held(5, 1)),
-                    (2, Read, 6, held(7, 1)),
+                    (2, Read, 4, holds(5, 1)),
+                    (2, Read, 6, holds(7, 1)),
                 ],
                 None,
             ),
@@ -82,8 +86,8 @@ fn histories_of_registers() {
                 vec![
                     (0, Write(1), 0, written(3)),
                     (1, Write(2), 1, written(2)),
-                    (2, Read, 4, held(5, 1)),
-                    (2, Read, 6, held(7, 2)),
+                    (2, Read, 4, holds(5, 1)),
+                    (2, Read, 6, holds(7, 2)),
                 ],
                 Some(3),
             ),
@@ -92,8 +96,8 @@ fn histories_of_registers() {
                 vec![
                     (0, Write(1), 0, None),
                     (1, Write(2), 1, written(2)),
-                    (1, Read, 3, held(4, 2)),
-                    (1, Read, 5, held(6, 1)),
+                    (1, Read, 3, holds(4, 2)),
+                    (1, Read, 5, holds(6, 1)),
                 ],
                 None,
             ),
@@ -101,15 +105,15 @@ fn histories_of_registers() {
                 "a write of unknown outcome takes effect twice",
                 vec![
                     (0, Write(1), 0, None),
-                    (1, Read, 1, held(2, 1)),
+                    (1, Read, 1, holds(2, 1)),
                     (1, Write(2), 3, written(4)),
-                    (1, Read, 5, held(6, 1)),
+                    (1, Read, 5, holds(6, 1)),
                 ],
                 Some(3),
             ),
             (
                 "a write of unknown outcome is seen before it was asked for",
-                vec![(1, Read, 0, held(1, 1)), (0, Write(1), 2, None)],
+                vec![(1, Read, 0, holds(1, 1)), (0, Write(1), 2, None)],
                 Some(0),
             ),
             (
@@ -117,9 +121,9 @@ fn histories_of_registers() {
                 vec![
                     (0, Write(1), 0, None),
                     (2, Write(1), 1, None),
-                    (1, Read, 2, held(3, 1)),
+                    (1, Read, 2, holds(3, 1)),
                     (1, Write(2), 4, written(5)),
-                    (1, Read, 6, held(7, 1)),
+                    (1, Read, 6, holds(7, 1)),
                 ],
                 None,
             ),
@@ -131,7 +135,7 @@ fn histories_of_registers() {
             ),
             (
                 "a write whose answer nobody looked at has been done",
-                vec![(0, Write(1), 0, Some((1, None))), (1, Read, 2, held(3, 0))],
+                vec![(0, Write(1), 0, Some((1, None))), (1, Read, 2, holds(3, 0))],
                 Some(1),
             ),
         ],
@@ -262,7 +266,7 @@ fn histories_of_locks_and_sums() {
 }
 
 #[test]
-fn histories_of_queues_without_an_order() {
+fn histories_of_unordered_queues() {
     use UnorderedQueueOperation::{Dequeue, DequeueAny, Enqueue, FindEmpty};
     use UnorderedQueueOutput::{Dequeued, Empty, Enqueued};
     let put = |at| Some((at, Some(Enqueued)));
@@ -317,10 +321,10 @@ fn histories_of_queues_without_an_order() {
 }
 
 #[test]
-fn histories_of_values_that_grow() {
+fn histories_of_documents() {
     use DocumentOperation::{Append, Delete, Read};
     let done = |at| Some((at, Some(DocumentOutput::Done)));
-    let held = |at, text: &str| Some((at, Some(DocumentOutput::Holds(Some(text.to_string())))));
+    let holds = |at, text: &str| Some((at, Some(DocumentOutput::Holds(Some(text.to_string())))));
     let append = |text: &str| Append(text.to_string());
     check(
         &Document::default(),
@@ -330,13 +334,13 @@ fn histories_of_values_that_grow() {
                 vec![
                     (0, append("a"), 0, done(2)),
                     (1, append("b"), 1, done(3)),
-                    (0, Read, 4, held(5, "ba")),
+                    (0, Read, 4, holds(5, "ba")),
                 ],
                 None,
             ),
             (
                 "an append is there twice",
-                vec![(0, append("a"), 0, done(1)), (0, Read, 2, held(3, "aa"))],
+                vec![(0, append("a"), 0, done(1)), (0, Read, 2, holds(3, "aa"))],
                 Some(1),
             ),
             (
@@ -344,7 +348,7 @@ fn histories_of_values_that_grow() {
                 vec![
                     (0, append("a"), 0, done(1)),
                     (0, Delete, 2, done(3)),
-                    (0, Read, 4, held(5, "a")),
+                    (0, Read, 4, holds(5, "a")),
                 ],
                 Some(2),
             ),
@@ -353,7 +357,7 @@ fn histories_of_values_that_grow() {
 }
 
 #[test]
-fn orders_that_explain_nothing_are_refused() {
+fn invalid_orders_are_rejected() {
     use RegisterOperation::{Read, Write};
     use RegisterOutput::{Holds, Written};
     let mut history = History::new();
@@ -376,13 +380,13 @@ fn orders_that_explain_nothing_are_refused() {
         (vec![write, write], Some("operation 0 is in the order twice")),
         (vec![failed], Some("operation 1 never happened")),
     ] {
-        let held = history.is_explained_by(&initial, &order);
-        assert_eq!(held.as_ref().err().map(|broken| broken.reason()), expected, "{order:?}");
+        let result = history.is_explained_by(&initial, &order);
+        assert_eq!(result.as_ref().err().map(|error| error.reason()), expected, "{order:?}");
     }
 }
 
 #[test]
-fn a_search_that_may_not_go_on_says_how_far_it_got() {
+fn stopped_search_reports_progress() {
     use RegisterOperation::{Read, Write};
     use RegisterOutput::{Holds, Written};
     let mut history = History::new();

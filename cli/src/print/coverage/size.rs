@@ -1,0 +1,172 @@
+//! Explains the size of the state space: how many values each part of a state takes, and what to
+//! bound first.
+
+use splitbrain::NodeId;
+use splitbrain::explore::ObsoleteMessages;
+use splitbrain::explore::coverage::{
+    BoundHint, BoundTarget, Category, Coverage, NodeStates, Part, ValueSummary,
+};
+use splitbrain::report::ExploreReport;
+
+use super::{nodes, pluralize};
+use crate::print::{LABEL_WIDTH, Page, count, quantity};
+
+/// The maximum number of parts that are listed for each component.
+const MAX_PARTS: usize = 6;
+
+/// The maximum number of suggestions for what to bound.
+const MAX_SUGGESTIONS: usize = 4;
+
+const LEGEND: &str = "A global state consists of one slot per node (a local state and a mailbox), the used \
+    budgets, and the monitors' states. \"4 without log\" means that only 4 distinct values would remain without the field log.";
+
+const CAVEAT: &str = "These counts are per part. The effect on the number of states depends on how the \
+    parts combine.";
+
+/// Prints how many values each part of a state takes, and what to bound first.
+pub(super) fn print(page: &mut Page, report: &ExploreReport, coverage: &Coverage) {
+    page.row_with_width(0, "", LEGEND);
+    for group in group_nodes(&coverage.nodes) {
+        page.gap();
+        print_group(page, &group);
+    }
+    page.gap();
+    parts(page, "budgets", &coverage.budgets, ("combination", "combinations"));
+    parts(page, "monitors", &coverage.monitors, ("monitor state", "monitor states"));
+    page.gap();
+    let suggestions = coverage.bound_hints();
+    let mut label = "bound first";
+    for suggestion in suggestions.iter().take(MAX_SUGGESTIONS) {
+        page.row(label, &advice(suggestion));
+        label = "";
+    }
+    page.row(label, if suggestions.is_empty() { "nothing: every part is small" } else { CAVEAT });
+    page.row("idle messages", &idle_messages(report, coverage));
+}
+
+/// Groups the nodes that have the same counts.
+fn group_nodes(all: &[NodeStates]) -> Vec<Vec<&NodeStates>> {
+    let mut groups: Vec<Vec<&NodeStates>> = Vec::new();
+    for node in all {
+        let matches = |group: &&mut Vec<&NodeStates>| {
+            NodeStates { node: node.node, ..group[0].clone() } == *node
+        };
+        match groups.iter_mut().find(matches) {
+            Some(group) => group.push(node),
+            None => groups.push(vec![node]),
+        }
+    }
+    groups
+}
+
+fn print_group(page: &mut Page, group: &[&NodeStates]) {
+    let all: Vec<NodeId> = group.iter().map(|node| node.node).collect();
+    let NodeStates { slots, locals, mails: mailboxes, most_letters: max_messages, .. } = group[0];
+    let slots = format!(
+        "{}: {} and {} of up to {}",
+        pluralize(*slots, "slot", "slots"),
+        pluralize(locals.count, "local state", "local states"),
+        pluralize(mailboxes.count, "mailbox", "mailboxes"),
+        quantity(*max_messages as u64, "message")
+    );
+    let each = if all.len() > 1 { ", each" } else { "" };
+    page.row(&format!("{}{each}", nodes(&all)), &slots);
+    parts(page, "  state", locals, ("local state", "local states"));
+    parts(page, "  mail", mailboxes, ("mailbox", "mailboxes"));
+}
+
+/// Prints the number of distinct values, and how many would remain without each part.
+fn parts(page: &mut Page, label: &str, counts: &ValueSummary, (singular, plural): (&str, &str)) {
+    let mut total = pluralize(counts.count, singular, plural);
+    if counts.looked_at < counts.count {
+        total = format!(
+            "{total}, of which the first {} were inspected",
+            count(counts.looked_at as u64)
+        );
+    }
+    if counts.look_alike() {
+        total = format!("{total}, which look like {}", count(counts.different as u64));
+    }
+    page.row(label, &total);
+    let reducing: Vec<&Part> =
+        counts.parts.iter().filter(|part| part.without < counts.different).collect();
+    let listed = &reducing[..reducing.len().min(MAX_PARTS)];
+    let digits = count(counts.different as u64).len();
+    let name = |part: &Part| if part.name.is_empty() { "messages" } else { &part.name }.to_string();
+    let max_width = listed.iter().map(|part| name(part).chars().count()).max().unwrap_or(0);
+    for part in listed {
+        let without = count(part.without as u64);
+        let name = name(part);
+        let note = part.says.iter().map(|note| format!(": {note}")).collect::<String>();
+        let values = pluralize(part.values, "value", "values");
+        let label = format!("{:LABEL_WIDTH$}{without:>digits$} without {name:<max_width$}  ", "");
+        page.row_with_width(label.chars().count(), &label, &format!("{values}{note}"));
+    }
+    let mut rest: Vec<String> = Vec::new();
+    if reducing.len() > MAX_PARTS {
+        rest.push(format!("fewer without any of {} more", reducing.len() - MAX_PARTS));
+    }
+    let others: Vec<&str> = counts
+        .parts
+        .iter()
+        .filter(|part| part.without >= counts.different)
+        .map(|part| part.name.as_str())
+        .collect();
+    if !others.is_empty() {
+        rest.push(format!("no fewer without {}", others.join(", ")));
+    }
+    let label = " ".repeat(LABEL_WIDTH + digits + 1);
+    page.row_with_width(label.len(), &label, &rest.join("; "));
+}
+
+fn advice(suggestion: &BoundHint) -> String {
+    let name = &suggestion.name;
+    let subject = match suggestion.of {
+        // `its clock` is not a field of the state.
+        BoundTarget::Field if name.contains(' ') => format!("{name}: local states"),
+        BoundTarget::Field => format!("field {name}: local states"),
+        BoundTarget::Messages => format!("message {name}: mailboxes"),
+        BoundTarget::Budget => format!("budget {name}: combinations"),
+        BoundTarget::Monitor => format!("monitor {name}: memories"),
+    };
+    let mut groups: Vec<(usize, usize, Vec<NodeId>)> = Vec::new();
+    for (node, with, without) in &suggestion.gains {
+        match groups.iter_mut().find(|(one, other, _)| (one, other) == (with, without)) {
+            Some((.., all)) => all.extend(node),
+            None => groups.push((*with, *without, node.iter().copied().collect())),
+        }
+    }
+    let gains = groups.iter().map(|(with, without, all)| {
+        let location = if all.is_empty() { String::new() } else { format!(" at {}", nodes(all)) };
+        format!("{} → {}{location}", count(*with as u64), count(*without as u64))
+    });
+    let more = groups.len().saturating_sub(MAX_PARTS);
+    let gains: Vec<String> = gains.take(MAX_PARTS).collect();
+    let more = if more > 0 { format!(", and {more} more") } else { String::new() };
+    format!("{subject} {}{more}", gains.join(", "))
+}
+
+/// Lists the messages that mostly have no effect but are not declared obsolete.
+fn idle_messages(report: &ExploreReport, coverage: &Coverage) -> String {
+    let messages = coverage.kinds.iter().filter(|kind| kind.sort == Category::Message);
+    let idle: Vec<String> = messages
+        .filter(|kind| kind.idle * 2 > kind.calls)
+        .map(|kind| {
+            let (idle, calls) = (count(kind.idle), count(kind.calls));
+            format!("{} in {idle} of {calls} calls", kind.name)
+        })
+        .collect();
+    if idle.is_empty() {
+        return String::new();
+    }
+    let idle = format!("{} mostly has no effect", idle.join(", "));
+    match &report.searched.dead_mail {
+        ObsoleteMessages::None => {
+            format!("{idle}; if that is permanent, Protocol::ignores lets the search discard them")
+        }
+        ObsoleteMessages::Kept { why: reason } => {
+            format!("{idle}; obsolete messages are kept ({reason})")
+        }
+        ObsoleteMessages::Forgotten { .. } | ObsoleteMessages::Refuted { .. } => String::new(),
+    }
+}

@@ -1,0 +1,105 @@
+//! The result of a check: success, or the reason for the violation.
+
+use std::error::Error;
+use std::fmt::{self, Debug, Display};
+use std::hash::Hash;
+
+/// Plain data that a monitor can store.
+///
+/// Monitors are compared, ordered, hashed, cloned and sent between threads as part of larger
+/// states, so their contents must support all of that. This trait has a blanket implementation for
+/// every type that does.
+pub trait Value: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static {}
+
+impl<T: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static> Value for T {}
+
+/// A violation of a condition, with a message that names the offending values.
+///
+/// ```
+/// use splitbrain_invariants::InvariantError;
+///
+/// let broken = InvariantError::new("term 2 has two leaders: n0, then n2");
+/// assert_eq!(broken.to_string(), "term 2 has two leaders: n0, then n2");
+/// ```
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[doc(alias = "Violation")]
+pub struct InvariantError {
+    reason: String,
+}
+
+impl InvariantError {
+    /// Creates a violation with the given reason.
+    pub fn new(reason: impl Into<String>) -> Self {
+        InvariantError { reason: reason.into() }
+    }
+
+    /// Returns the reason, a sentence without a final period.
+    pub fn reason(&self) -> &str {
+        &self.reason
+    }
+}
+
+impl Display for InvariantError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.reason)
+    }
+}
+
+impl Error for InvariantError {}
+
+impl From<String> for InvariantError {
+    fn from(reason: String) -> Self {
+        InvariantError::new(reason)
+    }
+}
+
+impl From<&str> for InvariantError {
+    fn from(reason: &str) -> Self {
+        InvariantError::new(reason)
+    }
+}
+
+/// The result of a check: `Ok(())` if the condition holds, or the violation.
+#[doc(alias = "CheckResult")]
+pub type InvariantResult = Result<(), InvariantError>;
+
+/// Returns a failed check result with the given reason.
+///
+/// ```
+/// use splitbrain_invariants::{violated, InvariantResult};
+///
+/// fn at_most_one(leaders: &[&str]) -> InvariantResult {
+///     match leaders {
+///         [] | [_] => Ok(()),
+///         [first, second, ..] => violated(format!("both {first} and {second} lead")),
+///     }
+/// }
+///
+/// assert!(at_most_one(&["n0"]).is_ok());
+/// assert_eq!(at_most_one(&["n0", "n2"]).unwrap_err().reason(), "both n0 and n2 lead");
+/// ```
+pub fn violated(reason: impl Into<String>) -> InvariantResult {
+    Err(InvariantError::new(reason))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn constructors_preserve_the_reason() {
+        let expected = InvariantError::new("x is 1, then 2");
+        assert_eq!(InvariantError::from("x is 1, then 2"), expected);
+        assert_eq!(InvariantError::from(String::from("x is 1, then 2")), expected);
+        assert_eq!(violated("x is 1, then 2"), Err(expected.clone()));
+        assert_eq!(expected.to_string(), expected.reason());
+    }
+
+    #[test]
+    fn question_mark_converts_str_to_error() {
+        fn check() -> InvariantResult {
+            Err("nothing was decided")?
+        }
+        assert_eq!(check().unwrap_err().reason(), "nothing was decided");
+    }
+}

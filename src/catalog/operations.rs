@@ -1,0 +1,485 @@
+//! The operations on a model, compiled once for all protocols.
+//!
+//! Those that read or write files, and the Explorer, are `#[inline]` because they are cold: see
+//! `lists.rs`.
+
+use std::collections::BTreeMap;
+
+use crate::catalog::any::{AnyModel, Error, Request};
+use crate::catalog::{RequestError, build_with};
+use crate::conformance::{
+    GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped,
+    untyped_log_of,
+};
+use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
+use crate::explain::{RenderedTrace, render};
+use crate::explore::Limits;
+use crate::observer::{NoObserver, Observer};
+use crate::play::Play;
+use crate::report::shrinking::{Minimized, minimize_run, minimize_trace};
+use crate::report::{
+    CounterexampleReport, ExploreReport, FailureReport, Recheck, ReplayReport, ShrinkReport,
+    SimulateReport, SystemReport,
+};
+use crate::scenario::invariant::Violation;
+use crate::shrink::{Effort, Minimality, Origin};
+use crate::simulate::campaign::shards;
+use crate::simulate::{
+    Campaign, CampaignState, Entry, PacedRuns, Plan, Plans, Rerun, Sampler, plan_under,
+};
+use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::{explore, simulate};
+
+fn build_requested(model: &dyn AnyModel, request: &Request) -> Result<AnyScenario, RequestError> {
+    let Request { scenario, bug, parameters, depth } = request;
+    let built = build_system(model, scenario, bug.as_deref(), parameters)?;
+    Ok(AnyScenario { depth: depth.or(built.depth), ..built })
+}
+
+fn build_system(
+    model: &dyn AnyModel,
+    scenario: &str,
+    bug: Option<&str>,
+    overrides: &BTreeMap<String, u64>,
+) -> Result<AnyScenario, RequestError> {
+    let lists = (model.scenarios(), model.bugs(), model.parameters());
+    build_with(model.name(), lists, (scenario, bug, overrides), |request| model.system(request))
+}
+
+impl dyn AnyModel + '_ {
+    /// Runs a shard: a campaign whose `first` and `runs` select a range of a larger one.
+    ///
+    /// `on_digest` receives the fingerprint of each new run, in order. Returns the shard's results,
+    /// and the observer's reason if it stopped the shard.
+    ///
+    /// # Errors
+    /// The request does not match the model, the campaign is guided, or it cannot resume from its
+    /// saved results.
+    pub fn run_shard(
+        &self,
+        request: &Request,
+        shard: &Campaign,
+        on_digest: &mut dyn FnMut(u64),
+        observer: &mut dyn Observer,
+    ) -> Result<(CampaignState, Option<String>), Error> {
+        self.run_shard_with(request, shard, Sampler::Both, on_digest, observer)
+    }
+
+    /// Like `run_shard`, but makes only the kinds of run that `sampler` selects.
+    ///
+    /// # Errors
+    /// The same as `run_shard`.
+    pub fn run_shard_with(
+        &self,
+        request: &Request,
+        shard: &Campaign,
+        sampler: Sampler,
+        on_digest: &mut dyn FnMut(u64),
+        observer: &mut dyn Observer,
+    ) -> Result<(CampaignState, Option<String>), Error> {
+        let scenario = build_requested(self, request)?;
+        shards::run(&scenario, (shard, sampler), on_digest, observer).map_err(Error::Scenario)
+    }
+
+    /// Appends a shard to the saved results of a campaign ([`Campaign::from`]), which must end
+    /// where the shard begins. The sum equals the results of a single machine, and
+    /// [`AnyModel::simulate`] turns it into a report.
+    ///
+    /// # Errors
+    /// The request does not match the model, the fingerprints do not match the shard, or its first
+    /// run or a kept failure behaves differently here.
+    pub fn append_shard(
+        &self,
+        request: &Request,
+        campaign: &Campaign,
+        shard: &CampaignState,
+        digests: &[u64],
+    ) -> Result<CampaignState, Error> {
+        shards::append(&build_requested(self, request)?, campaign, shard, digests)
+            .map_err(Error::Scenario)
+    }
+
+    /// Like [`AnyModel::replay`], which uses [`Recheck::QUICK`], but with a chosen effort.
+    ///
+    /// # Errors
+    /// The file is not a valid counterexample of this model.
+    #[inline]
+    pub fn recheck(
+        &self,
+        text: &str,
+        file_name: &str,
+        without_bug: bool,
+        effort: &Recheck,
+        observer: &mut dyn Observer,
+    ) -> Result<ReplayReport, Error> {
+        recheck(self, (text, file_name), without_bug, effort, observer)
+    }
+
+    /// Returns a scenario for stepping through by hand.
+    ///
+    /// # Errors
+    /// The request does not match the model.
+    pub fn play(&self, request: &Request) -> Result<Play, Error> {
+        let scenario = build_requested(self, request)?;
+        let play = Play::new(&scenario, &[]).highlighting(self.highlights());
+        if scenario.bug.is_none() {
+            return Ok(play);
+        }
+        Ok(play.beside(&build_system(self, &scenario.name, None, &scenario.parameters)?))
+    }
+
+    /// Returns a saved counterexample for stepping through by hand.
+    ///
+    /// # Errors
+    /// The text is not a valid counterexample of this model, or it holds a stalled run rather than
+    /// steps.
+    #[inline]
+    pub fn play_file(&self, text: &str, file_name: &str) -> Result<Play, Error> {
+        let (file, scenario) = restore(self, text, file_name)?;
+        if file.run.is_some() {
+            return Err(RequestError(format!(
+                "{file_name} is a run that makes no progress, too long to step through; `splitbrain \
+                 explain` shows how it ends"
+            ))
+            .into());
+        }
+        let play = Play::new(&scenario, &file.steps).highlighting(self.highlights());
+        let play = play.with_continuation(file.unrecovered(&scenario));
+        if file.bug.is_none() {
+            return Ok(play);
+        }
+        Ok(play.beside(&without_bug(self, &file, file_name)?))
+    }
+
+    /// Exports the states of a saved counterexample in the Informal Trace Format.
+    ///
+    /// # Errors
+    /// The text is not a valid counterexample of this model.
+    #[inline]
+    pub fn to_itf(&self, text: &str, file_name: &str) -> Result<String, Error> {
+        let (file, scenario) = restore(self, text, file_name)?;
+        Ok(file.to_itf(&scenario))
+    }
+
+    /// Exports a saved counterexample as the log that a real system would write.
+    ///
+    /// # Errors
+    /// The text is not a valid counterexample of this model, or it has no steps that can be
+    /// replayed.
+    #[inline]
+    pub fn to_log(&self, text: &str, file_name: &str) -> Result<String, Error> {
+        let (file, scenario) = restore(self, text, file_name)?;
+        let log = match file.run {
+            Some(_) => Err("it is a run that makes no progress, and has no steps".to_string()),
+            None => untyped_log_of(&scenario, &file.steps),
+        };
+        Ok(log.map_err(|reason| RequestError(format!("{file_name}: {reason}")))?)
+    }
+
+    /// Validates the log of a real system, by searching for a run of the scenario that produces it.
+    ///
+    /// # Errors
+    /// The request does not match the model, or the log cannot be parsed.
+    pub fn follow(
+        &self,
+        request: &Request,
+        log: &Log,
+        on_progress: ProgressCallback<'_>,
+    ) -> Result<LogReport, Error> {
+        Ok(check_untyped(&build_requested(self, request)?, log, on_progress)
+            .map_err(RequestError)?)
+    }
+
+    /// Generates tests for a real system, from up to `states` states of each scenario. It skips
+    /// scenarios whose nodes or protocol differ from the first one's, or that are invalid with the
+    /// given parameters.
+    ///
+    /// # Errors
+    /// The first request does not match the model.
+    pub fn cover(
+        &self,
+        requests: &[Request],
+        states: usize,
+        on_progress: ProgressCallback<'_>,
+    ) -> Result<GeneratedTests, Error> {
+        let first = requests.first().map(|first| build_requested(self, first)).transpose()?;
+        let is_compatible = |other: &AnyScenario| {
+            first
+                .as_ref()
+                .is_some_and(|it| (it.nodes, &it.protocol) == (other.nodes, &other.protocol))
+        };
+        let all = requests.iter().filter_map(|request| build_requested(self, request).ok());
+        let scenarios: Vec<AnyScenario> = all.filter(is_compatible).collect();
+        generate_untyped(&scenarios, states, on_progress).map_err(Error::Scenario)
+    }
+
+    /// Finds a shortest trace that reaches `goal`, and returns it as the text of a file.
+    ///
+    /// # Errors
+    /// The same as [`reach`](AnyModel::reach).
+    pub fn run_to(
+        &self,
+        request: &Request,
+        goal: &str,
+        limits: &Limits,
+        observer: &mut dyn Observer,
+    ) -> Result<String, Error> {
+        let (scenario, run) = trace_to_goal(self, request, goal, limits, observer)?;
+        let (found_by, minimality) = (FoundBy::Explore, Minimality::AsFound);
+        Ok(Counterexample::new(&scenario, run, Violation::none(), found_by, minimality).text()?)
+    }
+}
+
+pub(super) fn describe(model: &dyn AnyModel, request: &Request) -> Result<SystemReport, Error> {
+    Ok(SystemReport::of(&build_requested(model, request)?))
+}
+
+pub(super) fn explore(
+    model: &dyn AnyModel,
+    request: &Request,
+    limits: &Limits,
+    observer: &mut dyn Observer,
+) -> Result<ExploreReport, Error> {
+    let scenario = build_requested(model, request)?;
+    let mut explored = explore::explore(&scenario, limits, observer).map_err(Error::Scenario)?;
+    if limits.ways > 1 {
+        explore::add_ways(&scenario, &mut explored, limits, observer).map_err(Error::Scenario)?;
+    }
+    let report = ExploreReport::new(&scenario, &explored, observer);
+    let build_system = report.system.clone().only(limits.only.as_deref());
+    Ok(ExploreReport { system: build_system, ..report })
+}
+
+#[inline]
+pub(super) fn simulate(
+    model: &dyn AnyModel,
+    request: &Request,
+    (campaign, sampler): (&Campaign, Sampler),
+    effort: Option<Effort>,
+    observer: &mut dyn Observer,
+) -> Result<(SimulateReport, PacedRuns), Error> {
+    let (scenario, campaign) = (build_requested(model, request)?, &campaign.numbered_for(sampler));
+    let simulated =
+        simulate::simulate_with(&scenario, campaign, sampler, observer).map_err(Error::Scenario)?;
+    Ok((SimulateReport::new(&scenario, campaign, &simulated, effort, observer), simulated.paced))
+}
+
+#[inline]
+pub(super) fn report_saved(
+    model: &dyn AnyModel,
+    request: &Request,
+    campaign: &Campaign,
+    reason: &str,
+    observer: &mut dyn Observer,
+) -> Result<SimulateReport, Error> {
+    let scenario = build_requested(model, request)?;
+    let results = campaign
+        .from
+        .as_deref()
+        .ok_or_else(|| Error::Scenario("the campaign has no saved results".into()))?;
+    let saved = simulate::campaign::totals::from_saved(&scenario, campaign, (results, reason));
+    let report =
+        SimulateReport::new(&scenario, campaign, &saved.map_err(Error::Scenario)?, None, observer);
+    let failures = results.kept.iter().cloned();
+    let mut failures = failures.map(|distinct| FailureReport::from_saved(campaign.seed, distinct));
+    let (failure, other_failures) = (failures.next(), failures.collect());
+    Ok(SimulateReport { goals: results.goals.clone(), failure, other_failures, ..report })
+}
+
+pub(super) fn plan(
+    model: &dyn AnyModel,
+    request: &Request,
+    plans: &Plans,
+    (seed, run): (u64, u64),
+) -> Result<Plan, Error> {
+    plan_under(&build_requested(model, request)?, plans, seed, run).map_err(Error::Scenario)
+}
+
+#[inline]
+pub(super) fn read_plan(
+    model: &dyn AnyModel,
+    request: &Request,
+    text: &str,
+) -> Result<Plan, Error> {
+    Ok(Plan::from_toml_for(text, &build_requested(model, request)?)?)
+}
+
+#[inline]
+pub(super) fn read_entry(
+    model: &dyn AnyModel,
+    request: &Request,
+    text: &str,
+) -> Result<Entry, Error> {
+    Ok(Entry::from_toml_for(text, &build_requested(model, request)?)?)
+}
+
+#[inline]
+pub(super) fn replay(
+    model: &dyn AnyModel,
+    text: &str,
+    file_name: &str,
+    without_bug: bool,
+) -> Result<ReplayReport, Error> {
+    recheck(model, (text, file_name), without_bug, &Recheck::QUICK, &mut NoObserver)
+}
+
+#[inline]
+fn recheck(
+    model: &dyn AnyModel,
+    (text, file_name): (&str, &str),
+    without_bug: bool,
+    effort: &Recheck,
+    observer: &mut dyn Observer,
+) -> Result<ReplayReport, Error> {
+    let (file, mut scenario) = restore(model, text, file_name)?;
+    if without_bug {
+        scenario = self::without_bug(model, &file, file_name)?;
+        if file.run.is_some() {
+            file.validate(&scenario, file_name)?;
+        }
+    }
+    let declared = rebuild(model, &file, file_name, scenario.bug.as_deref())?;
+    let declared = AnyScenario { protocol: scenario.protocol.clone(), ..declared };
+    Ok(ReplayReport::new(&file, &scenario, &declared, effort, observer))
+}
+
+#[inline]
+pub(super) fn shrink(
+    model: &dyn AnyModel,
+    text: &str,
+    file_name: &str,
+    effort: Effort,
+    observer: &mut dyn Observer,
+) -> Result<ShrinkReport, Error> {
+    let (file, scenario) = restore(model, text, file_name)?;
+    if file.breaks_nothing() {
+        return Err(Error::NothingToShrink("it breaks nothing".to_string()));
+    }
+    let (invariant, found_by) = (file.invariant.as_str(), file.found_by.clone());
+    let shrunk = if let Some(Rerun { seed, run, plan, .. }) = file.run {
+        let origin = Origin { seed, run, plan };
+        minimize_run((&scenario, &origin, invariant), found_by, effort, observer)
+    } else {
+        let origin = match found_by {
+            FoundBy::Simulate { seed, run } => Some(Origin::sampled(&scenario, seed, run)),
+            FoundBy::Explore | FoundBy::Hand => None,
+        };
+        minimize_trace(
+            (&scenario, &file.steps, invariant),
+            origin.as_ref(),
+            found_by,
+            effort,
+            observer,
+        )
+    };
+    let Minimized { scenario, file, before, tries, stages } =
+        shrunk.map_err(Error::NothingToShrink)?;
+    let counterexample = CounterexampleReport::new(&scenario, &file, observer);
+    Ok(ShrinkReport { before, tries, stages, counterexample })
+}
+
+#[inline]
+pub(super) fn reserialize(
+    model: &dyn AnyModel,
+    text: &str,
+    file_name: &str,
+) -> Result<String, Error> {
+    Ok(parse(text, file_name, &*model.files())?.text()?)
+}
+
+#[inline]
+pub(super) fn trace(
+    model: &dyn AnyModel,
+    text: &str,
+    file_name: &str,
+) -> Result<RenderedTrace, Error> {
+    let (file, scenario) = restore(model, text, file_name)?;
+    Ok(file.render(&scenario))
+}
+
+pub(super) fn reach(
+    model: &dyn AnyModel,
+    request: &Request,
+    goal: &str,
+    limits: &Limits,
+    observer: &mut dyn Observer,
+) -> Result<RenderedTrace, Error> {
+    let (scenario, run) = trace_to_goal(model, request, goal, limits, observer)?;
+    Ok(render(&scenario, &run, None))
+}
+
+fn trace_to_goal(
+    model: &dyn AnyModel,
+    request: &Request,
+    goal: &str,
+    limits: &Limits,
+    observer: &mut dyn Observer,
+) -> Result<(AnyScenario, Vec<AnyStep>), Error> {
+    let scenario = build_requested(model, request)?;
+    let run = explore::reach(&scenario, goal, limits, observer).map_err(|reason| {
+        let (model, scenario) = (&scenario.model, &scenario.name);
+        RequestError(format!("`{model} {scenario}` does not reach `{goal}`: {reason}"))
+    })?;
+    Ok((scenario, run))
+}
+
+#[cfg(feature = "stateright")]
+pub(super) fn oracle(
+    model: &dyn AnyModel,
+    request: &Request,
+) -> Result<(usize, usize, bool), Error> {
+    let counts =
+        explore::oracle::count(build_requested(model, request)?).map_err(Error::Scenario)?;
+    Ok((counts.states, counts.transitions, counts.holds))
+}
+
+#[cfg(feature = "stateright")]
+#[inline]
+pub(super) fn serve(
+    model: &dyn AnyModel,
+    request: &Request,
+    address: std::net::SocketAddr,
+) -> Result<(), Error> {
+    explore::oracle::serve(build_requested(model, request)?, address).map_err(Error::Scenario)
+}
+
+/// Builds the scenario that a file names, with `bug` enabled.
+fn rebuild(
+    model: &dyn AnyModel,
+    file: &Counterexample,
+    file_name: &str,
+    bug: Option<&str>,
+) -> Result<AnyScenario, FileError> {
+    build_system(model, &file.scenario, bug, &file.parameters)
+        .map_err(|error| FileError::Unknown { place: file_name.to_string(), why: error.0 })
+}
+
+/// Builds a file's scenario without its bug. The protocol's configuration comes from the model, not
+/// from the file.
+fn without_bug(
+    model: &dyn AnyModel,
+    file: &Counterexample,
+    file_name: &str,
+) -> Result<AnyScenario, FileError> {
+    let nodes = rebuild(model, file, file_name, None)?.with_nodes(file.nodes);
+    Ok(AnyScenario { links: file.links, ..nodes })
+}
+
+/// Parses a file and builds the scenario that it replays in.
+#[inline]
+fn restore(
+    model: &dyn AnyModel,
+    text: &str,
+    file_name: &str,
+) -> Result<(Counterexample, AnyScenario), FileError> {
+    let file = parse(text, file_name, &*model.files())?;
+    let built = rebuild(model, &file, file_name, file.bug.as_deref())?;
+    if !file.breaks_nothing() {
+        built
+            .require_property(&file.invariant)
+            .map_err(|reason| FileError::Unknown { place: file_name.to_string(), why: reason })?;
+    }
+    let scenario = file.restore(built);
+    file.validate(&scenario, file_name)?;
+    Ok((file, scenario))
+}

@@ -1,0 +1,158 @@
+//! Splits a file into its JSON records, and reads their times.
+
+use serde_json::Value as Json;
+use serde_json::value::RawValue;
+use toml::value::{Datetime, Offset};
+
+/// Nanoseconds in a second.
+const NANOS: i128 = 1_000_000_000;
+
+/// The text of one record.
+pub(super) struct LogRecord<'a> {
+    pub(super) text: &'a str,
+    /// The index of its first byte in the file.
+    pub(super) offset: u64,
+    /// The line on which it starts, from 1.
+    pub(super) line: u32,
+    /// The time that a container runtime printed before it.
+    pub(super) time: Option<LogTime>,
+    /// Whether the file ends without a line break after it.
+    pub(super) is_unterminated: bool,
+}
+
+/// Returns whether a file that starts with `text` has one record on each line.
+pub(super) fn is_json_lines(text: &str) -> bool {
+    let text = text.trim_start_matches('\u{feff}');
+    let first = text.trim_start().lines().next().unwrap_or_default().trim_end();
+    let opens_array = first.strip_prefix('[').map(str::trim_start);
+    first != "{" && !opens_array.is_some_and(|rest| rest.is_empty() || rest.starts_with('{'))
+}
+
+/// Returns the items of a JSON array, or a sequence of pretty-printed objects.
+pub(super) fn items(file: &str) -> Result<impl Iterator<Item = LogRecord<'_>>, String> {
+    let text = file.trim_start_matches('\u{feff}');
+    let items: Result<Vec<&RawValue>, _> = match text.trim_start().starts_with('[') {
+        true => serde_json::from_str(text),
+        false => serde_json::Deserializer::from_str(text).into_iter().collect(),
+    };
+    let items =
+        items.map_err(|error| format!("line {}: {}", error.line(), syntax_error(&error)))?;
+    let (mut line, mut counted) = (1, 0);
+    Ok(items.into_iter().map(move |item| {
+        let (text, start) = (item.get(), item.get().as_ptr().addr() - file.as_ptr().addr());
+        line += file[counted..start].matches('\n').count() as u32;
+        counted = start;
+        LogRecord { text, offset: start as u64, line, time: None, is_unterminated: false }
+    }))
+}
+
+/// Describes a syntax error, without its line.
+pub(super) fn syntax_error(error: &serde_json::Error) -> String {
+    let text = error.to_string();
+    let message = text.split(" at line ").next().unwrap_or_default();
+    format!("it is not JSON ({message}, at column {})", error.column())
+}
+
+/// Returns the record on a line, if it has one. `raw` starts at `offset`, and includes the line
+/// break `end`.
+pub(super) fn parse_line(raw: &str, line: u32, offset: u64, end: char) -> Option<LogRecord<'_>> {
+    // Concatenated files each bring their byte order mark.
+    let (text, time) = without_prefix(raw.trim_start_matches('\u{feff}').trim());
+    let offset = offset + (text.as_ptr().addr() - raw.as_ptr().addr()) as u64;
+    let is_unterminated = !raw.ends_with(end);
+    (!text.is_empty()).then_some(LogRecord { text, offset, line, time, is_unterminated })
+}
+
+/// Removes what `docker compose logs`, `docker logs -t` and `kubectl logs --prefix` print before a
+/// line.
+fn without_prefix(line: &str) -> (&str, Option<LogTime>) {
+    let (prefix, rest) = line.split_at(line.find('{').unwrap_or(line.len()));
+    let mut pieces = prefix.split("\u{1b}[");
+    let first = pieces.next().unwrap_or_default();
+    let after_colours = pieces.map(|piece| piece.split_once('m').map_or(piece, |(_, text)| text));
+    let prefix: String = [first].into_iter().chain(after_colours).collect();
+    let words: Vec<&str> = prefix.split_whitespace().collect();
+    let after_source = match words[..] {
+        [_, "|", ref others @ ..] => others,
+        [source, ref others @ ..] if source.starts_with("[pod/") || source.ends_with('|') => others,
+        ref others => others,
+    };
+    match after_source {
+        [] => (rest, None),
+        [time] => date(time).map_or((line, None), |time| (rest, Some(LogTime::Known(time)))),
+        _ => (line, None),
+    }
+}
+
+/// When a line was written.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum LogTime {
+    /// In billionths of a second, or of the log's own unit.
+    Known(i128),
+    /// In an unknown format. Its alphabetical order is only a hint.
+    Other(String),
+}
+
+impl LogTime {
+    pub(super) fn parse(value: &Json) -> LogTime {
+        let text = value.as_str().map_or_else(|| value.to_string(), str::to_string);
+        let integer = text.parse::<i64>().ok().map(|number| i128::from(number) * NANOS);
+        let decimal = || text.parse::<f64>().ok().map(|number| (number * NANOS as f64) as i128);
+        integer
+            .or_else(decimal)
+            .or_else(|| date(&text))
+            .map_or(LogTime::Other(text), LogTime::Known)
+    }
+
+    pub(super) fn known(&self) -> Option<i128> {
+        match self {
+            LogTime::Known(time) => Some(*time),
+            LogTime::Other(_) => None,
+        }
+    }
+}
+
+/// Parses RFC 3339, and the variants of it that Python's and Go's loggers print.
+fn date(text: &str) -> Option<i128> {
+    let mut text = text.replace(',', ".").replace('/', "-");
+    if let Some(sign) = text.rfind(['+', '-']).filter(|at| *at > 10 && at + 5 == text.len()) {
+        text = format!("{}:{}", text.get(..sign + 3)?, text.get(sign + 3..)?);
+    }
+    let Datetime { date: Some(date), time: Some(time), offset } = text.parse().ok()? else {
+        return None;
+    };
+    let offset = if let Some(Offset::Custom { minutes }) = offset { minutes } else { 0 };
+    // Years start in March here, so that a leap day is the last day of its year.
+    let (year, month) = (i128::from(date.year), i128::from(date.month));
+    let (year, month) = if month < 3 { (year - 1, month + 9) } else { (year, month - 3) };
+    let days = 365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5;
+    // The constant moves the origin to 1970, where numeric times have it.
+    let hours = (days + i128::from(date.day) - 719_469) * 24 + i128::from(time.hour);
+    let minutes = hours * 60 + i128::from(time.minute) - i128::from(offset);
+    let seconds = minutes * 60 + i128::from(time.second.unwrap_or(0));
+    Some(seconds * NANOS + i128::from(time.nanosecond.unwrap_or(0)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn spellings_of_one_time_are_equal() {
+        for time in [
+            json!(1_772_359_200.5),
+            json!("1772359200.5"),
+            json!("2026-03-01T10:00:00.5Z"),
+            json!("2026-03-01T12:00:00.500+02:00"),
+            json!("2026-02-28T23:00:00.500-1100"),
+            json!("2026-03-01 10:00:00,500"),
+            json!("2026/03/01 10:00:00.500000"),
+        ] {
+            let nanos = LogTime::parse(&time).known().expect("a time");
+            assert!((nanos - 1_772_359_200_500_000_000).abs() < 1_000, "{time}");
+        }
+        assert_eq!(LogTime::parse(&json!("Mar 1 10:00")).known(), None);
+    }
+}

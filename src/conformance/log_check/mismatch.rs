@@ -1,0 +1,379 @@
+//! Explains why the furthest runs are stuck: the offending line, and what the model could do
+//! instead.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use serde_json::Value as Json;
+
+use super::beam::Beam;
+use super::checker::{LogChecker, Reaction};
+use super::explanation::{Basis, Explanation, NodePhase};
+use super::line::{LogLine, Verb};
+use super::report::{Alternative, Mismatch};
+use super::views::{StateView, ValueView};
+use crate::conformance::fields::{self, Difference, normalize};
+use crate::conformance::pairing::Pairing;
+use crate::lists::SharedSort;
+use crate::names::choose_among;
+use crate::protocol::NodeId;
+use crate::protocol::step::Act;
+use crate::shape::{Shape, folded};
+use crate::system::untyped::AnyStep;
+
+/// The maximum number of alternatives reported.
+const MAX_ALTERNATIVES: usize = 4;
+
+/// The column limit for a value or step.
+const MAX_WIDTH: usize = 200;
+
+/// Why something does not explain a line.
+pub(super) struct NearMiss {
+    node: NodeId,
+    /// The node's line.
+    at: usize,
+    /// Whether the alternative is of another kind than the line.
+    other_kind: bool,
+    /// The cost of its run, then the newer message first.
+    cost: (u64, Reverse<u32>),
+    alternative: Alternative,
+}
+
+/// Describes a step in one line.
+pub(super) fn describe_step(step: &AnyStep) -> String {
+    let action = match &step.act {
+        Act::Deliver { from, message } => {
+            format!("receives {} from {from}", abbreviate_debug(message))
+        }
+        Act::Timeout(timer) => format!("has the timeout {}", abbreviate_debug(timer)),
+        Act::Input { input, .. } => format!("has the input {}", abbreviate_debug(input)),
+        Act::Wiped => "starts".to_string(),
+        other => format!("has a {other}"),
+    };
+    format!("{} {action}", step.node)
+}
+
+fn abbreviate_debug(value: &impl std::fmt::Debug) -> String {
+    Shape::parse_simplified(&format!("{value:?}")).folded(MAX_WIDTH)
+}
+
+fn describe_effect((to, effect): &(Option<NodeId>, Rc<ValueView>)) -> String {
+    match to {
+        Some(to) => format!("sends {} to {to}", abbreviate_debug(&effect.payload.message)),
+        None => format!("emits {}", abbreviate_debug(&effect.payload.message)),
+    }
+}
+
+impl LogChecker<'_> {
+    fn record_miss(
+        &mut self,
+        run: &Explanation,
+        (node, at): (NodeId, usize),
+        other_kind: bool,
+        (step, reason, differences): (Option<&Reaction>, String, Vec<Difference>),
+    ) {
+        let (extra, seq) = step.map_or((0, 0), |it| (it.cause.cost, it.cause.slot.1));
+        let step = step.map(|reaction| describe_step(&reaction.step));
+        let alternative = Alternative { step, why: reason, differences };
+        if let Some(misses) = &mut self.misses {
+            misses.push(NearMiss {
+                node,
+                at,
+                other_kind,
+                cost: (run.cost + extra, Reverse(seq)),
+                alternative,
+            });
+        }
+    }
+
+    /// Records why the node's next line is impossible.
+    pub(super) fn record_rejection(
+        &mut self,
+        run: &Explanation,
+        me: NodeId,
+        reason: impl FnOnce() -> String,
+    ) {
+        if self.misses.is_some() {
+            self.record_miss(
+                run,
+                (me, run.cursor(me).next_line),
+                false,
+                (None, reason(), Vec::new()),
+            );
+        }
+    }
+
+    /// Records that the state differs from a line's.
+    pub(super) fn record_state_miss(
+        &mut self,
+        run: &Explanation,
+        (me, at): (NodeId, usize),
+        step: Option<&Reaction>,
+        state: &StateView<'_>,
+    ) {
+        let Some(line) = self.misses.is_some().then(|| self.lines.line(me, at)).flatten() else {
+            return;
+        };
+        let differences = state.differences(&self.lines.reader.names, &line);
+        let reason = match step {
+            Some(_) => "then its state differs".to_string(),
+            None => format!("{me} is in a different state"),
+        };
+        self.record_miss(run, (me, at), false, (step, reason, differences));
+    }
+
+    /// Records that no message on a link matches a line, and which come close.
+    pub(super) fn record_message_miss(
+        &mut self,
+        run: &Explanation,
+        (from, me): (NodeId, NodeId),
+        line: &LogLine,
+    ) {
+        if self.misses.is_none() {
+            return;
+        }
+        let location = (me, run.cursor(me).next_line);
+        let reason = format!("{from} has sent {me} nothing of that kind that can arrive");
+        self.record_miss(run, location, true, (None, reason, Vec::new()));
+        for entry in run.link(from, me).queues.iter().flat_map(|queue| queue.iter().take(32)) {
+            let view = self.view(Verb::Receive, &entry.payload.message);
+            if is_of_kind(line, view.kind()) {
+                let differences = view.differences(&self.lines.reader.names, line);
+                let later = if differences.is_empty() { ", but others come before it" } else { "" };
+                let reason =
+                    format!("{from} has sent {}{later}", abbreviate_debug(&entry.payload.message));
+                self.record_miss(run, location, false, (None, reason, differences));
+            }
+        }
+    }
+
+    /// Records that a line matches none of a step's effects, or that a required line is missing.
+    pub(super) fn record_effect_miss(
+        &mut self,
+        run: &Explanation,
+        at: usize,
+        (reaction, state): (&Reaction, &StateView<'_>),
+        pairing: &Pairing,
+    ) {
+        let me = reaction.step.node;
+        let Some(line) = self.misses.is_some().then(|| self.lines.line(me, at)).flatten() else {
+            return;
+        };
+        if line.verb.is_none() {
+            return self.record_state_miss(run, (me, at), Some(reaction), state);
+        }
+        let unmatched =
+            reaction.effects.iter().zip(&pairing.line_of).filter(|(_, actual)| actual.is_none());
+        let unmatched: Vec<_> = unmatched.map(|(effect, _)| effect).collect();
+        let verb_of =
+            |to: &Option<NodeId>| Some(if to.is_some() { Verb::Send } else { Verb::Event });
+        let near = unmatched
+            .iter()
+            .filter(|(to, it)| verb_of(to) == line.verb && is_of_kind(&line, it.kind()));
+        let near = near.map(|effect @ (to, view)| {
+            let mut differences = view.differences(&self.lines.reader.names, &line);
+            if let Some((actual, to)) = line.peer.zip(*to).filter(|(actual, to)| actual != to) {
+                let [system, model] =
+                    [actual, to].map(|node| self.lines.log.with_node_names(&node.to_string()));
+                differences.push(Difference {
+                    field: "to".into(),
+                    system,
+                    model: Some(model),
+                    fields: Vec::new(),
+                    mistyped: None,
+                });
+            }
+            (format!("then it {}", describe_effect(effect)), differences)
+        });
+        let nearest = near.min_by_key(|(_, differences)| differences.len());
+        let required = unmatched
+            .iter()
+            .find(|(_, effect)| effect.logged)
+            .map(|effect| describe_effect(effect));
+        let missing = match (required, line.verb.is_some_and(Verb::is_cause)) {
+            (Some(required), true) => {
+                format!("{required}, and the log lacks that before this line")
+            }
+            (Some(required), false) => format!("{required}, and nothing of this line's kind"),
+            (None, _) => "sends and emits nothing of this line's kind".to_string(),
+        };
+        let other_kind = nearest.is_none();
+        let (reason, differences) =
+            nearest.unwrap_or_else(|| (format!("then it {missing}"), Vec::new()));
+        self.record_miss(run, (me, at), other_kind, (Some(reaction), reason, differences));
+    }
+
+    /// Returns the line at which these runs end and why, and the index of that line among its
+    /// node's.
+    pub(super) fn mismatch(
+        &mut self,
+        runs: &[Explanation],
+        bound: Option<u32>,
+    ) -> Option<(Mismatch, usize)> {
+        let first = runs.first()?;
+        self.obeys_stop = false;
+        let mut stuck = Vec::new();
+        for me in Beam::pending_nodes(self, first) {
+            let at = first.cursor(me).next_line;
+            let similar = runs.iter().filter(|run| run.cursor(me).next_line == at).take(16);
+            stuck.extend(self.misses_of(similar.collect(), me, bound).map(|misses| (me, misses)));
+        }
+        // A line may wait for another node's, unless its step has begun or needs no message.
+        let mut waits = |(me, misses): &(NodeId, Vec<NearMiss>)| {
+            let started = misses.first().is_some_and(|it| it.at > first.cursor(*me).next_line);
+            let has_step = misses.first().is_some_and(|it| it.alternative.step.is_some());
+            match self.next_line(first, *me).and_then(|line| line.verb) {
+                Some(Verb::Receive) => !has_step,
+                Some(verb) if verb.is_cause() => self.cuts.order_matters() && !has_step,
+                _ => !started && self.cuts.order_matters(),
+            }
+        };
+        let culprit = stuck.iter().position(|it| !waits(it)).unwrap_or(0);
+        let (node, misses) = (culprit < stuck.len()).then(|| stuck.remove(culprit))?;
+        let at = misses.first().map_or(first.cursor(node).next_line, |miss| miss.at);
+        let mut alternatives: Vec<Alternative> = Vec::new();
+        let is_near = misses.first().is_some_and(|miss| !miss.other_kind);
+        for miss in misses.into_iter().filter(|miss| miss.at == at && !(miss.other_kind && is_near))
+        {
+            let Alternative { why: reason, differences, .. } = &miss.alternative;
+            if alternatives.len() < MAX_ALTERNATIVES
+                && alternatives.iter().all(|it| (&it.why, &it.differences) != (reason, differences))
+            {
+                alternatives.push(miss.alternative);
+            }
+        }
+        let line = self.lines.line(node, at)?;
+        if alternatives.is_empty() || !is_near && at == first.cursor(node).next_line {
+            alternatives.splice(..0, unproduced_effect(first, &line, alternatives.is_empty()));
+        }
+        // If a line is missing, the line after it is not at fault.
+        let is_late = at > first.cursor(node).next_line && line.verb.is_some_and(Verb::is_cause);
+        let has_no_step = alternatives.iter().all(|it| it.step.is_none());
+        let mut hints = if is_late { Vec::new() } else { self.hints(first, &line, has_no_step) };
+        if alternatives.first().is_some_and(|it| it.differences.iter().any(|it| it.model.is_none()))
+        {
+            hints.push("rename that field, or leave it out (--ignore); `from` and `to` name the other node".to_string());
+        }
+        let described =
+            alternatives.iter_mut().flat_map(|it| it.step.iter_mut().chain([&mut it.why]));
+        described.chain(&mut hints).for_each(|text| *text = self.lines.log.with_node_names(text));
+        let (file, number, text) = self.lines.location(node, at)?;
+        let others = stuck.iter().filter_map(|(me, _)| {
+            let (other, number, _) = self.lines.location(*me, first.cursor(*me).next_line)?;
+            Some(if other == file {
+                format!("line {number}")
+            } else {
+                format!("{other}, line {number}")
+            })
+        });
+        let mismatch = Mismatch {
+            file: file.to_string(),
+            line: number,
+            text: folded(&text.lines().map(str::trim).collect::<String>(), 2 * MAX_WIDTH),
+            node,
+            could: alternatives,
+            hints,
+            others: others.collect(),
+        };
+        Some((mismatch, at))
+    }
+
+    /// Returns why the node cannot explain its next line in these runs, closest first, or `None` if
+    /// it can.
+    fn misses_of(
+        &mut self,
+        runs: Vec<&Explanation>,
+        me: NodeId,
+        bound: Option<u32>,
+    ) -> Option<Vec<NearMiss>> {
+        self.misses = Some(Vec::new());
+        self.cuts.set_window(16);
+        self.cuts.set_deadline(self.work() + 20_000);
+        let advances = (0..=bound.unwrap_or(u32::MAX).min(2))
+            .any(|limit| runs.iter().any(|run| !self.advance(run, me, limit).is_empty()));
+        let mut misses = self.misses.take().filter(|_| !advances)?;
+        misses.retain(|miss| miss.node == me);
+        misses.shared_sort_by_key(|it| {
+            (Reverse(it.at), it.other_kind, it.alternative.differences.len(), it.cost)
+        });
+        Some(misses)
+    }
+
+    /// Returns possible causes other than a bug in the system.
+    fn hints(&self, run: &Explanation, line: &LogLine, has_no_step: bool) -> Vec<String> {
+        let mut hints = Vec::new();
+        if let Some(verb) =
+            line.verb.filter(|verb| *verb != Verb::Lifecycle && !line.kind.is_empty())
+            && !self.views.kinds.contains_key(&(verb, normalize(&line.kind)))
+        {
+            let seen =
+                self.views.kinds.iter().filter(|((of, _), it)| *of == verb && !it.is_empty());
+            let seen: Vec<&str> = seen.map(|(_, kind)| kind.as_str()).collect();
+            let (verb, kind) = (verb.name(), &line.kind);
+            let hint = choose_among(&seen, kind).replace("choose one of", "it has done");
+            let hint = if seen.is_empty() { String::new() } else { format!("; {hint}") };
+            hints.push(format!("up to there, the model has done no `{verb} {kind}`{hint}"));
+        }
+        if line.is_lifecycle() && run.cursor(line.node).phase == NodePhase::Crashing {
+            hints.push(format!(
+                "{} crashed during its last step, and the model persists all of a step or none; \
+                 does your node use several writes for one step?",
+                line.node
+            ));
+        }
+        let sender = line.peer.filter(|_| has_no_step && line.verb == Some(Verb::Receive));
+        if let Some(from) = sender.filter(|it| {
+            self.has_lines(*it) && self.lines.rank(*it, run.cursor(*it).next_line).is_none()
+        }) {
+            hints.push(format!("{from} has no more lines; does its log end too early?"));
+        }
+        hints
+    }
+
+    /// Returns what to add to the log: what was guessed most often, and the state field that best
+    /// distinguishes these runs.
+    pub(super) fn advice(&self, runs: &[Explanation]) -> Vec<String> {
+        let mut guesses: Vec<_> = self.guesses.iter().collect();
+        guesses.shared_sort_by_key(|(_, times)| Reverse(**times));
+        let top = |spontaneous: bool, count: usize| {
+            let matching = guesses.iter().filter(move |((it, _), _)| *it == spontaneous);
+            matching.take(count).map(|((_, advice_text), _)| advice_text.clone())
+        };
+        // Spontaneous events come first, since everything else follows from them.
+        let mut advice: Vec<String> = top(true, 2).chain(top(false, 1)).collect();
+        let mut values: BTreeMap<(String, NodeId), Vec<Json>> = BTreeMap::new();
+        for (run, me) in
+            runs.iter().take(256).flat_map(|run| self.scenario.node_ids().map(move |me| (run, me)))
+        {
+            let state = fields::state(&self.scenario.protocol, &run.cursor(me).node.state);
+            for (field, value) in fields::innermost(&state).as_object().into_iter().flatten() {
+                let known = values.entry((field.clone(), me)).or_default();
+                if !known.contains(value) {
+                    known.push(value.clone());
+                }
+            }
+        }
+        let best = values.iter().filter(|(_, it)| it.len() > 1).max_by_key(|(_, it)| it.len());
+        advice.extend(best.map(|((field, _), _)| format!("the field state.{field}")));
+        advice
+    }
+}
+
+/// Describes a logged message or event that the preceding step does not produce.
+fn unproduced_effect(run: &Explanation, line: &LogLine, is_only: bool) -> Option<Alternative> {
+    let last = run.moves.iter().find(|last| last.step.node == line.node);
+    let last = last.filter(|it| it.basis != Basis::Undone);
+    let is_effect = line.verb.is_some_and(|verb| !verb.is_cause());
+    let reason = match (is_only, last.is_some_and(|it| it.basis == Basis::Cause) && is_effect) {
+        (true, _) => "that step sends and emits nothing more, and no unlogged step is possible",
+        (false, true) => "that step sends and emits nothing more",
+        (false, false) => return None,
+    };
+    let step = last.map(|it| describe_step(&it.step));
+    Some(Alternative { step, why: reason.to_string(), differences: Vec::new() })
+}
+
+fn is_of_kind(line: &LogLine, kind: &str) -> bool {
+    line.kind.is_empty() || kind.is_empty() || normalize(&line.kind) == normalize(kind)
+}

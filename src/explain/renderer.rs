@@ -1,0 +1,645 @@
+//! Replays a trace and records what each step did.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::changes::{ParseCache, ParsedDebug};
+use crate::explain::liveness::Unrecovered;
+use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind, at_node};
+use crate::protocol::mailbox::Links;
+use crate::protocol::shared::Shared;
+use crate::protocol::{NodeId, Protocol};
+use crate::shape::{Shape, simplified_debug};
+use crate::system::replay::{Replay, replay, try_step, without_monitors};
+use crate::system::search_state::SearchState;
+use crate::system::starts::{Start, initial_choices, initial_step_count};
+use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
+
+/// See [`render`](super::render).
+pub(super) fn tell(
+    scenario: &AnyScenario,
+    trace: &[AnyStep],
+    invariant: Option<&str>,
+) -> RenderedTrace {
+    let outcome = replay(scenario, trace, invariant);
+    let taken = match &outcome {
+        Replay::Breaks { steps, .. } => *steps,
+        Replay::RanToEnd => trace.len(),
+        Replay::WentAnotherWay(divergence) => divergence.at,
+    };
+    let mut renderer = Renderer::new(scenario, &trace[..taken]);
+    for step in &trace[initial_step_count(&trace[..taken])..taken] {
+        if renderer.take(step).is_err() {
+            // Only a nondeterministic handler gets here, because the replay took this step.
+            break;
+        }
+    }
+    let prefix = scenario.prefix.as_ref().filter(|(_, steps)| trace.starts_with(steps));
+    let prefix = prefix.map(|(name, steps)| (steps.len(), (*name).to_string()));
+    let violated = match &outcome {
+        Replay::Breaks { violation, .. } => Some(violation.invariant.as_str()),
+        Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
+    };
+    let run = Unrecovered::after(scenario, trace, &renderer.state, violated);
+    let mut ending = ending(scenario, outcome, initial_step_count(trace));
+    if let (Some(run), Ending::Breaks { step, .. }) = (run, &mut ending) {
+        let _ = run.steps[run.trace_len..].iter().try_for_each(|step| renderer.take(step));
+        *step = renderer.steps.len();
+        renderer.remarks = run.remarks;
+    }
+    RenderedTrace { prefix, ..renderer.finish(ending) }
+}
+
+/// Renders the steps `last`, which follow `before`, and returns the final nodes too.
+pub(super) fn render_from(
+    scenario: &AnyScenario,
+    before: &[AnyStep],
+    last: &[AnyStep],
+) -> (RenderedTrace, Vec<Shared<AnyNode>>) {
+    let scenario = &without_monitors(scenario);
+    let (mut renderer, starts) = match before {
+        [] => (Renderer::new(scenario, last), initial_step_count(last)),
+        _ => (Renderer::after(scenario, before), 0),
+    };
+    // Only the last step can fail, by panicking.
+    let _ = last[starts..].iter().try_for_each(|step| renderer.take(step));
+    let nodes = renderer.state.world.nodes.clone();
+    (renderer.finish(Ending::RanToEnd), nodes)
+}
+
+/// Converts the outcome of a replay. The first `starts` steps are the nodes' start steps.
+fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> Ending {
+    match outcome {
+        Replay::Breaks { steps, violation } => {
+            let description = scenario.description_of(&violation.invariant).unwrap_or_default();
+            Ending::Breaks {
+                step: steps,
+                invariant: violation.invariant,
+                sentence: description.to_string(),
+                reason: scenario.with_node_names(&violation.reason),
+            }
+        }
+        Replay::RanToEnd => Ending::RanToEnd,
+        Replay::WentAnotherWay(divergence) => {
+            let in_words = |step| describe_step(scenario, step, divergence.at < starts);
+            Ending::WentAnotherWay {
+                at: (divergence.at + 1).saturating_sub(starts),
+                step: in_words(&divergence.step),
+                why: divergence.why,
+                enabled: divergence.enabled.iter().map(in_words).collect(),
+            }
+        }
+    }
+}
+
+/// Describes a step, or a node's start if `starts`, using the scenario's node names.
+pub(super) fn describe_step(scenario: &AnyScenario, step: &AnyStep, starts: bool) -> String {
+    let what = match starts {
+        true => format!("{START}, choosing {:?}", step.choices),
+        false => label(scenario, step, &subject(scenario, None, &step.act), None),
+    };
+    at_node(&scenario.node_name(step.node), &what)
+}
+
+/// The label of a start step.
+pub(super) const START: &str = "start";
+/// The maximum length of a node's printed initial state.
+const MAX_STATE_LEN: usize = 120;
+
+/// Shows a forged Byzantine message, which the engines model as a timer, as a delivery.
+fn displayed_act(scenario: &AnyScenario, act: &AnyAct) -> AnyAct {
+    if let AnyAct::Timeout(timer) = act
+        && let Some((from, message)) = scenario.forgery_in(timer)
+    {
+        return AnyAct::Deliver { from, message };
+    }
+    act.clone()
+}
+
+/// Returns the label of a step. `choices` describes its choices, if the protocol can.
+fn label(
+    scenario: &AnyScenario,
+    step: &AnyStep,
+    (kind, subject): &(StepKind, String),
+    choices: Option<String>,
+) -> String {
+    let name = |node: &NodeId| scenario.node_name(*node);
+    let act = match &displayed_act(scenario, &step.act) {
+        AnyAct::Deliver { from, .. } => format!("deliver {subject} from {}", name(from)),
+        AnyAct::Drop { from, .. } => format!("drop {subject} from {}", name(from)),
+        AnyAct::Duplicate { from, .. } => format!("duplicate {subject} from {}", name(from)),
+        AnyAct::Timeout(_) if *kind == StepKind::Action => subject.to_string(),
+        AnyAct::Timeout(_) => format!("timeout {subject}"),
+        AnyAct::Input { client, .. } => format!("input {subject} of {client}"),
+        act @ (AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped) => act.to_string(),
+    };
+    match choices {
+        _ if step.choices.is_empty() => act,
+        Some(text) if text.is_empty() => act,
+        Some(text) => format!("{act} (choosing {text})"),
+        None => format!("{act} (choosing {:?})", step.choices),
+    }
+}
+
+/// Returns the protocol's description of the choices of the step that filled `out`. `after` is its
+/// node after the step, if the handler returned.
+fn described_choices(
+    scenario: &AnyScenario,
+    out: &mut AnyOutbox,
+    after: Option<&AnyNode>,
+) -> Option<String> {
+    let mut parts = out.choices.descriptions.take().unwrap_or_default();
+    if parts.is_empty() {
+        return after.and_then(|node| scenario.protocol.describe_choices(&node.state));
+    }
+    parts.retain(|part| !part.is_empty());
+    Some(parts.join(", and "))
+}
+
+/// Equal messages on one link, in send order. Each entry has the number of the sending step, if
+/// that is shown, and the message's index among that step's sends.
+#[derive(Clone, Default)]
+struct Copies {
+    sent: Vec<(Option<usize>, usize)>,
+    /// The number of leading entries that have been delivered or dropped.
+    ended: usize,
+}
+
+/// All messages that were sent, by sender, receiver and content.
+type SentMessages = BTreeMap<(NodeId, NodeId, Value), Copies>;
+
+/// Takes steps and records their effects.
+#[derive(Clone)]
+pub(crate) struct Renderer<'a> {
+    scenario: &'a AnyScenario,
+    state: SearchState,
+    messages: SentMessages,
+    down: Vec<usize>,
+    /// The messages that each node sent when it started.
+    pub(crate) initial_sends: Vec<Vec<Sent>>,
+    /// The steps so far.
+    pub(crate) steps: Vec<RenderedStep>,
+    /// Annotations, each with the number of steps that precede it.
+    remarks: Vec<(usize, String)>,
+    /// The printed state of each node since its last change, if it has changed.
+    states: Vec<Option<Arc<ParsedDebug>>>,
+    cache: Option<&'a ParseCache>,
+    /// Whether to record only that a node changed, without describing the change.
+    skip_diffs: bool,
+}
+
+impl<'a> Renderer<'a> {
+    /// Starts in the initial state that `trace` chooses, and records its start steps.
+    pub(crate) fn new(scenario: &'a AnyScenario, trace: &[AnyStep]) -> Self {
+        let mut out = scenario.outbox();
+        let mut renderer = Renderer {
+            scenario,
+            state: Start::of_trace(scenario, trace).state,
+            messages: SentMessages::new(),
+            down: Vec::new(),
+            initial_sends: vec![Vec::new(); scenario.nodes],
+            steps: Vec::new(),
+            remarks: Vec::new(),
+            states: (0..scenario.nodes).map(|_| None).collect(),
+            cache: None,
+            skip_diffs: false,
+        };
+        // If a node panics at its start there is no state to show. The ending reports the panic.
+        let _ = AnyWorld::initial(scenario, initial_choices(trace), &mut out, |me, _, out| {
+            renderer.initial_sends[me.index()] = record_sends(&mut renderer.messages, me, 0, out);
+        });
+        for (number, step) in (1..).zip(&trace[..initial_step_count(trace)]) {
+            let node = renderer.state.world.nodes.get(step.node.index());
+            let state = node.map(|node| {
+                Shape::parse_simplified(&format!("{:?}", node.state)).folded(MAX_STATE_LEN)
+            });
+            renderer.steps.push(RenderedStep {
+                number,
+                node: step.node.index(),
+                kind: StepKind::Start,
+                label: START.to_string(),
+                subject: START.to_string(),
+                client: None,
+                from: None,
+                sent_at: None,
+                sends: Vec::new(),
+                events: Vec::new(),
+                changes: state.map(|state| format!("state: {state}")).into_iter().collect(),
+                up: true,
+            });
+        }
+        renderer
+    }
+
+    /// Starts after the steps `before`, with the messages that are in flight there.
+    fn after(scenario: &'a AnyScenario, before: &[AnyStep]) -> Self {
+        if before.is_empty() {
+            return Renderer::new(scenario, &[]);
+        }
+        Renderer::at(scenario, SearchState::after_trace(scenario, before).0)
+    }
+
+    /// Starts in the state `state`, with the messages that are in flight there.
+    pub(crate) fn at(scenario: &'a AnyScenario, state: SearchState) -> Self {
+        let mut renderer = Renderer { state, ..Renderer::new(scenario, &[]) };
+        renderer.initial_sends.iter_mut().for_each(Vec::clear);
+        renderer.messages.clear();
+        let nodes = renderer.state.world.nodes.iter().enumerate();
+        renderer.down = nodes.filter(|(_, node)| !node.up).map(|(index, _)| index).collect();
+        // Set links keep delivered messages, so none is known to be still on its way.
+        if scenario.links == Links::Set {
+            return renderer;
+        }
+        for (to, mailbox) in scenario.node_ids().zip(&renderer.state.world.mail) {
+            for envelope in mailbox.envelopes() {
+                let copies = renderer.messages.entry((envelope.from, to, envelope.message.clone()));
+                copies.or_default().sent.push((None, 0));
+            }
+        }
+        renderer
+    }
+
+    /// Skips describing state changes, which can take longer than the step itself. For callers that
+    /// only need causality.
+    pub(crate) fn skip_diffs(self) -> Self {
+        Renderer { skip_diffs: true, ..self }
+    }
+
+    /// Looks up printed states in `cache`.
+    pub(crate) fn caching(self, cache: &'a ParseCache) -> Self {
+        Renderer { cache: Some(cache), ..self }
+    }
+
+    /// Returns the printed state of a node.
+    pub(crate) fn printout(&mut self, node: usize) -> Arc<ParsedDebug> {
+        let state = &self.state.world.nodes[node].state;
+        Arc::clone(self.states[node].get_or_insert_with(|| printout(self.cache, state)))
+    }
+
+    fn finish(self, ending: Ending) -> RenderedTrace {
+        let scenario = self.scenario;
+        RenderedTrace {
+            model: scenario.model.clone(),
+            scenario: scenario.name.clone(),
+            bug: scenario.bug.clone(),
+            nodes: scenario.node_ids().map(|node| scenario.node_name(node)).collect(),
+            prefix: None,
+            left_out: 0,
+            down: self.down,
+            greetings: self.initial_sends,
+            steps: self.steps,
+            remarks: self.remarks,
+            ending,
+        }
+    }
+
+    /// Returns the sender, receiver and content of each message in flight.
+    pub(crate) fn in_flight(&self) -> impl Iterator<Item = (NodeId, NodeId, &Value)> {
+        let open = self.messages.iter().filter(|(_, copies)| copies.ended < copies.sent.len());
+        open.map(|((from, to, message), _)| (*from, *to, message))
+    }
+
+    /// Takes `step` exactly as given, and records it.
+    pub(crate) fn take(&mut self, step: &AnyStep) -> Result<(), String> {
+        let at = step.node.index();
+        let before = self.state.world.nodes.get(at).cloned();
+        let mut out = self.scenario.outbox();
+        out.choices.descriptions = Some(Vec::new());
+        try_step(self.scenario, &mut self.state, step, &mut out)?;
+        let (Some(before), Some(after)) = (before, self.state.world.nodes.get(at)) else {
+            return Err(format!("the cluster has no {}", step.node));
+        };
+        let number = self.steps.len() + 1;
+        let known = (!self.skip_diffs).then_some(&*before);
+        let described = subject(self.scenario, known, &step.act);
+        let fired = match &step.act {
+            AnyAct::Timeout(timer) => Some(timer),
+            _ => None,
+        };
+        let returned = self.state.panicked.is_none().then_some(&**after);
+        let choices = match step.choices.is_empty() {
+            true => None,
+            false => described_choices(self.scenario, &mut out, returned),
+        };
+        let mut rendered = RenderedStep {
+            number,
+            node: at,
+            kind: described.0,
+            label: label(self.scenario, step, &described, choices),
+            subject: described.1,
+            client: None,
+            from: None,
+            sent_at: None,
+            sends: Vec::new(),
+            events: Vec::new(),
+            changes: match self.skip_diffs {
+                false => node_changes(
+                    self.scenario,
+                    (&mut self.states[at], self.cache),
+                    &before,
+                    after,
+                    fired,
+                ),
+                true if *before == **after => Vec::new(),
+                true => vec![String::new()],
+            },
+            up: after.up,
+        };
+        match &step.act {
+            AnyAct::Deliver { from, message }
+            | AnyAct::Drop { from, message }
+            | AnyAct::Duplicate { from, message } => {
+                rendered.from = Some(from.index());
+                rendered.sent_at =
+                    self.sending_step(rendered.kind, (*from, step.node, message.clone()), number);
+            }
+            AnyAct::Input { client, .. } => rendered.client = Some(client.to_string()),
+            AnyAct::Timeout(timer) => {
+                rendered.from = self.scenario.forgery_in(timer).map(|(sender, _)| sender.index());
+            }
+            AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped => {}
+        }
+        if self.state.panicked.is_none() {
+            rendered.sends = record_sends(&mut self.messages, step.node, number, &out);
+            rendered.events = out.events.iter().map(simplified_debug).collect();
+        }
+        self.steps.push(rendered);
+        Ok(())
+    }
+
+    /// Returns the number of the step that sent a message: that of the oldest copy in flight or, if
+    /// links keep delivered messages, that of the last delivered copy.
+    fn sending_step(
+        &mut self,
+        kind: StepKind,
+        message: (NodeId, NodeId, Value),
+        number: usize,
+    ) -> Option<usize> {
+        let from = message.0.index();
+        let copies = self.messages.get_mut(&message)?;
+        let at = copies.ended.min(copies.sent.len().checked_sub(1)?);
+        let (sent_at, index) = copies.sent[at];
+        if kind == StepKind::Duplicate {
+            copies.sent.insert(at + 1, (sent_at, index));
+        } else {
+            copies.ended = at + 1;
+            let sends = match sent_at {
+                None => None,
+                Some(0) => self.initial_sends.get_mut(from),
+                Some(step) => self.steps.get_mut(step - 1).map(|rendered| &mut rendered.sends),
+            };
+            if let Some(sent) = sends.and_then(|sends| sends.get_mut(index)) {
+                sent.ends.push(number);
+            }
+        }
+        sent_at
+    }
+}
+
+/// Records a handler's sends as messages in flight.
+fn record_sends(
+    messages: &mut SentMessages,
+    from: NodeId,
+    sent_at: usize,
+    out: &AnyOutbox,
+) -> Vec<Sent> {
+    let mut sends = Vec::with_capacity(out.sends.len());
+    for (index, (to, message)) in out.sends.iter().enumerate() {
+        let (to, message) = (*to, message.clone());
+        sends.push(Sent { to: to.index(), message: simplified_debug(&message), ends: Vec::new() });
+        messages.entry((from, to, message)).or_default().sent.push((Some(sent_at), index));
+    }
+    sends
+}
+
+/// Returns the transition-system action that a timer stands for, using the node's state if given.
+fn action(scenario: &AnyScenario, node: Option<&AnyNode>, timer: &Value) -> Option<String> {
+    match node {
+        Some(node) => scenario.protocol.action_at(&node.state, timer),
+        None => scenario.protocol.action(timer),
+    }
+}
+
+/// Returns a step's kind and subject. `before` is its node before the step, if known.
+fn subject(scenario: &AnyScenario, before: Option<&AnyNode>, act: &AnyAct) -> (StepKind, String) {
+    match &displayed_act(scenario, act) {
+        AnyAct::Deliver { message, .. } => (StepKind::Deliver, simplified_debug(message)),
+        AnyAct::Drop { message, .. } => (StepKind::Drop, simplified_debug(message)),
+        AnyAct::Duplicate { message, .. } => (StepKind::Duplicate, simplified_debug(message)),
+        AnyAct::Timeout(timer) => match action(scenario, before, timer) {
+            Some(action) => (StepKind::Action, action),
+            None => (StepKind::Timeout, simplified_debug(timer)),
+        },
+        AnyAct::Input { input, .. } => (StepKind::Input, simplified_debug(input)),
+        AnyAct::Tick => (StepKind::Tick, String::new()),
+        AnyAct::Crash => (StepKind::Crash, String::new()),
+        AnyAct::Restart => (StepKind::Restart, String::new()),
+        AnyAct::Wiped => (StepKind::Wiped, String::new()),
+    }
+}
+
+/// Describes the changes to a node's state, clock and timers. It omits the timer that just fired,
+/// timers lost in a crash, and changes in which actions are enabled.
+///
+/// `state` caches the node's printed state after its last change. Only the node's own steps change
+/// it.
+fn node_changes(
+    scenario: &AnyScenario,
+    (state, cache): (&mut Option<Arc<ParsedDebug>>, Option<&ParseCache>),
+    before: &AnyNode,
+    after: &AnyNode,
+    fired: Option<&Value>,
+) -> Vec<String> {
+    let mut found = if before.state == after.state {
+        Vec::new()
+    } else {
+        let old = state.take().unwrap_or_else(|| printout(cache, &before.state));
+        old.changes_to(state.insert(printout(cache, &after.state)))
+    };
+    if let (Some(old), Some(new)) = (before.clock, after.clock)
+        && old != new
+    {
+        found.push(format!("clock: {old} → {new}"));
+    }
+    let set: Vec<String> = names(scenario, after, |timer| {
+        !before.has_set(timer) && action(scenario, Some(after), timer).is_none()
+    });
+    let cancelled = names(scenario, before, |timer| {
+        let unset = after.up && !after.has_set(timer) && fired != Some(timer);
+        unset && action(scenario, Some(before), timer).is_none()
+    });
+    let parts = [("−", cancelled), ("+", set)].into_iter().filter(|(_, names)| !names.is_empty());
+    let parts: Vec<String> =
+        parts.map(|(sign, names)| format!("{sign} [{}]", names.join(", "))).collect();
+    if !parts.is_empty() {
+        found.push(format!("timers: {}", parts.join(" ")));
+    }
+    found
+}
+
+fn printout(cache: Option<&ParseCache>, state: &impl std::fmt::Debug) -> Arc<ParsedDebug> {
+    cache.map_or_else(|| Arc::new(ParsedDebug::of(state)), |cache| cache.of(state))
+}
+
+/// Returns the printed names of the node's timers that satisfy `predicate`, in order.
+fn names(
+    scenario: &AnyScenario,
+    node: &AnyNode,
+    predicate: impl Fn(&Value) -> bool,
+) -> Vec<String> {
+    scenario.own_timers(node).filter(|timer| predicate(timer)).map(simplified_debug).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Act;
+    use crate::explain::render;
+    use crate::explain::toy::{Input, Message, Timer, scenario, step, two_leaders};
+    use crate::explore::{Limits, explore};
+    use crate::observer::NoObserver;
+    use crate::scenario::Clocks;
+    use crate::scenario::budget::Faults;
+    use crate::scenario::invariant::NO_PANIC;
+
+    #[test]
+    fn only_standalone_node_ids_are_renamed() {
+        let named = scenario(3).names(&["ann", "bob"]);
+        for (text, expected) in [
+            ("n0 and n1 lead, not n2.", "ann and bob lead, not n2."),
+            ("round 1.n1 of [n0, n1]", "round 1.n1 of [ann, bob]"),
+            ("n0.1 was seen by n0: [n0:1]", "n0.1 was seen by ann: [n0:1]"),
+            ("node0 n00 n0_x é", "node0 n00 n0_x é"),
+        ] {
+            assert_eq!(named.with_node_names(text), expected);
+        }
+    }
+
+    #[test]
+    fn every_delivery_names_the_step_that_sent_its_message() {
+        let trace = render(&scenario(3), &two_leaders(), Some("election-safety"));
+        let sent: Vec<_> = trace.steps.iter().map(|step| step.sent_at).collect();
+        let expected = [
+            None,
+            Some(0),
+            Some(1),
+            Some(1),
+            None,
+            Some(1),
+            Some(4),
+            None,
+            Some(8),
+            None,
+            None,
+            None,
+            Some(11),
+            Some(13),
+        ];
+        assert_eq!(sent, expected);
+        let ends: Vec<_> = trace.steps[0].sends.iter().map(|sent| sent.ends.clone()).collect();
+        assert_eq!(ends, [vec![4], vec![6]], "the copy made in step 3 is still on its way");
+        assert_eq!(trace.greetings[2][0].ends, [2]);
+    }
+
+    #[test]
+    fn a_duplicate_is_attributed_to_the_original_send() {
+        let request = || Message::RequestVote { term: 1 };
+        let from = NodeId(0);
+        let trace = [
+            step(0, Act::Timeout(Timer::Election)),
+            step(1, Act::Duplicate { from, message: request() }),
+            step(1, Act::Deliver { from, message: request() }),
+            step(1, Act::Deliver { from, message: request() }),
+        ];
+        let rendered = render(&scenario(3), &trace, None);
+        assert_eq!(rendered.steps[0].sends[0].ends, [3, 4]);
+        assert_eq!(rendered.ending, Ending::RanToEnd);
+    }
+
+    #[test]
+    fn the_ending_matches_the_replay() {
+        let client = crate::ClientId(0);
+        let small = scenario(3)
+            .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
+            .clocks(Clocks::none())
+            .may_crash([NodeId(1)])
+            .input_guard(|_, _, _| false);
+        let explored =
+            explore(&small, &Limits::default(), &mut NoObserver).expect("a sound scenario");
+        let shortest = &explored.found[0];
+        let trace = render(&small, &shortest.trace, None);
+        assert!(
+            matches!(&trace.ending, Ending::Breaks { step, invariant, sentence: description, reason }
+                if *step == shortest.trace.len()
+                    && *invariant == shortest.invariant
+                    && description == "At most one leader is elected in a term."
+                    && *reason == shortest.reason),
+            "{:?}",
+            trace.ending
+        );
+
+        let panics = [step(1, Act::Input { client, input: Input::Panic }), step(1, Act::Tick)];
+        let trace = render(&scenario(3), &panics, None);
+        assert_eq!(trace.steps.len(), 1);
+        assert!(
+            matches!(&trace.ending, Ending::Breaks { step: 1, invariant, reason, .. }
+                if invariant == NO_PANIC && reason.contains("asked to")),
+            "{:?}",
+            trace.ending
+        );
+
+        let impossible = [step(1, Act::Timeout(Timer::Election)), step(2, Act::Restart)];
+        let trace = render(&scenario(3), &impossible, None);
+        assert!(
+            matches!(&trace.ending, Ending::WentAnotherWay { at: 2, step, why, enabled }
+                if step == "n2: restart" && why == "n2 is up" && !enabled.is_empty()),
+            "{:?}",
+            trace.ending
+        );
+
+        assert_eq!(render(&scenario(3), &[], None).ending, Ending::RanToEnd);
+    }
+
+    #[test]
+    fn step_lines_list_changes_and_sends() {
+        let trace = render(&scenario(3), &two_leaders(), None);
+        let text = trace.steps_in_words();
+        for (at, expected) in [
+            (
+                0,
+                "  1  n0: timeout Election — term: 0 → 1; voted_for: None → Some(n0); \
+                 role: Follower → Candidate { votes: [n0] }; \
+                 sends RequestVote { term: 1 } to n1, n2",
+            ),
+            (1, "  2  n0: deliver Ping from n2"),
+            (
+                3,
+                "  4  n1: deliver RequestVote { term: 1 } from n0 — term: 0 → 1; \
+                 voted_for: None → Some(n0); timers: − [Election]; \
+                 sends Vote { term: 1 } to n0",
+            ),
+            (4, "  5  n0: tick — clock: 0 → 1"),
+            (9, " 10  n1: crash"),
+            (11, " 12  n1: restart — voted_for: Some(n0) → None; timers: + [Election]"),
+            (
+                13,
+                " 14  n2: deliver Vote { term: 1 } from n1 — \
+                 role: Candidate { votes: [n2] } → Leader; emits Elected { term: 1 }",
+            ),
+        ] {
+            assert_eq!(text[at], expected);
+        }
+    }
+
+    #[test]
+    fn names_and_the_prefix_are_rendered() {
+        let trace = two_leaders();
+        let named = scenario(3)
+            .names(&["amsterdam", "berlin", "copenhagen"])
+            .after("an election has begun", trace[..1].to_vec());
+        let rendered = render(&named, &trace, None);
+        assert_eq!(rendered.prefix, Some((1, "an election has begun".to_string())));
+        assert_eq!(rendered.steps[1].label, "deliver Ping from copenhagen");
+        assert_eq!(render(&named, &trace[1..], None).prefix, None);
+    }
+}

@@ -1,0 +1,130 @@
+//! Renders a stalled simulation run: its last steps and its final state.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt::{self, Debug, Write};
+
+use crate::explain::itf::itf;
+use crate::explain::rendered::{Ending, RenderedTrace};
+use crate::explain::renderer::{START, render_from};
+use crate::lists::SharedSort;
+use crate::protocol::NodeId;
+use crate::scenario::invariant::Violation;
+use crate::shape::{Shape, simplified_debug};
+use crate::simulate::Rerun;
+use crate::system::starts::initial_step_count;
+use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep};
+
+/// The number of final steps that are shown. Earlier steps are only counted by kind.
+const SHOWN_STEPS: usize = 24;
+/// The maximum length of a node's printed state.
+const MAX_STATE_LEN: usize = 240;
+
+/// See [`render_run`](super::render_run).
+pub(super) fn tell_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> RenderedTrace {
+    let (outcome, steps) = run.record(scenario, goal);
+    let (before, last) = split_shown(&steps);
+    let (mut trace, nodes) = render_from(scenario, before, last);
+    trace.left_out = before.len();
+    let Some(Violation { invariant, reason }) = outcome.violation else {
+        return trace;
+    };
+    let reason = scenario.with_node_names(&reason);
+    let description = scenario.description_of(&invariant).unwrap_or_default().to_string();
+    trace.ending = if scenario.progress_named(&invariant).is_some() {
+        let nodes =
+            scenario.node_ids().zip(&nodes).map(|(me, node)| describe_node(scenario, me, node));
+        let (later, plan) = (run.later, run.plan.to_string().lines().map(str::to_string).collect());
+        let (before, nodes) = (kinds(before), nodes.collect());
+        Ending::Stalls { later, plan, before, nodes, invariant, sentence: description, reason }
+    } else {
+        Ending::Breaks { step: trace.steps.len(), invariant, sentence: description, reason }
+    };
+    trace
+}
+
+/// Exports the states of the steps that are shown.
+#[inline]
+pub(super) fn to_itf(scenario: &AnyScenario, run: &Rerun, goal: &str) -> String {
+    let (_, steps) = run.record(scenario, goal);
+    let (before, last) = split_shown(&steps);
+    itf(scenario, before, last)
+}
+
+/// Splits a run into the steps that are only counted and those that are shown.
+fn split_shown(steps: &[AnyStep]) -> (&[AnyStep], &[AnyStep]) {
+    let counted = steps.len().saturating_sub(SHOWN_STEPS);
+    // The starts of the nodes stay together.
+    steps.split_at(if counted < initial_step_count(steps) { 0 } else { counted })
+}
+
+/// Describes a node in one line: `n1, with the timers [Retry]: State { asked: 3, … }`.
+fn describe_node(scenario: &AnyScenario, me: NodeId, node: &AnyNode) -> String {
+    let timers: Vec<String> = scenario.own_timers(node).map(simplified_debug).collect();
+    let status = match (node.up, timers.is_empty()) {
+        (false, _) => "down".to_string(),
+        (true, true) => "with no timer set".to_string(),
+        (true, false) => format!("with the timers [{}]", timers.join(", ")),
+    };
+    let state = Shape::parse_simplified(&format!("{:?}", node.state)).folded(MAX_STATE_LEN);
+    format!("{}, {status}: {state}", scenario.node_name(me))
+}
+
+/// Counts steps by kind. Faults come first, then the most frequent kinds.
+fn kinds(steps: &[AnyStep]) -> Vec<(String, usize)> {
+    let mut kinds: BTreeMap<(bool, String), usize> = BTreeMap::new();
+    let starts = initial_step_count(steps);
+    kinds.extend((starts > 0).then(|| ((true, START.to_string()), starts)));
+    for step in &steps[starts..] {
+        *kinds.entry((is_fault_free(&step.act), kind(&step.act))).or_default() += 1;
+    }
+    let mut kinds: Vec<((bool, String), usize)> = kinds.into_iter().collect();
+    kinds.shared_sort_by_key(|((fault_free, _), count)| (*fault_free, Reverse(*count)));
+    kinds.into_iter().map(|((_, kind), count)| (kind, count)).collect()
+}
+
+/// Returns whether an action is not a fault.
+fn is_fault_free(act: &AnyAct) -> bool {
+    match act {
+        AnyAct::Deliver { .. } | AnyAct::Timeout(_) | AnyAct::Input { .. } | AnyAct::Tick => true,
+        AnyAct::Drop { .. }
+        | AnyAct::Duplicate { .. }
+        | AnyAct::Crash
+        | AnyAct::Restart
+        | AnyAct::Wiped => false,
+    }
+}
+
+/// Returns the kind of a step without its payload: `deliver Ping`.
+fn kind(act: &AnyAct) -> String {
+    let (verb, what) = match act {
+        AnyAct::Deliver { message, .. } => ("deliver", FirstWord::of(message)),
+        AnyAct::Drop { message, .. } => ("drop", FirstWord::of(message)),
+        AnyAct::Duplicate { message, .. } => ("duplicate", FirstWord::of(message)),
+        AnyAct::Timeout(timer) => ("timeout", FirstWord::of(timer)),
+        AnyAct::Input { input, .. } => ("input", FirstWord::of(input)),
+        AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped => return act.to_string(),
+    };
+    format!("{verb} {what}").trim_end().to_string()
+}
+
+/// A writer that keeps the first word and then fails, so that long messages are not formatted.
+struct FirstWord(String);
+
+impl FirstWord {
+    /// Returns the first word of a value's `Debug` output, or an empty string for a number.
+    fn of(value: &impl Debug) -> String {
+        let mut word = FirstWord(String::new());
+        // The error only signals the end of the word.
+        let _ = write!(word, "{value:?}");
+        word.0.trim_start_matches(|first: char| first.is_ascii_digit()).to_string()
+    }
+}
+
+impl Write for FirstWord {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        let ends = text.find(|ch: char| !(ch.is_alphanumeric() || ch == '_'));
+        self.0.push_str(&text[..ends.unwrap_or(text.len())]);
+        if ends.is_some() { Err(fmt::Error) } else { Ok(()) }
+    }
+}

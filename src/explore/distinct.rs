@@ -1,0 +1,217 @@
+//! Finds distinct counterexamples to one invariant, with a search over whole states that continues
+//! after a violation.
+
+use std::collections::BTreeSet;
+
+use indexmap::IndexSet;
+use rustc_hash::FxBuildHasher;
+
+use crate::explore::findings::Findings;
+use crate::explore::reference::state_bytes;
+use crate::explore::{Exploration, Found, Limits};
+use crate::lists::collect_by_insert;
+use crate::observer::Observer;
+use crate::protocol::Protocol;
+use crate::scenario::invariant::{DETERMINISTIC, InvariantKind};
+use crate::shape::{Shape, simplified_debug};
+use crate::simulate::campaign::kinds::kind_of;
+use crate::system::behaviour::LivenessViolation;
+use crate::system::replay;
+use crate::system::search_state::SearchState;
+use crate::system::starts::Start;
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+
+/// What distinguishes counterexamples: the reason without its values, and the kinds of step.
+struct CounterexampleKind {
+    reason: String,
+    steps: BTreeSet<String>,
+}
+
+/// The distinct counterexamples found so far.
+struct DistinctCounterexamples<'a> {
+    scenario: &'a AnyScenario,
+    invariant: &'a str,
+    kinds: Vec<CounterexampleKind>,
+    found: Vec<Found>,
+}
+
+/// The visited states, each with its predecessor and the step from there, or else its initial
+/// steps.
+#[derive(Default)]
+struct Passed {
+    states: IndexSet<SearchState, FxBuildHasher>,
+    before: Vec<Result<(usize, AnyStep), Vec<AnyStep>>>,
+}
+
+/// Adds further counterexamples after each violation of an exploration. Adds a warning where they
+/// were not searched for, or the search was incomplete.
+pub(crate) fn add_ways(
+    scenario: &AnyScenario,
+    explored: &mut Exploration,
+    limits: &Limits,
+    observer: &mut dyn Observer,
+) -> Result<(), String> {
+    for first in std::mem::take(&mut explored.found) {
+        let name = first.invariant.clone();
+        let mut named = scenario.invariants.iter().filter(|invariant| invariant.name == name);
+        // Checking single states finds neither liveness violations nor nondeterminism.
+        let is_seen = name != DETERMINISTIC
+            && named.all(|invariant| invariant.kind() != InvariantKind::Recovers)
+            && LivenessViolation::of(scenario, &first.trace, Some(&name)).is_none();
+        if explored.begun_at > 0 || !is_seen {
+            explored
+                .untested
+                .push(format!("other counterexamples to `{name}` were not searched for"));
+            explored.found.push(first);
+            continue;
+        }
+        let (found, ended) = ways(scenario, (&name, Some(first)), limits.ways, limits, observer)?;
+        explored.found.extend(found);
+        if let Some(why) = ended {
+            let note = format!("there may be more counterexamples to `{name}`: {why}");
+            explored.untested.push(note);
+        }
+    }
+    Ok(())
+}
+
+/// See [`ways`](super::ways()). `known` is a counterexample that was already found. Also returns
+/// the reason if the search stopped early.
+pub(super) fn ways(
+    scenario: &AnyScenario,
+    (invariant, known): (&str, Option<Found>),
+    most: usize,
+    limits: &Limits,
+    observer: &mut dyn Observer,
+) -> Result<(Vec<Found>, Option<String>), String> {
+    scenario.validate()?;
+    scenario.require_property(invariant)?;
+    if scenario.find_invariant(invariant).is_some_and(|it| it.kind() == InvariantKind::Temporal) {
+        return Err(format!(
+            "`{invariant}` is a liveness property, of which exploration finds one counterexample"
+        ));
+    }
+    let prefix = replay::prefix(scenario)?;
+    let mut ways =
+        DistinctCounterexamples { scenario, invariant, kinds: Vec::new(), found: Vec::new() };
+    if let Some(Found { reason, trace, .. }) = known {
+        ways.note(&reason, trace);
+    }
+    let (mut passed, mut ended) = (Passed::default(), None);
+    for Start { steps, state: here, in_constraint: within, .. } in
+        Start::of_search(scenario, &prefix)
+    {
+        let start = [&prefix[..], &steps].concat();
+        match here.violation(scenario, None, Some(invariant)) {
+            Some(broken) => ways.note(&broken.reason, start),
+            None if within => passed.add(here, Err(start)),
+            None => {}
+        }
+    }
+    let (mut out, mut findings) = (scenario.outbox(), Findings::<AnyStep>::new(scenario));
+    let (mut at, mut level) = (0, passed.states.len());
+    while at < passed.states.len() && ways.found.len() < most {
+        if at == level {
+            findings.levels.push(at);
+            level = passed.states.len();
+        }
+        let reached = (at, passed.states.len());
+        let bytes = passed.states.len() * state_bytes(scenario) + size_of_val(&passed.before[..]);
+        let too_deep = scenario.depth.is_some_and(|depth| findings.depth_of(at) >= depth);
+        ended = match too_deep {
+            true => Some("the depth bound was reached".to_string()),
+            false => limits
+                .out_of_memory(bytes)
+                .or_else(|| findings.limit(scenario, limits, reached, observer)),
+        };
+        if ended.is_some() {
+            break;
+        }
+        let here = passed.states[at].clone();
+        for act in here.acts(scenario, &mut findings.cut) {
+            here.outcomes(scenario, &act, &mut out, |step, next, _| {
+                match next.violation(scenario, Some(step.node), Some(invariant)) {
+                    Some(broken) => {
+                        let trace = [passed.path_to(at), vec![step]].concat();
+                        ways.note(&broken.reason, trace);
+                    }
+                    None if next.panicked.is_none() && scenario.includes(&next.world) => {
+                        passed.add(next, Ok((at, step)));
+                    }
+                    None => {}
+                }
+            });
+        }
+        at += 1;
+    }
+    ways.found.truncate(most);
+    Ok((ways.found, ended))
+}
+
+impl Passed {
+    fn add(&mut self, state: SearchState, before: Result<(usize, AnyStep), Vec<AnyStep>>) {
+        if self.states.insert(state) {
+            self.before.push(before);
+        }
+    }
+
+    fn path_to(&self, state: usize) -> Vec<AnyStep> {
+        let (mut at, mut last) = (state, Vec::new());
+        loop {
+            match &self.before[at] {
+                Ok((before, step)) => {
+                    last.push(step.clone());
+                    at = *before;
+                }
+                Err(start) => {
+                    last.reverse();
+                    return [&start[..], &last].concat();
+                }
+            }
+        }
+    }
+}
+
+impl DistinctCounterexamples<'_> {
+    /// Records a counterexample, unless a known one has the same kind of reason and a subset of its
+    /// kinds of step.
+    fn note(&mut self, reason: &str, trace: Vec<AnyStep>) {
+        let steps: BTreeSet<String> =
+            collect_by_insert(trace.iter().map(|step| self.kind_of(step)));
+        let kind = CounterexampleKind { reason: kind_of(reason, self.scenario), steps };
+        let is_known = |known: &CounterexampleKind| {
+            known.reason == kind.reason && known.steps.is_subset(&kind.steps)
+        };
+        if !self.kinds.iter().any(is_known) {
+            self.kinds.push(kind);
+            let (invariant, reason) = (self.invariant.to_string(), reason.to_string());
+            self.found.push(Found { invariant, reason, trace });
+        }
+    }
+
+    /// Returns the kind of a step, without its node and values, such as `deliver Vote`.
+    fn kind_of(&self, step: &AnyStep) -> String {
+        let (kind, value) = match &step.act {
+            AnyAct::Deliver { message, .. } => ("deliver", simplified_debug(message)),
+            AnyAct::Drop { message, .. } => ("drop", simplified_debug(message)),
+            AnyAct::Duplicate { message, .. } => ("duplicate", simplified_debug(message)),
+            AnyAct::Timeout(timer) => match self.scenario.forgery_in(timer) {
+                Some((_, message)) => ("lie", simplified_debug(&message)),
+                None => {
+                    let action = self.scenario.protocol.action(timer);
+                    ("timeout", action.unwrap_or_else(|| simplified_debug(timer)))
+                }
+            },
+            AnyAct::Input { input, .. } => ("input", simplified_debug(input)),
+            act @ (AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped) => {
+                return act.to_string();
+            }
+        };
+        let name = match Shape::parse(&value) {
+            Shape::Struct { name, .. } | Shape::Tuple { name, .. } => name,
+            Shape::Atom(text) if text.parse::<f64>().is_err() => text,
+            _ => String::new(),
+        };
+        format!("{kind} {name}")
+    }
+}

@@ -1,0 +1,210 @@
+//! Decides whether a run can stay for ever in a component.
+//!
+//! Deliveries and restarts are weakly fair: one that stays enabled happens. A timer that stays set
+//! would fire in a real system, so a livelock must cancel every timer or set it again. A deferred
+//! message waits at its node, so its delivery is strongly fair: one that is enabled again and again
+//! happens.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use indexmap::IndexMap;
+use rustc_hash::FxBuildHasher;
+
+use crate::lists::collect_by_insert;
+use crate::recovery::graph::Graph;
+use crate::recovery::interned::{Obligation, RecoveryAction};
+use crate::recovery::terms::PartId;
+
+/// The classification of a component's loops.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum LoopFairness {
+    /// Every loop withholds a delivery or a restart, so every fair run leaves the component.
+    Unfair,
+    /// Messages can flow for ever, but a timer stays set all the time. Only the rule that timers
+    /// wait for messages keeps it from firing, so the loop proves nothing.
+    StarvesTimer,
+    /// A fair run can stay for ever.
+    Livelock,
+}
+
+/// A step of a loop: the state, and the node and action taken there.
+pub(super) type LoopStep = (u32, (usize, RecoveryAction));
+
+/// A step within a component.
+struct InnerStep {
+    action: (usize, RecoveryAction),
+    to: u32,
+    /// The duties of its source that it carries out or ends.
+    served: Vec<Obligation>,
+}
+
+/// A strongly connected component with its steps.
+pub(super) struct Cycles {
+    steps: IndexMap<u32, (Vec<Obligation>, Vec<InnerStep>), FxBuildHasher>,
+    /// The messages that can be delivered in some of its states, and are deferred somewhere.
+    deliverable: BTreeSet<u32>,
+}
+
+/// Returns the message that a duty is to deliver.
+fn delivered(obligation: &Obligation) -> Option<u32> {
+    match obligation {
+        Obligation::Action(_, RecoveryAction::Deliver(message)) => Some(*message),
+        _ => None,
+    }
+}
+
+impl Cycles {
+    /// Collects the steps between `members`, which must be sorted.
+    pub(super) fn of(graph: &mut Graph<'_>, members: &[u32]) -> Cycles {
+        let (mut steps, mut deliverable) = (IndexMap::default(), BTreeSet::new());
+        let deferred: BTreeSet<u32> =
+            collect_by_insert(graph.parts.waiting().into_iter().map(|it| it.1));
+        for &world in members {
+            let key = graph.worlds[world as usize].clone();
+            let obligations = graph.parts.obligations(&key);
+            deliverable.extend(
+                obligations.iter().filter_map(delivered).filter(|it| deferred.contains(it)),
+            );
+            let (mut successors, mut inner) = (Vec::new(), Vec::new());
+            graph.parts.steps(&key, |step, next| successors.push((step, next)));
+            for (step, next) in successors {
+                let to = step.panicked.is_none().then(|| graph.find(&next)).flatten();
+                let Some(to) = to.filter(|to| members.binary_search(to).is_ok()) else { continue };
+                let lowering = graph.parts.lowering(&next);
+                let remaining = graph.parts.obligations(&graph.worlds[to as usize]);
+                let mut served = obligations.clone();
+                served.retain(|obligation| match obligation {
+                    _ if !remaining.contains(obligation) => true,
+                    Obligation::Timer(node, timer) => {
+                        *node == step.node && graph.parts.resets(&step, timer)
+                    }
+                    Obligation::Action(node, action) => {
+                        // The terms of one message cannot be lowered for ever, so a loop that
+                        // renumbers a message delivers it under another number.
+                        let renumbered = action.message().zip(lowering.as_ref());
+                        (*node, *action) == (step.node, step.action)
+                            || renumbered.is_some_and(|(message, change)| {
+                                graph.parts.shifted(PartId::Message(message), change) != message
+                            })
+                    }
+                    Obligation::Deferred(_) | Obligation::Timeout => false,
+                });
+                for &message in
+                    graph.parts.in_flight(&key).iter().filter(|it| deferred.contains(it))
+                {
+                    let part = PartId::Message(message);
+                    if step.action.message() == Some(message)
+                        || step.flushed.contains(&message)
+                        || lowering
+                            .as_ref()
+                            .is_some_and(|change| graph.parts.shifted(part, change) != message)
+                    {
+                        served.push(Obligation::Deferred(message));
+                    }
+                }
+                served.extend(step.fires().then_some(Obligation::Timeout));
+                inner.push(InnerStep { action: (step.node, step.action), to, served });
+            }
+            steps.insert(world, (obligations, inner));
+        }
+        Cycles { steps, deliverable }
+    }
+
+    /// Whether a message that is deferred somewhere can be delivered in the component.
+    pub(super) fn can_deliver_deferred(&self) -> bool {
+        !self.deliverable.is_empty()
+    }
+
+    /// Whether a timer fires in the component.
+    pub(super) fn is_timed(&self) -> bool {
+        self.serves(&Obligation::Timeout)
+    }
+
+    fn serves(&self, obligation: &Obligation) -> bool {
+        self.steps
+            .values()
+            .flat_map(|(_, steps)| steps)
+            .any(|step| step.served.contains(obligation))
+    }
+
+    /// If the component withholds deferred messages, returns the states in which none of them can
+    /// be delivered. A fair run can stay only among these.
+    pub(super) fn without_withheld(&self) -> Option<Vec<u32>> {
+        let mut withheld = self.deliverable.clone();
+        withheld.retain(|message| !self.serves(&Obligation::Deferred(*message)));
+        let can_deliver = |obligations: &[Obligation]| {
+            obligations.iter().filter_map(delivered).any(|it| withheld.contains(&it))
+        };
+        let rest = self.steps.iter().filter(|(_, (obligations, _))| !can_deliver(obligations));
+        (!withheld.is_empty()).then(|| rest.map(|(world, _)| *world).collect())
+    }
+
+    /// Returns what a fair loop through a state must serve. A timeout shows that nothing else was
+    /// pending.
+    fn obligations_from(&self, first: u32) -> Vec<Obligation> {
+        let mut obligations = match self.is_timed() {
+            true => vec![Obligation::Timeout],
+            false => self.steps[&first].0.clone(),
+        };
+        obligations.extend(self.deliverable.iter().map(|message| Obligation::Deferred(*message)));
+        obligations
+    }
+
+    /// Classifies a component that withholds no deferred message.
+    pub(super) fn fairness(&self) -> LoopFairness {
+        let (&first, _) = self.steps.first().expect("a component has a state");
+        let mut unserved = self.obligations_from(first);
+        for step in self.steps.values().flat_map(|(_, steps)| steps) {
+            unserved.retain(|obligation| !step.served.contains(obligation));
+        }
+        if unserved.is_empty() {
+            LoopFairness::Livelock
+        } else if unserved.iter().any(|obligation| matches!(obligation, Obligation::Action(..))) {
+            LoopFairness::Unfair
+        } else {
+            LoopFairness::StarvesTimer
+        }
+    }
+
+    /// Returns a short loop from `first` that serves every duty. The component must be a livelock.
+    pub(super) fn fair_loop(&self, first: u32) -> Vec<LoopStep> {
+        let mut pending = self.obligations_from(first);
+        let (mut state, mut cycle) = (first, Vec::new());
+        while !pending.is_empty() || state != first {
+            let path = self.path(state, |step| match pending.is_empty() {
+                true => step.to == first,
+                false => step.served.iter().any(|obligation| pending.contains(obligation)),
+            });
+            for step in path {
+                pending.retain(|obligation| !step.served.contains(obligation));
+                cycle.push((state, step.action));
+                state = step.to;
+            }
+        }
+        cycle
+    }
+
+    /// Returns a shortest path from a state that ends with a wanted step.
+    fn path(&self, from: u32, is_wanted: impl Fn(&InnerStep) -> bool) -> Vec<&InnerStep> {
+        let mut reached: IndexMap<u32, (u32, &InnerStep), FxBuildHasher> = IndexMap::default();
+        let mut queue = VecDeque::from([from]);
+        while let Some(mut state) = queue.pop_front() {
+            for step in &self.steps[&state].1 {
+                if is_wanted(step) {
+                    let mut path = vec![step];
+                    while let Some(&(before, step)) = reached.get(&state) {
+                        path.push(step);
+                        state = before;
+                    }
+                    path.reverse();
+                    return path;
+                }
+                if step.to != from && !reached.contains_key(&step.to) {
+                    reached.insert(step.to, (state, step));
+                    queue.push_back(step.to);
+                }
+            }
+        }
+        unreachable!("a strongly connected component has a path to each of its steps")
+    }
+}

@@ -1,0 +1,290 @@
+//! Picks a short run that does not recover from the graph, and turns it into steps.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use crate::lists::collect_by_insert;
+use crate::recovery::fairness::{Cycles, LoopFairness};
+use crate::recovery::graph::Graph;
+use crate::recovery::interned::{Key, RecoveryAction, WorldStep};
+use crate::recovery::loops::{LoopSummary, Recoverability, components_within};
+use crate::recovery::terms::PartId;
+use crate::system::untyped::AnyStep;
+use crate::words::pluralize;
+
+/// How many states of each kind of loop are tried as the start of a loop, the nearest first.
+const MAX_LOOP_STARTS: usize = 60;
+
+/// The start of the violation reason if no message is lost when faults stop.
+pub(crate) const WITHOUT_LOSS: &str = "after faults stop, ";
+
+const STARVES_TIMER: &str = "messages can flow for ever while a timer stays set, and timers fire \
+                             only when no message is in flight";
+const NO_BOUND: &str = "timers can fire any number of times while a node accepts a message only \
+    intermittently, and defers it otherwise";
+
+/// A run that does not recover.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct FailingRun {
+    /// The steps after faults stop.
+    pub(crate) steps: Vec<AnyStep>,
+    /// How many of the first steps drop the messages that were in flight.
+    pub(crate) dropped: usize,
+    /// The index of the step from which the run repeats for ever; `None` if the run ends.
+    pub(crate) loop_start: Option<usize>,
+    /// The number of steps after which no schedule recovers.
+    pub(crate) unrecoverable_at: Option<usize>,
+    /// Whether some other schedule is known to recover from the last state.
+    pub(crate) can_recover: bool,
+    /// Why the invariant does not hold in the last state.
+    pub(crate) reason: String,
+}
+
+impl FailingRun {
+    /// Puts the steps that drop the messages in flight before the others.
+    pub(super) fn after_dropping(mut self, drops: Vec<AnyStep>) -> FailingRun {
+        self.dropped = drops.len();
+        self.loop_start = self.loop_start.map(|loop_start| loop_start + drops.len());
+        self.unrecoverable_at =
+            self.unrecoverable_at.map(|unrecoverable_at| unrecoverable_at + drops.len());
+        self.steps.splice(..0, drops);
+        self
+    }
+}
+
+impl fmt::Display for FailingRun {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.dropped {
+            0 => f.write_str(WITHOUT_LOSS)?,
+            lost => write!(f, "after faults stop with {} lost, ", pluralize(lost, "message"))?,
+        }
+        let reason = &self.reason;
+        let Some(loop_start) = self.loop_start else { return write!(f, "a run ends: {reason}") };
+        let cycle = pluralize(self.steps.len() - loop_start, "step");
+        let loops = if self.unrecoverable_at.is_some() { "loops" } else { "can loop" };
+        write!(f, "a run {loops} for ever ({cycle}): {reason}")?;
+        match self.can_recover {
+            true => f.write_str("; it could recover, but nothing forces it to"),
+            false => Ok(()),
+        }
+    }
+}
+
+/// A path through the graph to an end, or once round a loop.
+pub(super) struct Lasso {
+    /// The number of the state of the main search in which faults stop.
+    pub(super) start: usize,
+    /// The states, each with the action taken there if it matters which.
+    worlds: Vec<(u32, Option<(usize, RecoveryAction)>)>,
+    loop_start: Option<usize>,
+    panicked: Option<String>,
+}
+
+/// The shortest paths from the origins of a graph, counting the steps before faults stop.
+struct ShortestPaths {
+    /// The reachable states by increasing length.
+    order: Vec<u32>,
+    /// By state: the length of its path, `u32::MAX` if it has none.
+    length: Vec<u32>,
+    /// By state: its predecessor; an origin is its own.
+    parent: Vec<u32>,
+}
+
+impl ShortestPaths {
+    fn of(graph: &Graph<'_>) -> ShortestPaths {
+        let count = graph.worlds.len();
+        let mut paths = ShortestPaths {
+            order: Vec::new(),
+            length: vec![u32::MAX; count],
+            parent: vec![0; count],
+        };
+        let (mut origins, mut next) = (graph.origins.iter().peekable(), 0);
+        loop {
+            let queued = paths.order.get(next).map(|&world| (world, paths.length[world as usize]));
+            let is_due = |depth: u32| queued.is_none_or(|(_, length)| depth <= length);
+            if let Some(origin) = origins.next_if(|origin| is_due(origin.depth)) {
+                paths.reach(origin.world, origin.world, origin.depth);
+            } else if let Some((world, length)) = queued {
+                next += 1;
+                for to in graph.edges(world).iter().filter_map(|edge| edge.to()) {
+                    paths.reach(to, world, length + 1);
+                }
+            } else {
+                return paths;
+            }
+        }
+    }
+
+    fn reach(&mut self, world: u32, parent: u32, length: u32) {
+        if self.length[world as usize] == u32::MAX {
+            (self.length[world as usize], self.parent[world as usize]) = (length, parent);
+            self.order.push(world);
+        }
+    }
+
+    /// Returns the path to a state, continued by a loop from there if `cycle` has one.
+    fn lasso(
+        &self,
+        graph: &Graph<'_>,
+        last: u32,
+        cycle: Vec<(u32, Option<(usize, RecoveryAction)>)>,
+    ) -> Lasso {
+        let (mut worlds, mut first) = (Vec::new(), last);
+        while self.parent[first as usize] != first {
+            first = self.parent[first as usize];
+            worlds.push((first, None));
+        }
+        worlds.reverse();
+        let origin = graph.origins.iter().find(|origin| origin.world == first);
+        let start = origin.expect("a path starts at an origin").state as usize;
+        let loop_start = (!cycle.is_empty()).then_some(worlds.len());
+        let panicked = graph.panics.get(&last).filter(|_| cycle.is_empty()).cloned();
+        worlds.extend(cycle);
+        worlds.push((last, None));
+        Lasso { start, worlds, loop_start, panicked }
+    }
+}
+
+/// What the expanded part of a graph shows.
+pub(super) struct Analysis {
+    pub(super) summary: LoopSummary,
+    /// A short run that does not recover.
+    pub(super) lasso: Option<Lasso>,
+    /// Why a loop that is no counterexample still prevents a proof.
+    pub(super) undecided: Option<&'static str>,
+}
+
+impl Analysis {
+    pub(super) fn of(graph: &mut Graph<'_>) -> Analysis {
+        let mut summary = LoopSummary::of(graph);
+        let (mut livelocks, mut undecided) = (Vec::new(), None);
+        let mut components = summary.looping_components(graph.parts.has_deferred());
+        while let Some(members) = components.pop() {
+            let cycles = Cycles::of(graph, &members);
+            if cycles.can_deliver_deferred() {
+                summary.clear_timed_loop(members[0]);
+            } else if summary.is_on_timed_loop(members[0]) {
+                continue;
+            }
+            if let Some(rest) = cycles.without_withheld() {
+                undecided = undecided.or(cycles.is_timed().then_some(NO_BOUND));
+                components.extend(components_within(graph, &rest));
+                continue;
+            }
+            match cycles.fairness() {
+                LoopFairness::Unfair => {}
+                LoopFairness::StarvesTimer => undecided = Some(STARVES_TIMER),
+                LoopFairness::Livelock => livelocks.push(members),
+            }
+        }
+        let fails = |world: u32| graph.is_end(world) || summary.is_on_timed_loop(world);
+        let has_run = !livelocks.is_empty() || (0..graph.worlds.len() as u32).any(fails);
+        let lasso = has_run.then(|| shortest(graph, &summary, &livelocks));
+        Analysis { summary, lasso, undecided }
+    }
+}
+
+/// Returns the failing run with the fewest steps, counting those before faults stop and one round
+/// of its loop. A panic comes before all others.
+fn shortest(graph: &mut Graph<'_>, summary: &LoopSummary, livelocks: &[Vec<u32>]) -> Lasso {
+    let paths = ShortestPaths::of(graph);
+    let order = || paths.order.iter().copied();
+    let length = |world: u32| paths.length[world as usize] as usize;
+    if let Some(world) = order().find(|world| graph.panics.contains_key(world)) {
+        return paths.lasso(graph, world, Vec::new());
+    }
+    let end = order().find(|world| graph.is_end(*world));
+    let mut best = end.map(|end| (length(end), end, Vec::new()));
+    let best_len = |best: &Option<(usize, u32, _)>| best.as_ref().map_or(usize::MAX, |best| best.0);
+    for first in order().filter(|world| summary.is_on_timed_loop(*world)).take(MAX_LOOP_STARTS) {
+        if length(first) + 1 < best_len(&best)
+            && let Some(cycle) = summary.timed_loop(graph, first)
+            && length(first) + cycle.len() < best_len(&best)
+        {
+            let total = length(first) + cycle.len();
+            best = Some((total, first, cycle.into_iter().map(|world| (world, None)).collect()));
+        }
+    }
+    let members = |index: usize| livelocks[index].iter().map(move |world| (*world, index));
+    let component: BTreeMap<u32, usize> = collect_by_insert((0..livelocks.len()).flat_map(members));
+    let mut seen = BTreeSet::new();
+    let nearest =
+        order().filter(|world| component.get(world).is_some_and(|index| seen.insert(*index)));
+    for first in nearest.take(MAX_LOOP_STARTS) {
+        let members = &livelocks[component[&first]];
+        if length(first) + 1 < best_len(&best) {
+            let cycle = Cycles::of(graph, members).fair_loop(first);
+            let total = length(first) + cycle.len();
+            if total < best_len(&best) {
+                let cycle = cycle.into_iter().map(|(world, action)| (world, Some(action)));
+                best = Some((total, first, cycle.collect()));
+            }
+        }
+    }
+    let (_, last, cycle) = best.expect("the graph has an end or a fair loop");
+    paths.lasso(graph, last, cycle)
+}
+
+impl Lasso {
+    /// Returns the states of its loop.
+    pub(super) fn cycle(&self) -> impl Iterator<Item = u32> {
+        self.worlds[self.loop_start.unwrap_or(self.worlds.len())..].iter().map(|(world, _)| *world)
+    }
+
+    /// Returns its steps from `state`, the state in which it starts, with the actual terms.
+    pub(super) fn run(
+        &self,
+        graph: &mut Graph<'_>,
+        summary: &LoopSummary,
+        mut state: Key,
+    ) -> FailingRun {
+        let Graph { parts, worlds, .. } = &mut *graph;
+        let flushed = parts.flush(&mut state, |_, _| true);
+        let mut steps: Vec<AnyStep> = parts.deliveries(&flushed).collect();
+        let (mut loop_start, mut unrecoverable_at, mut can_recover) = (None, None, false);
+        for (index, &(world, wanted)) in self.worlds.iter().enumerate() {
+            if summary.recoverability(world) == Recoverability::Unrecoverable {
+                unrecoverable_at.get_or_insert(if index == 0 { 0 } else { steps.len() });
+            }
+            can_recover = summary.recoverability(world) == Recoverability::Recoverable;
+            if self.loop_start == Some(index) {
+                loop_start = Some(steps.len());
+            }
+            let next = self.worlds.get(index + 1).map(|&(next, _)| &*worlds[next as usize]);
+            let lowering = parts.lowering(&state);
+            let mut successors = Vec::new();
+            parts.steps(&state, |step, successor| successors.push((step, successor)));
+            let is_next_step = |(step, successor): &(WorldStep, Key)| {
+                let Some(next) = next else {
+                    return self.panicked.is_some() && step.panicked.is_some();
+                };
+                let action = match (step.action.message(), &lowering) {
+                    (Some(message), Some(change)) => {
+                        let lowered = parts.shifted(PartId::Message(message), change);
+                        step.action.with_message(|_| lowered)
+                    }
+                    _ => step.action,
+                };
+                step.panicked.is_none()
+                    && wanted.is_none_or(|wanted| wanted == (step.node, action))
+                    && parts.normal(successor).as_ref().unwrap_or(successor) == next
+            };
+            if let Some((step, successor)) = successors.into_iter().find(is_next_step) {
+                steps.extend(parts.steps_of(&step));
+                state = successor;
+            }
+        }
+        // The end of the loop may repeat the steps just before it.
+        while let Some(first) = loop_start
+            && first > 0
+            && steps[first - 1] == steps[steps.len() - 1]
+        {
+            steps.pop();
+            loop_start = Some(first - 1);
+        }
+        let reason = self.panicked.clone();
+        let reason = reason.or_else(|| graph.check(&state).err().map(|reason| reason.to_string()));
+        let reason = reason.unwrap_or_default();
+        FailingRun { steps, dropped: 0, loop_start, unrecoverable_at, can_recover, reason }
+    }
+}

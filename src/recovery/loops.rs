@@ -1,0 +1,204 @@
+//! The strongly connected components of the recovery graph: where runs can loop, and how long the
+//! others take.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use indexmap::IndexMap;
+use rustc_hash::FxBuildHasher;
+use splitbrain_invariants::interrupt;
+
+use crate::recovery::graph::{Edge, Graph};
+
+/// Whether the system can still recover from a state.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(super) enum Recoverability {
+    /// No path recovers.
+    #[default]
+    Unrecoverable,
+    /// No known path recovers, but some lead to states that were not expanded.
+    Unknown,
+    /// Some path recovers.
+    Recoverable,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Component {
+    has_loop: bool,
+    has_timed_loop: bool,
+    recoverability: Recoverability,
+    /// The most timeouts until recovery, ignoring loops.
+    timeouts: u32,
+}
+
+/// The components of a graph.
+pub(super) struct LoopSummary {
+    /// By state: its component. A step never leads to a greater one.
+    scc: Vec<u32>,
+    components: Vec<Component>,
+}
+
+impl LoopSummary {
+    pub(super) fn of(graph: &Graph<'_>) -> LoopSummary {
+        let (scc, order) = find_sccs(graph.worlds.len(), |world| graph.edges(world));
+        let count = scc.iter().max().map_or(0, |last| *last as usize + 1);
+        let mut components = vec![Component::default(); count];
+        let recovered =
+            Component { recoverability: Recoverability::Recoverable, ..Component::default() };
+        // The successors of a component come before it.
+        for world in order {
+            let number = scc[world as usize];
+            let mut own = components[number as usize];
+            if !graph.is_expanded(world) {
+                own.recoverability = Recoverability::Unknown;
+            }
+            for edge in graph.edges(world) {
+                let to = edge.to().map(|to| scc[to as usize]);
+                if to == Some(number) {
+                    own.has_loop = true;
+                    own.has_timed_loop |= edge.fires();
+                } else {
+                    let next = to.map_or(recovered, |to| components[to as usize]);
+                    own.recoverability = own.recoverability.max(next.recoverability);
+                    own.timeouts = own.timeouts.max(next.timeouts + u32::from(edge.fires()));
+                }
+            }
+            components[number as usize] = own;
+        }
+        LoopSummary { scc, components }
+    }
+
+    fn component(&self, world: u32) -> Component {
+        self.components[self.scc[world as usize] as usize]
+    }
+
+    pub(super) fn recoverability(&self, world: u32) -> Recoverability {
+        self.component(world).recoverability
+    }
+
+    /// Returns the most timeouts on any path without loops.
+    pub(super) fn timeouts(&self) -> u32 {
+        self.components.iter().map(|component| component.timeouts).max().unwrap_or(0)
+    }
+
+    /// Whether a state lies on a loop on which a timer fires. Unless it withholds a deferred
+    /// message, such a loop is fair, because timers fire only when nothing else is enabled.
+    pub(super) fn is_on_timed_loop(&self, world: u32) -> bool {
+        self.component(world).has_timed_loop
+    }
+
+    /// Notes that the timed loops through a state need not be fair.
+    pub(super) fn clear_timed_loop(&mut self, world: u32) {
+        self.components[self.scc[world as usize] as usize].has_timed_loop = false;
+    }
+
+    /// Returns the states of each component that has loops. Those with timeouts are left out unless
+    /// `with_timed` is set.
+    pub(super) fn looping_components(&self, with_timed: bool) -> Vec<Vec<u32>> {
+        let mut members: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
+        for (world, &scc) in (0..).zip(&self.scc) {
+            let component = self.components[scc as usize];
+            if component.has_loop && (with_timed || !component.has_timed_loop) {
+                members.entry(scc).or_default().push(world);
+            }
+        }
+        members.into_values().collect()
+    }
+
+    /// Returns the states of a shortest loop through `first` on which a timer fires, `first` first.
+    pub(super) fn timed_loop(&self, graph: &Graph<'_>, first: u32) -> Option<Vec<u32>> {
+        let own = self.scc[first as usize];
+        let mut parents: IndexMap<(u32, bool), (u32, bool), FxBuildHasher> = IndexMap::default();
+        let mut queue = VecDeque::from([(first, false)]);
+        while let Some(current) = queue.pop_front() {
+            interrupt::poll();
+            let within = |edge: &&Edge| edge.to().is_some_and(|to| self.scc[to as usize] == own);
+            for edge in graph.edges(current.0).iter().filter(within) {
+                let next =
+                    (edge.to().expect("a state of the same component"), current.1 || edge.fires());
+                if next == (first, true) {
+                    let mut found = vec![current.0];
+                    let mut back = current;
+                    while back != (first, false) {
+                        back = parents[&back];
+                        found.push(back.0);
+                    }
+                    found.reverse();
+                    return Some(found);
+                }
+                if next != (first, false) && !parents.contains_key(&next) {
+                    parents.insert(next, current);
+                    queue.push_back(next);
+                }
+            }
+        }
+        None
+    }
+}
+
+/// Returns the components with loops that remain if only `members`, which are sorted, may be
+/// visited.
+pub(super) fn components_within(graph: &Graph<'_>, members: &[u32]) -> Vec<Vec<u32>> {
+    let inner = |world: &u32| -> Vec<Edge> {
+        let indices =
+            graph.edges(*world).iter().filter_map(|it| members.binary_search(&it.to()?).ok());
+        indices.map(|index| Edge::new(index as u32, false)).collect()
+    };
+    let edges: Vec<Vec<Edge>> = members.iter().map(inner).collect();
+    let (scc, _) = find_sccs(members.len(), |index| &edges[index as usize]);
+    let mut components: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
+    for (index, &world) in members.iter().enumerate() {
+        if edges[index].iter().filter_map(|it| it.to()).any(|to| scc[to as usize] == scc[index]) {
+            components.entry(scc[index]).or_default().push(world);
+        }
+    }
+    components.into_values().collect()
+}
+
+/// Finds the strongly connected components of a graph (Tarjan, "Depth-first search and linear graph
+/// algorithms", 1972). Returns the component of each state, and all states ordered by component.
+fn find_sccs<'e>(count: usize, edges: impl Fn(u32) -> &'e [Edge]) -> (Vec<u32>, Vec<u32>) {
+    const UNVISITED: u32 = u32::MAX;
+    let (mut number, mut low) = (vec![UNVISITED; count], vec![0; count]);
+    let (mut scc, mut order) = (vec![UNVISITED; count], Vec::with_capacity(count));
+    let (mut stack, mut path, mut next, mut scc_count) = (Vec::new(), Vec::new(), 0, 0);
+    for root in 0..count as u32 {
+        if number[root as usize] != UNVISITED {
+            continue;
+        }
+        path.push((root, 0));
+        while let Some((world, edge)) = path.pop() {
+            interrupt::poll();
+            let index = world as usize;
+            if number[index] == UNVISITED {
+                (number[index], low[index]) = (next, next);
+                next += 1;
+                stack.push(world);
+            }
+            let mut rest = edges(world).iter().enumerate().skip(edge);
+            let unvisited = rest.find_map(|(edge, to)| {
+                let to = to.to()?;
+                if number[to as usize] == UNVISITED {
+                    return Some((edge, to));
+                }
+                if scc[to as usize] == UNVISITED {
+                    low[index] = low[index].min(low[to as usize]);
+                }
+                None
+            });
+            if let Some((edge, to)) = unvisited {
+                // This edge is examined again after its target has been visited.
+                path.extend([(world, edge), (to, 0)]);
+                continue;
+            }
+            if low[index] == number[index] {
+                let first = stack.iter().rposition(|other| *other == world).expect("on the stack");
+                for member in stack.drain(first..) {
+                    scc[member as usize] = scc_count;
+                    order.push(member);
+                }
+                scc_count += 1;
+            }
+        }
+    }
+    (scc, order)
+}

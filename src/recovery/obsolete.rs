@@ -1,0 +1,161 @@
+//! Delivers obsolete messages ([`Protocol::ignores`]) at once, instead of in every order.
+//!
+//! Such a delivery is checked to have no effect, so a counterexample is a real run whatever the
+//! protocol claims. A pass also needs the message to have no effect at any later time, which
+//! `verify_obsolete` proves.
+
+use std::collections::btree_map::{BTreeMap, Entry};
+
+use indexmap::IndexMap;
+use rustc_hash::FxBuildHasher;
+
+use crate::protocol::Protocol;
+use crate::protocol::mailbox::Links;
+use crate::recovery::interned::{InFlightPayload, InternedParts, Key, RecoveryAction};
+
+pub(super) struct ObsoleteCache {
+    /// Whether obsolete messages are delivered at once. On FIFO links they wait their turn.
+    pub(super) are_flushed: bool,
+    /// By node and message: whether it is delivered at once.
+    pub(super) known: IndexMap<(u32, u32), bool, FxBuildHasher>,
+}
+
+impl ObsoleteCache {
+    pub(super) fn new(links: Links) -> ObsoleteCache {
+        ObsoleteCache { are_flushed: links != Links::Fifo, known: IndexMap::default() }
+    }
+}
+
+impl InternedParts<'_> {
+    /// Whether the protocol claims that the node ignores the message.
+    pub(super) fn is_obsolete(&self, node: u32, message_id: u32) -> bool {
+        let (me, node) = self.node_of(node);
+        let InFlightPayload::Message { from, message } =
+            &self.messages[message_id as usize].payload
+        else {
+            return false;
+        };
+        self.scenario.protocol.ignores(*me, &node.state, *from, message)
+    }
+
+    fn can_receive(&self, node: u32, message: u32) -> bool {
+        self.node_of(node).1.up && !self.defers(node, message)
+    }
+
+    fn does_nothing(&mut self, node: u32, message: u32) -> bool {
+        self.call(node, RecoveryAction::Deliver(message)).iter().all(|outcome| {
+            outcome.node == node
+                && outcome.choices.is_empty()
+                && outcome.messages.is_empty()
+                && outcome.panicked.is_none()
+                && outcome.kept.iter().all(Option::is_some)
+        })
+    }
+
+    /// Whether the message is delivered to the node at once.
+    pub(crate) fn is_flushed(&mut self, node: u32, message: u32) -> bool {
+        if let Some(known) = self.obsolete.known.get(&(node, message)) {
+            return *known;
+        }
+        let flushed = self.is_obsolete(node, message)
+            && self.can_receive(node, message)
+            && self.does_nothing(node, message);
+        self.obsolete.known.insert((node, message), flushed);
+        flushed
+    }
+
+    /// Removes the obsolete messages from a state and returns them. Considers only those that
+    /// `may_be_new` accepts, given the receiver's index and the message.
+    pub(super) fn flush(
+        &mut self,
+        key: &mut Key,
+        may_be_new: impl Fn(usize, u32) -> bool,
+    ) -> Vec<u32> {
+        let (mut flushed, mut index) = (Vec::new(), key.len() - self.in_flight(key).len());
+        while self.obsolete.are_flushed && index < key.len() {
+            let to = self.receiver(key[index]).index();
+            if may_be_new(to, key[index]) && self.is_flushed(key[to], key[index]) {
+                flushed.push(key.remove(index));
+            } else {
+                index += 1;
+            }
+        }
+        flushed
+    }
+
+    /// Like [`flush`](Self::flush), but returns `None` if a message was never tried on its node.
+    pub(super) fn cached_flush(
+        &self,
+        key: &mut Key,
+        may_be_new: impl Fn(usize, u32) -> bool,
+    ) -> Option<()> {
+        let mut index = key.len() - self.in_flight(key).len();
+        while self.obsolete.are_flushed && index < key.len() {
+            let to = self.receiver(key[index]).index();
+            if may_be_new(to, key[index]) && *self.obsolete.known.get(&(key[to], key[index]))? {
+                key.remove(index);
+            } else {
+                index += 1;
+            }
+        }
+        Some(())
+    }
+
+    /// Returns each node with each message that was delivered to it at once.
+    pub(crate) fn flushed(&self) -> Vec<(u32, u32)> {
+        self.obsolete.known.iter().filter(|(_, flushed)| **flushed).map(|(pair, _)| *pair).collect()
+    }
+
+    /// Proves that, in every local state of the search, each of these messages has no effect if it
+    /// is claimed obsolete, and that every handler call keeps the claim.
+    ///
+    /// # Errors
+    /// Describes the claim that fails.
+    pub(crate) fn verify_obsolete(&mut self, messages: &[u32]) -> Result<(), String> {
+        let mut by_receiver = vec![Vec::new(); self.scenario.nodes];
+        for &message in messages {
+            by_receiver[self.receiver(message).index()].push(message);
+        }
+        for messages in &mut by_receiver {
+            messages.sort_unstable();
+            messages.dedup();
+        }
+        // By local state: a bit for each message to its node, set if that is claimed obsolete.
+        let mut claims: BTreeMap<u32, Vec<u64>> = BTreeMap::new();
+        for (before, action) in self.calls() {
+            let messages = &by_receiver[self.node_of(before).0.index()];
+            for outcome in self.outcomes(before, action).iter().filter(|it| it.panicked.is_none()) {
+                for node in [before, outcome.node] {
+                    if let Entry::Vacant(unknown) = claims.entry(node) {
+                        unknown.insert(self.claimed(node, messages)?);
+                    }
+                }
+                let mut words = claims[&before].iter().zip(&claims[&outcome.node]);
+                if words.any(|(old, new)| old & !new != 0) {
+                    let ((me, old), (_, new)) = (self.node_of(before), self.node_of(outcome.node));
+                    let (old, new) = (&old.state, &new.state);
+                    return Err(format!(
+                        "{me} ignores a message in {old:?}, but no longer in {new:?}"
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn claimed(&mut self, node: u32, messages: &[u32]) -> Result<Vec<u64>, String> {
+        let mut claimed = vec![0; messages.len().div_ceil(64)];
+        for (index, &message) in messages.iter().enumerate() {
+            if !self.is_obsolete(node, message) {
+                continue;
+            }
+            claimed[index / 64] |= 1 << (index % 64);
+            if self.can_receive(node, message) && !self.does_nothing(node, message) {
+                let step =
+                    self.step_of(node, RecoveryAction::Deliver(message)).expect("a delivery");
+                return Err(format!("`{step}` has an effect in {:?}", self.node_of(node).1.state));
+            }
+        }
+        Ok(claimed)
+    }
+}

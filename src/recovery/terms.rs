@@ -1,0 +1,463 @@
+//! Merges states that differ only in the absolute values of their terms, so that a run whose terms
+//! grow for ever is recognised as a loop. Every handler call is repeated with higher terms to check
+//! that this is sound.
+
+use std::sync::Arc;
+
+use indexmap::{IndexMap, IndexSet};
+use rustc_hash::FxBuildHasher;
+
+use crate::lists::SharedSort;
+use crate::protocol::{Protocol, TermKind, Terms};
+use crate::recovery::interned::{
+    InFlightPayload, InternedParts, Key, RecoveryAction, RecoveryOutcome,
+};
+
+/// The highest term at which the invariant is tried on a loop. It fits every integer type.
+const MAX_TERM: u64 = 127;
+
+/// The terms of nodes or of messages, by number; `None` for those that were not needed yet.
+type KnownTerms = Vec<Option<Box<[(TermKind, u64)]>>>;
+
+/// What is known about the terms of a protocol.
+#[derive(Default)]
+pub(crate) struct TermTables {
+    node_terms: KnownTerms,
+    message_terms: KnownTerms,
+    /// The same node or message with its terms changed.
+    shifted: IndexMap<(PartId, Arc<TermChange>), u32, FxBuildHasher>,
+    zero: ZeroTerm,
+    /// The handler calls that depend on the absolute values of terms, such as one that starts again
+    /// at term 1. No state may be merged from which one of them can be reached.
+    absolute: IndexSet<(u32, RecoveryAction), FxBuildHasher>,
+    merging: Merging,
+    /// Evidence that the protocol does more with terms than compare and increment them.
+    pub(crate) refuted: Option<String>,
+}
+
+/// The assumptions on which the normal form of a state depends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct TermAssumptions(ZeroTerm, Merging);
+
+/// The terms of a part of a state were not needed yet.
+struct UnknownTerms;
+
+/// Whether states with higher terms are merged at all.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum Merging {
+    #[default]
+    On,
+    /// A merged state leads to an absolute call: the search must start again.
+    Invalidated,
+    Off,
+}
+
+/// The meaning of a current term of 0. The search assumes "no term" until a handler increments 0.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum ZeroTerm {
+    /// No term. Nothing depends on that yet.
+    #[default]
+    Absent,
+    /// No term, and states were merged under that assumption.
+    Assumed,
+    /// The first term, although states were merged as if it were none: the search must start again.
+    Invalidated,
+    /// The first term.
+    First,
+    /// The first term, which has kept some state from being merged.
+    Pinned,
+}
+
+impl TermTables {
+    /// Whether states were merged that must be distinguished.
+    pub(crate) fn merged_wrongly(&self) -> bool {
+        self.zero == ZeroTerm::Invalidated || self.merging == Merging::Invalidated
+    }
+
+    /// Whether some node that was seen has terms.
+    pub(crate) fn are_declared(&self) -> bool {
+        self.node_terms.iter().flatten().any(|terms| !terms.is_empty())
+    }
+
+    pub(super) fn assumptions(&self) -> TermAssumptions {
+        TermAssumptions(self.zero, self.merging)
+    }
+
+    /// Returns what a term of 0 means once a state that has one needs lowering, and whether that
+    /// state is lowered.
+    fn lowering_with_zero(&self) -> (ZeroTerm, bool) {
+        match self.zero {
+            ZeroTerm::Absent | ZeroTerm::Assumed => (ZeroTerm::Assumed, true),
+            ZeroTerm::Invalidated => (ZeroTerm::Invalidated, false),
+            ZeroTerm::First | ZeroTerm::Pinned => (ZeroTerm::Pinned, false),
+        }
+    }
+
+    fn cached(&self, part: PartId) -> Result<&[(TermKind, u64)], UnknownTerms> {
+        let known = match part {
+            PartId::Node(node) => self.node_terms.get(node as usize),
+            PartId::Message(message) => self.message_terms.get(message as usize),
+        };
+        known.and_then(Option::as_deref).ok_or(UnknownTerms)
+    }
+
+    /// Whether a handler call depends on the absolute values of terms.
+    pub(super) fn is_absolute(&self, node: u32, action: RecoveryAction) -> bool {
+        self.absolute.contains(&(node, action))
+    }
+
+    /// Notes that a merged state leads to an absolute call.
+    pub(super) fn stop_merging(&mut self) {
+        // A misjudged term of 0 may be the only cause.
+        if self.zero != ZeroTerm::Invalidated {
+            self.merging = Merging::Invalidated;
+        }
+    }
+
+    /// Returns whether states were merged wrongly. If so, the caller must discard them.
+    pub(super) fn take_invalidated(&mut self) -> bool {
+        let was_wrong = self.merged_wrongly();
+        if self.zero == ZeroTerm::Invalidated {
+            self.zero = ZeroTerm::First;
+        }
+        if self.merging == Merging::Invalidated {
+            self.merging = Merging::Off;
+        }
+        was_wrong
+    }
+
+    /// Notes that 0 is a term like any other.
+    fn zero_is_first(&mut self) {
+        self.zero = match self.zero {
+            ZeroTerm::Absent => ZeroTerm::First,
+            ZeroTerm::Assumed => ZeroTerm::Invalidated,
+            known => known,
+        };
+    }
+
+    /// Notes that the invariant distinguishes two states that were merged.
+    pub(super) fn invariant_differs(&mut self) {
+        if matches!(self.zero, ZeroTerm::Assumed | ZeroTerm::Invalidated) {
+            return self.zero_is_first();
+        }
+        self.refuted.get_or_insert_with(|| "the invariant depends on their absolute values".into());
+    }
+
+    /// Returns what may have kept the search from recognising a loop, to be appended to a reason.
+    pub(super) fn advice(&self) -> &'static str {
+        let has_terms = self.are_declared();
+        match self.zero {
+            _ if self.merging == Merging::Off => {
+                "; states with higher terms were not merged, because a handler creates a term that \
+                 is not derived from a current one"
+            }
+            ZeroTerm::Pinned => {
+                "; a current term of 0 kept states with higher terms from being merged, because a \
+                 handler increments 0: where 0 means none, do not pass it to Terms::current"
+            }
+            _ if has_terms => "",
+            _ => "; if terms or counters grow for ever, name them in Protocol::terms_in_state",
+        }
+    }
+
+    /// Returns every node and message that was needed with other terms.
+    pub(crate) fn changes(&self) -> Vec<(PartId, Arc<TermChange>)> {
+        self.shifted.keys().cloned().collect()
+    }
+}
+
+/// A renumbering of the terms other than 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum TermChange {
+    /// Renumbers the listed terms 1, 2, and so on, and shifts the terms from the first field upward
+    /// to follow them directly.
+    Down(u64, Vec<u64>),
+    /// Adds one to this term and all higher ones.
+    Up(u64),
+}
+
+impl TermChange {
+    fn apply(&self, term: u64) -> u64 {
+        match self {
+            TermChange::Down(first, below) if term >= *first => {
+                term - first + below.len() as u64 + 1
+            }
+            TermChange::Down(_, below) => below.partition_point(|other| *other <= term) as u64,
+            TermChange::Up(first) => term + u64::from(term >= *first),
+        }
+    }
+}
+
+/// The id of a local state or a message.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum PartId {
+    Node(u32),
+    Message(u32),
+}
+
+impl InternedParts<'_> {
+    /// Returns the representative of all states that differ from this one only in the absolute
+    /// values of their terms, or `None` if this state is the representative.
+    pub(super) fn normal(&mut self, key: &[u32]) -> Option<Key> {
+        let down = self.lowering(key)?;
+        let shifted: Vec<u32> = self.parts_of(key).map(|part| self.shifted(part, &down)).collect();
+        Some(self.with_parts(key, &shifted))
+    }
+
+    /// Like [`normal`](Self::normal), but returns `None` instead of changing the tables.
+    pub(super) fn cached_normal(&self, key: &[u32]) -> Option<Option<Key>> {
+        let Some((down, has_zero)) = self.gap(key).ok()? else { return Some(None) };
+        if has_zero {
+            let (zero, is_lowered) = self.terms.lowering_with_zero();
+            if zero != self.terms.zero || !is_lowered {
+                return (zero == self.terms.zero).then_some(None);
+            }
+        }
+        let mut shifted = Vec::with_capacity(key.len());
+        for part in self.parts_of(key) {
+            shifted.push(*self.terms.shifted.get(&(part, Arc::clone(&down)))?);
+        }
+        Some(Some(self.with_parts(key, &shifted)))
+    }
+
+    /// Returns the local states of a state, and then its messages.
+    fn parts_of<'k>(&self, key: &'k [u32]) -> impl Iterator<Item = PartId> + Clone + use<'k> {
+        let nodes = key[..self.scenario.nodes].iter().map(|&node| PartId::Node(node));
+        nodes.chain(self.in_flight(key).iter().map(|&message| PartId::Message(message)))
+    }
+
+    /// Returns a state with its [parts](Self::parts_of) replaced.
+    fn with_parts(&self, key: &[u32], parts: &[u32]) -> Key {
+        let (nodes, messages) = parts.split_at(self.scenario.nodes);
+        let mut next = Key::with_capacity(key.len());
+        next.extend_from_slice(nodes);
+        next.extend_from_slice(&key[nodes.len()..key.len() - messages.len()]);
+        self.enqueue(&mut next, messages);
+        next
+    }
+
+    /// Returns the change that takes a state to its [`normal`](Self::normal) form, if it needs one.
+    pub(super) fn lowering(&mut self, key: &[u32]) -> Option<Arc<TermChange>> {
+        let (down, has_zero) = loop {
+            match self.gap(key) {
+                Ok(gap) => break gap?,
+                Err(UnknownTerms) => self.parts_of(key).for_each(|part| _ = self.terms_in(part)),
+            }
+        };
+        let mut is_lowered = true;
+        if has_zero {
+            (self.terms.zero, is_lowered) = self.terms.lowering_with_zero();
+        }
+        is_lowered.then_some(down)
+    }
+
+    /// If a state has unused terms below its current ones, returns the change that removes them,
+    /// and whether the state has a current term of 0.
+    fn gap(&self, key: &[u32]) -> Result<Option<(Arc<TermChange>, bool)>, UnknownTerms> {
+        if self.terms.merging != Merging::On {
+            return Ok(None);
+        }
+        let parts = self.parts_of(key);
+        let (mut min, mut has_zero) = (u64::MAX, false);
+        for part in parts.clone() {
+            for &(kind, term) in self.terms.cached(part)? {
+                match (kind, term) {
+                    (TermKind::Current, 0) => has_zero = true,
+                    (TermKind::Current, _) => min = min.min(term),
+                    (TermKind::Recorded, _) => {}
+                }
+            }
+        }
+        if min == 1 || min == u64::MAX {
+            return Ok(None);
+        }
+        let mut below = Vec::new();
+        for part in parts {
+            let terms = self.terms.cached(part)?.iter().map(|(_, term)| *term);
+            below.extend(terms.filter(|term| *term > 0 && *term < min));
+        }
+        below.shared_sort();
+        below.dedup();
+        let has_gap = min != below.len() as u64 + 1;
+        Ok(has_gap.then(|| (Arc::new(TermChange::Down(min, below)), has_zero)))
+    }
+
+    /// Checks that a handler gives the same result, with higher terms, when it is called with
+    /// higher terms. Tries each threshold above which terms may be higher in a state that this one
+    /// represents.
+    pub(super) fn check_terms(
+        &mut self,
+        before: u32,
+        action: RecoveryAction,
+        outcomes: &[RecoveryOutcome],
+    ) {
+        if let RecoveryAction::Lost(_) = action {
+            return;
+        }
+        let message = action.message().map(PartId::Message);
+        let mut terms = self.terms_in(PartId::Node(before)).to_vec();
+        terms.extend(message.iter().flat_map(|&message| self.terms_in(message).to_vec()));
+        let has_zero = terms.contains(&(TermKind::Current, 0));
+        terms.retain(|(_, term)| *term > 0);
+        let kind = terms.iter().filter(|(kind, _)| *kind == TermKind::Current);
+        let min = kind.map(|(_, term)| *term).min();
+        let mut from: Vec<u64> = terms.into_iter().map(|(_, term)| term).collect();
+        from.retain(|term| min.is_none_or(|min| *term <= min));
+        from.shared_sort();
+        from.dedup();
+        if self.creates_term(outcomes, min, &from)
+            || min.is_none()
+                && !from
+                    .iter()
+                    .all(|it| self.commutes(before, action, outcomes, TermChange::Up(*it)))
+        {
+            self.terms.absolute.insert((before, action));
+        }
+        if has_zero && matches!(self.terms.zero, ZeroTerm::Absent | ZeroTerm::Assumed) {
+            // A handler that makes 1 from 0 does so however high the other terms are.
+            let mut thresholds = [1].iter().chain(from.iter().filter(|first| **first > 1));
+            if thresholds
+                .all(|first| self.commutes(before, action, outcomes, TermChange::Up(*first)))
+            {
+                return;
+            }
+            self.terms.zero_is_first();
+        }
+        for first in from.into_iter().filter(|_| min.is_some()) {
+            if self.terms.refuted.is_none()
+                && !self.commutes(before, action, outcomes, TermChange::Up(first))
+            {
+                let state = &self.node_of(before).1.state;
+                let step = self.step_of(before, action).expect("a handler was called for it");
+                let reason = format!("`{step}` behaves differently in {state:?} with higher terms");
+                self.terms.refuted = Some(reason);
+            }
+        }
+    }
+
+    /// Whether a handler returns a term below `min`, the lowest current one that it was given. It
+    /// may only keep a record of such a term if that is in `given`.
+    fn creates_term(
+        &mut self,
+        outcomes: &[RecoveryOutcome],
+        min: Option<u64>,
+        given: &[u64],
+    ) -> bool {
+        let is_fresh = |&(kind, term): &(TermKind, u64)| {
+            term > 0
+                && min.is_none_or(|min| term < min)
+                && (kind == TermKind::Current || !given.contains(&term))
+        };
+        outcomes.iter().any(|outcome| {
+            let messages = outcome.messages.iter().map(|&message| PartId::Message(message));
+            let mut parts = messages.chain([PartId::Node(outcome.node)]);
+            parts.any(|part| self.terms_in(part).iter().any(is_fresh))
+        })
+    }
+
+    /// Raises the terms of these nodes by one, unless they have none or one has reached
+    /// [`MAX_TERM`].
+    pub(super) fn raise(&mut self, nodes: &mut [u32]) -> bool {
+        let highest = |node: &u32| self.terms_in(PartId::Node(*node)).iter().map(|it| it.1).max();
+        let highest = nodes.iter().filter_map(highest).max();
+        let can_raise = highest.is_some_and(|highest| (1..MAX_TERM).contains(&highest));
+        for node in nodes.iter_mut().filter(|_| can_raise) {
+            *node = self.map_terms(PartId::Node(*node), &mut |_, term| term + u64::from(term > 0));
+        }
+        can_raise
+    }
+
+    fn terms_in(&mut self, part: PartId) -> &[(TermKind, u64)] {
+        let (known, number) = self.known_terms(part);
+        if !matches!(known.get(number), Some(Some(_))) {
+            let terms = self.terms_of(part);
+            let (known, number) = self.known_terms(part);
+            known.resize(known.len().max(number + 1), None);
+            known[number] = Some(terms);
+        }
+        let (known, number) = self.known_terms(part);
+        known[number].as_deref().expect("terms that are known")
+    }
+
+    fn known_terms(&mut self, part: PartId) -> (&mut KnownTerms, usize) {
+        match part {
+            PartId::Node(node) => (&mut self.terms.node_terms, node as usize),
+            PartId::Message(message) => (&mut self.terms.message_terms, message as usize),
+        }
+    }
+
+    fn terms_of(&mut self, part: PartId) -> Box<[(TermKind, u64)]> {
+        // A node that never restarts does not increment its terms.
+        let is_up = match part {
+            PartId::Node(node) => {
+                self.nodes[node as usize].1.up || self.scenario.faults.restarts > 0
+            }
+            PartId::Message(_) => true,
+        };
+        let mut terms = Vec::new();
+        self.map_terms(part, &mut |kind, term| {
+            terms.push((if is_up { kind } else { TermKind::Recorded }, term));
+            term
+        });
+        terms.into()
+    }
+
+    /// Returns the id of a local state or a message after its terms are renumbered.
+    pub(crate) fn shifted(&mut self, part: PartId, change: &Arc<TermChange>) -> u32 {
+        if let Some(known) = self.terms.shifted.get(&(part, Arc::clone(change))) {
+            return *known;
+        }
+        let shifted =
+            self.map_terms(part, &mut |_, term| if term == 0 { 0 } else { change.apply(term) });
+        self.terms.shifted.insert((part, Arc::clone(change)), shifted);
+        shifted
+    }
+
+    /// Maps the terms of a local state or a message through `f`, and returns the id of the
+    /// result.
+    fn map_terms(&mut self, part: PartId, f: &mut dyn FnMut(TermKind, u64) -> u64) -> u32 {
+        let protocol = &self.scenario.protocol;
+        match part {
+            PartId::Node(number) => {
+                let (me, mut node) = self.nodes[number as usize].clone();
+                protocol.terms_in_state(&mut node.make_mut().state, &mut Terms(f));
+                self.nodes.insert_full((me, node)).0 as u32
+            }
+            PartId::Message(number) => {
+                let mut message_id = self.messages[number as usize].clone();
+                if let InFlightPayload::Message { message, .. } = &mut message_id.payload {
+                    protocol.terms_in_message(message, &mut Terms(f));
+                }
+                self.messages.insert_full(message_id).0 as u32
+            }
+        }
+    }
+
+    /// Whether renumbering the terms before a handler call has the same result as renumbering them
+    /// afterwards.
+    fn commutes(
+        &mut self,
+        before: u32,
+        action: RecoveryAction,
+        outcomes: &[RecoveryOutcome],
+        change: TermChange,
+    ) -> bool {
+        let change = Arc::new(change);
+        let node = self.shifted(PartId::Node(before), &change);
+        let message =
+            action.message().map(|message| self.shifted(PartId::Message(message), &change));
+        let action = action.with_message(|_| message.expect("it is about one"));
+        let repeated = self.call(node, action);
+        let mut commutes = repeated.len() == outcomes.len();
+        for (one, repeated) in outcomes.iter().zip(&repeated) {
+            let messages =
+                one.messages.iter().map(|&message| self.shifted(PartId::Message(message), &change));
+            let messages: Vec<u32> = messages.collect();
+            let node = self.shifted(PartId::Node(one.node), &change);
+            commutes &= (&one.choices, &one.kept) == (&repeated.choices, &repeated.kept)
+                && one.panicked.is_some() == repeated.panicked.is_some()
+                && (node, &messages) == (repeated.node, &repeated.messages);
+        }
+        commutes
+    }
+}

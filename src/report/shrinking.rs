@@ -1,0 +1,151 @@
+//! Turns a violation into a shrunk counterexample and the scenario that it replays in.
+
+use crate::counterexample::{Counterexample, FoundBy};
+use crate::explore::{Exploration, Found};
+use crate::observer::{GRACE, Observer};
+use crate::scenario::invariant::Violation;
+use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink, shrink_run};
+use crate::simulate::{Failure, Rerun, RunId, StallKind};
+use crate::system::behaviour::LivenessViolation;
+use crate::system::handler_result::replace_cause;
+use crate::system::untyped::{AnyScenario, AnyStep};
+
+/// Returns the counterexample of a violation found by exploration. A breadth-first search from the
+/// initial state finds a shortest one; after a prefix or waypoints it has to be shrunk.
+pub(crate) fn from_violation(
+    scenario: &AnyScenario,
+    explored: &Exploration,
+    found: &Found,
+    observer: &mut dyn Observer,
+) -> (AnyScenario, Counterexample) {
+    let violation = Violation { invariant: found.invariant.clone(), reason: found.reason.clone() };
+    let trace = found.trace.clone();
+    if explored.begun_at == 0 {
+        // Other counterexamples of the same invariant may be longer.
+        let same_invariant = explored.found.iter().filter(|one| one.invariant == found.invariant);
+        let shortest = same_invariant.map(|one| one.trace.len()).min();
+        // Only the prefix of a lasso is a shortest one.
+        let is_lasso = LivenessViolation::of(scenario, &trace, Some(&found.invariant)).is_some();
+        let minimality =
+            match !is_lasso && shortest.is_none_or(|shortest| found.trace.len() <= shortest) {
+                true => Minimality::Shortest { within: scenario.in_words() },
+                false => Minimality::AsFound,
+            };
+        let file = Counterexample::new(scenario, trace, violation, FoundBy::Explore, minimality);
+        return (scenario.clone(), file);
+    }
+    observer.found(&format!("`{}` is violated", found.invariant));
+    let (target, found_by, effort) = (&found.invariant, FoundBy::Explore, Effort::default());
+    match minimize_trace((scenario, &trace, target), None, found_by.clone(), effort, observer) {
+        Ok(shrunk) => (shrunk.scenario, shrunk.file),
+        Err(_) => {
+            let file =
+                Counterexample::new(scenario, trace, violation, found_by, Minimality::AsFound);
+            (scenario.clone(), file)
+        }
+    }
+}
+
+/// A counterexample with the statistics of shrinking it.
+pub(crate) struct Minimized {
+    /// The scenario that it replays in.
+    pub(crate) scenario: AnyScenario,
+    /// The counterexample.
+    pub(crate) file: Counterexample,
+    /// The number of steps before shrinking.
+    pub(crate) before: usize,
+    /// The number of replays and runs that shrinking took.
+    pub(crate) tries: u64,
+    /// The size after each stage.
+    pub(crate) stages: Vec<Stage>,
+}
+
+/// Shrinks a trace that violates an invariant.
+pub(crate) fn minimize_trace(
+    (scenario, trace, invariant): (&AnyScenario, &[AnyStep], &str),
+    origin: Option<&Origin>,
+    found_by: FoundBy,
+    effort: Effort,
+    observer: &mut dyn Observer,
+) -> Result<Minimized, String> {
+    let Shrunk { scenario, trace, violation, minimality, before, tries, stages } =
+        shrink(scenario, trace, invariant, origin, effort, observer)?;
+    let file = Counterexample::new(&scenario, trace, violation, found_by, minimality);
+    Ok(Minimized { scenario, file, before, tries, stages })
+}
+
+/// Simplifies the plan of a run that misses its progress goal.
+pub(crate) fn minimize_run(
+    (scenario, origin, goal): (&AnyScenario, &Origin, &str),
+    found_by: FoundBy,
+    effort: Effort,
+    observer: &mut dyn Observer,
+) -> Result<Minimized, String> {
+    let ShrunkRun { scenario, run, violation, minimality, before, tries, stages } =
+        shrink_run(scenario, origin, goal, effort, observer)?;
+    let file = Counterexample::of_run(&scenario, run, violation, found_by, minimality);
+    Ok(Minimized { scenario, file, before, tries, stages })
+}
+
+/// Returns the counterexample of a failed run, shrunk if an effort is given: its steps, or the run
+/// itself if it stalled. Returns `None` if a handler is nondeterministic or the run was not
+/// recorded.
+pub(crate) fn from_failure(
+    scenario: &AnyScenario,
+    failure: &Failure,
+    effort: Option<Effort>,
+    observer: &mut dyn Observer,
+) -> Option<Minimized> {
+    let Failure { seed, run, plan, violation, trace, replays, stalls, .. } = failure;
+    if !replays && !stalls {
+        return None;
+    }
+    observer.found(&format!("{} violates `{}`", RunId::of(*run), violation.invariant));
+    let found_by = FoundBy::Simulate { seed: *seed, run: *run };
+    let origin = Origin { seed: *seed, run: *run, plan: plan.clone() };
+    let target = violation.invariant.as_str();
+    let shrunk = effort.and_then(|effort| match stalls {
+        true => minimize_run((scenario, &origin, target), found_by.clone(), effort, observer).ok(),
+        false => {
+            let input = (scenario, &trace[..], target);
+            minimize_trace(input, Some(&origin), found_by.clone(), effort, observer).ok()
+        }
+    });
+    let mut shrunk = shrunk.or_else(|| unshrunk(scenario, failure, found_by, observer))?;
+    if let Some(reason) = replace_cause(&violation.reason, &shrunk.file.reason) {
+        shrunk.file.reason = reason;
+    }
+    Some(shrunk)
+}
+
+/// Returns the counterexample of a failed run without shrinking it.
+fn unshrunk(
+    scenario: &AnyScenario,
+    failure: &Failure,
+    found_by: FoundBy,
+    observer: &dyn Observer,
+) -> Option<Minimized> {
+    let (violation, minimality) = (failure.violation.clone(), Minimality::AsFound);
+    let file = if failure.stalls {
+        let (streams, goal) = ((failure.seed, failure.run), &violation.invariant);
+        let repeated = observer.interrupt(GRACE).run(|| {
+            let (rerun, _) = Rerun::failing(scenario, &failure.plan, streams, goal)?;
+            Some(Rerun { later: rerun.later(scenario, goal), ..rerun })
+        });
+        let rerun = repeated.unwrap_or_else(|_| {
+            let (plan, steps) = (failure.plan.clone(), failure.trace.len() as u64);
+            Some(Rerun {
+                seed: failure.seed,
+                run: failure.run,
+                plan,
+                steps,
+                later: StallKind::Unknown,
+            })
+        })?;
+        Counterexample::of_run(scenario, rerun, violation, found_by, minimality)
+    } else {
+        Counterexample::new(scenario, failure.trace.clone(), violation, found_by, minimality)
+    };
+    let (scenario, before) = (scenario.clone(), failure.trace.len());
+    Some(Minimized { scenario, file, before, tries: 0, stages: Vec::new() })
+}

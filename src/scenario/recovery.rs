@@ -1,0 +1,67 @@
+//! The assumptions under which recovery is checked.
+
+use crate::protocol::Protocol;
+use crate::protocol::mailbox::Links;
+use crate::scenario::Scenario;
+
+/// The fairness assumptions and limits that apply after faults stop; see
+/// [`Invariant::recovers`](crate::Invariant::recovers).
+///
+/// Start from the default: `RecoveryConfig { overtaken: 5, ..Calm::default() }`.
+#[doc(alias("fairness", "GST"))]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RecoveryConfig {
+    /// A timer that stays set fires before more than this many timeouts of other timers have
+    /// overtaken it. Setting it again resets the count.
+    pub overtaken: u8,
+    /// A run is followed for this many timeouts, and for 100 times as many steps. If it has not
+    /// recovered by then, the check is inconclusive.
+    pub timeouts: u16,
+}
+
+impl RecoveryConfig {
+    /// Returns the number of steps for which a run is followed.
+    pub(crate) fn steps(self) -> u32 {
+        100 * u32::from(self.timeouts)
+    }
+}
+
+impl Default for RecoveryConfig {
+    /// Returns `RecoveryConfig { overtaken: 3, timeouts: 30 }`.
+    fn default() -> RecoveryConfig {
+        RecoveryConfig { overtaken: 3, timeouts: 30 }
+    }
+}
+
+/// The settings of one recovery invariant.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct RecoveryRules {
+    pub(crate) config: RecoveryConfig,
+    /// Set by [`Invariant::recovers_despite_loss`](crate::Invariant::recovers_despite_loss).
+    pub(crate) despite_loss: bool,
+}
+
+impl RecoveryRules {
+    /// Whether all messages in flight may be lost at the moment when faults stop.
+    pub(crate) fn may_lose_all<P: Protocol>(self, scenario: &Scenario<P>) -> bool {
+        scenario.allows_implicit_loss() && (self.despite_loss || scenario.links == Links::Set)
+    }
+
+    /// Whether a message may be lost because it reaches its node before the node restarts.
+    pub(crate) fn may_lose_while_down<P: Protocol>(self, scenario: &Scenario<P>) -> bool {
+        self.despite_loss || scenario.links == Links::Set || scenario.faults.drops > 0
+    }
+
+    /// Describes the cases that a search covers, for the verdict.
+    pub(crate) fn cases<P: Protocol>(self, scenario: &Scenario<P>) -> &'static str {
+        if scenario.protocol.as_transitions().is_some() {
+            ""
+        } else if self.may_lose_all(scenario) {
+            ", with the messages in flight delivered or all lost"
+        } else if scenario.faults.drops > 0 {
+            ", with the messages in flight delivered or lost within the budget of drops"
+        } else {
+            ", with the messages in flight delivered"
+        }
+    }
+}

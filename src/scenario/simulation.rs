@@ -1,0 +1,382 @@
+//! The settings of a simulation: its duration, kinds of fault and workload.
+
+use crate::protocol::mailbox::Links;
+use crate::protocol::time::{Span, Units};
+use crate::protocol::{ClientId, Protocol};
+use crate::scenario::budget::Faults;
+use crate::scenario::invariant::Goal;
+use crate::scenario::{Scenario, To};
+
+/// Returns a client's request with the given number (from 0) and its target, or `None` if the
+/// client is done.
+pub type ClientRequest<P> = fn(&P, ClientId, u32) -> Option<(To, <P as Protocol>::Input)>;
+
+/// Returns the client and the request number (from 0) that an event answers, if any.
+pub type Answered<P> = fn(&<P as Protocol>::Event) -> Option<(ClientId, u32)>;
+
+/// A named counter of the events that match a predicate.
+pub type Count<P> = (&'static str, fn(&<P as Protocol>::Event) -> bool);
+
+/// The fault and workload settings of a simulation; see [`Scenario::simulation`].
+///
+/// A run has two phases. In the *fault phase*, random faults are injected. In the *recovery phase*,
+/// the faults have stopped and the [progress goal](SimulationConfig::progress) must be reached.
+#[doc(alias("nemesis", "Storm"))]
+#[derive(Clone, Debug)]
+pub struct SimulationConfig<P: Protocol> {
+    /// The maximum length of the fault phase. Runs with a high request rate are shorter, down to a
+    /// sixth of this, so that they cost about as much to simulate as the others.
+    pub stormy: Span,
+    /// The maximum length of the recovery phase. It ends when the progress goal is reached.
+    pub healed: Span,
+    /// The maximum number of steps in a run. A run that exceeds it is cut off, which makes the
+    /// simulation inconclusive.
+    pub steps: u64,
+    /// The kinds of fault that a run may inject.
+    pub kinds: FaultKinds,
+    /// Whether `kinds` was set by [`SimulationConfig::fault_kinds`]. If not, the kinds are derived from the
+    /// scenario; see [`Scenario::simulated_faults`].
+    pub named: bool,
+    /// How many nodes stay available despite faults. A hand-written plan must respect this too.
+    pub keeps: MinAvailable,
+    /// The maximum number of clients. Each run picks a random number up to this.
+    pub clients: u8,
+    /// Generates the requests of clients. If `None`, they send the inputs given to
+    /// [`Scenario::client`].
+    pub request: Option<ClientRequest<P>>,
+    /// Whether a client starts again after its last input. If `None`, it does unless the kinds of
+    /// fault were set other than by [`SimulationConfig::fault_kinds`].
+    pub repeats: Option<bool>,
+    /// A random mix of operations, as an alternative to `request`.
+    pub operations: Option<Operations<P>>,
+    /// Matches events to requests; see [`SimulationConfig::answered()`].
+    pub answered: Option<Answered<P>>,
+    /// A goal that must be reached after faults stop; see [`SimulationConfig::progress()`].
+    pub progress: Option<Goal<P>>,
+    /// Counters of events, which are reported with the faults and requests.
+    pub counts: Vec<Count<P>>,
+}
+
+impl<P: Protocol> Default for SimulationConfig<P> {
+    fn default() -> Self {
+        SimulationConfig {
+            stormy: 20.s(),
+            healed: 20.s(),
+            steps: 20_000_000,
+            kinds: FaultKinds::ALL,
+            named: false,
+            keeps: MinAvailable::Nothing,
+            clients: 3,
+            request: None,
+            repeats: None,
+            operations: None,
+            answered: None,
+            progress: None,
+            counts: Vec::new(),
+        }
+    }
+}
+
+impl<P: Protocol> SimulationConfig<P> {
+    /// Sets the maximum lengths of the fault phase and of the recovery phase. The default is 20
+    /// seconds of virtual time each.
+    pub fn lasts(mut self, fault_phase: Span, recovery_phase: Span) -> Self {
+        (self.stormy, self.healed) = (fault_phase, recovery_phase);
+        self
+    }
+
+    /// Sets the kinds of fault that a run may inject, regardless of the scenario's fault budget.
+    pub fn fault_kinds(mut self, kinds: FaultKinds) -> Self {
+        (self.kinds, self.named) = (kinds, true);
+        // With `None`, setting the kinds would stop clients from repeating.
+        self.repeats.get_or_insert(true);
+        self
+    }
+
+    /// Sets how many nodes stay available. Random faults that would leave fewer are skipped.
+    pub fn keeps(mut self, keeps: MinAvailable) -> Self {
+        self.keeps = keeps;
+        self
+    }
+
+    /// Sets the workload: **up to** `clients` clients, whose requests `request` generates. Each run
+    /// picks a random number of clients, so only some runs have the maximum.
+    pub fn clients(mut self, clients: u8, request: ClientRequest<P>) -> Self {
+        (self.clients, self.request) = (clients, Some(request));
+        self
+    }
+
+    /// Sets the workload: **up to** `clients` clients, which perform the operations `names` on
+    /// `keys` keys.
+    ///
+    /// Each run picks a random mix and timing of operations, what clients do when there is no
+    /// answer, and whether they wait for an answer before the next request.
+    pub fn operations(
+        mut self,
+        clients: u8,
+        names: &'static [&'static str],
+        keys: u32,
+        request: OperationRequest<P>,
+    ) -> Self {
+        self.clients = clients;
+        self.operations = Some(Operations { names, keys: keys.max(1), request });
+        self
+    }
+
+    /// Sets whether clients repeat the inputs given to [`Scenario::client`]. By default they do.
+    ///
+    /// Pass `false` if each input may occur only once, for example because a monitor identifies
+    /// commands by their values.
+    pub fn repeats(mut self, repeats: bool) -> Self {
+        self.repeats = Some(repeats);
+        self
+    }
+
+    /// Whether the requests are generated, and not taken from [`Scenario::client`].
+    pub(crate) fn generates_requests(&self) -> bool {
+        self.request.is_some() || self.operations.is_some()
+    }
+
+    /// Makes clients wait for answers. `answered` returns the request that an event answers.
+    ///
+    /// A client then retries its request, at any permitted node, until it gets an answer or gives
+    /// up. By default a client does not retry a request that a node has accepted.
+    pub fn answered(mut self, answered: Answered<P>) -> Self {
+        self.answered = Some(answered);
+        self
+    }
+
+    /// Sets a goal that must be reached after faults stop. Reaching it earlier does not count.
+    ///
+    /// A goal on observations must be observed in the recovery phase. A goal on nodes must hold
+    /// after a step of that phase, or at its end.
+    pub fn progress(mut self, goal: Goal<P>) -> Self {
+        self.progress = Some(goal);
+        self
+    }
+
+    /// Counts the events for which `matches` returns `true`. `name` is a plural noun, such as
+    /// `"restores"`.
+    pub fn counts(mut self, name: &'static str, matches: fn(&P::Event) -> bool) -> Self {
+        self.counts.push((name, matches));
+        self
+    }
+}
+
+/// A randomly generated operation, which [`Operations::request`] turns into an input.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct SampledOperation {
+    /// The client. Each outstanding request has a client of its own.
+    pub client: ClientId,
+    /// The number of the request at this client, from 0. A retry keeps its number, unless it is
+    /// sent as a new request.
+    pub number: u32,
+    /// The operation: one of [`Operations::names`].
+    pub operation: &'static str,
+    /// The key, from 0.
+    pub key: u32,
+}
+
+/// Returns the input for an operation and its target, or `None` if the client is done.
+pub type OperationRequest<P> = fn(&P, &SampledOperation) -> Option<(To, <P as Protocol>::Input)>;
+
+/// The operations that simulated clients perform; see [`SimulationConfig::operations()`].
+#[derive(Clone, Debug)]
+pub struct Operations<P: Protocol> {
+    /// The names of the operations.
+    pub names: &'static [&'static str],
+    /// The number of keys.
+    pub keys: u32,
+    /// Turns an operation into an input.
+    pub request: OperationRequest<P>,
+}
+
+/// How many nodes a simulation keeps available at all times: up, not paused, and connected to each
+/// other in both directions. Random message loss and slowness are still possible.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum MinAvailable {
+    /// Any number of nodes may be unavailable.
+    #[default]
+    Nothing,
+    /// More than half of the nodes stay available.
+    Majority,
+    /// This many nodes stay available, or all in a smaller cluster.
+    AtLeast(u8),
+}
+
+impl MinAvailable {
+    /// Returns the number of available nodes in a cluster of `nodes`.
+    pub(crate) fn of(self, nodes: u8) -> u8 {
+        match self {
+            MinAvailable::Nothing => 0,
+            MinAvailable::Majority => nodes / 2 + 1,
+            MinAvailable::AtLeast(min) => min.min(nodes),
+        }
+    }
+}
+
+/// The kinds of fault that a simulated run may inject; see [`SimulationConfig::fault_kinds`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct FaultKinds {
+    /// Messages are lost.
+    pub loss: bool,
+    /// Messages are duplicated.
+    pub duplication: bool,
+    /// The network is partitioned: an isolated node, two halves, a bridge, or a one-way cut.
+    pub partitions: bool,
+    /// Nodes pause, and then resume with stale state.
+    pub pauses: bool,
+    /// Nodes crash, and restart with their durable state.
+    pub crashes: bool,
+    /// Nodes crash, and restart with an empty disk.
+    pub wipes: bool,
+    /// Clocks are offset, drift and jump, within the skew that the scenario allows.
+    pub clocks: bool,
+    /// Partitions follow patterns: minorities, rings of majorities, flapping links.
+    pub patterns: bool,
+    /// Nodes and links are slow for a while.
+    pub slow: bool,
+    /// Nodes crash in waves: all at once, one after another, or repeatedly.
+    pub waves: bool,
+    /// Clocks stall, and are then corrected in one step or gradually.
+    pub corrections: bool,
+    /// Messages travel through a random [`Network`](crate::simulate::Network).
+    pub networks: bool,
+    /// Nodes lose power, so unsynced writes to a [`Disk`](crate::Disk) may be lost.
+    pub power: bool,
+}
+
+impl FaultKinds {
+    /// The basic kinds: loss, duplication, partitions, pauses, crashes and clocks.
+    ///
+    /// This excludes `wipes`, which few protocols survive, and the kinds from `patterns` on. Enable
+    /// those explicitly or with a [`Preset`](crate::simulate::Preset).
+    pub const ALL: FaultKinds = FaultKinds {
+        loss: true,
+        duplication: true,
+        partitions: true,
+        pauses: true,
+        crashes: true,
+        wipes: false,
+        clocks: true,
+        ..FaultKinds::NONE
+    };
+
+    /// No faults at all.
+    pub const NONE: FaultKinds = FaultKinds {
+        loss: false,
+        duplication: false,
+        partitions: false,
+        pauses: false,
+        crashes: false,
+        wipes: false,
+        clocks: false,
+        patterns: false,
+        slow: false,
+        waves: false,
+        corrections: false,
+        networks: false,
+        power: false,
+    };
+
+    /// Lists the kinds for a report: `pauses, crashes`, or `no faults`.
+    pub(crate) fn describe(self) -> String {
+        // No `..`, so that a new field is a compile error here. A network is not a fault.
+        let FaultKinds {
+            loss,
+            duplication,
+            partitions,
+            pauses,
+            crashes,
+            wipes,
+            clocks,
+            patterns,
+            slow,
+            waves,
+            corrections,
+            networks: _,
+            power,
+        } = self;
+        let kinds = [
+            (loss, "lost messages"),
+            (duplication, "duplicated messages"),
+            (partitions || patterns, "partitions"),
+            (pauses, "pauses"),
+            (slow, "slow nodes and links"),
+            (crashes || waves, "crashes"),
+            (wipes, "wiped disks"),
+            (power, "power failures"),
+            (clocks || corrections, "clock skew"),
+        ];
+        let names: Vec<&str> = kinds.iter().filter(|(on, _)| *on).map(|(_, name)| *name).collect();
+        if names.is_empty() { "no faults".to_string() } else { names.join(", ") }
+    }
+}
+
+impl<P: Protocol> Scenario<P> {
+    /// Returns the kinds of fault that simulated runs may inject: those given to
+    /// [`SimulationConfig::fault_kinds`], or else those that the scenario allows.
+    ///
+    /// - Pauses, slowness and clock skew are always allowed. They change only the order of events,
+    ///   and exploration tries every order.
+    /// - Loss, partitions, duplication and wiped disks are allowed if the [fault
+    ///   budget](Scenario::faults) or [`Links::Set`] allows them.
+    /// - Crashes are allowed if the budget has crashes. If it has no restarts, up to that many nodes
+    ///   crash and stay down.
+    ///
+    /// Invariants, goals and refinements have no effect on the result.
+    pub fn simulated_faults(&self) -> FaultKinds {
+        if self.has_explicit_kinds() {
+            return self.storm.kinds;
+        }
+        let Faults { crashes, restarts, wipes, drops, duplicates } = self.faults;
+        let any = self.links == Links::Set;
+        let (drops, duplicates) = (drops > 0 || any, duplicates > 0 || any);
+        let loses = drops && !self.lost_only_when_down;
+        let crashes = crashes > 0;
+        FaultKinds {
+            loss: loses,
+            duplication: duplicates,
+            partitions: loses,
+            pauses: true,
+            slow: true,
+            crashes,
+            power: crashes && restarts > 0,
+            wipes: crashes && wipes > 0,
+            clocks: !self.clocks.of.is_empty(),
+            ..FaultKinds::NONE
+        }
+    }
+
+    /// Whether a simulated message is lost if its receiver is down. Otherwise it waits for the
+    /// restart.
+    pub(crate) fn allows_loss(&self) -> bool {
+        let FaultKinds { loss, partitions, patterns, .. } = self.simulated_faults();
+        self.faults.drops > 0 || self.links == Links::Set || loss || partitions || patterns
+    }
+
+    /// Returns how many nodes may crash in a simulated run, if crashed nodes never restart.
+    pub(crate) fn permanent_crashes(&self) -> Option<u16> {
+        (!self.has_explicit_kinds() && self.faults.restarts == 0).then_some(self.faults.crashes)
+    }
+
+    /// Whether the kinds of fault were set explicitly.
+    pub(crate) fn has_explicit_kinds(&self) -> bool {
+        self.storm.named || self.storm.kinds != FaultKinds::ALL
+    }
+
+    /// Whether simulated clients repeat their scripts.
+    pub(crate) fn repeats(&self) -> bool {
+        let config = &self.storm;
+        !config.generates_requests()
+            && config.repeats.unwrap_or(!self.asked_once && !self.has_explicit_kinds())
+    }
+}
+
+// Former names.
+#[doc(hidden)]
+impl<P: Protocol> Scenario<P> {
+    pub fn storm_kinds(&self) -> FaultKinds {
+        self.simulated_faults()
+    }
+}

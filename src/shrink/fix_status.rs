@@ -1,0 +1,236 @@
+//! The schedules in which to look for a violation that a saved trace no longer shows.
+
+use serde::Serialize;
+
+use crate::protocol::Protocol;
+use crate::protocol::choices::Chooser;
+use crate::protocol::node::Node;
+use crate::random::{Purpose, below, stream};
+use crate::recovery::Undecided;
+use crate::scenario::budget::{BudgetUsage, Faults};
+use crate::scenario::invariant::{InvariantKind, Violation};
+use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, adapt_step};
+use crate::shrink::search::within_budget_of;
+use crate::system::replay::{replay_with, sample_step, step_in_place, without_monitors};
+use crate::system::search_state::SearchState;
+use crate::system::starts::{Start, initial_step_count};
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+
+/// The result of searching again for the violation of a saved counterexample. See
+/// [`Recheck`](crate::report::Recheck).
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[doc(alias("regression status"))]
+pub enum FixStatus {
+    /// Another run violates the same invariant.
+    StillBreaks {
+        /// How many steps it takes.
+        steps: usize,
+        /// Why the invariant does not hold then.
+        reason: String,
+    },
+    /// Exhaustive searches found no violation, neither in the whole scenario nor within bounds that
+    /// contain the saved trace.
+    Fixed {
+        /// How many states they covered.
+        states: u64,
+    },
+    /// No search could rule the violation out, and no sampled run shows it. This is not a proof.
+    FixedAsDrawn {
+        /// How many runs were sampled.
+        runs: u64,
+    },
+    /// Nothing in the trace leads to the step that cannot happen. So it is not a run of this
+    /// protocol, with or without the bug.
+    Stale,
+}
+
+/// Returns whether a search of the scenario could contain the trace: the trace fits its budgets,
+/// client scripts, prefix, depth and state constraint.
+pub(crate) fn contains(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
+    let steps = &trace[initial_step_count(trace)..];
+    let mut usage = BudgetUsage::new(scenario);
+    let mut ticks = vec![0; scenario.nodes];
+    let mut affordable = |step: &AnyStep| {
+        let allowed = match &step.act {
+            AnyAct::Input { client, input } => {
+                let sent = usage.lanes.get(usize::from(client.0));
+                let next = sent.and_then(|sent| scenario.next_input(*client, *sent));
+                next.is_some_and(|(to, next)| next == input && to.admits(step.node))
+            }
+            AnyAct::Tick => ticks.get_mut(step.node.index()).is_some_and(|ticks| {
+                *ticks += 1;
+                *ticks <= scenario.clocks.until
+            }),
+            _ => true,
+        };
+        let Ok(after) = usage.after(scenario, step) else { return false };
+        if let Some(after) = after {
+            usage = after;
+        }
+        allowed
+    };
+    let prefix = scenario.prefix.as_ref().map_or(&[][..], |(_, prefix)| prefix);
+    scenario.waypoints.is_empty()
+        && trace.starts_with(prefix)
+        && scenario.depth.is_none_or(|depth| steps.len() <= depth as usize)
+        && steps.iter().all(&mut affordable)
+        && stays_within_constraint(scenario, trace)
+}
+
+/// Returns whether the trace may depend on a [sample](crate::Outbox::sample) other than the first
+/// alternative, which no search takes.
+///
+/// A trace does not record which of its choices are samples, so only a replay can distinguish them.
+/// If the protocol samples at all, the choices of steps that no longer replay count as samples.
+pub(crate) fn may_depend_on_samples(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
+    let deviates = |step: &AnyStep| step.choices.iter().any(|taken| *taken > 0);
+    let Some(last) = trace.iter().rposition(deviates) else { return false };
+    let mut out = scenario.outbox();
+    let mut state = Start::of_trace(scenario, trace).state;
+    let mut samples = scenario.protocol.scheduled_like(&scenario.protocol).is_some();
+    let starts = initial_step_count(trace);
+    for (at, step) in trace[..=last].iter().enumerate() {
+        let replays = if at < starts {
+            out.choices.chooser = Chooser::Script(step.choices.clone());
+            let clock = scenario.initial_clock(step.node);
+            Node::try_init(&scenario.protocol, step.node, clock, &mut out).is_ok()
+                && out.choices.taken() == step.choices
+        } else {
+            step_in_place(scenario, &mut state, step, &mut out).is_ok()
+        };
+        let choices = &out.choices.recorded;
+        samples |= choices.iter().any(|choice| choice.of == 0);
+        if !replays {
+            return samples;
+        }
+        if choices.iter().any(|choice| choice.of == 0 && choice.taken > 0) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Returns whether the trace, as far as it still replays, takes no step from beyond the state
+/// constraint.
+fn stays_within_constraint(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
+    let (mut was_within, mut stays) = (true, true);
+    if scenario.boundary.is_some() {
+        replay_with(&without_monitors(scenario), trace, None, &mut |_, state| {
+            stays &= was_within;
+            was_within = state.panicked.is_some() || scenario.includes(&state.world);
+        });
+    }
+    stays
+}
+
+/// Returns the scenario with the inputs, timeouts, faults and ticks that the trace spent, and no
+/// limit on depth: after a refactoring, the same bug may take more steps.
+pub(crate) fn bounded_by(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenario {
+    let mut bounded = within_budget_of(scenario, trace);
+    // The scenario's own rules still apply, unless they would exclude the trace.
+    for rule in &scenario.timers {
+        bounded.timers.push(rule.clone());
+        if !contains(&bounded, trace) {
+            bounded.timers.pop();
+        }
+    }
+    if stays_within_constraint(scenario, trace) {
+        bounded.boundary.clone_from(&scenario.boundary);
+    }
+    // What happens after faults stop depends on which kinds of fault there are.
+    if scenario.has_invariant(InvariantKind::Recovers)
+        || scenario.has_invariant(InvariantKind::Converges)
+    {
+        let (spent, allowed) = (bounded.faults, scenario.faults);
+        bounded.faults = Faults {
+            crashes: spent.crashes.max(allowed.crashes.min(1)),
+            restarts: spent.restarts.max(allowed.restarts.min(1)),
+            wipes: spent.wipes.max(allowed.wipes.min(1)),
+            drops: spent.drops.max(allowed.drops.min(1)),
+            duplicates: spent.duplicates.max(allowed.duplicates.min(1)),
+        };
+    }
+    bounded
+}
+
+/// Returns whether the node that causes a step did anything before it, such as send the message.
+pub(crate) fn has_cause(steps: &[AnyStep], at: usize) -> bool {
+    let source = match &steps[at].act {
+        AnyAct::Deliver { from, .. }
+        | AnyAct::Drop { from, .. }
+        | AnyAct::Duplicate { from, .. } => *from,
+        _ => steps[at].node,
+    };
+    steps[..at].iter().any(|step| step.node == source)
+}
+
+/// Whether the budget allows a step of the trace. A random step may have spent its fault or sent
+/// its request.
+fn is_within_budget(scenario: &AnyScenario, state: &SearchState, step: &AnyStep) -> bool {
+    let AnyAct::Input { client, input } = &step.act else {
+        return state.check_budget(scenario, step).is_ok();
+    };
+    let sent = state.ledger.lanes[usize::from(client.0)];
+    scenario.next_input(*client, sent).is_some_and(|(_, next)| next == input)
+}
+
+/// Samples `runs` walks that follow the trace as well as they can, with random steps in between and
+/// after it. Returns the first that violates the invariant, with its steps.
+///
+/// # Errors
+/// A walk reached a state of which it is not known whether the system recovers.
+pub(crate) fn walk_near(
+    scenario: &AnyScenario,
+    steps: &[AnyStep],
+    invariant: &str,
+    runs: u64,
+) -> Result<Option<(Vec<AnyStep>, Violation)>, Undecided> {
+    let start = Start::of_trace(scenario, steps);
+    if let Some(found) = start.state.sample_failure(scenario, Some(invariant))? {
+        return Ok(Some((start.steps, found)));
+    }
+    let mut cache = DebugCache::new();
+    for run in 0..runs {
+        let mut rng = stream(0, run, Purpose::Run);
+        let mut replayer = Replayer::new(scenario, RewriteStrategy::MostSimilar, &mut cache);
+        let Start { mut state, steps: mut taken, .. } = Start::of_trace(scenario, steps);
+        let mut rest = steps[initial_step_count(steps)..].iter();
+        for _ in 0..steps.len() + steps.len() / 4 {
+            let follows = below(&mut rng, 8) > 0;
+            let next = match follows {
+                true => rest.find_map(|step| {
+                    adapt_step(scenario, &state, step, &mut replayer)
+                        .filter(|step| is_within_budget(scenario, &state, step))
+                }),
+                false => None,
+            };
+            let step = match next {
+                Some(mut step) => {
+                    state.take(scenario, &step, &mut replayer.out);
+                    step.choices = replayer.out.choices.taken();
+                    step
+                }
+                None => match sample_step(scenario, &state, &mut rng, &mut replayer.out) {
+                    Some((step, after)) => {
+                        state = after;
+                        step
+                    }
+                    None => break,
+                },
+            };
+            let found = match state.violation(scenario, Some(step.node), Some(invariant)) {
+                None => state.sample_failure(scenario, Some(invariant))?,
+                found => found,
+            };
+            taken.push(step);
+            if let Some(found) = found {
+                return Ok(Some((taken, found)));
+            }
+            if state.panicked.is_some() {
+                break;
+            }
+        }
+    }
+    Ok(None)
+}

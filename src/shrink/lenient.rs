@@ -1,0 +1,225 @@
+//! Replays a trace whose steps may no longer be enabled.
+//!
+//! Removing steps shifts the terms and indices in later messages. A step whose exact message is
+//! gone is rewritten to a message of the same kind on the same link. A step that matches nothing is
+//! skipped.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use crate::protocol::mailbox::Envelope;
+use crate::protocol::{Data, NodeId};
+use crate::scenario::invariant::{DETERMINISTIC, Violation};
+use crate::simulate::campaign::kinds::kind_of;
+use crate::system::search_state::SearchState;
+use crate::system::starts::{Start, initial_step_count};
+use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, Value};
+
+/// Which message to rewrite a step to when several match.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum RewriteStrategy {
+    /// The one most similar to the original.
+    MostSimilar,
+    /// The first, by content.
+    First,
+    /// The last, by content.
+    Last,
+}
+
+impl RewriteStrategy {
+    /// All strategies, the most promising first.
+    pub(super) const ALL: [RewriteStrategy; 3] =
+        [RewriteStrategy::MostSimilar, RewriteStrategy::First, RewriteStrategy::Last];
+
+    fn pick<'a, M: Data>(
+        self,
+        candidates: &[&'a Envelope<M>],
+        target: &M,
+        cache: &mut DebugCache<M>,
+    ) -> Option<&'a Envelope<M>> {
+        match self {
+            RewriteStrategy::MostSimilar => {
+                let target = cache.get(target);
+                let similarity = |envelope: &&&Envelope<M>| {
+                    common_affix_len(&cache.get(&envelope.message), &target)
+                };
+                candidates.iter().max_by_key(similarity).copied()
+            }
+            RewriteStrategy::First => candidates.first().copied(),
+            RewriteStrategy::Last => candidates.last().copied(),
+        }
+    }
+}
+
+/// Returns the length of the common prefix plus that of the common suffix.
+fn common_affix_len(one: &str, other: &str) -> usize {
+    let (one, other) = (one.as_bytes(), other.as_bytes());
+    let same = |(a, b): &(&u8, &u8)| a == b;
+    one.iter().zip(other).take_while(same).count()
+        + one.iter().rev().zip(other.iter().rev()).take_while(same).count()
+}
+
+/// A cache of the `Debug` output of messages. Shrinking compares the same few repeatedly, and
+/// formatting would dominate its time.
+pub(super) struct DebugCache<M>(BTreeMap<M, Rc<str>>);
+
+impl<M: Data> DebugCache<M> {
+    /// The cache is cleared at this size.
+    const CAPACITY: usize = 1 << 14;
+
+    pub(super) fn new() -> DebugCache<M> {
+        DebugCache(BTreeMap::new())
+    }
+
+    fn get(&mut self, message: &M) -> Rc<str> {
+        if let Some(text) = self.0.get(message) {
+            return Rc::clone(text);
+        }
+        if self.0.len() >= Self::CAPACITY {
+            self.0.clear();
+        }
+        let text: Rc<str> = format!("{message:?}").into();
+        self.0.insert(message.clone(), Rc::clone(&text));
+        text
+    }
+}
+
+/// The rewriting strategy and reusable buffers of a replay.
+pub(super) struct Replayer<'t> {
+    strategy: RewriteStrategy,
+    cache: &'t mut DebugCache<Value>,
+    pub(super) out: AnyOutbox,
+    /// Whether any step matched several messages.
+    pub(super) was_ambiguous: bool,
+}
+
+impl<'t> Replayer<'t> {
+    pub(super) fn new(
+        scenario: &AnyScenario,
+        strategy: RewriteStrategy,
+        cache: &'t mut DebugCache<Value>,
+    ) -> Replayer<'t> {
+        Replayer { strategy, cache, out: scenario.outbox(), was_ambiguous: false }
+    }
+}
+
+/// Replays `steps` leniently. Returns the steps taken up to a violation of the same kind as `target`,
+/// if there is one.
+pub(super) fn fails(
+    scenario: &AnyScenario,
+    steps: &[AnyStep],
+    target: &Violation,
+    replayer: &mut Replayer<'_>,
+) -> Option<(Vec<AnyStep>, Violation)> {
+    let start = Start::of_trace(scenario, steps);
+    let rest = &steps[initial_step_count(steps)..];
+    fails_from(scenario, (start.state, start.steps), rest, target, replayer)
+}
+
+/// Like [`fails`], but starts from a state and the steps that led to it.
+pub(super) fn fails_from(
+    scenario: &AnyScenario,
+    (mut state, mut taken): (SearchState, Vec<AnyStep>),
+    steps: &[AnyStep],
+    target: &Violation,
+    replayer: &mut Replayer<'_>,
+) -> Option<(Vec<AnyStep>, Violation)> {
+    if let Some(violation) = same_failure(scenario, &state, None, target) {
+        return Some((taken, violation));
+    }
+    if state.panicked.is_some() {
+        return None;
+    }
+    for step in steps {
+        let Some(mut step) = adapt_step(scenario, &state, step, replayer) else { continue };
+        state.take(scenario, &step, &mut replayer.out);
+        step.choices = replayer.out.choices.taken();
+        let node = step.node;
+        taken.push(step);
+        if let Some(violation) = same_failure(scenario, &state, Some(node), target) {
+            return Some((taken, violation));
+        }
+        if state.panicked.is_some() {
+            return None;
+        }
+    }
+    None
+}
+
+/// Returns the violation in this state that is of the same kind as `target`.
+pub(super) fn same_failure(
+    scenario: &AnyScenario,
+    state: &SearchState,
+    changed: Option<NodeId>,
+    target: &Violation,
+) -> Option<Violation> {
+    let name = Some(target.invariant.as_str());
+    let found = state
+        .violation(scenario, changed, name)
+        .or_else(|| state.sample_failure(scenario, name).ok()?);
+    found.filter(|violation| same_kind(scenario, violation, target))
+}
+
+/// Returns whether two violations have the same invariant and kind of reason.
+pub(super) fn same_kind(scenario: &AnyScenario, one: &Violation, other: &Violation) -> bool {
+    let kind = |violation: &Violation| kind_of(&violation.reason, scenario);
+    // A nondeterministic handler gives a different reason each time.
+    one.invariant == other.invariant && (one.invariant == DETERMINISTIC || kind(one) == kind(other))
+}
+
+/// Returns the step if it is enabled, or else a step with the same kind of message on the same
+/// link, if there is one.
+pub(super) fn adapt_step(
+    scenario: &AnyScenario,
+    state: &SearchState,
+    step: &AnyStep,
+    replayer: &mut Replayer<'_>,
+) -> Option<AnyStep> {
+    if state.world.possible(scenario, step).is_ok() {
+        return Some(step.clone());
+    }
+    let rewritten = |act| AnyStep { node: step.node, act, choices: step.choices.clone() };
+    let is_delivery = matches!(step.act, AnyAct::Deliver { .. });
+    let mut similar = |from: NodeId, message: &Value| {
+        let (me, protocol) = (step.node, &scenario.protocol);
+        let mailbox = state.world.mail.get(me.index())?;
+        let node = &state.world.nodes[me.index()];
+        let matching = |envelope: &&Envelope<Value>| {
+            envelope.from == from
+                && envelope.message.is_same_variant(message)
+                && (!is_delivery || node.can_receive(protocol, me, from, &envelope.message))
+        };
+        let matching: Vec<&Envelope<Value>> =
+            mailbox.deliverable(scenario.links).filter(matching).collect();
+        let envelope = match &matching[..] {
+            [] => return None,
+            [only] => only,
+            several => {
+                replayer.was_ambiguous = true;
+                replayer.strategy.pick(several, message, replayer.cache)?
+            }
+        };
+        Some(envelope.message.clone())
+    };
+    let step = match &step.act {
+        AnyAct::Deliver { from, message } => {
+            let message = similar(*from, message)?;
+            rewritten(AnyAct::Deliver { from: *from, message })
+        }
+        AnyAct::Drop { from, message } => {
+            let message = similar(*from, message)?;
+            rewritten(AnyAct::Drop { from: *from, message })
+        }
+        AnyAct::Duplicate { from, message } => {
+            let message = similar(*from, message)?;
+            rewritten(AnyAct::Duplicate { from: *from, message })
+        }
+        AnyAct::Timeout(_)
+        | AnyAct::Input { .. }
+        | AnyAct::Tick
+        | AnyAct::Crash
+        | AnyAct::Restart
+        | AnyAct::Wiped => return None,
+    };
+    state.world.possible(scenario, &step).is_ok().then_some(step)
+}

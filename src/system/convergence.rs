@@ -1,0 +1,307 @@
+//! The check of `converges`: from each reached state, one fault-free, timed, fair continuation
+//! must reach a state in which the invariant holds. It need not keep holding.
+//!
+//! A protocol that hangs violates no safety property, and `recovers` has to search every schedule.
+//! This check lies between the two. From every reached tuple of nodes it simulates *one* run
+//! without further faults: messages take [`LATENCY`], and each node samples its timer delays and
+//! choices from its own random stream. A pass therefore means "this run converges from every
+//! reached state", not "every run eventually converges".
+//!
+//! - The messages in flight at the start are lost if the scenario may lose any message
+//!   (`Scenario::allows_implicit_loss`). Otherwise, as on FIFO links or with timing assumptions that depend
+//!   on messages, only states without messages in flight are checked.
+//! - Nodes that are down restart if the scenario has restarts, and otherwise stay down. Messages
+//!   wait for the restart, unless they may be lost (`Scenario::delivers_after_restart`).
+//! - Byzantine nodes and clients are silent. A perfect failure detector (`InputGuard::About`) still
+//!   reports the nodes that are down.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::sync::Arc;
+
+use rand_chacha::ChaCha8Rng;
+use splitbrain_invariants::{InvariantError, InvariantResult, violated};
+
+use crate::protocol::choices::Chooser;
+use crate::protocol::cluster::Nodes;
+use crate::protocol::mailbox::{Deferred, Envelope};
+use crate::protocol::node::{Occurrence, try_user_code};
+use crate::protocol::shared::Shared;
+use crate::protocol::time::{Delay, Span};
+use crate::protocol::{NodeId, Outbox, Protocol};
+use crate::random::{Purpose, between, stream};
+use crate::scenario::Scenario;
+use crate::scenario::invariant::NodesFn;
+use crate::system::untyped::{
+    AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld, Value,
+    untyped_nodes, untyped_predicate,
+};
+
+/// The latency of a message in a continuation.
+const LATENCY: Span = Span::millis(10);
+/// The delay of a perfect failure detector.
+const DETECTION_DELAY: Span = Span::millis(100);
+/// The step limit of a continuation. A protocol that sends messages for ever does not converge.
+const MAX_STEPS: usize = 20_000;
+/// The seed of all continuations, fixed so that verdicts are reproducible.
+const SEED: u64 = 0x5e77;
+
+/// Checks that the continuation from `nodes` satisfies `predicate` within the given time. The error
+/// describes the last state.
+pub(crate) fn check_converges<P: Protocol>(
+    scenario: &Scenario<P>,
+    nodes: &Nodes<P>,
+    within: Span,
+    predicate: &Arc<NodesFn<P, InvariantResult>>,
+) -> InvariantResult {
+    let Err(error) = predicate(&scenario.protocol, nodes) else { return Ok(()) };
+    let nodes = untyped_nodes(nodes);
+    Continuation::new(&scenario.erased(), &nodes).check_converges(
+        within,
+        error,
+        &*untyped_predicate(predicate),
+    )
+}
+
+/// Returns whether a continuation that delivers the messages in flight satisfies `predicate` in time.
+pub(crate) fn converges_with_messages(
+    scenario: &AnyScenario,
+    world: &AnyWorld,
+    within: Span,
+    predicate: &NodesFn<AnyProtocol, InvariantResult>,
+) -> bool {
+    let mut run = Continuation::new(scenario, &world.nodes);
+    for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
+        for Envelope { from, message } in mailbox.envelopes().iter().cloned() {
+            run.schedule(LATENCY, to, ScheduledEvent::Arrive { from, message });
+        }
+    }
+    let check = || {
+        predicate(&scenario.protocol, &world.nodes)
+            .or_else(|error| run.check_converges(within, error, predicate))
+    };
+    matches!(try_user_code(check), Ok(Ok(())))
+}
+
+/// Returns the marks that the continuation from `nodes` hits, in order.
+pub(crate) fn convergence_marks(
+    scenario: &AnyScenario,
+    nodes: &AnyNodes,
+    within: Span,
+    predicate: &NodesFn<AnyProtocol, InvariantResult>,
+) -> Vec<&'static str> {
+    let mut run = Continuation::new(scenario, nodes);
+    // The result is already known, even if it is a panic.
+    let _ = try_user_code(|| match predicate(&scenario.protocol, nodes) {
+        Err(error) => run.check_converges(within, error, predicate),
+        Ok(()) => Ok(()),
+    });
+    run.marks
+}
+
+/// A scheduled event.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum ScheduledEvent {
+    Arrive { from: NodeId, message: Value },
+    Fire { timer: Value, seq: u64 },
+    Report(Value),
+    Restart,
+}
+
+/// The time in microseconds, a sequence number, the node and the event.
+type QueueEntry = Reverse<(u64, u64, NodeId, ScheduledEvent)>;
+
+struct Continuation<'a> {
+    scenario: &'a AnyScenario,
+    nodes: Vec<Shared<AnyNode>>,
+    /// The clocks at the start of the continuation.
+    clocks: Vec<Option<u64>>,
+    /// For each node: its timers, each with the sequence number of the entry that fires it.
+    timers: Vec<Vec<(Value, u64)>>,
+    /// The random numbers of each node; `None` until it needs one.
+    streams: Vec<Option<Box<ChaCha8Rng>>>,
+    queue: BinaryHeap<QueueEntry>,
+    deferred: Deferred<Value>,
+    sequence: u64,
+    now: u64,
+    out: AnyOutbox,
+    /// The marks that were hit.
+    marks: Vec<&'static str>,
+}
+
+impl<'a> Continuation<'a> {
+    fn new(scenario: &'a AnyScenario, nodes: &AnyNodes) -> Self {
+        let ids = || (0..nodes.len()).map(NodeId::at);
+        let mut run = Continuation {
+            scenario,
+            nodes: nodes.to_vec(),
+            clocks: nodes.iter().map(|node| node.clock).collect(),
+            timers: vec![Vec::new(); nodes.len()],
+            streams: vec![None; nodes.len()],
+            queue: BinaryHeap::new(),
+            deferred: Deferred::new(scenario.links),
+            sequence: 0,
+            now: 0,
+            out: Outbox::new(nodes.len()),
+            marks: Vec::new(),
+        };
+        for me in ids() {
+            let node = run.nodes[me.index()].clone();
+            if node.up {
+                node.timers
+                    .iter()
+                    .for_each(|(timer, delay)| run.set_timer(me, timer, Some(*delay)));
+            } else if scenario.faults.restarts > 0 {
+                run.schedule(DETECTION_DELAY, me, ScheduledEvent::Restart);
+            }
+        }
+        run.schedule_reports();
+        run
+    }
+
+    /// Runs until `predicate` holds or a limit is reached.
+    fn check_converges(
+        &mut self,
+        within: Span,
+        mut error: InvariantError,
+        predicate: &NodesFn<AnyProtocol, InvariantResult>,
+    ) -> InvariantResult {
+        let mut steps = 0;
+        while steps < MAX_STEPS {
+            match self.next(within.as_micros()) {
+                Some(Ok(false)) => continue,
+                Some(Ok(true)) => steps += 1,
+                Some(Err(panicked)) => return violated(panicked),
+                None => {
+                    return violated(format!(
+                        "without further faults, not within {within}: {error}"
+                    ));
+                }
+            }
+            match predicate(&self.scenario.protocol, &self.nodes) {
+                Ok(()) => return Ok(()),
+                Err(latest) => error = latest,
+            }
+        }
+        violated(format!(
+            "without further faults, not though {MAX_STEPS} things happened within {within}"
+        ))
+    }
+
+    /// Schedules the reports of a perfect failure detector about the nodes that are down.
+    fn schedule_reports(&mut self) {
+        for (to, input) in self.scenario.lanes.iter().flat_map(|script| &script.inputs) {
+            let subject =
+                self.scenario.input_subject(input).and_then(|node| self.nodes.get(node.index()));
+            if !subject
+                .is_some_and(|node| !node.up && self.scenario.guard_allows_about(input, node))
+            {
+                continue;
+            }
+            for me in (0..self.nodes.len()).map(NodeId::at).filter(|me| to.admits(*me)) {
+                self.schedule(DETECTION_DELAY, me, ScheduledEvent::Report(input.clone()));
+            }
+        }
+    }
+
+    fn schedule(&mut self, after: Span, me: NodeId, event: ScheduledEvent) {
+        self.sequence += 1;
+        self.queue.push(Reverse((self.now + after.as_micros(), self.sequence, me, event)));
+    }
+
+    /// Takes a node's random stream. The caller must put it back.
+    fn take_stream(&mut self, me: NodeId) -> Box<ChaCha8Rng> {
+        let create = || Box::new(stream(SEED, u64::from(me.0), Purpose::Run));
+        self.streams[me.index()].take().unwrap_or_else(create)
+    }
+
+    fn set_timer(&mut self, me: NodeId, timer: &Value, delay: Option<Delay>) {
+        self.timers[me.index()].retain(|(name, _)| name != timer);
+        if let Some(delay) = delay.filter(|_| self.scenario.forgery_in(timer).is_none()) {
+            let mut stream = self.take_stream(me);
+            let micros = between(&mut *stream, delay.least.as_micros(), delay.most.as_micros());
+            self.streams[me.index()] = Some(stream);
+            let seq = self.sequence + 1;
+            self.timers[me.index()].push((timer.clone(), seq));
+            self.schedule(
+                Span::micros(micros),
+                me,
+                ScheduledEvent::Fire { timer: timer.clone(), seq },
+            );
+        }
+    }
+
+    /// Processes the next event, and returns whether a handler was called, or the panic of that
+    /// handler. Returns `None` if no event is due by `end`.
+    fn next(&mut self, end: u64) -> Option<Result<bool, String>> {
+        let (nodes, protocol) = (&self.nodes, &self.scenario.protocol);
+        let can_receive = |to: NodeId, from, message: &Value| {
+            nodes[to.index()].can_receive(protocol, to, from, message)
+        };
+        if let Some(index) = self.deferred.first_ready(can_receive) {
+            let (me, from, message) = self.deferred.take(index);
+            return Some(self.handle(me, Occurrence::Message { from, message }));
+        }
+        let Reverse((time, _, me, event)) = self.queue.pop()?;
+        if time > end {
+            return None;
+        }
+        self.now = time;
+        let node = &self.nodes[me.index()];
+        let occurrence = match event {
+            ScheduledEvent::Restart => Occurrence::Restart,
+            ScheduledEvent::Arrive { .. }
+                if !node.up && !self.scenario.delivers_after_restart() =>
+            {
+                return Some(Ok(false));
+            }
+            ScheduledEvent::Fire { .. } | ScheduledEvent::Report(_) if !node.up => {
+                return Some(Ok(false));
+            }
+            ScheduledEvent::Arrive { from, message }
+                if self.deferred.is_blocked(me, from)
+                    || !node.can_receive(&self.scenario.protocol, me, from, &message) =>
+            {
+                self.deferred.insert(me, from, message);
+                return Some(Ok(false));
+            }
+            ScheduledEvent::Arrive { from, message } => Occurrence::Message { from, message },
+            ScheduledEvent::Fire { timer, seq } => {
+                let current = self.timers[me.index()].contains(&(timer.clone(), seq));
+                if !current || !node.has_set(&timer) {
+                    return Some(Ok(false));
+                }
+                Occurrence::Timeout(timer)
+            }
+            ScheduledEvent::Report(input) if node.accepts(&self.scenario.protocol, me, &input) => {
+                Occurrence::Input(input)
+            }
+            ScheduledEvent::Report(_) => return Some(Ok(false)),
+        };
+        Some(self.handle(me, occurrence))
+    }
+
+    fn handle(&mut self, me: NodeId, occurrence: AnyOccurrence) -> Result<bool, String> {
+        let ticks = self.now / self.scenario.clocks.tick.as_micros().max(1);
+        // The node's choices are sampled from its own stream.
+        self.out.choices.chooser = Chooser::Random(self.take_stream(me));
+        self.out.choices.now = Some(self.now);
+        let node = self.nodes[me.index()].make_mut();
+        node.clock = self.clocks[me.index()].map(|first| first + ticks);
+        let result = node.try_handle(&self.scenario.protocol, me, occurrence, &mut self.out);
+        let chooser = std::mem::replace(&mut self.out.choices.chooser, Chooser::Script(Vec::new()));
+        let Chooser::Random(stream) = chooser else {
+            unreachable!("nothing here follows a script")
+        };
+        self.streams[me.index()] = Some(stream);
+        result.map_err(|panicked| format!("{me}'s handler panicked: {}", panicked.0))?;
+        self.marks.extend_from_slice(&self.out.marks);
+        for (timer, delay) in std::mem::take(&mut self.out.timers) {
+            self.set_timer(me, &timer, delay);
+        }
+        for (to, message) in std::mem::take(&mut self.out.sends) {
+            self.schedule(LATENCY, to, ScheduledEvent::Arrive { from: me, message });
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,380 @@
+//! The state that exploration compares: the global state, the budget usage and the monitors.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::protocol::choices::Chooser;
+use crate::protocol::cluster::World;
+use crate::protocol::mailbox::{Envelope, Links};
+use crate::protocol::node::{Node, Panicked, try_user_code};
+use crate::protocol::step::{Act, Step};
+use crate::protocol::{ClientId, NodeId, Outbox, Protocol};
+use crate::scenario::Scenario;
+use crate::scenario::budget::{Bound, BudgetUsage};
+use crate::scenario::invariant::{
+    Goal, GoalCondition, Invariant, MonitorState, NO_PANIC, Scope, Violation,
+};
+use crate::scenario::refinement::RefinementKind;
+use crate::system::checks::check_invariant;
+use crate::system::monitors::{Dispatcher, Observations};
+use crate::system::refinement::{MappedStates, observe_action};
+use crate::system::starts::{Start, initial_step_count};
+use crate::system::untyped::AnyProtocol;
+
+/// A state of the explored graph: nodes and messages in flight, budget usage, and monitors.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct SearchState<P: Protocol = AnyProtocol> {
+    /// The nodes and the messages in flight.
+    pub world: World<P>,
+    /// How much of each budget has been used.
+    pub ledger: Arc<BudgetUsage>,
+    /// The monitors of the history invariants, in the scenario's order.
+    pub watches: Arc<Vec<MonitorState<P>>>,
+    /// The node whose handler panicked, and the panic. No step is enabled after a panic.
+    pub panicked: Option<(NodeId, Panicked)>,
+}
+
+impl<P: Protocol> SearchState<P> {
+    /// Returns the initial state of a scenario.
+    ///
+    /// Nodes that make a choice as they start take the first alternative. If a node panics as it
+    /// starts, no step is enabled in the result.
+    #[doc(alias = "init", alias = "initial_state")]
+    pub fn first(scenario: &Scenario<P>) -> SearchState<P> {
+        Start::of_trace(scenario, &[]).state
+    }
+
+    /// Returns the state after a trace, and the goals that the trace reached.
+    pub(crate) fn after_trace(
+        scenario: &Scenario<P>,
+        path: &[Step<P>],
+    ) -> (SearchState<P>, Observations) {
+        let mut out = scenario.outbox();
+        let Start { mut state, mut observations, .. } = Start::of_trace(scenario, path);
+        for step in &path[initial_step_count(path)..] {
+            let more = state.take(scenario, step, &mut out);
+            observations.goals.extend(more.goals);
+        }
+        (state, observations)
+    }
+
+    /// Returns the enabled steps that the budgets allow, sorted by content and without the
+    /// handlers' choices. Every bound that excludes an enabled step is added to `cut`.
+    #[doc(alias = "actions", alias = "enabled")]
+    pub fn acts(&self, scenario: &Scenario<P>, cut: &mut BTreeSet<Bound>) -> Vec<Step<P>> {
+        let mut steps = Vec::new();
+        if self.panicked.is_some() {
+            return steps;
+        }
+        for me in scenario.node_ids() {
+            self.enabled_at(scenario, me, &mut steps);
+        }
+        steps.retain(|step| match self.check_budget(scenario, step) {
+            Ok(()) => true,
+            Err(bound) => {
+                cut.insert(bound);
+                false
+            }
+        });
+        steps
+    }
+
+    /// Checks that the bounds allow an enabled step. The error is the bound that forbids it.
+    pub(crate) fn check_budget(&self, scenario: &Scenario<P>, step: &Step<P>) -> Result<(), Bound> {
+        match step.act {
+            Act::Tick => self.check_clock_bound(scenario, step.node),
+            _ => self.ledger.after(scenario, step).map(drop),
+        }
+    }
+
+    /// Appends the steps that are enabled at one node, ignoring budgets.
+    fn enabled_at(&self, scenario: &Scenario<P>, me: NodeId, steps: &mut Vec<Step<P>>) {
+        let node = &self.world.nodes[me.index()];
+        let mailbox = &self.world.mail[me.index()];
+        for action in message_actions(scenario, node.up) {
+            for envelope in mailbox.deliverable(scenario.links) {
+                let Envelope { from, message } = envelope;
+                let arrives = action == MessageAction::Deliver;
+                if !arrives || node.can_receive(&scenario.protocol, me, *from, message) {
+                    steps.push(Step::new(me, action.to_act(*from, message.clone())));
+                }
+            }
+        }
+        let timers = node.timers.iter().filter(|_| node.up);
+        for (timer, _) in timers {
+            if self.world.blocking_assumption(scenario, me, timer).is_none() {
+                steps.push(Step::new(me, Act::Timeout(timer.clone())));
+            }
+        }
+        for (client, sent) in self.ledger.lanes.iter().enumerate() {
+            let client = ClientId(client as u8);
+            if let Some((to, input)) = scenario.next_input(client, *sent)
+                && to.admits(me)
+                && scenario.guard_allows(&self.world, me, input)
+                && node.accepts(&scenario.protocol, me, input)
+            {
+                steps.push(Step::new(me, Act::Input { client, input: input.clone() }));
+            }
+        }
+        let others = other_acts(scenario, me, node);
+        let others = others.filter(|act| *act != Act::Tick || self.world.may_tick(scenario, me));
+        steps.extend(others.map(|act| Step::new(me, act)));
+    }
+
+    fn check_clock_bound(&self, scenario: &Scenario<P>, me: NodeId) -> Result<(), Bound> {
+        let now = self.world.nodes[me.index()].clock.unwrap_or(0);
+        if now < scenario.clocks.until { Ok(()) } else { Err(Bound::Clocks) }
+    }
+
+    /// Takes a step once for each combination of its handler's choices, in order. Calls `visit` with
+    /// the completed step, the next state, what monitors and goals observed, and the handler's
+    /// output.
+    pub(crate) fn outcomes(
+        &self,
+        scenario: &Scenario<P>,
+        step: &Step<P>,
+        out: &mut Outbox<P>,
+        mut visit: impl FnMut(Step<P>, SearchState<P>, (Observations, &Outbox<P>)),
+    ) {
+        let mut script = Vec::new();
+        loop {
+            let mut step = step.clone();
+            step.choices.clone_from(&script);
+            let mut next = self.clone();
+            let observations = next.take(scenario, &step, out);
+            step.choices = out.choices.taken();
+            visit(step, next, (observations, out));
+            match out.choices.next_script() {
+                Some(next) => script = next,
+                None => return,
+            }
+        }
+    }
+
+    /// Takes an enabled step, and updates the monitors and, if the step is within budget, the
+    /// budget usage. Choices beyond those in `step` take the first alternative.
+    pub(crate) fn take(
+        &mut self,
+        scenario: &Scenario<P>,
+        step: &Step<P>,
+        out: &mut Outbox<P>,
+    ) -> Observations {
+        out.choices.chooser = Chooser::Script(step.choices.clone());
+        let mut observations = Observations::default();
+        let before = scenario.maps_states().then(|| self.mapped(scenario));
+        if let Err(panicked) = self.world.apply(scenario, step, out) {
+            self.panicked = Some((step.node, panicked));
+            return observations;
+        }
+        if let Ok(Some(usage)) = self.ledger.after(scenario, step) {
+            self.ledger = Arc::new(usage);
+        }
+        let node = &self.world.nodes[step.node.index()];
+        if is_observable(step, out) {
+            let monitors = Arc::make_mut(&mut self.watches);
+            Dispatcher::new(&scenario.protocol, &scenario.goals, monitors, &mut observations)
+                .observe_step(step, node, out);
+        }
+        self.panicked = observations.panicked.take().map(|panicked| (step.node, panicked));
+        observations.marks.extend_from_slice(&out.marks);
+        if let Act::Timeout(action) = &step.act
+            && scenario.has_refinement(RefinementKind::Actions)
+        {
+            observe_action(Arc::make_mut(&mut self.watches).as_mut_slice(), action);
+        }
+        if let Some(before) = before {
+            let results = before.check_step(&self.mapped(scenario));
+            if !results.violations.is_empty() {
+                results.mark(Arc::make_mut(&mut self.watches).as_mut_slice());
+            }
+            observations.changed = results.changed;
+        }
+        observations
+    }
+
+    fn mapped(&self, scenario: &Scenario<P>) -> MappedStates {
+        MappedStates::of(&scenario.protocol, &self.world, &self.watches)
+    }
+
+    /// Returns every invariant that is violated in this state. `changed` is the node whose step led
+    /// here, or `None` to check all nodes.
+    pub fn violations(&self, scenario: &Scenario<P>, changed: Option<NodeId>) -> Vec<Violation> {
+        if let Some((node, panicked)) = &self.panicked {
+            return vec![Violation::of_panic(panicked.reason(*node))];
+        }
+        let waits = |invariant: &Invariant<P>| matches!(invariant.scope, Scope::Quiescent(_));
+        let quiescent = scenario.invariants.iter().any(waits) && self.world.is_idle(scenario);
+        let must_converge = match scenario.delivers_after_restart() {
+            true => self.world.mail.iter().all(|mailbox| mailbox.is_empty()),
+            false => scenario.allows_implicit_loss() || self.world.is_quiescent(),
+        };
+        let scope =
+            CheckScope { quiescent, must_converge, changed, unchanged: false, observed: true };
+        violations_of(scenario, &self.world, &self.watches, scope)
+    }
+
+    /// Returns the violation of the named invariant in this state, or of any if `name` is `None`.
+    pub(crate) fn violation(
+        &self,
+        scenario: &Scenario<P>,
+        changed: Option<NodeId>,
+        name: Option<&str>,
+    ) -> Option<Violation> {
+        let mut violations = self.violations(scenario, changed).into_iter();
+        let found =
+            violations.find(|violation| name.is_none_or(|name| name == violation.invariant));
+        found.or_else(|| {
+            let goals = scenario.goals.iter().chain(&scenario.storm.progress);
+            let goals = goals.filter(|_| name.is_none_or(|name| name == NO_PANIC));
+            goals.filter_map(|goal| self.reaches(scenario, goal).err()).next()
+        })
+    }
+
+    /// Returns whether this state reaches a goal on the nodes. The error is a panic of the goal.
+    pub(crate) fn reaches(
+        &self,
+        scenario: &Scenario<P>,
+        goal: &Goal<P>,
+    ) -> Result<bool, Violation> {
+        match &goal.condition {
+            GoalCondition::Nodes(reached) if self.panicked.is_none() => {
+                try_user_code(|| reached(&scenario.protocol, &self.world.nodes))
+                    .map_err(|panicked| Violation::of_goal(goal.name, &panicked))
+            }
+            GoalCondition::Nodes(_) | GoalCondition::Observed(_) => Ok(false),
+        }
+    }
+}
+
+/// What can happen to a deliverable message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum MessageAction {
+    /// It is delivered.
+    Deliver,
+    /// It is lost.
+    Drop,
+    /// It is duplicated.
+    Duplicate,
+}
+
+impl MessageAction {
+    /// Returns the action that does this to a message.
+    pub(crate) fn to_act<P: Protocol>(self, from: NodeId, message: P::Message) -> Act<P> {
+        match self {
+            MessageAction::Deliver => Act::Deliver { from, message },
+            MessageAction::Drop => Act::Drop { from, message },
+            MessageAction::Duplicate => Act::Duplicate { from, message },
+        }
+    }
+}
+
+/// Returns what can happen to the messages in flight to a node, in order.
+pub(crate) fn message_actions<P: Protocol>(
+    scenario: &Scenario<P>,
+    up: bool,
+) -> impl Iterator<Item = MessageAction> {
+    // A fault with a budget of zero is not part of the scenario, so it is not reported as a bound.
+    let (faults, set) = (scenario.faults, scenario.links == Links::Set);
+    let enabled = [
+        (MessageAction::Deliver, up),
+        (MessageAction::Drop, faults.drops > 0 && !set && !(up && scenario.lost_only_when_down)),
+        (MessageAction::Duplicate, faults.duplicates > 0 && !set),
+    ];
+    enabled.into_iter().filter_map(|(action, enabled)| enabled.then_some(action))
+}
+
+/// Returns the ticks, crashes and restarts that a node's own state allows. The caller checks ticks
+/// against the other clocks.
+pub(crate) fn other_acts<P: Protocol>(
+    scenario: &Scenario<P>,
+    me: NodeId,
+    node: &Node<P>,
+) -> impl Iterator<Item = Act<P>> {
+    let faults = &scenario.faults;
+    let enabled = [
+        (Act::Tick, node.clock.is_some()),
+        (Act::Crash, node.up && faults.crashes > 0 && scenario.can_crash(me)),
+        (Act::Restart, !node.up && faults.restarts > 0),
+        (Act::Wiped, !node.up && faults.wipes > 0),
+    ];
+    enabled.into_iter().filter_map(|(act, enabled)| enabled.then_some(act))
+}
+
+/// Selects the invariants to check in a state.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct CheckScope {
+    /// Whether no message can be delivered.
+    pub(crate) quiescent: bool,
+    /// Whether the protocol must converge from this state.
+    pub(crate) must_converge: bool,
+    /// The node that changed last, or `None` for all nodes.
+    pub(crate) changed: Option<NodeId>,
+    /// Whether all nodes are unchanged since the last check.
+    pub(crate) unchanged: bool,
+    /// Whether monitors may have observed something since the last check.
+    pub(crate) observed: bool,
+}
+
+/// Returns every invariant that is violated in a global state with these monitors.
+pub(crate) fn violations_of<P: Protocol>(
+    scenario: &Scenario<P>,
+    world: &World<P>,
+    monitors: &[MonitorState<P>],
+    scope: CheckScope,
+) -> Vec<Violation> {
+    let mut found = Vec::new();
+    let mut monitors = monitors.iter();
+    for invariant in &scenario.invariants {
+        let result = match &invariant.scope {
+            Scope::Quiescent(_) if !scope.quiescent => Ok(()),
+            Scope::Converges(..) if !scope.must_converge => Ok(()),
+            Scope::History(_) => {
+                let monitor = monitors.next().expect("a watch for each history invariant");
+                monitor.violation.clone().map_or(Ok(()), Err)
+            }
+            _ => check_invariant(invariant, scenario, world, scope.changed),
+        };
+        if let Err(violation) = result {
+            let reason = violation.to_string();
+            found.push(Violation { invariant: invariant.name.to_string(), reason });
+        }
+    }
+    found
+}
+
+impl Violation {
+    /// Returns the placeholder for a run that violates nothing.
+    pub(crate) fn none() -> Violation {
+        Violation { invariant: String::new(), reason: String::new() }
+    }
+
+    /// Returns the violation for a panic.
+    pub(crate) fn of_panic(reason: String) -> Violation {
+        Violation { invariant: NO_PANIC.to_string(), reason }
+    }
+
+    /// Returns the violation for a goal on the nodes that panicked.
+    pub(crate) fn of_goal(goal: &str, panicked: &Panicked) -> Violation {
+        Violation::of_panic(Panicked::of_goal(goal, panicked).0)
+    }
+}
+
+/// Returns a fresh monitor for each history invariant, in order.
+pub(crate) fn initial_monitors<P: Protocol>(scenario: &Scenario<P>) -> Vec<MonitorState<P>> {
+    let mut monitors = Vec::new();
+    for invariant in &scenario.invariants {
+        if let Scope::History(monitor) = &invariant.scope {
+            monitors.push(MonitorState { monitor: monitor.clone_box(), violation: None });
+        }
+    }
+    monitors
+}
+
+/// Returns whether monitors observe a step.
+pub(crate) fn is_observable<P: Protocol>(step: &Step<P>, out: &Outbox<P>) -> bool {
+    match step.act {
+        Act::Input { .. } | Act::Crash | Act::Restart | Act::Wiped => true,
+        Act::Deliver { .. } | Act::Timeout(_) => !out.events.is_empty(),
+        Act::Drop { .. } | Act::Duplicate { .. } | Act::Tick => false,
+    }
+}
