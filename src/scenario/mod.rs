@@ -28,6 +28,7 @@ pub(crate) mod simulation;
 pub(crate) mod states;
 mod step_monitor;
 pub(crate) mod temporal;
+pub(crate) mod text;
 
 use std::collections::BTreeMap;
 
@@ -42,6 +43,7 @@ use crate::protocol::{ClientId, NodeId, Outbox, Protocol};
 use crate::scenario::budget::{Faults, TimerBound};
 use crate::scenario::invariant::{DETERMINISTIC, Goal, Invariant, InvariantKind, NO_PANIC};
 use crate::scenario::simulation::SimulationConfig;
+use crate::scenario::text::intern;
 
 pub use rules::{
     ClientScript, Clocks, ConstraintPredicate, InputGuard, StateConstraint, TimerRule, Timers,
@@ -190,12 +192,7 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// Without a bound, a timer that starts a new term makes the state space infinite:
     /// `.timer("elections", |timer| *timer == Timer::Election, TimerBound::Times(2))`.
-    pub fn timer(
-        mut self,
-        name: &'static str,
-        of: fn(&P::Timer) -> bool,
-        firing: TimerBound,
-    ) -> Self {
+    pub fn timer(mut self, name: &str, of: fn(&P::Timer) -> bool, firing: TimerBound) -> Self {
         self.timers.push(TimerRule {
             name: name.to_string(),
             of: self.countable_timers(of),
@@ -210,11 +207,11 @@ impl<P: Protocol> Scenario<P> {
     /// `description` describes the assumption and is printed with every verdict.
     pub fn timers_wait_for(
         mut self,
-        description: &'static str,
+        description: &str,
         of: fn(&P::Timer) -> bool,
         awaits: fn(NodeId, &InFlightRef<'_, P>) -> bool,
     ) -> Self {
-        self.patience.push(TimingAssumption { sentence: description, of, awaits });
+        self.patience.push(TimingAssumption { sentence: intern(description), of, awaits });
         self
     }
 
@@ -346,13 +343,9 @@ impl<P: Protocol> Scenario<P> {
     /// If the scenario already has a state constraint. Join the conditions with `&&`.
     #[doc(alias("state constraint", "within_boundary"))]
     #[track_caller]
-    pub fn constraint(
-        self,
-        description: &'static str,
-        predicate: fn(&P, &World<P>) -> bool,
-    ) -> Self {
+    pub fn constraint(self, description: &str, predicate: fn(&P, &World<P>) -> bool) -> Self {
         self.with_constraint(StateConstraint {
-            sentence: description,
+            sentence: intern(description),
             within: ConstraintPredicate::World(predicate),
         })
     }
@@ -367,11 +360,11 @@ impl<P: Protocol> Scenario<P> {
     #[track_caller]
     pub fn node_constraint(
         self,
-        description: &'static str,
+        description: &str,
         predicate: fn(&P, NodeId, &Node<P>) -> bool,
     ) -> Self {
         self.with_constraint(StateConstraint {
-            sentence: description,
+            sentence: intern(description),
             within: ConstraintPredicate::Nodes(predicate),
         })
     }
@@ -390,8 +383,8 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Starts exploration in the state that `steps` lead to. `name` describes them in reports.
-    pub fn after(mut self, name: &'static str, steps: Vec<Step<P>>) -> Self {
-        self.prefix = Some((name, steps));
+    pub fn after(mut self, name: &str, steps: Vec<Step<P>>) -> Self {
+        self.prefix = Some((intern(name), steps));
         self
     }
 
@@ -399,12 +392,8 @@ impl<P: Protocol> Scenario<P> {
     /// `true`, and continues from there.
     ///
     /// This can find deep bugs. It skips all other paths, so finding none is inconclusive.
-    pub fn waypoint(
-        mut self,
-        description: &'static str,
-        reached: fn(&P, &Nodes<P>) -> bool,
-    ) -> Self {
-        self.waypoints.push(Waypoint { sentence: description, reached });
+    pub fn waypoint(mut self, description: &str, reached: fn(&P, &Nodes<P>) -> bool) -> Self {
+        self.waypoints.push(Waypoint { sentence: intern(description), reached });
         self
     }
 
