@@ -243,7 +243,8 @@ pub(super) fn explore(
     let scenario = build_requested(model, request)?;
     let mut explored = explore::explore(&scenario, limits, observer).map_err(Error::Scenario)?;
     if limits.ways > 1 {
-        explore::add_ways(&scenario, &mut explored, limits, observer).map_err(Error::Scenario)?;
+        explore::add_counterexamples(&scenario, &mut explored, limits, observer)
+            .map_err(Error::Scenario)?;
     }
     let report = ExploreReport::new(&scenario, &explored, observer);
     let build_system = report.system.clone().only(limits.only.as_deref());

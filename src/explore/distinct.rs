@@ -38,14 +38,14 @@ struct DistinctCounterexamples<'a> {
 /// The visited states, each with its predecessor and the step from there, or else its initial
 /// steps.
 #[derive(Default)]
-struct Passed {
+struct VisitedStates {
     states: IndexSet<SearchState, FxBuildHasher>,
-    before: Vec<Result<(usize, AnyStep), Vec<AnyStep>>>,
+    parents: Vec<Result<(usize, AnyStep), Vec<AnyStep>>>,
 }
 
 /// Adds further counterexamples after each violation of an exploration. Adds a warning where they
 /// were not searched for, or the search was incomplete.
-pub(crate) fn add_ways(
+pub(crate) fn add_counterexamples(
     scenario: &AnyScenario,
     explored: &mut Exploration,
     limits: &Limits,
@@ -55,32 +55,38 @@ pub(crate) fn add_ways(
         let name = first.invariant.clone();
         let mut named = scenario.invariants.iter().filter(|invariant| invariant.name == name);
         // Checking single states finds neither liveness violations nor nondeterminism.
-        let is_seen = name != DETERMINISTIC
+        let is_supported = name != DETERMINISTIC
             && named.all(|invariant| invariant.kind() != InvariantKind::Recovers)
             && LivenessViolation::of(scenario, &first.trace, Some(&name)).is_none();
-        if explored.begun_at > 0 || !is_seen {
+        if explored.begun_at > 0 || !is_supported {
             explored
                 .untested
                 .push(format!("other counterexamples to `{name}` were not searched for"));
             explored.found.push(first);
             continue;
         }
-        let (found, ended) = ways(scenario, (&name, Some(first)), limits.ways, limits, observer)?;
+        let (found, stop_reason) = distinct_counterexamples(
+            scenario,
+            (&name, Some(first)),
+            limits.ways,
+            limits,
+            observer,
+        )?;
         explored.found.extend(found);
-        if let Some(why) = ended {
-            let note = format!("there may be more counterexamples to `{name}`: {why}");
+        if let Some(reason) = stop_reason {
+            let note = format!("there may be more counterexamples to `{name}`: {reason}");
             explored.untested.push(note);
         }
     }
     Ok(())
 }
 
-/// See [`ways`](super::ways()). `known` is a counterexample that was already found. Also returns
+/// See [`distinct`](super::distinct()). `known` is a counterexample that was already found. Also returns
 /// the reason if the search stopped early.
-pub(super) fn ways(
+pub(super) fn distinct_counterexamples(
     scenario: &AnyScenario,
     (invariant, known): (&str, Option<Found>),
-    most: usize,
+    max: usize,
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<(Vec<Found>, Option<String>), String> {
@@ -92,80 +98,79 @@ pub(super) fn ways(
         ));
     }
     let prefix = replay::prefix(scenario)?;
-    let mut ways =
+    let mut distinct =
         DistinctCounterexamples { scenario, invariant, kinds: Vec::new(), found: Vec::new() };
     if let Some(Found { reason, trace, .. }) = known {
-        ways.note(&reason, trace);
+        distinct.record(&reason, trace);
     }
-    let (mut passed, mut ended) = (Passed::default(), None);
-    for Start { steps, state: here, in_constraint: within, .. } in
-        Start::of_search(scenario, &prefix)
-    {
+    let (mut visited, mut stop_reason) = (VisitedStates::default(), None);
+    for Start { steps, state, in_constraint: within, .. } in Start::of_search(scenario, &prefix) {
         let start = [&prefix[..], &steps].concat();
-        match here.violation(scenario, None, Some(invariant)) {
-            Some(broken) => ways.note(&broken.reason, start),
-            None if within => passed.add(here, Err(start)),
+        match state.violation(scenario, None, Some(invariant)) {
+            Some(violation) => distinct.record(&violation.reason, start),
+            None if within => visited.add(state, Err(start)),
             None => {}
         }
     }
     let (mut out, mut findings) = (scenario.outbox(), Findings::<AnyStep>::new(scenario));
-    let (mut at, mut level) = (0, passed.states.len());
-    while at < passed.states.len() && ways.found.len() < most {
-        if at == level {
-            findings.levels.push(at);
-            level = passed.states.len();
+    let (mut index, mut level_end) = (0, visited.states.len());
+    while index < visited.states.len() && distinct.found.len() < max {
+        if index == level_end {
+            findings.levels.push(index);
+            level_end = visited.states.len();
         }
-        let reached = (at, passed.states.len());
-        let bytes = passed.states.len() * state_bytes(scenario) + size_of_val(&passed.before[..]);
-        let too_deep = scenario.depth.is_some_and(|depth| findings.depth_of(at) >= depth);
-        ended = match too_deep {
+        let reached = (index, visited.states.len());
+        let bytes =
+            visited.states.len() * state_bytes(scenario) + size_of_val(&visited.parents[..]);
+        let too_deep = scenario.depth.is_some_and(|depth| findings.depth_of(index) >= depth);
+        stop_reason = match too_deep {
             true => Some("the depth bound was reached".to_string()),
             false => limits
                 .out_of_memory(bytes)
-                .or_else(|| findings.limit(scenario, limits, reached, observer)),
+                .or_else(|| findings.check_limits(scenario, limits, reached, observer)),
         };
-        if ended.is_some() {
+        if stop_reason.is_some() {
             break;
         }
-        let here = passed.states[at].clone();
-        for act in here.acts(scenario, &mut findings.cut) {
-            here.outcomes(scenario, &act, &mut out, |step, next, _| {
+        let state = visited.states[index].clone();
+        for act in state.acts(scenario, &mut findings.cut) {
+            state.outcomes(scenario, &act, &mut out, |step, next, _| {
                 match next.violation(scenario, Some(step.node), Some(invariant)) {
-                    Some(broken) => {
-                        let trace = [passed.path_to(at), vec![step]].concat();
-                        ways.note(&broken.reason, trace);
+                    Some(violation) => {
+                        let trace = [visited.path_to(index), vec![step]].concat();
+                        distinct.record(&violation.reason, trace);
                     }
                     None if next.panicked.is_none() && scenario.includes(&next.world) => {
-                        passed.add(next, Ok((at, step)));
+                        visited.add(next, Ok((index, step)));
                     }
                     None => {}
                 }
             });
         }
-        at += 1;
+        index += 1;
     }
-    ways.found.truncate(most);
-    Ok((ways.found, ended))
+    distinct.found.truncate(max);
+    Ok((distinct.found, stop_reason))
 }
 
-impl Passed {
-    fn add(&mut self, state: SearchState, before: Result<(usize, AnyStep), Vec<AnyStep>>) {
+impl VisitedStates {
+    fn add(&mut self, state: SearchState, parent: Result<(usize, AnyStep), Vec<AnyStep>>) {
         if self.states.insert(state) {
-            self.before.push(before);
+            self.parents.push(parent);
         }
     }
 
     fn path_to(&self, state: usize) -> Vec<AnyStep> {
-        let (mut at, mut last) = (state, Vec::new());
+        let (mut index, mut steps) = (state, Vec::new());
         loop {
-            match &self.before[at] {
-                Ok((before, step)) => {
-                    last.push(step.clone());
-                    at = *before;
+            match &self.parents[index] {
+                Ok((parent, step)) => {
+                    steps.push(step.clone());
+                    index = *parent;
                 }
                 Err(start) => {
-                    last.reverse();
-                    return [&start[..], &last].concat();
+                    steps.reverse();
+                    return [&start[..], &steps].concat();
                 }
             }
         }
@@ -175,7 +180,7 @@ impl Passed {
 impl DistinctCounterexamples<'_> {
     /// Records a counterexample, unless a known one has the same kind of reason and a subset of its
     /// kinds of step.
-    fn note(&mut self, reason: &str, trace: Vec<AnyStep>) {
+    fn record(&mut self, reason: &str, trace: Vec<AnyStep>) {
         let steps: BTreeSet<String> =
             collect_by_insert(trace.iter().map(|step| self.kind_of(step)));
         let kind = CounterexampleKind { reason: kind_of(reason, self.scenario), steps };

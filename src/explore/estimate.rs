@@ -10,67 +10,68 @@
 //! but no library function whose result could differ between machines.
 
 /// How many ratios must have declined in a row.
-const STEADY: usize = 5;
+const WINDOW: usize = 5;
 
 /// While the ratio of successive levels is at least this, the peak is too far away for an estimate.
-const NEAR: f64 = 2.0;
+const MAX_RATIO: f64 = 2.0;
 
 /// The last decline must be at least this fraction of the mean decline. A decline that fades does
 /// not lead to a peak.
-const FADING: f64 = 0.5;
+const MIN_DECLINE: f64 = 0.5;
 
 /// A search of fewer states ends before anyone could read an estimate.
-const WORTH_IT: usize = 50_000;
+const MIN_STATES: usize = 50_000;
 
 /// The largest factor by which successive estimates may differ.
-const AGREED: f64 = 2.0;
+const MAX_CHANGE: f64 = 2.0;
 
 /// The most levels to extrapolate.
-const FAR: usize = 1_000;
+const MAX_LEVELS: usize = 1_000;
 
 /// Estimates the total number of states of a search, or returns `None` if there is too little data.
 ///
-/// `ends[d]` is the number of states up to depth `d`, for each completed depth. `deepest` is the
+/// `ends[d]` is the number of states up to depth `d`, for each completed depth. `max_depth` is the
 /// depth bound, if any.
 ///
 /// An estimate needs at least 50,000 states, and five steadily declining ratios of successive level
 /// sizes, the last of them below 2. It must also be within a factor of 2 of the estimate for the
 /// previous level.
-pub fn estimate(ends: &[usize], deepest: Option<u32>) -> Option<u64> {
-    let before = guess(ends.split_last()?.1, deepest)?;
-    let now = guess(ends, deepest)?;
-    (now <= before * AGREED && before <= now * AGREED).then_some(now as u64)
+pub fn estimate(ends: &[usize], max_depth: Option<u32>) -> Option<u64> {
+    let before = guess(ends.split_last()?.1, max_depth)?;
+    let now = guess(ends, max_depth)?;
+    (now <= before * MAX_CHANGE && before <= now * MAX_CHANGE).then_some(now as u64)
 }
 
 /// Returns the estimate from these levels, without comparing it with the previous one.
-fn guess(ends: &[usize], deepest: Option<u32>) -> Option<f64> {
-    // `STEADY` ratios need one more level, and the size of the first level needs the end before it.
-    let known = ends.len().checked_sub(STEADY + 2)?;
-    let there = *ends.last().filter(|end| **end >= WORTH_IT)? as f64;
+fn guess(ends: &[usize], max_depth: Option<u32>) -> Option<f64> {
+    // `WINDOW` ratios need one more level, and the size of the first level needs the end before it.
+    let start = ends.len().checked_sub(WINDOW + 2)?;
+    let states = *ends.last().filter(|end| **end >= MIN_STATES)? as f64;
     let sizes: Vec<f64> =
-        ends[known..].windows(2).map(|pair| pair[1].saturating_sub(pair[0]) as f64).collect();
+        ends[start..].windows(2).map(|pair| pair[1].saturating_sub(pair[0]) as f64).collect();
     if sizes.contains(&0.0) {
         return None;
     }
     let ratios: Vec<f64> = sizes.windows(2).map(|pair| pair[1] / pair[0]).collect();
-    let (first, last) = (ratios[0], ratios[STEADY - 1]);
+    let (first, last) = (ratios[0], ratios[WINDOW - 1]);
     let declines = ratios.windows(2).all(|pair| pair[1] < pair[0]);
-    let levels = deepest.map_or(FAR, |deepest| (deepest as usize + 1).saturating_sub(ends.len()));
-    let step = (first - last) / (STEADY - 1) as f64;
-    let steady = declines && ratios[STEADY - 2] - last >= step * FADING;
-    if !steady || last >= NEAR {
+    let levels = max_depth
+        .map_or(MAX_LEVELS, |max_depth| (max_depth as usize + 1).saturating_sub(ends.len()));
+    let step = (first - last) / (WINDOW - 1) as f64;
+    let steady = declines && ratios[WINDOW - 2] - last >= step * MIN_DECLINE;
+    if !steady || last >= MAX_RATIO {
         return None;
     }
     // The fourth root, because five ratios have four declines between them.
     let factor = (last / first).sqrt().sqrt();
-    let straight = carried_on(sizes[STEADY], last, levels, |ratio| ratio - step);
-    let bent = carried_on(sizes[STEADY], last, levels, |ratio| ratio * factor);
-    Some(((there + straight) * (there + bent)).sqrt())
+    let linear = extrapolate(sizes[WINDOW], last, levels, |ratio| ratio - step);
+    let geometric = extrapolate(sizes[WINDOW], last, levels, |ratio| ratio * factor);
+    Some(((states + linear) * (states + geometric)).sqrt())
 }
 
 /// Sums up to `levels` extrapolated levels after one of `size` states. `next` gives each ratio from
 /// the previous one.
-fn carried_on(size: f64, ratio: f64, levels: usize, next: impl Fn(f64) -> f64) -> f64 {
+fn extrapolate(size: f64, ratio: f64, levels: usize, next: impl Fn(f64) -> f64) -> f64 {
     let (mut size, mut ratio, mut sum) = (size, ratio, 0.0);
     for _ in 0..levels {
         ratio = next(ratio);
@@ -89,9 +90,9 @@ mod tests {
 
     /// A complete search: its name, its level sizes, and the estimates in percent of the true count
     /// when a quarter, half and three quarters of the states are known.
-    type Searched = (&'static str, &'static [usize], [Option<u64>; 3]);
+    type RecordedSearch = (&'static str, &'static [usize], [Option<u64>; 3]);
 
-    const SEARCHED: &[Searched] = &[
+    const SEARCHES: &[RecordedSearch] = &[
         (
             "an election",
             &[
@@ -167,7 +168,7 @@ mod tests {
 
     #[test]
     fn estimates_are_close_to_the_final_counts() {
-        for (name, levels, expected) in SEARCHED {
+        for (name, levels, expected) in SEARCHES {
             let ends = ends(levels);
             let states = ends[ends.len() - 1];
             let known = |share: usize| ends.partition_point(|end| end * 100 < share * states) + 1;
@@ -181,7 +182,7 @@ mod tests {
 
     #[test]
     fn estimates_are_plausible_at_every_depth() {
-        for (name, levels, _) in SEARCHED {
+        for (name, levels, _) in SEARCHES {
             let ends = ends(levels);
             let states = ends[ends.len() - 1] as u64;
             let mut before = None;
@@ -207,7 +208,7 @@ mod tests {
         let growing: Vec<usize> = (0..30).map(|depth| 3_usize.pow(depth)).collect();
         let flat = [10_000; 30];
         let fading = [90_000, 171_000, 307_800, 520_182, 848_937, 1_384_616, 2_257_616];
-        let gone = [100_000, 90_000, 50_000, 10_000, 0, 0, 0, 0, 0];
+        let exhausted = [100_000, 90_000, 50_000, 10_000, 0, 0, 0, 0, 0];
         for (name, levels) in [
             ("nothing", &[][..]),
             ("one state", &[1]),
@@ -215,7 +216,7 @@ mod tests {
             ("it grows as it did", &growing),
             ("it goes straight on", &flat),
             ("the decline fades", &fading),
-            ("nothing new for levels", &gone),
+            ("nothing new for levels", &exhausted),
             ("too few to be read", &[1, 7, 30, 90, 200, 350, 500, 600, 500]),
             ("the most there can be", &[usize::MAX / 8; 8]),
         ] {
@@ -225,14 +226,14 @@ mod tests {
 
     #[test]
     fn estimates_respect_the_depth_bound() {
-        let (_, levels, _) = SEARCHED[3];
+        let (_, levels, _) = SEARCHES[3];
         let ends = ends(levels);
         let known = &ends[..25];
-        let at = |deepest| estimate(known, Some(deepest)).expect("a guess");
+        let estimate_at = |max_depth| estimate(known, Some(max_depth)).expect("a guess");
         // The next level has 191,160 states; 24 is the depth of the last known one.
-        assert_eq!(at(24), ends[24] as u64);
-        let next = at(25) - at(24);
+        assert_eq!(estimate_at(24), ends[24] as u64);
+        let next = estimate_at(25) - estimate_at(24);
         assert!((170_000..210_000).contains(&next), "{next}");
-        assert_eq!(at(500), estimate(known, None).expect("a guess"));
+        assert_eq!(estimate_at(500), estimate(known, None).expect("a guess"));
     }
 }

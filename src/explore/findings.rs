@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::explore::coverage::Coverage;
 use crate::explore::liveness::LivenessFindings;
-use crate::explore::order::steadiest;
-use crate::explore::recovery::{Recovered, recovered};
+use crate::explore::order::minimize_switches;
+use crate::explore::recovery::{RecoveryResults, check_recovery};
 use crate::explore::transition_search::why_not_used;
 use crate::explore::{Exploration, Found, Limits, SearchStats};
 use crate::observer::{Observer, Progress};
@@ -27,20 +27,24 @@ use crate::words::pluralize;
 
 /// A breadth-first search of one scenario.
 pub(super) trait Search<'a>: Sized {
-    /// Creates a search that begins in the state after `way`.
+    /// Creates a search that begins in the state after `path`.
     ///
     /// # Errors
     /// Returns the reason why another search must be used.
     fn begin(
         scenario: &'a AnyScenario,
         limits: &'a Limits,
-        way: &[AnyStep],
+        path: &[AnyStep],
     ) -> Result<Self, String>;
-    /// Searches until the waypoint with index `to`, or to the end.
+    /// Searches until the waypoint with index `waypoint`, or to the end.
     ///
     /// # Errors
     /// Returns the reason why another search must be used.
-    fn run(&mut self, observer: &mut dyn Observer, to: Option<usize>) -> Result<Ended, String>;
+    fn run(
+        &mut self,
+        observer: &mut dyn Observer,
+        waypoint: Option<usize>,
+    ) -> Result<SearchEnd, String>;
     /// Returns the steps from the start of the search to a state.
     fn trace_to(&self, state: usize) -> Vec<AnyStep>;
     /// Returns the number of states.
@@ -51,8 +55,12 @@ pub(super) trait Search<'a>: Sized {
     /// nodes and messages in flight.
     ///
     /// # Errors
-    /// Fails if the states are no longer available, or if `show` fails.
-    fn worlds(&self, with_messages: bool, show: &mut OriginVisitor<'_>) -> Result<(), String>;
+    /// Fails if the states are no longer available, or if `visit` fails.
+    fn for_each_world(
+        &self,
+        with_messages: bool,
+        visit: &mut OriginVisitor<'_>,
+    ) -> Result<(), String>;
     /// Proves that the result of a recovery search also holds for the states that symmetry
     /// reduction left out.
     ///
@@ -67,7 +75,7 @@ pub(super) trait Search<'a>: Sized {
     }
     /// Ends the search, and returns its findings and statistics. The findings include coverage if
     /// it is wanted and available.
-    fn closed(self, wants_coverage: bool) -> (Findings<AnyStep>, SearchStats);
+    fn finish(self, wants_coverage: bool) -> (Findings<AnyStep>, SearchStats);
 }
 
 /// The predecessor of a state, in a search that stores states by value.
@@ -85,21 +93,21 @@ impl Parent {
 
     /// Returns the initial state from which `state` was reached, and the steps from there.
     pub(super) fn path(parents: &[Parent], state: usize) -> (usize, Vec<Parent>) {
-        let (mut at, mut path) = (state, Vec::new());
-        while parents[at].state != Parent::NONE.state {
-            path.push(parents[at]);
-            at = parents[at].state as usize;
+        let (mut current, mut path) = (state, Vec::new());
+        while parents[current].state != Parent::NONE.state {
+            path.push(parents[current]);
+            current = parents[current].state as usize;
         }
         path.reverse();
-        (at, path)
+        (current, path)
     }
 }
 
 /// The number of states that a search by value expands between two calls of the observer.
-pub(super) const LOOK_EVERY: usize = 1_024;
+pub(super) const POLL_INTERVAL: usize = 1_024;
 
 /// Why a search ended.
-pub(super) enum Ended {
+pub(super) enum SearchEnd {
     /// Every state was expanded.
     Exhausted,
     /// The requested violations were found.
@@ -122,11 +130,11 @@ pub(super) struct Findings<S> {
     pub(super) cut: BTreeSet<Bound>,
     pub(super) goals: Vec<(&'static str, Option<u32>)>,
     pub(super) marks: BTreeMap<&'static str, u64>,
-    pub(super) quiet: u64,
+    pub(super) quiescent: u64,
     /// Whether a step ever made the system quiescent.
-    pub(super) came_to_rest: bool,
+    pub(super) became_quiescent: bool,
     /// The monitors that never changed, by index among the history invariants.
-    pub(super) unmoved: Vec<usize>,
+    pub(super) unchanged_monitors: Vec<usize>,
     /// With symmetry reduction: the unreduced number of states at each depth.
     pub(super) unreduced: Vec<usize>,
     /// The coverage, if it was requested and is available.
@@ -146,9 +154,9 @@ impl<S> Findings<S> {
             cut: BTreeSet::new(),
             goals: scenario.goals.iter().map(|goal| (goal.name, None)).collect(),
             marks: BTreeMap::new(),
-            quiet: 0,
-            came_to_rest: false,
-            unmoved: Vec::new(),
+            quiescent: 0,
+            became_quiescent: false,
+            unchanged_monitors: Vec::new(),
             unreduced: Vec::new(),
             coverage: None,
             liveness: LivenessFindings::default(),
@@ -166,9 +174,9 @@ impl<S> Findings<S> {
             cut: self.cut,
             goals: self.goals,
             marks: self.marks,
-            quiet: self.quiet,
-            came_to_rest: self.came_to_rest,
-            unmoved: self.unmoved,
+            quiescent: self.quiescent,
+            became_quiescent: self.became_quiescent,
+            unchanged_monitors: self.unchanged_monitors,
             unreduced: self.unreduced,
             coverage: self.coverage,
             liveness: self.liveness,
@@ -177,7 +185,7 @@ impl<S> Findings<S> {
     }
 
     /// Records the violations in an initial state. `start` holds the initial choices.
-    pub(super) fn begin_with(&mut self, violations: Vec<Violation>, start: &[S])
+    pub(super) fn record_initial(&mut self, violations: Vec<Violation>, start: &[S])
     where
         S: Clone,
     {
@@ -189,7 +197,7 @@ impl<S> Findings<S> {
     }
 
     /// Records the goals that an observation reached, and the marks that were hit.
-    pub(super) fn note(&mut self, depth: u32, shown: &Observations) {
+    pub(super) fn record(&mut self, depth: u32, shown: &Observations) {
         for &goal in &shown.goals {
             self.goals[goal].1.get_or_insert(depth);
         }
@@ -199,7 +207,7 @@ impl<S> Findings<S> {
     }
 
     /// Records the goals on nodes that a new state reaches, and returns the panics of goals.
-    pub(super) fn look_for_goals(
+    pub(super) fn check_goals(
         &mut self,
         scenario: &AnyScenario,
         state: &SearchState,
@@ -220,44 +228,44 @@ impl<S> Findings<S> {
         panics
     }
 
-    /// Returns whether [`look_for_goals`](Self::look_for_goals) would record or return anything.
+    /// Returns whether [`check_goals`](Self::check_goals) would record or return anything.
     pub(super) fn has_new_goal(&self, scenario: &AnyScenario, state: &SearchState) -> bool {
         let mut open = scenario.goals.iter().zip(&self.goals).filter(|(_, goal)| goal.1.is_none());
         open.any(|(goal, _)| state.reaches(scenario, goal).unwrap_or_else(|it| self.is_new(&it)))
     }
 
-    /// Returns the reason to end a search by value before it expands state `at` of `states`, if a
+    /// Returns the reason to end a search by value before it expands state `current` of `states`, if a
     /// limit is reached.
-    pub(super) fn limit(
+    pub(super) fn check_limits(
         &self,
         scenario: &AnyScenario,
         limits: &Limits,
-        (at, states): (usize, usize),
+        (current, states): (usize, usize),
         observer: &mut dyn Observer,
     ) -> Option<String> {
-        if let Some(most) = limits.states
-            && states >= most
+        if let Some(max) = limits.states
+            && states >= max
         {
-            return Some(format!("state limit reached: {} allowed", pluralize(most, "state")));
+            return Some(format!("state limit reached: {} allowed", pluralize(max, "state")));
         }
         if states >= u32::MAX as usize {
             return Some("too many states for 32-bit state numbers".to_string());
         }
-        if !at.is_multiple_of(LOOK_EVERY) {
+        if !current.is_multiple_of(POLL_INTERVAL) {
             return None;
         }
         observer.look(&Progress::Exploring {
             states,
             transitions: self.transitions,
-            depth: self.depth_of(at),
-            frontier: states - at,
+            depth: self.depth_of(current),
+            frontier: states - current,
             levels: &self.levels,
             deepest: scenario.depth,
         })
     }
 
     /// Returns whether the requested violations have been found.
-    pub(super) fn done(&self, limits: &Limits) -> bool {
+    pub(super) fn is_done(&self, limits: &Limits) -> bool {
         match &limits.only {
             Some(only) => self.found.iter().any(|(violation, _)| violation.invariant == *only),
             None => !limits.all_invariants && !self.found.is_empty(),
@@ -286,13 +294,15 @@ impl<S> Findings<S> {
 
 impl Findings<AnyStep> {
     /// Reorders each counterexample to switch between nodes as rarely as possible. The steps in
-    /// `way` keep their order.
-    fn put_in_order(&mut self, scenario: &AnyScenario, way: &[AnyStep]) {
+    /// `path` keep their order.
+    fn reorder_traces(&mut self, scenario: &AnyScenario, path: &[AnyStep]) {
         for (violation, trace) in &mut self.found {
-            let whole = [way, trace].concat();
-            let fixed = way.len().max(initial_step_count(&whole));
-            if let Some((order, reason)) = steadiest(scenario, &whole, fixed, violation) {
-                (*violation, *trace) = (reason, order[way.len()..].to_vec());
+            let full_trace = [path, trace].concat();
+            let fixed = path.len().max(initial_step_count(&full_trace));
+            if let Some((order, reason)) =
+                minimize_switches(scenario, &full_trace, fixed, violation)
+            {
+                (*violation, *trace) = (reason, order[path.len()..].to_vec());
             }
         }
     }
@@ -303,122 +313,130 @@ impl Findings<AnyStep> {
 /// # Errors
 /// Returns the reason why another search must be used, or why the scenario is invalid. Every search
 /// reports the latter.
-pub(super) fn by_waypoints<'a, S: Search<'a>>(
+pub(super) fn explore_via_waypoints<'a, S: Search<'a>>(
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    let Legs { way, waypoints, missed } = legs::<S>(scenario, limits, observer)?;
+    let WaypointProgress { path, waypoints, missed } =
+        visit_waypoints::<S>(scenario, limits, observer)?;
     if let Some((search, ended)) = missed {
-        let recovered = Recovered::default();
-        return Ok(report(scenario, limits, (search, recovered), &ended, way, waypoints));
+        let recovered = RecoveryResults::default();
+        return Ok(report(scenario, limits, (search, recovered), &ended, path, waypoints));
     }
-    let mut search = S::begin(scenario, limits, &way)?;
+    let mut search = S::begin(scenario, limits, &path)?;
     let ended = search.run(observer, None)?;
-    let recovered = recovered(scenario, limits, (&search, &way), &ended, observer)?;
-    Ok(report(scenario, limits, (search, recovered), &ended, way, waypoints))
+    let recovered = check_recovery(scenario, limits, (&search, &path), &ended, observer)?;
+    Ok(report(scenario, limits, (search, recovered), &ended, path, waypoints))
 }
 
 /// Returns a shortest path through a scenario's waypoints, including its prefix. The inner error
 /// says why the next waypoint was not reached.
 ///
 /// # Errors
-/// The same as for [`by_waypoints`].
-pub(super) fn way<'a, S: Search<'a>>(
+/// The same as for [`explore_via_waypoints`].
+pub(super) fn path<'a, S: Search<'a>>(
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     observer: &mut dyn Observer,
 ) -> Result<Result<Vec<AnyStep>, String>, String> {
-    let legs = legs::<S>(scenario, limits, observer)?;
-    Ok(match legs.missed {
-        None => Ok(legs.way),
+    let progress = visit_waypoints::<S>(scenario, limits, observer)?;
+    Ok(match progress.missed {
+        None => Ok(progress.path),
         Some((search, ended)) => {
-            let search = (search, Recovered::default());
-            let report = report(scenario, limits, search, &ended, legs.way, legs.waypoints);
+            let search = (search, RecoveryResults::default());
+            let report =
+                report(scenario, limits, search, &ended, progress.path, progress.waypoints);
             Err(report.verdict.to_string())
         }
     })
 }
 
 /// The progress of a search through waypoints.
-struct Legs<S> {
+struct WaypointProgress<S> {
     /// The steps from the initial state.
-    way: Vec<AnyStep>,
+    path: Vec<AnyStep>,
     /// The waypoints reached, each with its distance from the previous one.
     waypoints: Vec<(&'static str, usize)>,
     /// The search that missed the next waypoint, and how it ended.
-    missed: Option<(S, Ended)>,
+    missed: Option<(S, SearchEnd)>,
 }
 
 /// Goes to each waypoint in turn, by a shortest path from the one before.
-fn legs<'a, S: Search<'a>>(
+fn visit_waypoints<'a, S: Search<'a>>(
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     observer: &mut dyn Observer,
-) -> Result<Legs<S>, String> {
+) -> Result<WaypointProgress<S>, String> {
     check_start_count(scenario)?;
     scenario.validate()?;
-    let mut way = replay::prefix(scenario)?;
+    let mut path = replay::prefix(scenario)?;
     let mut waypoints = Vec::new();
     for (number, waypoint) in scenario.waypoints.iter().enumerate() {
-        let mut search = S::begin(scenario, limits, &way)?;
+        let mut search = S::begin(scenario, limits, &path)?;
         let ended = match search.run(observer, Some(number))? {
-            Ended::Waypoint(state) => {
-                let leg = search.trace_to(state);
-                waypoints.push((waypoint.sentence, leg.len()));
-                way.extend(leg);
+            SearchEnd::Waypoint(state) => {
+                let segment = search.trace_to(state);
+                waypoints.push((waypoint.sentence, segment.len()));
+                path.extend(segment);
                 continue;
             }
-            Ended::Exhausted => Ended::Missed(waypoint.sentence),
+            SearchEnd::Exhausted => SearchEnd::Missed(waypoint.sentence),
             ended => ended,
         };
-        return Ok(Legs { way, waypoints, missed: Some((search, ended)) });
+        return Ok(WaypointProgress { path, waypoints, missed: Some((search, ended)) });
     }
-    Ok(Legs { way, waypoints, missed: None })
+    Ok(WaypointProgress { path, waypoints, missed: None })
 }
 
 fn report<'a, S: Search<'a>>(
     scenario: &AnyScenario,
     limits: &Limits,
-    (search, recovered): (S, Recovered),
-    ended: &Ended,
-    way: Vec<AnyStep>,
+    (search, recovered): (S, RecoveryResults),
+    ended: &SearchEnd,
+    path: Vec<AnyStep>,
     waypoints: Vec<(&'static str, usize)>,
 ) -> Exploration {
     let states = search.states();
     // A caller who limits the number of states expects the search to be cut off.
-    let unexpected = matches!(ended, Ended::Stopped(..)) && limits.states.is_none();
-    let (mut findings, searched) = search.closed(limits.coverage || unexpected);
+    let unexpected = matches!(ended, SearchEnd::Stopped(..)) && limits.states.is_none();
+    let (mut findings, stats) = search.finish(limits.coverage || unexpected);
     findings.found.extend(recovered.found);
-    let grows = findings.coverage.as_ref().filter(|_| unexpected).and_then(Coverage::grows);
+    let growth_hint =
+        findings.coverage.as_ref().filter(|_| unexpected).and_then(Coverage::growth_hint);
     findings.coverage = findings.coverage.filter(|_| limits.coverage);
     let completed = match ended {
-        Ended::Stopped(_, at) => Some(findings.depth_of(*at)),
-        Ended::Exhausted | Ended::Found | Ended::Waypoint(_) | Ended::Missed(_) => None,
+        SearchEnd::Stopped(_, current) => Some(findings.depth_of(*current)),
+        SearchEnd::Exhausted | SearchEnd::Found | SearchEnd::Waypoint(_) | SearchEnd::Missed(_) => {
+            None
+        }
     };
-    findings.put_in_order(scenario, &way);
-    let odds = searched.fingerprint.map(|bits| odds(states, bits));
-    let states_in_words = format!("{}{}", pluralize(states, "state"), searched.symmetry.in_words());
-    let size = (states_in_words.as_str(), odds.as_deref().unwrap_or_default());
+    findings.reorder_traces(scenario, &path);
+    let odds = stats.fingerprint.map(|bits| odds(states, bits));
+    let state_count = format!("{}{}", pluralize(states, "state"), stats.symmetry.describe());
+    let size = (state_count.as_str(), odds.as_deref().unwrap_or_default());
     let mut evidence = evidence(scenario, limits, &findings, ended, size);
-    if let (Some(Omission::Stopped(why)), Some(grows)) = (evidence.omitted.first_mut(), grows) {
-        why.push_str("; ");
-        why.push_str(&grows);
+    if let (Some(Omission::Stopped(reason)), Some(growth_hint)) =
+        (evidence.omitted.first_mut(), growth_hint)
+    {
+        reason.push_str("; ");
+        reason.push_str(&growth_hint);
     }
     evidence.omitted.extend(recovered.unknown.iter().cloned());
-    let mut recovery = recovered.shown;
-    let broken = |shown: &str| {
+    let mut recovery = recovered.summaries;
+    let violated = |shown: &str| {
         findings.found.iter().any(|(it, _)| shown.starts_with(&format!("`{}`", it.invariant)))
     };
-    recovery.retain(|shown| !broken(shown));
+    recovery.retain(|shown| !violated(shown));
     if !recovery.is_empty() {
         evidence.covered =
             format!("{}; after faults stop: {}", evidence.covered, recovery.join("; "));
     }
     // A search that ended early might have tested these later.
     let untested = match ended {
-        Ended::Exhausted if findings.found.is_empty() => {
-            let mut notes = untested(scenario, &findings.unmoved, findings.came_to_rest);
+        SearchEnd::Exhausted if findings.found.is_empty() => {
+            let mut notes =
+                untested(scenario, &findings.unchanged_monitors, findings.became_quiescent);
             notes.append(&mut findings.untested);
             if recovered.shifts_terms {
                 notes.push("recovery assumes that no distant term is special".to_string());
@@ -427,14 +445,14 @@ fn report<'a, S: Search<'a>>(
         }
         _ => Vec::new(),
     };
-    let begun_at = way.len();
-    let whole = |(violation, trace): (Violation, Vec<AnyStep>)| Found {
+    let begun_at = path.len();
+    let with_prefix = |(violation, trace): (Violation, Vec<AnyStep>)| Found {
         invariant: violation.invariant,
         reason: violation.reason,
-        trace: way.iter().cloned().chain(trace).collect(),
+        trace: path.iter().cloned().chain(trace).collect(),
     };
     let levels = findings.per_level(states);
-    let found: Vec<Found> = findings.found.into_iter().map(whole).collect();
+    let found: Vec<Found> = findings.found.into_iter().map(with_prefix).collect();
     let mut marks = findings.marks;
     for line in found.iter().flat_map(|found| continuation_marks(scenario, found)) {
         *marks.entry(line).or_default() += 1;
@@ -443,21 +461,21 @@ fn report<'a, S: Search<'a>>(
         verdict: evidence.verdict(),
         evidence,
         completed,
-        exhausted: matches!(ended, Ended::Exhausted) && recovered.unknown.is_empty(),
+        exhausted: matches!(ended, SearchEnd::Exhausted) && recovered.unknown.is_empty(),
         states,
         transitions: findings.transitions,
         levels,
         cut: findings.cut,
         goals: findings.goals,
         marks,
-        quiet: findings.quiet,
+        quiet: findings.quiescent,
         recovers: recovered.within,
         recovery,
         untested,
         found,
         waypoints,
         begun_at,
-        searched,
+        searched: stats,
         coverage: findings.coverage.map(|coverage| Coverage { begun_at, ..coverage }),
     }
 }
@@ -467,16 +485,16 @@ fn report<'a, S: Search<'a>>(
 fn continuation_marks(scenario: &AnyScenario, found: &Found) -> Vec<&'static str> {
     let named = |invariant: &&AnyInvariant| invariant.name == found.invariant;
     match scenario.invariants.iter().find(named).map(|invariant| &invariant.scope) {
-        Some(Scope::Converges(within, well)) => {
-            let (there, _) = SearchState::after_trace(scenario, &found.trace);
-            convergence_marks(scenario, &there.world.nodes, *within, &**well)
+        Some(Scope::Converges(within, predicate)) => {
+            let (state, _) = SearchState::after_trace(scenario, &found.trace);
+            convergence_marks(scenario, &state.world.nodes, *within, &**predicate)
         }
         Some(Scope::Recovers(..)) => {
-            let (mut there, _) = SearchState::after_trace(scenario, &found.trace);
-            let lost = there.recovery_violation(scenario, Some(&found.invariant));
+            let (mut state, _) = SearchState::after_trace(scenario, &found.trace);
+            let lost = state.recovery_violation(scenario, Some(&found.invariant));
             let steps = lost.into_iter().flat_map(|(_, lost)| lost.steps);
             let mut out = scenario.outbox();
-            steps.flat_map(|step| there.take(scenario, &step, &mut out).marks).collect()
+            steps.flat_map(|step| state.take(scenario, &step, &mut out).marks).collect()
         }
         _ => Vec::new(),
     }
@@ -486,33 +504,35 @@ fn evidence(
     scenario: &AnyScenario,
     limits: &Limits,
     findings: &Findings<AnyStep>,
-    ended: &Ended,
+    ended: &SearchEnd,
     (states, odds): (&str, &str),
 ) -> Evidence {
-    let sought = findings.found.iter().find(|(violation, _)| {
+    let target = findings.found.iter().find(|(violation, _)| {
         limits.only.as_ref().is_none_or(|only| violation.invariant == *only)
     });
-    let violation = sought.or(findings.found.first()).map(|(violation, _)| violation.clone());
+    let violation = target.or(findings.found.first()).map(|(violation, _)| violation.clone());
     let depth = findings.levels.len().saturating_sub(1);
     let transitions = pluralize(findings.transitions, "transition");
     let size = format!("{states}, {transitions}, depth {depth}");
     let mut evidence =
         Evidence { violation, covered: format!("{size}{odds}"), ..Evidence::default() };
     match ended {
-        Ended::Stopped(why, at) => {
-            let depth = pluralize(findings.depth_of(*at), "step");
+        SearchEnd::Stopped(reason, current) => {
+            let depth = pluralize(findings.depth_of(*current), "step");
             evidence.covered = format!("{size}: every schedule of up to {depth}{odds}");
-            evidence.omitted.push(Omission::Stopped(why.clone()));
+            evidence.omitted.push(Omission::Stopped(reason.clone()));
         }
-        Ended::Missed(sentence) => evidence.unreached.push(format!("the waypoint: {sentence}")),
-        Ended::Found | Ended::Waypoint(_) => {
-            let why = "the search ended at what it was looking for".to_string();
-            evidence.omitted.push(Omission::Stopped(why));
+        SearchEnd::Missed(description) => {
+            evidence.unreached.push(format!("the waypoint: {description}"))
         }
-        Ended::Exhausted if !scenario.waypoints.is_empty() => {
+        SearchEnd::Found | SearchEnd::Waypoint(_) => {
+            let reason = "the search ended at what it was looking for".to_string();
+            evidence.omitted.push(Omission::Stopped(reason));
+        }
+        SearchEnd::Exhausted if !scenario.waypoints.is_empty() => {
             evidence.omitted.push(Omission::Waypoints);
         }
-        Ended::Exhausted => {
+        SearchEnd::Exhausted => {
             evidence.unreached = missing(scenario, findings);
             if evidence.unreached.is_empty()
                 && findings.transitions == 0
@@ -530,12 +550,16 @@ fn evidence(
                 Some(_) => " after the named prefix and waypoints",
             };
             evidence.covered = format!("{within}{after}: {size}{odds}");
-            let asked = scenario.temporal_names(limits.only.as_deref());
-            findings.liveness.add_to(&mut evidence, &asked, &why_not_used(scenario, limits));
+            let requested = scenario.temporal_names(limits.only.as_deref());
+            findings.liveness.add_to(&mut evidence, &requested, &why_not_used(scenario, limits));
         }
     }
-    if matches!(ended, Ended::Exhausted) {
-        qualify_refinements(scenario, (CheckedBy::Exploration, &findings.unmoved), &mut evidence);
+    if matches!(ended, SearchEnd::Exhausted) {
+        qualify_refinements(
+            scenario,
+            (CheckedBy::Exploration, &findings.unchanged_monitors),
+            &mut evidence,
+        );
     }
     if let Some(last) = evidence.unreached.last_mut() {
         // A state that fingerprints missed may be the one that reaches it.
@@ -573,7 +597,7 @@ fn odds(states: usize, bits: u32) -> String {
 fn missing(scenario: &AnyScenario, findings: &Findings<AnyStep>) -> Vec<String> {
     let goals = findings.goals.iter().filter(|(_, depth)| depth.is_none());
     let mut missing: Vec<String> = goals.map(|(name, _)| (*name).to_string()).collect();
-    if let (Some(name), 0) = (scenario.quiescent_invariant(), findings.quiet) {
+    if let (Some(name), 0) = (scenario.quiescent_invariant(), findings.quiescent) {
         missing.push(format!("a quiescent state, where `{name}` is checked"));
     }
     missing
@@ -584,8 +608,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_odds_are_said_in_plain_words_and_rounded_down() {
-        for (states, bits, said) in [
+    fn collision_odds_are_rounded_down() {
+        for (states, bits, expected) in [
             (1_000_000_000, 64, "are at most 1 in 36"),
             (10_000_000, 64, "are at most 1 in 3.6e5"),
             (1_000_000_000, 128, "are at most 1 in 6.8e20"),
@@ -594,7 +618,7 @@ mod tests {
             (1, 64, "are at most 1 in 1.8e19"),
         ] {
             let odds = odds(states, bits);
-            assert!(odds.ends_with(said), "{states} states, {bits} bits: {odds}");
+            assert!(odds.ends_with(expected), "{states} states, {bits} bits: {odds}");
         }
     }
 }

@@ -28,12 +28,12 @@ pub(super) fn or_interrupted(
     // A search that was asked to stop is writing its report, which is worth waiting for.
     let interrupt =
         Interrupt::when(move || (!stopping.load(Ordering::Relaxed)).then(|| overdue.reason())?);
-    interrupt.run(|| search(&mut last)).unwrap_or_else(|why| {
+    interrupt.run(|| search(&mut last)).unwrap_or_else(|reason| {
         let LastProgress { states, transitions, .. } = last;
         let covered = format!("at least {}", pluralize(states, "state"));
-        let omitted = vec![Omission::Stopped(why)];
+        let omitted = vec![Omission::Stopped(reason)];
         let evidence = Evidence { omitted, covered, ..Evidence::default() };
-        Ok(Exploration { states, transitions, ..Exploration::of_evidence(evidence) })
+        Ok(Exploration { states, transitions, ..Exploration::from_evidence(evidence) })
     })
 }
 

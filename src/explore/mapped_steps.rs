@@ -10,7 +10,7 @@ use crate::system::search_state::SearchState;
 use crate::system::untyped::AnyScenario;
 
 /// The number of entries at which the caches are cleared.
-const MOST_CACHED: usize = 1 << 16;
+const MAX_CACHED: usize = 1 << 16;
 
 /// Checks each pair of abstract states once, as far as its caches reach, and the predicates on
 /// every step.
@@ -27,42 +27,42 @@ pub(super) struct MappedSteps {
 
 impl MappedSteps {
     /// Sets the state that the next steps start from.
-    pub(super) fn start_from(&mut self, scenario: &AnyScenario, here: &SearchState) {
-        if self.mapped.len().max(self.checked.len()) >= MOST_CACHED {
+    pub(super) fn start_from(&mut self, scenario: &AnyScenario, state: &SearchState) {
+        if self.mapped.len().max(self.checked.len()) >= MAX_CACHED {
             self.mapped.clear();
             self.checked.clear();
         }
-        (self.from, self.before) = self.map(scenario, here);
+        (self.from, self.before) = self.map(scenario, state);
     }
 
-    /// Returns the violations of the step to `there`, unless an equivalent step was checked.
-    /// Removes the monitors whose abstract state changes from `unmoved`.
+    /// Returns the violations of the step to `next`, unless an equivalent step was checked.
+    /// Removes the monitors whose abstract state changes from `unchanged`.
     pub(super) fn check(
         &mut self,
         scenario: &AnyScenario,
-        there: &SearchState,
-        unmoved: &mut Vec<usize>,
+        next: &SearchState,
+        unchanged: &mut Vec<usize>,
     ) -> Vec<Violation> {
-        let (from, (to, after)) = (self.from, self.map(scenario, there));
+        let (from, (to, after)) = (self.from, self.map(scenario, next));
         let mut results = self.before.check_step(&after);
         if from != to && self.checked.insert((from, to)) {
             let of_mappings = self.mapped[from].check_step(&self.mapped[to]);
             results.changed.extend(of_mappings.changed);
             results.violations.extend(of_mappings.violations);
-            results.violations.shared_sort_by_key(|(at, _)| *at);
+            results.violations.shared_sort_by_key(|(index, _)| *index);
         }
-        unmoved.retain(|at| !results.changed.contains(at));
+        unchanged.retain(|index| !results.changed.contains(index));
         let mut violations = Vec::new();
-        for (at, broken) in results.violations {
-            let invariant = scenario.history_names().nth(at).expect("a monitor").to_string();
-            violations.push(Violation { invariant, reason: broken.to_string() });
+        for (index, error) in results.violations {
+            let invariant = scenario.history_names().nth(index).expect("a monitor").to_string();
+            violations.push(Violation { invariant, reason: error.to_string() });
         }
         violations
     }
 
     /// Returns the index of a state's abstract states, and the state for the predicates on steps.
-    fn map(&mut self, scenario: &AnyScenario, here: &SearchState) -> (usize, MappedStates) {
-        let mut mapped = MappedStates::of(&scenario.protocol, &here.world, &here.watches);
+    fn map(&mut self, scenario: &AnyScenario, state: &SearchState) -> (usize, MappedStates) {
+        let mut mapped = MappedStates::of(&scenario.protocol, &state.world, &state.watches);
         let uncached = mapped.take_uncacheable();
         (self.mapped.insert_full(mapped).0, uncached)
     }

@@ -1,7 +1,7 @@
 //! Exhaustive model checking: a breadth-first search of every schedule of a small cluster.
 //!
 //! - [`explore`] checks a scenario with the fastest search that suits it, within [`Limits`].
-//! - [`reach`](fn@reach) finds a shortest run to a goal, and [`way`] one through waypoints.
+//! - [`reach`](fn@reach) finds a shortest run to a goal, and [`path`] one through waypoints.
 //! - [`distinct`](fn@ways) finds distinct counterexamples to one invariant.
 //! - [`reference`](mod@reference) is the simple search over [`World`](crate::World), with which
 //!   tests compare the others.
@@ -36,9 +36,9 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use crate::explore::coverage::Coverage;
-use crate::explore::findings::by_waypoints;
+use crate::explore::findings::explore_via_waypoints;
 use crate::explore::liveness::separate_search::add_liveness;
-use crate::explore::transition_search::TransitionStates;
+use crate::explore::transition_search::TransitionSearch;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::protocol::step::Step;
@@ -47,7 +47,7 @@ use crate::scenario::budget::Bound;
 use crate::system::untyped::{AnyProtocol, AnyScenario, ConvertSteps, typed_steps};
 use crate::verdict::{Evidence, Omission, Verdict};
 
-pub(crate) use distinct::add_ways;
+pub(crate) use distinct::add_counterexamples;
 
 pub use estimate::estimate;
 pub use packed::large::identity::has_checkpoint;
@@ -77,9 +77,9 @@ pub fn explore<P: Protocol>(
     limits.only.as_deref().map_or(Ok(()), |only| scenario.require_property(only))?;
     scenario.nodes_named(&limits.alike)?;
     let (system, limits) = (scenario.erased(), &limits.for_protocol(&scenario.protocol));
-    let search = |observer: &mut dyn Observer| by_best_search(&system, limits, observer);
+    let search = |observer: &mut dyn Observer| run_best_search(&system, limits, observer);
     // A checkpoint, or another worker, needs the search to end between two batches.
-    let explored = match limits.needs_keys() {
+    let explored = match limits.needs_packed_search() {
         true => search(observer),
         false => interrupted::or_interrupted(observer, search),
     };
@@ -87,17 +87,18 @@ pub fn explore<P: Protocol>(
 }
 
 /// Runs the fastest search that suits the scenario and the limits.
-fn by_best_search(
+fn run_best_search(
     system: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
     if transition_search::is_used(system, limits)
-        && let Ok(explored) = by_waypoints::<TransitionStates<'_>>(system, limits, observer)
+        && let Ok(explored) =
+            explore_via_waypoints::<TransitionSearch<'_>>(system, limits, observer)
     {
         return Ok(explored);
     }
-    let search = if limits.needs_keys() { packed::large::explore } else { packed_search };
+    let search = if limits.needs_packed_search() { packed::large::explore } else { packed_search };
     let mut explored = search(system, limits, observer)?;
     add_liveness(system, limits, &mut explored, observer);
     Ok(explored)
@@ -114,13 +115,13 @@ fn packed_search(
         && explored.verdict.holds()
         && !matches!(explored.searched.symmetry, Symmetry::Found { .. })
     {
-        let why = match &explored.searched.symmetry {
-            Symmetry::None { why } => why,
+        let reason = match &explored.searched.symmetry {
+            Symmetry::None { why: reason } => reason,
             Symmetry::Unsought | Symmetry::Found { .. } => {
                 "this search does not use symmetry reduction"
             }
         };
-        let omission = Omission::Symmetry(why.to_string());
+        let omission = Omission::Symmetry(reason.to_string());
         explored.amend(|evidence| evidence.omitted.push(omission));
     }
     Ok(explored)
@@ -140,7 +141,7 @@ pub fn path_to<P: Protocol>(
     observer: &mut dyn Observer,
 ) -> Result<Vec<Step<P>>, String> {
     let limits = &limits.for_protocol(&scenario.protocol);
-    Ok(typed_steps(&packed::way(&scenario.erased(), limits, observer)?))
+    Ok(typed_steps(&packed::path(&scenario.erased(), limits, observer)?))
 }
 
 /// Returns a shortest run that reaches the named goal, as `splitbrain reach` does.
@@ -158,10 +159,15 @@ pub fn reach<P: Protocol>(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Vec<Step<P>>, String> {
-    Ok(typed_steps(&reach::reach(&scenario.erased(), goal, &limits.for_a_side_search(), observer)?))
+    Ok(typed_steps(&reach::reach(
+        &scenario.erased(),
+        goal,
+        &limits.for_auxiliary_search(),
+        observer,
+    )?))
 }
 
-/// Returns up to `most` distinct counterexamples to an invariant, each with a shortest trace.
+/// Returns up to `max` distinct counterexamples to an invariant, each with a shortest trace.
 ///
 /// Two counterexamples are distinct if their reasons differ in more than numbers and node names, or
 /// if they contain different kinds of message, timer, action, input or fault. One is left out if a
@@ -175,11 +181,17 @@ pub fn reach<P: Protocol>(
 pub fn distinct_counterexamples<P: Protocol>(
     scenario: &Scenario<P>,
     invariant: &str,
-    most: usize,
+    max: usize,
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Vec<Found<P>>, String> {
-    let (found, _) = distinct::ways(&scenario.erased(), (invariant, None), most, limits, observer)?;
+    let (found, _) = distinct::distinct_counterexamples(
+        &scenario.erased(),
+        (invariant, None),
+        max,
+        limits,
+        observer,
+    )?;
     Ok(found.into_iter().map(|found| found.map_steps(typed_steps)).collect())
 }
 
@@ -266,17 +278,17 @@ impl Limits {
 
     /// Returns the reason to stop a search that takes `bytes`, if that exceeds the memory limit.
     fn out_of_memory(&self, bytes: usize) -> Option<String> {
-        let most = self.bytes.filter(|most| bytes > *most)?;
-        Some(format!("out of memory: the search may take {} MiB", most >> 20))
+        let max = self.bytes.filter(|max| bytes > *max)?;
+        Some(format!("out of memory: the search may take {} MiB", max >> 20))
     }
 
     /// Returns whether these options need the packed search.
-    fn needs_keys(&self) -> bool {
+    fn needs_packed_search(&self) -> bool {
         self.checkpoint.is_some() || self.peers.is_some()
     }
 
     /// Returns these options without checkpoints and peers, which belong to the main search.
-    fn for_a_side_search(&self) -> Limits {
+    fn for_auxiliary_search(&self) -> Limits {
         Limits { checkpoint: None, peers: None, ..self.clone() }
     }
 }
@@ -438,9 +450,9 @@ pub enum Symmetry {
 impl Symmetry {
     /// Returns the text that follows the state count, such as
     /// ` (57447 up to symmetry of n0, n1, n2)`. It is empty without a reduction.
-    fn in_words(&self) -> String {
+    fn describe(&self) -> String {
         let Symmetry::Found { interchangeable, states } = self else { return String::new() };
-        let names: Vec<String> = interchangeable.iter().map(|these| these.join(", ")).collect();
+        let names: Vec<String> = interchangeable.iter().map(|group| group.join(", ")).collect();
         format!(" ({states} up to symmetry of {})", names.join(" and of "))
     }
 }
@@ -477,7 +489,7 @@ pub enum ObsoleteMessages {
 
 impl SearchStats {
     /// Returns the statistics of the reference search.
-    fn plainly() -> SearchStats {
+    fn for_reference() -> SearchStats {
         SearchStats::default()
     }
 }
@@ -496,7 +508,7 @@ impl<P: Protocol> Exploration<P> {
     }
 
     /// Returns a result without counts or traces.
-    fn of_evidence(evidence: Evidence) -> Exploration<P> {
+    fn from_evidence(evidence: Evidence) -> Exploration<P> {
         Exploration {
             verdict: evidence.verdict(),
             evidence,

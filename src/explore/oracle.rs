@@ -29,7 +29,7 @@ pub struct Oracle<P: Protocol> {
     scenario: Scenario<P>,
     /// Whether an invariant was violated in a successor state. With a depth bound, Stateright
     /// counts the deepest states but does not check them.
-    broken: Option<Arc<AtomicBool>>,
+    violated: Option<Arc<AtomicBool>>,
 }
 
 impl<P: Protocol> Oracle<P> {
@@ -48,8 +48,8 @@ impl<P: Protocol> Oracle<P> {
             ));
         }
         replay::prefix(&scenario.erased())?;
-        let broken = scenario.depth.map(|_| Arc::default());
-        Ok(Oracle { scenario, broken })
+        let violated = scenario.depth.map(|_| Arc::default());
+        Ok(Oracle { scenario, violated })
     }
 }
 
@@ -61,9 +61,9 @@ impl<P: Protocol> Model for Oracle<P> {
     /// too, but then uses an index into the filtered list to look up a path's first state in this
     /// one.
     fn init_states(&self) -> Vec<Self::State> {
-        let way = self.scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
-        let starts = Start::of_search(&self.scenario, way).into_iter().map(|start| start.state);
-        starts.filter(|here| self.within_boundary(here)).collect()
+        let prefix = self.scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
+        let starts = Start::of_search(&self.scenario, prefix).into_iter().map(|start| start.state);
+        starts.filter(|state| self.within_boundary(state)).collect()
     }
 
     fn actions(&self, state: &Self::State, actions: &mut Vec<Self::Action>) {
@@ -91,11 +91,11 @@ impl<P: Protocol> Model for Oracle<P> {
 
     fn within_boundary(&self, state: &Self::State) -> bool {
         let within = state.panicked.is_some() || self.scenario.includes(&state.world);
-        if let Some(broken) = &self.broken
+        if let Some(violated) = &self.violated
             && within
             && !state.violations(&self.scenario, None).is_empty()
         {
-            broken.store(true, Ordering::Relaxed);
+            violated.store(true, Ordering::Relaxed);
         }
         within
     }
@@ -123,8 +123,8 @@ pub struct OracleCounts {
 pub fn count<P: Protocol>(scenario: Scenario<P>) -> Result<OracleCounts, String> {
     let depth = scenario.depth;
     let oracle = Oracle::new(scenario)?;
-    let broken = oracle.broken.clone();
-    let first = oracle.init_states().len();
+    let violated = oracle.violated.clone();
+    let initial_count = oracle.init_states().len();
     let mut builder = oracle.checker();
     if let Some(depth) = depth {
         // Stateright's depth counts the states on a path; ours counts the steps.
@@ -134,9 +134,9 @@ pub fn count<P: Protocol>(scenario: Scenario<P>) -> Result<OracleCounts, String>
     Ok(OracleCounts {
         states: checker.unique_state_count(),
         // Stateright counts the initial states as generated too.
-        transitions: checker.state_count() - first,
+        transitions: checker.state_count() - initial_count,
         holds: checker.discovery("every invariant holds").is_none()
-            && !broken.is_some_and(|broken| broken.load(Ordering::Relaxed)),
+            && !violated.is_some_and(|violated| violated.load(Ordering::Relaxed)),
     })
 }
 
@@ -146,51 +146,44 @@ struct Bounded<P: Protocol>(Oracle<P>);
 
 /// A state, with the number of steps that the depth bound still allows.
 #[derive(Clone, PartialEq, Hash)]
-struct BoundedSituation<P: Protocol> {
-    situation: SearchState<P>,
-    left: Option<u32>,
+struct BoundedState<P: Protocol> {
+    state: SearchState<P>,
+    steps_left: Option<u32>,
 }
 
-impl<P: Protocol> fmt::Debug for BoundedSituation<P> {
+impl<P: Protocol> fmt::Debug for BoundedState<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.situation.fmt(f)
+        self.state.fmt(f)
     }
 }
 
 impl<P: Protocol> Model for Bounded<P> {
-    type State = BoundedSituation<P>;
+    type State = BoundedState<P>;
     type Action = Step<P>;
 
-    fn init_states(&self) -> Vec<BoundedSituation<P>> {
-        let left = self.0.scenario.depth;
-        let firsts = self.0.init_states().into_iter();
-        firsts.map(|situation| BoundedSituation { situation, left }).collect()
+    fn init_states(&self) -> Vec<BoundedState<P>> {
+        let steps_left = self.0.scenario.depth;
+        let initial = self.0.init_states().into_iter();
+        initial.map(|state| BoundedState { state, steps_left }).collect()
     }
 
-    fn actions(&self, place: &BoundedSituation<P>, actions: &mut Vec<Step<P>>) {
-        if place.left != Some(0) {
-            self.0.actions(&place.situation, actions);
+    fn actions(&self, bounded: &BoundedState<P>, actions: &mut Vec<Step<P>>) {
+        if bounded.steps_left != Some(0) {
+            self.0.actions(&bounded.state, actions);
         }
     }
 
-    fn next_state(
-        &self,
-        place: &BoundedSituation<P>,
-        action: Step<P>,
-    ) -> Option<BoundedSituation<P>> {
-        let situation = self.0.next_state(&place.situation, action)?;
-        let left = place.left.map(|left| left - 1);
-        self.0.within_boundary(&situation).then_some(BoundedSituation { situation, left })
+    fn next_state(&self, bounded: &BoundedState<P>, action: Step<P>) -> Option<BoundedState<P>> {
+        let state = self.0.next_state(&bounded.state, action)?;
+        let steps_left = bounded.steps_left.map(|steps_left| steps_left - 1);
+        self.0.within_boundary(&state).then_some(BoundedState { state, steps_left })
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always(
-                "every invariant holds",
-                |model: &Self, place: &BoundedSituation<P>| {
-                    place.situation.violations(&model.0.scenario, None).is_empty()
-                },
-            ),
+            Property::always("every invariant holds", |model: &Self, place: &BoundedState<P>| {
+                place.state.violations(&model.0.scenario, None).is_empty()
+            }),
             // As above, this keeps the search going after a violation.
             Property::sometimes("the space is exhausted", |_, _| false),
         ]

@@ -14,61 +14,62 @@ use crate::system::replay::{Replay, replay, step_in_place};
 use crate::system::search_state::SearchState;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep};
 
-/// The number of states up to which the search is exhaustive. After that, it keeps only the `FEW`
+/// The number of states up to which the search is exhaustive. After that, it keeps only the `BEAM_WIDTH`
 /// steadiest in each layer.
-const MOST: usize = 20_000;
-const FEW: usize = 100;
+const MAX_EXHAUSTIVE: usize = 20_000;
+const BEAM_WIDTH: usize = 100;
 
 /// Longer traces keep their order, because the work grows with the square of the length.
-const LONGEST: usize = 2_000;
+const MAX_TRACE_LEN: usize = 2_000;
 
 /// The number of node switches on a path, and the node of each step. The least value is the
 /// steadiest; ties go to lower node ids.
-type Steadiness = (usize, Vec<NodeId>);
+type Schedule = (usize, Vec<NodeId>);
 
 /// The number of steps taken by each node, and the monitors. The former determines the rest of the
 /// state.
-type StepsOfNodes = (Vec<usize>, Arc<Vec<MonitorState<AnyProtocol>>>);
+type LayerKey = (Vec<usize>, Arc<Vec<MonitorState<AnyProtocol>>>);
 
 /// Returns the steadiest order of a counterexample, with its violation. Among equally steady
-/// orders, prefers one with the same reason as `like`.
+/// orders, prefers one with the same reason as `original`.
 ///
 /// The first `fixed` steps stay in place. Returns `None` if no violating order was found that is at
 /// least as steady as `trace`.
-pub(crate) fn steadiest(
+pub(crate) fn minimize_switches(
     scenario: &AnyScenario,
     trace: &[AnyStep],
     fixed: usize,
-    like: &Violation,
+    original: &Violation,
 ) -> Option<(Vec<AnyStep>, Violation)> {
-    let (begun, rest) = trace.split_at(fixed);
-    let of = |node| rest.iter().filter(move |step| step.node == node).cloned().collect();
-    let own: Vec<Vec<AnyStep>> = scenario.node_ids().map(of).collect();
-    if rest.len() > LONGEST || own.iter().filter(|steps| !steps.is_empty()).count() < 2 {
+    let (prefix, rest) = trace.split_at(fixed);
+    let steps_of = |node| rest.iter().filter(move |step| step.node == node).cloned().collect();
+    let per_node: Vec<Vec<AnyStep>> = scenario.node_ids().map(steps_of).collect();
+    if rest.len() > MAX_TRACE_LEN || per_node.iter().filter(|steps| !steps.is_empty()).count() < 2 {
         return None;
     }
-    let scenario = &watching(scenario, &like.invariant);
-    let order = steadiest_path(scenario, &own, SearchState::after_trace(scenario, begun).0, like)?;
-    let mut own: Vec<_> = own.into_iter().map(Vec::into_iter).collect();
-    let steps = order.into_iter().filter_map(|node| own[node.index()].next());
+    let scenario = &with_only_invariant(scenario, &original.invariant);
+    let order =
+        best_schedule(scenario, &per_node, SearchState::after_trace(scenario, prefix).0, original)?;
+    let mut per_node: Vec<_> = per_node.into_iter().map(Vec::into_iter).collect();
+    let steps = order.into_iter().filter_map(|node| per_node[node.index()].next());
     let steps: Vec<AnyStep> = steps.collect();
-    if changes(&steps) > changes(rest) {
+    if switches(&steps) > switches(rest) {
         return None;
     }
-    let trace = [begun, &steps].concat();
-    match replay(scenario, &trace, Some(&like.invariant)) {
+    let trace = [prefix, &steps].concat();
+    match replay(scenario, &trace, Some(&original.invariant)) {
         Replay::Breaks { steps, violation } if steps == trace.len() => Some((trace, violation)),
         _ => None,
     }
 }
 
 /// Returns the number of node switches.
-fn changes<P: Protocol>(steps: &[step::Step<P>]) -> usize {
+fn switches<P: Protocol>(steps: &[step::Step<P>]) -> usize {
     steps.windows(2).filter(|pair| pair[0].node != pair[1].node).count()
 }
 
 /// Returns the scenario with only the named invariant.
-fn watching(scenario: &AnyScenario, invariant: &str) -> AnyScenario {
+fn with_only_invariant(scenario: &AnyScenario, invariant: &str) -> AnyScenario {
     let mut scenario = scenario.clone();
     scenario.invariants.retain(|one| one.name == invariant);
     if invariant != NO_PANIC {
@@ -79,50 +80,53 @@ fn watching(scenario: &AnyScenario, invariant: &str) -> AnyScenario {
 
 /// Searches the interleavings layer by layer. For each state and last node, only the steadiest path
 /// can begin the steadiest order, so the others are dropped.
-fn steadiest_path(
+fn best_schedule(
     scenario: &AnyScenario,
-    own: &[Vec<AnyStep>],
+    per_node: &[Vec<AnyStep>],
     first: SearchState,
-    like: &Violation,
+    original: &Violation,
 ) -> Option<Vec<NodeId>> {
     let mut out = scenario.outbox();
-    let start = (vec![0; own.len()], Arc::clone(&first.watches));
+    let start = (vec![0; per_node.len()], Arc::clone(&first.watches));
     let mut layer = BTreeMap::new();
     layer.insert(start, (first, vec![(0, Vec::new())]));
     let (mut seen, mut best) = (0, None::<(usize, bool, Vec<NodeId>)>);
     while best.is_none() && !layer.is_empty() {
         seen += layer.len();
-        if seen > MOST {
+        if seen > MAX_EXHAUSTIVE {
             let mut kept: Vec<_> = layer.into_iter().collect();
             kept.shared_sort_by(|(_, (_, one)), (_, (_, other))| {
                 one.iter().min().cmp(&other.iter().min())
             });
-            kept.truncate(FEW);
+            kept.truncate(BEAM_WIDTH);
             layer = collect_by_insert(kept);
         }
-        let mut next: BTreeMap<StepsOfNodes, (SearchState, Vec<Steadiness>)> = BTreeMap::new();
-        for ((taken, _), (here, ways)) in layer {
-            let acts = here.acts(scenario, &mut Default::default());
-            for (node, steps) in scenario.node_ids().zip(own) {
+        let mut next: BTreeMap<LayerKey, (SearchState, Vec<Schedule>)> = BTreeMap::new();
+        for ((taken, _), (state, paths)) in layer {
+            let acts = state.acts(scenario, &mut Default::default());
+            for (node, steps) in scenario.node_ids().zip(per_node) {
                 let Some(step) = steps.get(taken[node.index()]) else { continue };
-                let mut there = here.clone();
+                let mut successor = state.clone();
                 if !acts.iter().any(|act| act.node == node && act.act == step.act)
-                    || step_in_place(scenario, &mut there, step, &mut out).is_err()
+                    || step_in_place(scenario, &mut successor, step, &mut out).is_err()
                 {
                     continue;
                 }
-                let way = ways.iter().map(|way| longer(way, node)).min().expect("a way to here");
-                if let Some(found) = there.violation(scenario, Some(node), Some(&like.invariant)) {
-                    let way = (way.0, found.reason != like.reason, way.1);
-                    best = best.into_iter().chain([way]).min();
-                } else if there.panicked.is_none() && scenario.includes(&there.world) {
+                let path =
+                    paths.iter().map(|path| extended(path, node)).min().expect("a way to here");
+                if let Some(found) =
+                    successor.violation(scenario, Some(node), Some(&original.invariant))
+                {
+                    let path = (path.0, found.reason != original.reason, path.1);
+                    best = best.into_iter().chain([path]).min();
+                } else if successor.panicked.is_none() && scenario.includes(&successor.world) {
                     let mut taken = taken.clone();
                     taken[node.index()] += 1;
-                    let place = (taken, Arc::clone(&there.watches));
-                    let (_, ways) = next.entry(place).or_insert((there, Vec::new()));
-                    match ways.iter_mut().find(|(_, nodes)| nodes.last() == Some(&node)) {
-                        Some(known) => *known = way.min(known.clone()),
-                        None => ways.push(way),
+                    let key = (taken, Arc::clone(&successor.watches));
+                    let (_, paths) = next.entry(key).or_insert((successor, Vec::new()));
+                    match paths.iter_mut().find(|(_, nodes)| nodes.last() == Some(&node)) {
+                        Some(known) => *known = path.min(known.clone()),
+                        None => paths.push(path),
                     }
                 }
             }
@@ -133,14 +137,14 @@ fn steadiest_path(
 }
 
 /// Extends a path by a step of `node`.
-fn longer((changes, nodes): &Steadiness, node: NodeId) -> Steadiness {
-    let changes = changes + usize::from(nodes.last().is_some_and(|last| *last != node));
-    (changes, nodes.iter().copied().chain([node]).collect())
+fn extended((switches, nodes): &Schedule, node: NodeId) -> Schedule {
+    let switches = switches + usize::from(nodes.last().is_some_and(|last| *last != node));
+    (switches, nodes.iter().copied().chain([node]).collect())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::changes;
+    use super::switches;
     use crate::Step;
     use crate::explain::toy::{Naive, scenario};
     use crate::explore::{Limits, explore, reference};
@@ -150,11 +154,12 @@ mod tests {
     use crate::system::replay::{Replay, replay};
 
     /// Returns every interleaving that keeps the order of each node's steps.
-    fn orders(own: &[Vec<Step<Naive>>]) -> Vec<Vec<Step<Naive>>> {
-        let mut all = if own.iter().all(Vec::is_empty) { vec![Vec::new()] } else { Vec::new() };
-        for (node, steps) in own.iter().enumerate() {
+    fn orders(per_node: &[Vec<Step<Naive>>]) -> Vec<Vec<Step<Naive>>> {
+        let mut all =
+            if per_node.iter().all(Vec::is_empty) { vec![Vec::new()] } else { Vec::new() };
+        for (node, steps) in per_node.iter().enumerate() {
             let Some((first, rest)) = steps.split_first() else { continue };
-            let mut others = own.to_vec();
+            let mut others = per_node.to_vec();
             others[node] = rest.to_vec();
             let after = orders(&others).into_iter();
             all.extend(after.map(|order| [vec![first.clone()], order].concat()));
@@ -163,23 +168,23 @@ mod tests {
     }
 
     #[test]
-    fn no_order_that_breaks_the_same_invariant_is_steadier() {
+    fn counterexample_has_the_fewest_node_switches() {
         let small = scenario(3)
             .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
             .clocks(Clocks::none())
             .input_guard(|_, _, _| false);
         let found = explore(&small, &Limits::default(), &mut NoObserver).expect("sound").found;
-        let plain = reference::explore(&small, &Limits::default(), &mut NoObserver);
-        assert_eq!(found[0].trace, plain.expect("sound").found[0].trace);
+        let expected = reference::explore(&small, &Limits::default(), &mut NoObserver);
+        assert_eq!(found[0].trace, expected.expect("sound").found[0].trace);
 
         let trace = &found[0].trace;
-        let of = |node| trace.iter().filter(|step| step.node == node).cloned().collect();
-        let orders = orders(&small.node_ids().map(of).collect::<Vec<_>>());
+        let steps_of = |node| trace.iter().filter(|step| step.node == node).cloned().collect();
+        let orders = orders(&small.node_ids().map(steps_of).collect::<Vec<_>>());
         assert!(orders.len() > 100, "{} orders", orders.len());
-        let breaks = |order: &&Vec<Step<Naive>>| {
+        let violates = |order: &&Vec<Step<Naive>>| {
             matches!(replay(&small, order, Some(&found[0].invariant)), Replay::Breaks { .. })
         };
-        let least = orders.iter().filter(breaks).map(|order| changes(order)).min();
-        assert_eq!(least, Some(changes(trace)));
+        let least = orders.iter().filter(violates).map(|order| switches(order)).min();
+        assert_eq!(least, Some(switches(trace)));
     }
 }

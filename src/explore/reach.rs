@@ -25,17 +25,17 @@ pub(super) fn reach(
         let names: Vec<&str> = scenario.goals.iter().map(|one| one.name).collect();
         return Err(format!("it has no goal `{goal}`; {}", choose_among(&names, goal)));
     };
-    let invariants = vec![not_yet(&scenario.protocol, goal)];
-    let mut sought = AnyScenario { invariants, goals: Vec::new(), ..scenario.clone() };
+    let invariants = vec![unreached_invariant(&scenario.protocol, goal)];
+    let mut derived = AnyScenario { invariants, goals: Vec::new(), ..scenario.clone() };
     // The progress goal may be the same goal.
-    sought.storm.progress = None;
-    if let Some((_, given)) = &sought.prefix
-        && let Replay::Breaks { steps, violation } = replay(&sought, given, Some(goal.name))
+    derived.storm.progress = None;
+    if let Some((_, prefix)) = &derived.prefix
+        && let Replay::Breaks { steps, violation } = replay(&derived, prefix, Some(goal.name))
         && violation.reason == goal.sentence
     {
-        return Ok(given[..steps].to_vec());
+        return Ok(prefix[..steps].to_vec());
     }
-    let explored = explore(&sought, limits, observer)?;
+    let explored = explore(&derived, limits, observer)?;
     let run = explored.found.into_iter().find(|found| found.invariant == goal.name);
     run.filter(|found| found.reason == goal.sentence)
         .map(|found| found.trace)
@@ -43,47 +43,47 @@ pub(super) fn reach(
 }
 
 /// Returns the invariant that a goal is not reached.
-fn not_yet(protocol: &AnyProtocol, goal: &Goal<AnyProtocol>) -> AnyInvariant {
-    let (name, sentence) = (goal.name, goal.sentence);
+fn unreached_invariant(protocol: &AnyProtocol, goal: &Goal<AnyProtocol>) -> AnyInvariant {
+    let (name, description) = (goal.name, goal.sentence);
     let scope = match &goal.condition {
         GoalCondition::Nodes(reached) => {
             let reached = Arc::clone(reached);
             Scope::Nodes(Arc::new(move |protocol, nodes| match reached(protocol, nodes) {
-                true => violated(sentence),
+                true => violated(description),
                 false => Ok(()),
             }))
         }
         GoalCondition::Observed(reached) => {
             let (protocol, reached) = (protocol.clone(), Arc::clone(reached));
-            Scope::History(Box::new(NotYet { protocol, reached, sentence }))
+            Scope::History(Box::new(GoalMonitor { protocol, reached, description }))
         }
     };
-    AnyInvariant::new(name, sentence, scope)
+    AnyInvariant::new(name, description, scope)
 }
 
 /// A monitor that fails when a goal is observed. It is stateless, so it adds no states.
-struct NotYet {
+struct GoalMonitor {
     protocol: AnyProtocol,
     reached: Arc<ObservedFn<AnyProtocol, bool>>,
-    sentence: &'static str,
+    description: &'static str,
 }
 
-impl Debug for NotYet {
+impl Debug for GoalMonitor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "not yet: {}", self.sentence)
+        write!(f, "not yet: {}", self.description)
     }
 }
 
-impl Monitor<AnyProtocol> for NotYet {
+impl Monitor<AnyProtocol> for GoalMonitor {
     fn observe(&mut self, observed: &Observed<'_, AnyProtocol>) -> InvariantResult {
         match (self.reached)(&self.protocol, observed) {
-            true => violated(self.sentence),
+            true => violated(self.description),
             false => Ok(()),
         }
     }
     fn clone_box(&self) -> Box<dyn Monitor<AnyProtocol>> {
         let (protocol, reached) = (self.protocol.clone(), Arc::clone(&self.reached));
-        Box::new(NotYet { protocol, reached, sentence: self.sentence })
+        Box::new(GoalMonitor { protocol, reached, description: self.description })
     }
     fn dyn_cmp(&self, _: &dyn Monitor<AnyProtocol>) -> Ordering {
         Ordering::Equal

@@ -2,7 +2,7 @@
 //! state.
 
 use crate::explore::Limits;
-use crate::explore::findings::{Ended, Search};
+use crate::explore::findings::{Search, SearchEnd};
 use crate::observer::{Observer, Progress};
 use crate::recovery::interned::InFlightFate;
 use crate::recovery::{Batching, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
@@ -14,95 +14,99 @@ use crate::words::pluralize;
 
 /// The results for the recovery invariants.
 #[derive(Default)]
-pub(super) struct Recovered {
+pub(super) struct RecoveryResults {
     /// The violated invariants, each with the steps up to the state in which faults stop.
     pub(super) found: Vec<(Violation, Vec<AnyStep>)>,
     /// The invariants that hold, each with the most timeouts that recovery takes.
     pub(super) within: Vec<(&'static str, u32)>,
     /// What was shown of each `recovers` and `converges` invariant that holds, and under which
     /// assumptions.
-    pub(super) shown: Vec<String>,
+    pub(super) summaries: Vec<String>,
     /// Whether a result relies on the declared terms being shiftable.
     pub(super) shifts_terms: bool,
     /// Why the remaining invariants are undecided.
     pub(super) unknown: Vec<Omission>,
 }
 
-/// Checks the requested recovery invariants, if the search after `way` was exhaustive.
+/// Checks the requested recovery invariants, if the search after `prefix` was exhaustive.
 ///
 /// # Errors
 /// Fails if the main search used a symmetry that does not hold after faults stop.
-pub(super) fn recovered<'a>(
+pub(super) fn check_recovery<'a>(
     scenario: &AnyScenario,
     limits: &Limits,
-    (search, way): (&impl Search<'a>, &[AnyStep]),
-    ended: &Ended,
+    (search, prefix): (&impl Search<'a>, &[AnyStep]),
+    ended: &SearchEnd,
     observer: &mut dyn Observer,
-) -> Result<Recovered, String> {
-    let mut recovered = Recovered::default();
-    if !matches!(ended, Ended::Exhausted) {
-        return Ok(recovered);
+) -> Result<RecoveryResults, String> {
+    let mut results = RecoveryResults::default();
+    if !matches!(ended, SearchEnd::Exhausted) {
+        return Ok(results);
     }
     for invariant in &scenario.invariants {
-        let is_asked = limits.only.as_ref().is_none_or(|only| only == invariant.name);
+        let is_requested = limits.only.as_ref().is_none_or(|only| only == invariant.name);
         if let Scope::Converges(within, _) = &invariant.scope
-            && is_asked
+            && is_requested
         {
             let from = match scenario.allows_implicit_loss() {
                 true => "each state, with the messages in flight lost",
                 false => "each state without messages in flight",
             };
             let name = invariant.name;
-            recovered.shown.push(format!("`{name}` within {within} on one timed run from {from}"));
+            results
+                .summaries
+                .push(format!("`{name}` within {within} on one timed run from {from}"));
         }
-        let Scope::Recovers(rules, well) = &invariant.scope else { continue };
-        if !is_asked || !limits.all_invariants && !recovered.found.is_empty() {
+        let Scope::Recovers(rules, predicate) = &invariant.scope else { continue };
+        if !is_requested || !limits.all_invariants && !results.found.is_empty() {
             continue;
         }
         let batching = Batching { threads: limits.threads, is_forced: limits.force_parallel };
-        let mut recovery = Recovery::new(scenario, *rules, &**well).in_batches(batching);
-        let origins = |fate, show: &mut OriginVisitor<'_>| {
-            search.worlds(fate == InFlightFate::Delivered, show)
+        let mut recovery = Recovery::new(scenario, *rules, &**predicate).in_batches(batching);
+        let origins = |fate, visit: &mut OriginVisitor<'_>| {
+            search.for_each_world(fate == InFlightFate::Delivered, visit)
         };
-        let answer = loop {
+        let result = loop {
             let main = RecoverySize { states: search.states(), bytes: search.bytes() };
-            let answer =
-                recovery.check(&origins, &mut limit(invariant.name, main, limits, observer));
+            let result = recovery
+                .check(&origins, &mut limit_callback(invariant.name, main, limits, observer));
             // A counterexample is real whatever the reductions assumed. A pass needs them proved.
-            if !matches!(answer, RecoveryResult::Within(_)) {
-                break answer;
+            if !matches!(result, RecoveryResult::Within(_)) {
+                break result;
             }
             search.prove_recovery_symmetric(&mut recovery)?;
             if recovery.flushed_soundly() {
-                break answer;
+                break result;
             }
         };
         let discarded = search.discarded(recovery.parts());
-        if matches!(answer, RecoveryResult::Within(_))
+        if matches!(result, RecoveryResult::Within(_))
             && !discarded.is_empty()
-            && let Err(why) = recovery.parts().verify_obsolete(&discarded)
+            && let Err(reason) = recovery.parts().verify_obsolete(&discarded)
         {
-            let why =
-                format!("after faults stop, {why}; --keep-obsolete searches without the claim");
-            recovered.unknown.push(Omission::UnsoundReduction(why));
+            let reason =
+                format!("after faults stop, {reason}; --keep-obsolete searches without the claim");
+            results.unknown.push(Omission::UnsoundReduction(reason));
             continue;
         }
         let name = invariant.name;
-        match answer {
+        match result {
             RecoveryResult::Within(timeouts) => {
-                recovered.shifts_terms |= recovery.parts().terms.are_declared();
-                recovered.within.push((name, timeouts));
-                let (most, cases) = (pluralize(timeouts, "timeout"), rules.cases(scenario));
-                recovered.shown.push(format!("`{name}` within at most {most}{cases}"));
+                results.shifts_terms |= recovery.parts().terms.are_declared();
+                results.within.push((name, timeouts));
+                let (max, cases) = (pluralize(timeouts, "timeout"), rules.cases(scenario));
+                results.summaries.push(format!("`{name}` within at most {max}{cases}"));
             }
-            RecoveryResult::Unknown(why) => {
-                recovered.unknown.push(Omission::Recovery { invariant: name.to_string(), why });
+            RecoveryResult::Unknown(reason) => {
+                results
+                    .unknown
+                    .push(Omission::Recovery { invariant: name.to_string(), why: reason });
             }
             RecoveryResult::Fails(start) => {
                 let witness = |start: usize| {
                     let trace = search.trace_to(start);
-                    let whole: Vec<AnyStep> = way.iter().chain(&trace).cloned().collect();
-                    let (violation, _) = SearchState::after_trace(scenario, &whole)
+                    let full_trace: Vec<AnyStep> = prefix.iter().chain(&trace).cloned().collect();
+                    let (violation, _) = SearchState::after_trace(scenario, &full_trace)
                         .0
                         .recovery_violation(scenario, Some(name))?;
                     Some((violation, trace))
@@ -117,35 +121,35 @@ pub(super) fn recovered<'a>(
                     found = recovery.nearest_origin().filter(|it| *it != start).and_then(witness);
                 }
                 if found.is_none() {
-                    let why = "a run seems not to recover, but a replay does not find it again \
+                    let reason = "a run seems not to recover, but a replay does not find it again \
                                within its limits on states and timeouts (Calm::timeouts)";
-                    recovered.unknown.push(Omission::Recovery {
+                    results.unknown.push(Omission::Recovery {
                         invariant: name.to_string(),
-                        why: why.to_string(),
+                        why: reason.to_string(),
                     });
                 }
-                recovered.found.extend(found);
+                results.found.extend(found);
             }
         }
     }
-    Ok(recovered)
+    Ok(results)
 }
 
 /// Returns the callback that ends a recovery search at a limit or at the observer's request. `main`
 /// is the size of the main search, which counts too.
-fn limit<'l>(
+fn limit_callback<'l>(
     invariant: &'l str,
     main: RecoverySize,
     limits: &'l Limits,
     observer: &'l mut dyn Observer,
 ) -> impl FnMut(RecoverySize) -> Option<String> + 'l {
     move |size| {
-        if let Some(why) = limits.out_of_memory(main.bytes + size.bytes) {
-            return Some(why);
+        if let Some(reason) = limits.out_of_memory(main.bytes + size.bytes) {
+            return Some(reason);
         }
         let states = main.states + size.states;
-        if let Some(most) = limits.states.filter(|most| states >= *most) {
-            return Some(format!("state limit reached: {} allowed", pluralize(most, "state")));
+        if let Some(max) = limits.states.filter(|max| states >= *max) {
+            return Some(format!("state limit reached: {} allowed", pluralize(max, "state")));
         }
         observer.recovering(invariant, size.states);
         let levels = &[0];

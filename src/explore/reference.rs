@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::explore::findings::{self, Ended, Findings, Parent, Search, by_waypoints};
+use crate::explore::findings::{self, Findings, Parent, Search, SearchEnd, explore_via_waypoints};
 use crate::explore::{Exploration, Limits, SearchStats};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
@@ -37,10 +37,11 @@ pub fn explore<P: Protocol>(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration<P>, String> {
-    Ok(by_waypoints::<Plain<'_>>(&scenario.erased(), limits, observer)?.map_steps(typed_steps))
+    Ok(explore_via_waypoints::<ReferenceSearch<'_>>(&scenario.erased(), limits, observer)?
+        .map_steps(typed_steps))
 }
 
-/// Like [`way`](super::way), but uses the reference search.
+/// Like [`path`](super::path), but uses the reference search.
 ///
 /// # Errors
 /// Returns an error message if the scenario is invalid or a waypoint is not reached.
@@ -49,48 +50,48 @@ pub fn path_to<P: Protocol>(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Vec<Step<P>>, String> {
-    let way = findings::way::<Plain<'_>>(&scenario.erased(), limits, observer)??;
-    Ok(typed_steps(&way))
+    let path = findings::path::<ReferenceSearch<'_>>(&scenario.erased(), limits, observer)??;
+    Ok(typed_steps(&path))
 }
 
-struct Plain<'a> {
+struct ReferenceSearch<'a> {
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     states: IndexSet<SearchState, FxBuildHasher>,
     parents: Vec<Parent>,
     /// The initial choices of each initial state.
     starts: Vec<Vec<AnyStep>>,
-    unmoved: UnchangedMonitors<AnyProtocol>,
+    unchanged: UnchangedMonitors<AnyProtocol>,
     /// The outbox for the second call of a handler.
-    again: AnyOutbox,
+    second_outbox: AnyOutbox,
     findings: Findings<AnyStep>,
 }
 
-impl<'a> Search<'a> for Plain<'a> {
+impl<'a> Search<'a> for ReferenceSearch<'a> {
     fn begin(
         scenario: &'a AnyScenario,
         limits: &'a Limits,
-        way: &[AnyStep],
+        prefix: &[AnyStep],
     ) -> Result<Self, String> {
-        let mut search = Plain {
+        let mut search = ReferenceSearch {
             scenario,
             limits,
             states: IndexSet::default(),
             parents: Vec::new(),
             starts: Vec::new(),
-            unmoved: UnchangedMonitors::initial(scenario),
-            again: scenario.outbox(),
+            unchanged: UnchangedMonitors::initial(scenario),
+            second_outbox: scenario.outbox(),
             findings: Findings::new(scenario),
         };
-        for Start { steps, state: here, observations: shown, in_constraint: within } in
-            Start::of_search(scenario, way)
+        for Start { steps, state, observations: shown, in_constraint: within } in
+            Start::of_search(scenario, prefix)
         {
-            search.findings.note(0, &shown);
-            search.unmoved.update(&here.watches);
-            search.findings.begin_with(here.violations(scenario, None), &steps);
+            search.findings.record(0, &shown);
+            search.unchanged.update(&state.watches);
+            search.findings.record_initial(state.violations(scenario, None), &steps);
             if within {
                 search.starts.push(steps);
-                search.insert(here, Parent::NONE, 0);
+                search.insert(state, Parent::NONE, 0);
             } else {
                 search.findings.cut.insert(Bound::Boundary);
             }
@@ -98,37 +99,39 @@ impl<'a> Search<'a> for Plain<'a> {
         Ok(search)
     }
 
-    fn run(&mut self, observer: &mut dyn Observer, to: Option<usize>) -> Result<Ended, String> {
+    fn run(&mut self, observer: &mut dyn Observer, to: Option<usize>) -> Result<SearchEnd, String> {
         let mut out = self.scenario.outbox();
-        let mut at = 0;
-        while at < self.states.len() {
-            if *self.findings.levels.last().expect("a level") == at && at > 0 {
+        let mut index = 0;
+        while index < self.states.len() {
+            if *self.findings.levels.last().expect("a level") == index && index > 0 {
                 tracing::debug!(
                     depth = self.findings.levels.len() - 1,
-                    states = at,
+                    states = index,
                     "a level is complete"
                 );
             }
-            if self.findings.done(self.limits) {
-                return Ok(Ended::Found);
+            if self.findings.is_done(self.limits) {
+                return Ok(SearchEnd::Found);
             }
             if let Some(waypoint) = to
-                && self.states[at].panicked.is_none()
-                && self.scenario.is_at(waypoint, &self.states[at].world.nodes)
+                && self.states[index].panicked.is_none()
+                && self.scenario.is_at(waypoint, &self.states[index].world.nodes)
             {
-                return Ok(Ended::Waypoint(at));
+                return Ok(SearchEnd::Waypoint(index));
             }
-            if let Some(why) = self.limits.out_of_memory(self.bytes()) {
-                return Ok(Ended::Stopped(why, at));
+            if let Some(reason) = self.limits.out_of_memory(self.bytes()) {
+                return Ok(SearchEnd::Stopped(reason, index));
             }
-            let found = (at, self.states.len());
-            if let Some(why) = self.findings.limit(self.scenario, self.limits, found, observer) {
-                return Ok(Ended::Stopped(why, at));
+            let found = (index, self.states.len());
+            if let Some(reason) =
+                self.findings.check_limits(self.scenario, self.limits, found, observer)
+            {
+                return Ok(SearchEnd::Stopped(reason, index));
             }
-            self.expand(at, &mut out);
-            at += 1;
+            self.expand(index, &mut out);
+            index += 1;
         }
-        Ok(if self.findings.done(self.limits) { Ended::Found } else { Ended::Exhausted })
+        Ok(if self.findings.is_done(self.limits) { SearchEnd::Found } else { SearchEnd::Exhausted })
     }
 
     /// Rebuilds the trace by generating the same successors again.
@@ -136,11 +139,11 @@ impl<'a> Search<'a> for Plain<'a> {
         let (first, path) = Parent::path(&self.parents, state);
         let mut out = self.scenario.outbox();
         let step_of = |parent: &Parent| {
-            let here = &self.states[parent.state as usize];
+            let current = &self.states[parent.state as usize];
             let mut taken = None;
             let mut successor = 0;
-            for act in here.acts(self.scenario, &mut BTreeSet::new()) {
-                here.outcomes(self.scenario, &act, &mut out, |step, _, _| {
+            for act in current.acts(self.scenario, &mut BTreeSet::new()) {
+                current.outcomes(self.scenario, &act, &mut out, |step, _, _| {
                     if successor == parent.successor {
                         taken = Some(step);
                     }
@@ -160,31 +163,35 @@ impl<'a> Search<'a> for Plain<'a> {
         self.states.len() * (state_bytes(self.scenario) + size_of::<Parent>())
     }
 
-    fn worlds(&self, with_messages: bool, show: &mut OriginVisitor<'_>) -> Result<(), String> {
+    fn for_each_world(
+        &self,
+        with_messages: bool,
+        visit: &mut OriginVisitor<'_>,
+    ) -> Result<(), String> {
         let mut known = IndexSet::<_, FxBuildHasher>::default();
         for (number, state) in self.states.iter().enumerate() {
-            let mail = with_messages.then_some(&state.world.mail);
-            if state.panicked.is_none() && known.insert((&state.world.nodes, mail)) {
-                show((number, self.findings.depth_of(number)), &state.world)?;
+            let mailboxes = with_messages.then_some(&state.world.mail);
+            if state.panicked.is_none() && known.insert((&state.world.nodes, mailboxes)) {
+                visit((number, self.findings.depth_of(number)), &state.world)?;
             }
         }
         Ok(())
     }
 
-    fn closed(mut self, _: bool) -> (Findings<AnyStep>, SearchStats) {
-        self.findings.unmoved = self.unmoved.indices;
-        (self.findings, SearchStats::plainly())
+    fn finish(mut self, _: bool) -> (Findings<AnyStep>, SearchStats) {
+        self.findings.unchanged_monitors = self.unchanged.indices;
+        (self.findings, SearchStats::for_reference())
     }
 }
 
-impl Plain<'_> {
+impl ReferenceSearch<'_> {
     /// Takes every enabled step of a state.
-    fn expand(&mut self, at: usize, out: &mut AnyOutbox) {
+    fn expand(&mut self, index: usize, out: &mut AnyOutbox) {
         let scenario = self.scenario;
-        let depth = self.findings.depth_of(at);
-        let here = self.states[at].clone();
-        let acts = here.acts(scenario, &mut self.findings.cut);
-        if scenario.depth.is_some_and(|most| depth >= most) {
+        let depth = self.findings.depth_of(index);
+        let state = self.states[index].clone();
+        let acts = state.acts(scenario, &mut self.findings.cut);
+        if scenario.depth.is_some_and(|max| depth >= max) {
             if !acts.is_empty() {
                 self.findings.cut.insert(Bound::Depth);
             }
@@ -193,16 +200,16 @@ impl Plain<'_> {
         let mut successor = 0;
         let known = |(found, _): &(Violation, _)| found.invariant == DETERMINISTIC;
         for act in acts {
-            let mut in_doubt = act.act.is_handled() && !self.findings.found.iter().any(known);
-            here.outcomes(scenario, &act, out, |step, next, (shown, said)| {
-                if std::mem::take(&mut in_doubt)
-                    && let Some(differs) = self.second_call_differs(&here, &step, &next, said)
+            let mut check_purity = act.act.is_handled() && !self.findings.found.iter().any(known);
+            state.outcomes(scenario, &act, out, |step, next, (shown, outbox)| {
+                if std::mem::take(&mut check_purity)
+                    && let Some(mismatch) = self.second_call_differs(&state, &step, &next, outbox)
                 {
-                    let mut trace = self.trace_to(at);
+                    let mut trace = self.trace_to(index);
                     trace.push(act.clone());
-                    self.findings.found.push((Violation::nondeterminism(&act, &differs), trace));
+                    self.findings.found.push((Violation::nondeterminism(&act, &mismatch), trace));
                 }
-                self.check_and_store(at, successor, depth + 1, &step, next, &shown);
+                self.check_and_store(index, successor, depth + 1, &step, next, &shown);
                 successor += 1;
             });
         }
@@ -220,9 +227,9 @@ impl Plain<'_> {
     ) {
         let scenario = self.scenario;
         let within = next.panicked.is_some() || scenario.includes(&next.world);
-        self.findings.note(depth, shown);
-        self.unmoved.remove(&shown.changed);
-        self.unmoved.update(&next.watches);
+        self.findings.record(depth, shown);
+        self.unchanged.remove(&shown.changed);
+        self.unchanged.update(&next.watches);
         if within {
             self.findings.transitions += 1;
             if self.states.contains(&next) {
@@ -231,7 +238,7 @@ impl Plain<'_> {
         } else {
             self.findings.cut.insert(Bound::Boundary);
         }
-        self.findings.came_to_rest |= next.panicked.is_none()
+        self.findings.became_quiescent |= next.panicked.is_none()
             && next.world.is_idle(scenario)
             && next.world.nodes[step.node.index()].up
             && !self.states[from].world.is_idle(scenario);
@@ -250,9 +257,9 @@ impl Plain<'_> {
 
     /// Stores a new state.
     fn insert(&mut self, state: SearchState, parent: Parent, depth: u32) {
-        let panics = self.findings.look_for_goals(self.scenario, &state, depth);
+        let panics = self.findings.check_goals(self.scenario, &state, depth);
         if state.panicked.is_none() && state.world.is_idle(self.scenario) {
-            self.findings.quiet += 1;
+            self.findings.quiescent += 1;
         }
         if self.findings.levels.len() as u32 <= depth {
             self.findings.levels.push(self.states.len());
@@ -268,21 +275,24 @@ impl Plain<'_> {
     /// Calls the handler of a step again, and describes any difference in its result.
     fn second_call_differs(
         &mut self,
-        here: &SearchState,
+        state: &SearchState,
         step: &AnyStep,
         next: &SearchState,
-        said: &AnyOutbox,
+        outbox: &AnyOutbox,
     ) -> Option<String> {
-        let (me, again) = (step.node, &mut self.again);
-        let mut node = here.world.nodes[me.index()].clone();
-        let what = step.act.occurrence().expect("only handlers are asked twice");
-        again.choices.chooser = Chooser::Script(step.choices.clone());
-        let panicked = node.make_mut().try_handle(&self.scenario.protocol, me, what, again).err();
-        let second = Answer::capture(&node, panicked.as_ref(), again);
+        let (me, second_outbox) = (step.node, &mut self.second_outbox);
+        let mut node = state.world.nodes[me.index()].clone();
+        let occurrence = step.act.occurrence().expect("only handlers are asked twice");
+        second_outbox.choices.chooser = Chooser::Script(step.choices.clone());
+        let panicked = node
+            .make_mut()
+            .try_handle(&self.scenario.protocol, me, occurrence, second_outbox)
+            .err();
+        let second = Answer::capture(&node, panicked.as_ref(), second_outbox);
         // A panic in a goal is not part of the handler's result.
         let panicked = next.panicked.as_ref().map(|(_, panicked)| panicked);
         let panicked = panicked.filter(|panicked| panicked.is_from_handler());
-        let first = Answer::capture(&next.world.nodes[me.index()], panicked, said);
+        let first = Answer::capture(&next.world.nodes[me.index()], panicked, outbox);
         (first != second).then(|| first.diff(&second))
     }
 }

@@ -14,20 +14,20 @@ impl Threads {
     pub(crate) const ONE: Threads = Threads { count: 1, forced: false };
 
     /// The number of states from which a search gains from several threads.
-    const SMALLEST_SEARCH: usize = 1 << 12;
+    const MIN_STATES: usize = 1 << 12;
 
     /// Returns the threads for a search that has found `states` states.
     pub(crate) fn of(limits: &Limits, states: usize) -> Threads {
         let all = Threads { count: limits.threads.max(1), forced: limits.force_parallel };
         // Symmetry is sought only once a search has turned out to be large.
         let is_large = !limits.interchangeable.is_empty() && limits.alike.is_empty();
-        let least = if is_large { 0 } else { Threads::SMALLEST_SEARCH };
-        Threads { count: all.for_items(states, least), ..all }
+        let min_items = if is_large { 0 } else { Threads::MIN_STATES };
+        Threads { count: all.for_items(states, min_items), ..all }
     }
 
-    /// Returns the number of threads for `items` items, of which fewer than `least` are not worth
+    /// Returns the number of threads for `items` items, of which fewer than `min_items` are not worth
     /// waking a thread.
-    pub(crate) fn for_items(self, items: usize, least: usize) -> usize {
-        if items >= least || self.forced { self.count } else { 1 }
+    pub(crate) fn for_items(self, items: usize, min_items: usize) -> usize {
+        if items >= min_items || self.forced { self.count } else { 1 }
     }
 }

@@ -21,7 +21,7 @@ use std::sync::{Mutex, PoisonError};
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::explore::Limits;
-use crate::explore::findings::{Findings, LOOK_EVERY, Parent};
+use crate::explore::findings::{Findings, POLL_INTERVAL, Parent};
 use crate::explore::liveness::state_graph::StateGraph;
 use crate::explore::mapped_steps::MappedSteps;
 use crate::explore::transition_worker::TransitionWorker;
@@ -36,17 +36,17 @@ use crate::system::search_state::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// The number of stored states from which a search uses several threads.
-const PARALLEL_FROM: usize = 1 << 14;
+const PARALLEL_THRESHOLD: usize = 1 << 14;
 /// The number of states in a chunk, and in a chunk under [`Limits::force_parallel`].
 const CHUNK: usize = 64;
 const FORCED_CHUNK: usize = 2;
 /// The fewest states for which waking the threads pays off.
-const SMALLEST_BATCH: usize = 1 << 10;
+const MIN_BATCH: usize = 1 << 10;
 /// The number of states in a batch for each thread, and in total.
 const BATCH_PER_THREAD: usize = 1 << 11;
-const LARGEST_BATCH: usize = 1 << 15;
+const MAX_BATCH: usize = 1 << 15;
 /// The number of candidates at which a batch ends early, to bound its memory.
-const MOST_CANDIDATES: usize = 1 << 19;
+const MAX_CANDIDATES: usize = 1 << 19;
 
 /// An id of a candidate or a new state has the index of its chunk, followed by this many bits for
 /// its index in the chunk. So ids are in the order of the search.
@@ -57,8 +57,9 @@ const OUTSIDE: u32 = u32::MAX;
 const NEXT_CANDIDATE: u32 = u32::MAX;
 
 // The observer is called between chunks, and the last batch of a level may be half as large again.
-const _: () = assert!(LOOK_EVERY.is_multiple_of(CHUNK) && LOOK_EVERY.is_multiple_of(FORCED_CHUNK));
-const _: () = assert!(2 * LARGEST_BATCH / CHUNK <= 1 << (32 - INDEX_BITS));
+const _: () =
+    assert!(POLL_INTERVAL.is_multiple_of(CHUNK) && POLL_INTERVAL.is_multiple_of(FORCED_CHUNK));
+const _: () = assert!(2 * MAX_BATCH / CHUNK <= 1 << (32 - INDEX_BITS));
 
 fn id_of(chunk: usize, index: usize) -> u32 {
     (chunk << INDEX_BITS | index) as u32
@@ -79,7 +80,7 @@ pub(super) struct BatchContext<'s> {
     pub(super) states: usize,
     pub(super) outside: usize,
     /// Whether the level is at the depth limit.
-    pub(super) is_last: bool,
+    pub(super) at_max_depth: bool,
     /// The liveness properties, if the search records their graph.
     pub(super) properties: Option<&'s [&'static str]>,
     /// Fires when the observer wants to stop, so that a slow batch ends early.
@@ -90,7 +91,7 @@ pub(super) struct BatchContext<'s> {
 struct BatchCandidate {
     hash: u32,
     /// Where it is in the list of its chunk.
-    places: Range<u32>,
+    range: Range<u32>,
     parent: Parent,
     /// The cell that it shares with all equal candidates.
     cell: AtomicU32,
@@ -100,7 +101,7 @@ struct BatchCandidate {
 pub(super) struct NewState {
     hash: u32,
     /// Its place in the list of its chunk.
-    pub(super) place: u32,
+    pub(super) position: u32,
     pub(super) parent: Parent,
 }
 
@@ -122,10 +123,10 @@ pub(super) struct StateChunk {
     /// The amount by which the places of the new states grew when they were stored.
     pub(super) offset: u32,
     /// Why the search must expand these states itself.
-    setback: Option<ChunkSetback>,
+    bailout: Option<ChunkBailout>,
 }
 
-enum ChunkSetback {
+enum ChunkBailout {
     /// The states have a finding, or too many successors.
     Finding,
     /// `next` panicked or was nondeterministic when the state with this number was expanded.
@@ -174,10 +175,10 @@ impl TransitionBatch {
             return None;
         }
         let size = if self.is_forced {
-            (4 * FORCED_CHUNK * self.threads).min(SMALLEST_BATCH)
-        } else if states >= PARALLEL_FROM && level.len() >= SMALLEST_BATCH {
+            (4 * FORCED_CHUNK * self.threads).min(MIN_BATCH)
+        } else if states >= PARALLEL_THRESHOLD && level.len() >= MIN_BATCH {
             // The buffers stay small compared with the stored states.
-            (states / 64).clamp(SMALLEST_BATCH, LARGEST_BATCH.min(self.threads * BATCH_PER_THREAD))
+            (states / 64).clamp(MIN_BATCH, MAX_BATCH.min(self.threads * BATCH_PER_THREAD))
         } else {
             return None;
         };
@@ -187,8 +188,11 @@ impl TransitionBatch {
     }
 
     /// Fails if a thread saw `next` fail in this state.
-    pub(super) fn check_failure(&self, at: usize) -> Result<(), String> {
-        self.failure.iter().find(|(state, _)| *state == at).map_or(Ok(()), |it| Err(it.1.clone()))
+    pub(super) fn check_failure(&self, index: usize) -> Result<(), String> {
+        self.failure
+            .iter()
+            .find(|(state, _)| *state == index)
+            .map_or(Ok(()), |it| Err(it.1.clone()))
     }
 
     /// Returns the next chunk to store.
@@ -210,7 +214,7 @@ impl TransitionBatch {
         let index = stored.index(self.threads);
         for_each("insert", self.threads, self.chunks[..self.ready.start].iter(), &|_, chunk| {
             chunk.new.iter().for_each(|state| index.prefetch(state.hash));
-            chunk.new.iter().for_each(|it| index.insert(it.hash, chunk.offset + it.place));
+            chunk.new.iter().for_each(|it| index.insert(it.hash, chunk.offset + it.position));
         });
         self.ready = 0..0;
     }
@@ -219,11 +223,11 @@ impl TransitionBatch {
     pub(super) fn prepare(&mut self, context: &BatchContext<'_>, states: Range<usize>) {
         self.divide(context, states);
         self.expand(context);
-        self.end_at_setback();
+        self.end_at_bailout();
         self.select();
         self.check(context);
-        self.end_at_setback();
-        self.number(context.states);
+        self.end_at_bailout();
+        self.assign_numbers(context.states);
     }
 
     fn divide(&mut self, context: &BatchContext<'_>, mut states: Range<usize>) {
@@ -243,31 +247,31 @@ impl TransitionBatch {
         let caches = || self.mapped_steps.lock().unwrap_or_else(PoisonError::into_inner);
         let queue = WorkQueue::new(self.chunks[self.ready.clone()].iter_mut());
         let (taken, candidates) = (AtomicUsize::new(0), AtomicUsize::new(0));
-        let is_over = AtomicBool::new(false);
+        let stop = AtomicBool::new(false);
         on_threads("expand", self.threads.min(self.ready.end), &|| {
             let mut worker = TransitionWorker::new(context.scenario, context.any_state);
             let mut labeller = context.properties.map(|names| {
                 try_user_code(|| Labeller::new(context.scenario, names, &mut *worker.expander)).ok()
             });
             let mut steps = caches().pop().unwrap_or_default();
-            while !is_over.load(Relaxed)
+            while !stop.load(Relaxed)
                 && let Some(chunk) = queue.take()
             {
                 taken.fetch_add(1, Relaxed);
                 chunk.attempt(&mut |chunk| {
                     let labeller =
-                        labeller.as_mut().map(|it| it.as_mut().ok_or(ChunkSetback::Finding));
+                        labeller.as_mut().map(|it| it.as_mut().ok_or(ChunkBailout::Finding));
                     chunk.expand(context, &mut worker, labeller.transpose()?, &mut steps)
                 });
-                if chunk.setback.is_some() {
-                    is_over.store(true, Relaxed);
+                if chunk.bailout.is_some() {
+                    stop.store(true, Relaxed);
                     // The cache would hide this finding from a later batch.
                     return;
                 }
-                if candidates.fetch_add(chunk.candidates.len(), Relaxed) > MOST_CANDIDATES
+                if candidates.fetch_add(chunk.candidates.len(), Relaxed) > MAX_CANDIDATES
                     || context.overdue.reason().is_some()
                 {
-                    is_over.store(true, Relaxed);
+                    stop.store(true, Relaxed);
                 }
             }
             caches().push(steps);
@@ -276,13 +280,13 @@ impl TransitionBatch {
     }
 
     /// Drops the first chunk with a setback, and all after it.
-    fn end_at_setback(&mut self) {
-        for at in self.ready.clone().rev() {
-            let Some(setback) = self.chunks[at].setback.take() else { continue };
-            (self.ready.end, self.serial_until) = (at, self.chunks[at].states.end);
+    fn end_at_bailout(&mut self) {
+        for index in self.ready.clone().rev() {
+            let Some(bailout) = self.chunks[index].bailout.take() else { continue };
+            (self.ready.end, self.serial_until) = (index, self.chunks[index].states.end);
             // A batch ends before any failure that is known, so this one is the first.
-            if let ChunkSetback::Failure(state, why) = setback {
-                self.failure = Some((state, why));
+            if let ChunkBailout::Failure(state, reason) = bailout {
+                self.failure = Some((state, reason));
             }
         }
     }
@@ -296,8 +300,8 @@ impl TransitionBatch {
             for (index, candidate) in chunk.candidates.iter().enumerate() {
                 let is_equal = |id: u32| {
                     let (other, index) = chunk_and_index(id);
-                    let place = chunks[other].candidates[index].places.start as usize;
-                    chunk.list.are_equal(candidate.places(), &chunks[other].list, place)
+                    let position = chunks[other].candidates[index].range.start as usize;
+                    chunk.list.are_equal(candidate.range(), &chunks[other].list, position)
                 };
                 let cell = firsts.insert_min(candidate.hash, id_of(at, index), is_equal);
                 candidate.cell.store(cell as u32, Relaxed);
@@ -308,24 +312,24 @@ impl TransitionBatch {
     fn check(&mut self, context: &BatchContext<'_>) {
         self.new_ids.resize_with(self.firsts.cells().max(self.new_ids.len()), AtomicU32::default);
         let queue = WorkQueue::new(self.chunks[self.ready.clone()].iter_mut().enumerate());
-        let (taken, is_over) = (AtomicUsize::new(0), AtomicBool::new(false));
+        let (taken, stop) = (AtomicUsize::new(0), AtomicBool::new(false));
         on_threads("invariants", self.threads.min(self.ready.end), &|| {
             let mut worker = TransitionWorker::new(context.scenario, context.any_state);
-            while !is_over.load(Relaxed)
-                && let Some((at, chunk)) = queue.take()
+            while !stop.load(Relaxed)
+                && let Some((index, chunk)) = queue.take()
             {
                 taken.fetch_add(1, Relaxed);
                 let tables = (&self.firsts, &*self.new_ids);
-                chunk.attempt(&mut |chunk| chunk.check(context, &mut worker, at, tables));
-                if chunk.setback.is_some() || context.overdue.reason().is_some() {
-                    is_over.store(true, Relaxed);
+                chunk.attempt(&mut |chunk| chunk.check(context, &mut worker, index, tables));
+                if chunk.bailout.is_some() || context.overdue.reason().is_some() {
+                    stop.store(true, Relaxed);
                 }
             }
         });
         self.ready.end = taken.into_inner();
     }
 
-    fn number(&mut self, mut states: usize) {
+    fn assign_numbers(&mut self, mut states: usize) {
         let chunks = &mut self.chunks[self.ready.clone()];
         let mut first_numbers = Vec::with_capacity(chunks.len());
         for chunk in &*chunks {
@@ -351,8 +355,8 @@ impl TransitionBatch {
 }
 
 impl BatchCandidate {
-    fn places(&self) -> Range<usize> {
-        self.places.start as usize..self.places.end as usize
+    fn range(&self) -> Range<usize> {
+        self.range.start as usize..self.range.end as usize
     }
 
     fn cell(&self) -> usize {
@@ -373,15 +377,15 @@ impl StateChunk {
             is_cut_by_constraint: false,
             graph: None,
             offset: 0,
-            setback: None,
+            bailout: None,
         }
     }
 
     /// Runs a phase and records its setback. User code that abandons the check counts as a finding,
     /// because the search may end before it gets that far.
-    fn attempt(&mut self, phase: &mut dyn FnMut(&mut Self) -> Result<(), ChunkSetback>) {
+    fn attempt(&mut self, phase: &mut dyn FnMut(&mut Self) -> Result<(), ChunkBailout>) {
         let result = Interrupt::default().run(|| phase(self));
-        self.setback = result.unwrap_or(Err(ChunkSetback::Finding)).err();
+        self.bailout = result.unwrap_or(Err(ChunkBailout::Finding)).err();
     }
 
     /// Expands the states, and keeps the successors that are not stored as candidates.
@@ -391,34 +395,35 @@ impl StateChunk {
         worker: &mut TransitionWorker<'_>,
         mut labeller: Option<&mut Labeller<'_>>,
         steps: &mut MappedSteps,
-    ) -> Result<(), ChunkSetback> {
-        let &BatchContext { scenario, stored, findings, outside, is_last, .. } = context;
+    ) -> Result<(), ChunkBailout> {
+        let &BatchContext { scenario, stored, findings, outside, at_max_depth, .. } = context;
         self.list.truncate(0);
         self.candidates.clear();
         (self.transitions, self.is_cut_by_depth, self.has_cut_step) = (0, false, false);
         self.graph = labeller.as_deref().map(StateGraph::new);
-        let checks_steps = scenario.maps_states() && (!is_last || labeller.is_some());
-        let mut unmoved = findings.unmoved.clone();
-        for at in self.states.clone() {
-            let successors =
-                worker.expand(stored, at).map_err(|why| ChunkSetback::Failure(at, why))?;
-            self.is_cut_by_depth |= is_last && successors > 0;
+        let checks_steps = scenario.maps_states() && (!at_max_depth || labeller.is_some());
+        let mut unchanged = findings.unchanged_monitors.clone();
+        for index in self.states.clone() {
+            let successors = worker
+                .expand(stored, index)
+                .map_err(|reason| ChunkBailout::Failure(index, reason))?;
+            self.is_cut_by_depth |= at_max_depth && successors > 0;
             if checks_steps {
-                let (state, from) = ((stored, at, successors), is_last.then_some(outside));
-                let violations = worker.check_steps(state, from, steps, &mut unmoved);
+                let (state, from) = ((stored, index, successors), at_max_depth.then_some(outside));
+                let violations = worker.check_steps(state, from, steps, &mut unchanged);
                 if violations.iter().any(|(violation, _)| findings.is_new(violation))
-                    || unmoved != findings.unmoved
+                    || unchanged != findings.unchanged_monitors
                 {
-                    return Err(ChunkSetback::Finding);
+                    return Err(ChunkBailout::Finding);
                 }
             }
             if let Some(labeller) = labeller.as_deref_mut() {
-                self.record_steps(context, worker, labeller, (at, successors))?;
-            } else if !is_last {
+                self.record_steps(context, worker, labeller, (index, successors))?;
+            } else if !at_max_depth {
                 for successor in 0..successors {
                     match stored.contains(&*worker.expander, successor, outside) {
                         true => self.transitions += 1,
-                        false => self.add_candidate(worker, at, successor)?,
+                        false => self.add_candidate(worker, index, successor)?,
                     }
                 }
             }
@@ -429,26 +434,26 @@ impl StateChunk {
     /// Takes the steps of an expanded state, and adds it to the graph.
     fn record_steps(
         &mut self,
-        &BatchContext { stored, outside, is_last, .. }: &BatchContext<'_>,
+        &BatchContext { stored, outside, at_max_depth, .. }: &BatchContext<'_>,
         worker: &mut TransitionWorker<'_>,
         labeller: &mut Labeller<'_>,
-        (at, successors): (usize, usize),
-    ) -> Result<(), ChunkSetback> {
+        (index, successors): (usize, usize),
+    ) -> Result<(), ChunkBailout> {
         try_user_code(|| labeller.label(&mut *worker.expander, stored, successors))
-            .map_err(|_| ChunkSetback::Finding)?;
+            .map_err(|_| ChunkBailout::Finding)?;
         let mut graph = self.graph.take().expect("a graph for the labeller");
         for successor in 0..successors {
             let labels = labeller.steps.row(successor);
             match worker.target(stored, successor, outside) {
                 Some(target) => {
-                    self.transitions += u64::from(!is_last);
-                    if target != at {
+                    self.transitions += u64::from(!at_max_depth);
+                    if target != index {
                         graph.add_step(target, labels);
                     }
                 }
-                None if is_last => self.has_cut_step = true,
+                None if at_max_depth => self.has_cut_step = true,
                 None => {
-                    self.add_candidate(worker, at, successor)?;
+                    self.add_candidate(worker, index, successor)?;
                     graph.add_step(NEXT_CANDIDATE as usize, labels);
                 }
             }
@@ -461,58 +466,58 @@ impl StateChunk {
     fn add_candidate(
         &mut self,
         worker: &mut TransitionWorker<'_>,
-        at: usize,
+        index: usize,
         successor: usize,
-    ) -> Result<(), ChunkSetback> {
+    ) -> Result<(), ChunkBailout> {
         let start = self.list.next_offset() as u32;
         let hash = worker.expander.move_to(successor, &mut self.list);
         let fits = self.candidates.len() + 1 < 1 << INDEX_BITS;
         let end = u32::try_from(self.list.next_offset()).ok().filter(|_| fits);
-        let places = start..end.ok_or(ChunkSetback::Finding)?;
-        let parent = Parent { state: at as u32, successor: successor as u32 };
-        self.candidates.push(BatchCandidate { hash, places, parent, cell: AtomicU32::new(0) });
+        let range = start..end.ok_or(ChunkBailout::Finding)?;
+        let parent = Parent { state: index as u32, successor: successor as u32 };
+        self.candidates.push(BatchCandidate { hash, range, parent, cell: AtomicU32::new(0) });
         Ok(())
     }
 
-    /// Checks the candidates that were selected, and keeps those within the state constraint. `at`
+    /// Checks the candidates that were selected, and keeps those within the state constraint. `id`
     /// is the index of this chunk.
     fn check(
         &mut self,
         &BatchContext { scenario, findings, .. }: &BatchContext<'_>,
         worker: &mut TransitionWorker<'_>,
-        at: usize,
+        id: usize,
         (firsts, new_ids): (&OffsetIndex, &[AtomicU32]),
-    ) -> Result<(), ChunkSetback> {
+    ) -> Result<(), ChunkBailout> {
         self.new.clear();
         self.is_cut_by_constraint = false;
-        let mut place = 0;
+        let mut position = 0;
         for (index, candidate) in self.candidates.iter().enumerate() {
             let &BatchCandidate { hash, parent, .. } = candidate;
-            if firsts.offset_in(candidate.cell()) != id_of(at, index) {
+            if firsts.offset_in(candidate.cell()) != id_of(id, index) {
                 continue;
             }
-            (worker.enter(&self.list, candidate.places.start))
-                .map_err(|why| ChunkSetback::Failure(parent.state as usize, why))?;
-            let here = &worker.here;
-            if here.violations(scenario, Some(NodeId(0))).iter().any(|it| findings.is_new(it)) {
-                return Err(ChunkSetback::Finding);
+            (worker.enter(&self.list, candidate.range.start))
+                .map_err(|reason| ChunkBailout::Failure(parent.state as usize, reason))?;
+            let state = &worker.current;
+            if state.violations(scenario, Some(NodeId(0))).iter().any(|it| findings.is_new(it)) {
+                return Err(ChunkBailout::Finding);
             }
-            if !try_user_code(|| scenario.includes(&here.world))
-                .map_err(|_| ChunkSetback::Finding)?
+            if !try_user_code(|| scenario.includes(&state.world))
+                .map_err(|_| ChunkBailout::Finding)?
             {
                 self.is_cut_by_constraint = true;
                 new_ids[candidate.cell()].store(OUTSIDE, Relaxed);
                 continue;
             }
-            if findings.has_new_goal(scenario, here) {
-                return Err(ChunkSetback::Finding);
+            if findings.has_new_goal(scenario, state) {
+                return Err(ChunkBailout::Finding);
             }
-            new_ids[candidate.cell()].store(id_of(at, self.new.len()), Relaxed);
-            self.new.push(NewState { hash, place: place as u32, parent });
-            self.list.move_down(candidate.places(), place);
-            place += candidate.places.len();
+            new_ids[candidate.cell()].store(id_of(id, self.new.len()), Relaxed);
+            self.new.push(NewState { hash, position: position as u32, parent });
+            self.list.move_down(candidate.range(), position);
+            position += candidate.range.len();
         }
-        self.list.truncate(place);
+        self.list.truncate(position);
         Ok(())
     }
 }

@@ -4,7 +4,7 @@
 //! state is expanded twice, so caching results would gain nothing: this search generates all
 //! successors of a state in one call, and stores only the states. It finds the same states in the
 //! same order as the other searches. Scenarios that need more than states are left to those; see
-//! [`suits`].
+//! [`supports`].
 //!
 //! It is also the only search that checks liveness properties. It records a graph for them as it
 //! goes; see [`liveness`](super::liveness).
@@ -15,10 +15,10 @@
 use std::time::Duration;
 
 use crate::explore::coverage::parts::Table;
-use crate::explore::coverage::{Coverage, MOST, NodeStates, ValueSummary, reading};
-use crate::explore::findings::{Ended, Findings, Parent, Search};
+use crate::explore::coverage::{Coverage, MOST, NodeStates, ValueSummary, debug_fields};
+use crate::explore::findings::{Findings, Parent, Search, SearchEnd};
 use crate::explore::liveness::state_graph::StateGraph;
-use crate::explore::liveness::{GraphExtent, LivenessAnswer, LivenessCheck};
+use crate::explore::liveness::{GraphExtent, LivenessCheck, LivenessResult};
 use crate::explore::mapped_steps::MappedSteps;
 use crate::explore::transition_batch::{BatchContext, StateChunk, TransitionBatch};
 use crate::explore::transition_worker::{IMPURE, TransitionWorker};
@@ -40,13 +40,13 @@ use crate::system::untyped::{AnyAct, AnyProtocol, AnyScenario, AnyState, AnyStep
 
 /// Returns whether this search can check the scenario: everything that matters is in the system's
 /// state.
-pub(super) fn suits(scenario: &AnyScenario, limits: &Limits) -> bool {
+pub(super) fn supports(scenario: &AnyScenario, limits: &Limits) -> bool {
     obstacle(scenario, limits).is_none()
 }
 
 /// Returns whether this search suits the scenario, and the limits ask for no other.
 pub(super) fn is_used(scenario: &AnyScenario, limits: &Limits) -> bool {
-    suits(scenario, limits) && other_search(limits).is_none()
+    supports(scenario, limits) && other_search(limits).is_none()
 }
 
 /// Returns why another search has run, which cannot check liveness.
@@ -60,7 +60,7 @@ pub(super) fn why_not_used(scenario: &AnyScenario, limits: &Limits) -> String {
 fn other_search(limits: &Limits) -> Option<&'static str> {
     first_cause([
         (limits.plain, "the reference search"),
-        (limits.needs_keys(), "checkpoints or several machines"),
+        (limits.needs_packed_search(), "checkpoints or several machines"),
         (!limits.alike.is_empty(), "declared symmetry"),
     ])
 }
@@ -71,7 +71,7 @@ fn first_cause<const N: usize>(causes: [(bool, &'static str); N]) -> Option<&'st
 
 /// Returns what this search does not support in the scenario, if anything.
 fn obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<String> {
-    let by_state = |scope: &Scope<AnyProtocol>| match scope {
+    let is_state_based = |scope: &Scope<AnyProtocol>| match scope {
         Scope::Node(_) | Scope::Nodes(_) | Scope::World(_) | Scope::Quiescent(_) => true,
         Scope::Recovers(..) | Scope::Temporal(_) => true,
         Scope::History(monitor) => monitor.refinement() == Some(RefinementKind::State),
@@ -86,7 +86,7 @@ fn obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<String> {
         (!scenario.waypoints.is_empty(), "waypoints"),
         (limits.coverage, "coverage"),
     ]);
-    let invariant = scenario.invariants.iter().find(|invariant| !by_state(&invariant.scope));
+    let invariant = scenario.invariants.iter().find(|invariant| !is_state_based(&invariant.scope));
     setting.map(str::to_string).or(invariant.map(|it| format!("the invariant `{}`", it.name)))
 }
 
@@ -97,7 +97,7 @@ fn system(scenario: &AnyScenario) -> Option<&dyn Steps<AnyProtocol>> {
 /// The number of new states that the memory limit leaves room for. Few states have more successors.
 const HEADROOM: usize = 1_000;
 
-pub(super) struct TransitionStates<'a> {
+pub(super) struct TransitionSearch<'a> {
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     system: &'a dyn Steps<AnyProtocol>,
@@ -114,7 +114,7 @@ pub(super) struct TransitionStates<'a> {
     /// The check of refinements and predicates on steps, if there are any.
     mapped_steps: Option<MappedSteps>,
     /// The steps before the search.
-    way: Vec<AnyStep>,
+    prefix: Vec<AnyStep>,
     /// The liveness properties to check, and their graph.
     properties: Vec<&'static str>,
     liveness: Option<LivenessCheck<'a>>,
@@ -122,23 +122,23 @@ pub(super) struct TransitionStates<'a> {
     has_cut_step: bool,
 }
 
-impl<'a> Search<'a> for TransitionStates<'a> {
+impl<'a> Search<'a> for TransitionSearch<'a> {
     fn begin(
         scenario: &'a AnyScenario,
         limits: &'a Limits,
-        way: &[AnyStep],
+        prefix: &[AnyStep],
     ) -> Result<Self, String> {
-        let starts = Start::of_search(scenario, way);
-        let runs = |Start { state: here, .. }: &Start| {
-            here.panicked.is_none() && here.world.nodes.first().is_some_and(|node| node.up)
+        let starts = Start::of_search(scenario, prefix);
+        let is_running = |Start { state, .. }: &Start| {
+            state.panicked.is_none() && state.world.nodes.first().is_some_and(|node| node.up)
         };
-        if !starts.iter().all(runs) {
+        if !starts.iter().all(is_running) {
             return Err("its node is not running in the initial state".to_string());
         }
         let system = system(scenario).expect("a transition system");
         let worker = TransitionWorker::new(scenario, &starts[0].state);
         let properties = scenario.temporal_names(limits.only.as_deref());
-        let mut search = TransitionStates {
+        let mut search = TransitionSearch {
             scenario,
             limits,
             system,
@@ -150,30 +150,30 @@ impl<'a> Search<'a> for TransitionStates<'a> {
             outside: 0,
             findings: Findings::new(scenario),
             mapped_steps: scenario.maps_states().then(MappedSteps::default),
-            way: way.to_vec(),
+            prefix: prefix.to_vec(),
             properties,
             liveness: None,
             has_cut_step: false,
         };
-        for Start { steps, state: here, in_constraint: within, .. } in starts {
-            search.findings.begin_with(here.violations(scenario, None), &steps);
+        for Start { steps, state, in_constraint: within, .. } in starts {
+            search.findings.record_initial(state.violations(scenario, None), &steps);
             if within {
                 search.starts.push(steps);
-                search.outside += usize::from(!scenario.includes(&here.world));
-                let node = here.world.nodes[0].state.as_any();
+                search.outside += usize::from(!scenario.includes(&state.world));
+                let node = state.world.nodes[0].state.as_any();
                 search.worker.expander.begin_with(&mut search.stored, node);
-                search.worker.here = here;
-                search.note_stored(Parent::NONE, 0)?;
+                search.worker.current = state;
+                search.record_stored(Parent::NONE, 0)?;
             } else {
                 search.findings.cut.insert(Bound::Boundary);
             }
         }
-        search.findings.unmoved = (0..scenario.history_names().count()).collect();
+        search.findings.unchanged_monitors = (0..scenario.history_names().count()).collect();
         if !search.properties.is_empty() {
             match LivenessCheck::new(
                 scenario,
                 &search.properties,
-                way,
+                prefix,
                 &mut *search.worker.expander,
             ) {
                 Ok(check) => search.liveness = Some(check),
@@ -183,25 +183,25 @@ impl<'a> Search<'a> for TransitionStates<'a> {
         Ok(search)
     }
 
-    fn run(&mut self, observer: &mut dyn Observer, _: Option<usize>) -> Result<Ended, String> {
-        let mut at = 0;
-        while at < self.parents.len() {
-            if self.findings.done(self.limits) {
-                return Ok(Ended::Found);
+    fn run(&mut self, observer: &mut dyn Observer, _: Option<usize>) -> Result<SearchEnd, String> {
+        let mut index = 0;
+        while index < self.parents.len() {
+            if self.findings.is_done(self.limits) {
+                return Ok(SearchEnd::Found);
             }
-            if let Some(why) = self.limit(at, observer) {
+            if let Some(reason) = self.check_limits(index, observer) {
                 self.check_liveness(GraphExtent::Partial, observer)?;
-                return Ok(Ended::Stopped(why, at));
+                return Ok(SearchEnd::Stopped(reason, index));
             }
-            at = self.advance(at, observer)?;
+            index = self.advance(index, observer)?;
         }
-        if self.findings.done(self.limits) {
-            return Ok(Ended::Found);
+        if self.findings.is_done(self.limits) {
+            return Ok(SearchEnd::Found);
         }
         let is_bounded = self.has_cut_step || self.findings.cut.contains(&Bound::Boundary);
         let extent = if is_bounded { GraphExtent::Bounded } else { GraphExtent::Whole };
         self.check_liveness(extent, observer)?;
-        Ok(Ended::Exhausted)
+        Ok(SearchEnd::Exhausted)
     }
 
     fn trace_to(&self, state: usize) -> Vec<AnyStep> {
@@ -216,33 +216,33 @@ impl<'a> Search<'a> for TransitionStates<'a> {
         self.bytes_with(0)
     }
 
-    fn worlds(&self, _: bool, show: &mut OriginVisitor<'_>) -> Result<(), String> {
-        let mut world = self.worker.here.world.clone();
+    fn for_each_world(&self, _: bool, visit: &mut OriginVisitor<'_>) -> Result<(), String> {
+        let mut world = self.worker.current.world.clone();
         for number in 0..self.states() {
             world.nodes[0] = Shared::new(self.system.node(&self.state(number)));
-            show((number, self.findings.depth_of(number)), &world)?;
+            visit((number, self.findings.depth_of(number)), &world)?;
         }
         Ok(())
     }
 
-    fn closed(mut self, wants_coverage: bool) -> (Findings<AnyStep>, SearchStats) {
-        self.findings.coverage = wants_coverage.then(|| self.differ_by());
+    fn finish(mut self, wants_coverage: bool) -> (Findings<AnyStep>, SearchStats) {
+        self.findings.coverage = wants_coverage.then(|| self.field_coverage());
         let bytes = self.bytes();
         self.findings.untested.extend(self.worker.expander.purity_note(self.states()));
-        (self.findings, SearchStats { bytes, ..SearchStats::plainly() })
+        (self.findings, SearchStats { bytes, ..SearchStats::for_reference() })
     }
 }
 
-impl TransitionStates<'_> {
-    /// Returns the reason to end the search before it expands state `at`, if a limit is reached.
-    fn limit(&self, at: usize, observer: &mut dyn Observer) -> Option<String> {
+impl TransitionSearch<'_> {
+    /// Returns the reason to end the search before it expands state `index`, if a limit is reached.
+    fn check_limits(&self, index: usize, observer: &mut dyn Observer) -> Option<String> {
         if self.stored.is_full(0) {
             return Some("too many states for 32-bit state numbers".to_string());
         }
-        if let Some(why) = self.limits.out_of_memory(self.bytes_with(HEADROOM)) {
-            return Some(why);
+        if let Some(reason) = self.limits.out_of_memory(self.bytes_with(HEADROOM)) {
+            return Some(reason);
         }
-        self.findings.limit(self.scenario, self.limits, (at, self.states()), observer)
+        self.findings.check_limits(self.scenario, self.limits, (index, self.states()), observer)
     }
 
     fn bytes_with(&self, more_states: usize) -> usize {
@@ -250,50 +250,50 @@ impl TransitionStates<'_> {
         self.stored.bytes(more_states) + size_of_val(&*self.parents) + graph
     }
 
-    /// Expands state `at`, or a chunk of states that begins with it. Returns the next state.
-    fn advance(&mut self, at: usize, observer: &dyn Observer) -> Result<usize, String> {
+    /// Expands state `index`, or a chunk of states that begins with it. Returns the next state.
+    fn advance(&mut self, index: usize, observer: &dyn Observer) -> Result<usize, String> {
         if self.limits.threads > 1 {
             if self.batch.peek().is_none() {
-                self.start_batch(at, observer);
+                self.start_batch(index, observer);
             }
             if self.batch.peek().is_some_and(|chunk| self.is_within_limits(chunk)) {
                 return Ok(self.store_chunk());
             }
             self.batch.finish(&mut self.stored);
-            self.batch.check_failure(at)?;
+            self.batch.check_failure(index)?;
         }
-        self.expand(at)?;
-        Ok(at + 1)
+        self.expand(index)?;
+        Ok(index + 1)
     }
 
-    /// Expands states from `at` on in parallel, if there are enough of them.
-    fn start_batch(&mut self, at: usize, observer: &dyn Observer) {
+    /// Expands states from `index` on in parallel, if there are enough of them.
+    fn start_batch(&mut self, index: usize, observer: &dyn Observer) {
         self.batch.finish(&mut self.stored);
-        let (depth, states) = (self.findings.depth_of(at), self.states());
+        let (depth, states) = (self.findings.depth_of(index), self.states());
         let level_end = self.findings.levels.get(depth as usize + 1).copied().unwrap_or(states);
-        let Some(batch) = self.batch.plan(at..level_end, states) else { return };
+        let Some(batch) = self.batch.plan(index..level_end, states) else { return };
         let context = BatchContext {
             scenario: self.scenario,
             stored: &self.stored,
             findings: &self.findings,
-            any_state: &self.worker.here,
+            any_state: &self.worker.current,
             states,
             outside: self.outside,
-            is_last: self.is_last(depth),
+            at_max_depth: self.at_max_depth(depth),
             properties: self.liveness.as_ref().map(|_| &*self.properties),
             overdue: &observer.interrupt(Duration::ZERO),
         };
         self.batch.prepare(&context, batch);
     }
 
-    /// Returns whether no [`limit`](Self::limit) can be reached in the middle of a chunk.
+    /// Returns whether no [`check_limits`](Self::check_limits) can be reached in the middle of a chunk.
     fn is_within_limits(&self, chunk: &StateChunk) -> bool {
         let new = chunk.new.len();
         let graph = chunk.graph.as_ref().map_or(0, StateGraph::peak_bytes);
         let added = chunk.list.bytes() + new * (size_of::<u32>() + size_of::<Parent>()) + graph;
         !self.stored.is_full(chunk.list.next_offset())
-            && self.limits.states.is_none_or(|most| self.states() + new < most)
-            && self.limits.bytes.is_none_or(|most| self.bytes_with(HEADROOM + new) + added <= most)
+            && self.limits.states.is_none_or(|max| self.states() + new < max)
+            && self.limits.bytes.is_none_or(|max| self.bytes_with(HEADROOM + new) + added <= max)
     }
 
     /// Adds the next chunk of the batch to the search, and returns the state after it.
@@ -305,7 +305,7 @@ impl TransitionStates<'_> {
             findings.levels.push(self.parents.len());
         }
         findings.transitions += chunk.transitions;
-        findings.quiet += chunk.new.len() as u64;
+        findings.quiescent += chunk.new.len() as u64;
         if chunk.is_cut_by_depth {
             findings.cut.insert(Bound::Depth);
         }
@@ -314,7 +314,7 @@ impl TransitionStates<'_> {
         }
         self.has_cut_step |= chunk.has_cut_step;
         self.parents.extend(chunk.new.iter().map(|state| state.parent));
-        chunk.offset = self.stored.append(&mut chunk.list, chunk.new.iter().map(|it| it.place));
+        chunk.offset = self.stored.append(&mut chunk.list, chunk.new.iter().map(|it| it.position));
         if let (Some(check), Some(part)) = (&mut self.liveness, &chunk.graph) {
             check.append(part);
         }
@@ -322,37 +322,41 @@ impl TransitionStates<'_> {
     }
 
     /// Returns whether states of this depth are at the depth limit.
-    fn is_last(&self, depth: u32) -> bool {
-        self.scenario.depth.is_some_and(|most| depth >= most)
+    fn at_max_depth(&self, depth: u32) -> bool {
+        self.scenario.depth.is_some_and(|max| depth >= max)
     }
 
     /// Takes every enabled step of a state. Fails if another search must be used.
-    fn expand(&mut self, at: usize) -> Result<(), String> {
-        let depth = self.findings.depth_of(at);
-        let successors = self.worker.expand(&self.stored, at)?;
-        let is_last = self.is_last(depth);
-        if is_last && successors > 0 {
+    fn expand(&mut self, index: usize) -> Result<(), String> {
+        let depth = self.findings.depth_of(index);
+        let successors = self.worker.expand(&self.stored, index)?;
+        let at_max_depth = self.at_max_depth(depth);
+        if at_max_depth && successors > 0 {
             self.findings.cut.insert(Bound::Depth);
         }
-        if self.mapped_steps.is_some() && (!is_last || self.liveness.is_some()) {
-            self.check_steps(at, successors, is_last)?;
+        if self.mapped_steps.is_some() && (!at_max_depth || self.liveness.is_some()) {
+            self.check_steps(index, successors, at_max_depth)?;
         }
         if let Some(check) = &mut self.liveness {
             match check.begin_state(&mut *self.worker.expander, &self.stored, successors) {
                 Ok(()) => {
-                    return self.record_steps(at, successors, (!is_last).then_some(depth + 1));
+                    return self.record_steps(
+                        index,
+                        successors,
+                        (!at_max_depth).then_some(depth + 1),
+                    );
                 }
-                Err(panicked) => self.abandon_liveness(at, &panicked)?,
+                Err(panicked) => self.abandon_liveness(index, &panicked)?,
             }
         }
-        if is_last {
+        if at_max_depth {
             return Ok(());
         }
         for successor in 0..successors {
             if self.stored.contains(&*self.worker.expander, successor, self.outside) {
                 self.findings.transitions += 1;
             } else {
-                let parent = Parent { state: at as u32, successor: successor as u32 };
+                let parent = Parent { state: index as u32, successor: successor as u32 };
                 self.check_and_store(parent, depth + 1)?;
             }
         }
@@ -361,23 +365,30 @@ impl TransitionStates<'_> {
 
     /// Checks the refinements and the predicates on steps, on every step of an expanded state.
     /// At the depth limit, it checks only the steps that the liveness graph includes.
-    fn check_steps(&mut self, at: usize, successors: usize, is_last: bool) -> Result<(), String> {
+    fn check_steps(
+        &mut self,
+        index: usize,
+        successors: usize,
+        at_max_depth: bool,
+    ) -> Result<(), String> {
         let Some(steps) = &mut self.mapped_steps else { return Ok(()) };
-        let (state, from) = ((&self.stored, at, successors), is_last.then_some(self.outside));
-        let violations = self.worker.check_steps(state, from, steps, &mut self.findings.unmoved);
+        let (state, from) =
+            ((&self.stored, index, successors), at_max_depth.then_some(self.outside));
+        let violations =
+            self.worker.check_steps(state, from, steps, &mut self.findings.unchanged_monitors);
         for (violation, successor) in violations {
             self.worker.read_successor(successor);
-            let parent = Parent { state: at as u32, successor: successor as u32 };
-            self.note_violation(violation, parent)?;
+            let parent = Parent { state: index as u32, successor: successor as u32 };
+            self.record_violation(violation, parent)?;
         }
         Ok(())
     }
 
     /// Records a violation in the state that is being checked, unless its invariant has one.
-    fn note_violation(&mut self, violation: Violation, parent: Parent) -> Result<(), String> {
+    fn record_violation(&mut self, violation: Violation, parent: Parent) -> Result<(), String> {
         if self.findings.is_new(&violation) {
             let mut trace = self.checked_trace(parent.state as usize)?;
-            trace.push(self.step(parent, &self.worker.here.world.nodes[0].state)?);
+            trace.push(self.step(parent, &self.worker.current.world.nodes[0].state)?);
             self.findings.found.push((violation, trace));
         }
         Ok(())
@@ -387,7 +398,7 @@ impl TransitionStates<'_> {
     /// successors, or `None` at the depth limit, where only steps to stored states are added.
     fn record_steps(
         &mut self,
-        at: usize,
+        index: usize,
         successors: usize,
         depth: Option<u32>,
     ) -> Result<(), String> {
@@ -396,14 +407,14 @@ impl TransitionStates<'_> {
             match (target, depth) {
                 (Some(_), Some(_)) => self.findings.transitions += 1,
                 (None, Some(depth)) => {
-                    let (state, next) = (at as u32, self.states());
+                    let (state, next) = (index as u32, self.states());
                     self.check_and_store(Parent { state, successor: successor as u32 }, depth)?;
                     target = (self.states() > next).then_some(next);
                 }
                 (_, None) => self.has_cut_step |= target.is_none(),
             }
             if let (Some(target), Some(check)) = (target, &mut self.liveness)
-                && target != at
+                && target != index
             {
                 check.add_step(successor, target);
             }
@@ -430,9 +441,9 @@ impl TransitionStates<'_> {
         for name in self.properties.clone() {
             // The safety of a refinement may be violated already.
             let is_violated = self.findings.found.iter().any(|(it, _)| it.invariant == name);
-            if is_violated || self.findings.done(self.limits) {
-                let why = "the search ended at a violation".to_string();
-                self.findings.liveness.unknown.extend((!is_violated).then_some((name, why)));
+            if is_violated || self.findings.is_done(self.limits) {
+                let reason = "the search ended at a violation".to_string();
+                self.findings.liveness.unknown.extend((!is_violated).then_some((name, reason)));
                 continue;
             }
             let progress = Progress::Exploring {
@@ -444,18 +455,20 @@ impl TransitionStates<'_> {
                 deepest: self.scenario.depth,
             };
             let poll = &mut || observer.look(&progress).map_or(Ok(()), Err);
-            let answer = check.check(name, (self.starts.len(), extent), poll);
-            match answer.unwrap_or_else(LivenessAnswer::Unknown) {
-                LivenessAnswer::Holds(untested) => {
+            let result = check.check(name, (self.starts.len(), extent), poll);
+            match result.unwrap_or_else(LivenessResult::Unknown) {
+                LivenessResult::Holds(untested) => {
                     holding.push(name);
                     self.findings.untested.extend(untested);
                 }
-                LivenessAnswer::Violated(start, steps) => {
+                LivenessResult::Violated(start, steps) => {
                     let trace = self.trace_along(start, &steps)?;
                     self.confirm(name, trace, "a lasso does not replay; are its predicates pure?");
                 }
-                LivenessAnswer::Vacuous(missing) => self.findings.liveness.unreached.push(missing),
-                LivenessAnswer::Unknown(why) => self.findings.liveness.unknown.push((name, why)),
+                LivenessResult::Vacuous(missing) => self.findings.liveness.unreached.push(missing),
+                LivenessResult::Unknown(reason) => {
+                    self.findings.liveness.unknown.push((name, reason))
+                }
             }
         }
         self.findings.liveness.answered.clone_from(&self.properties);
@@ -469,38 +482,39 @@ impl TransitionStates<'_> {
     /// Returns the trace of a path through the graph. Each step is an index among the steps that
     /// were recorded for its state.
     fn trace_along(&mut self, start: usize, steps: &[usize]) -> Result<Vec<AnyStep>, String> {
-        let (mut trace, mut at) = (self.starts[start].clone(), start);
+        let (mut trace, mut index) = (self.starts[start].clone(), start);
         for &step in steps {
-            let successors = self.worker.expand(&self.stored, at)?;
+            let successors = self.worker.expand(&self.stored, index)?;
             let targets = (0..successors).filter_map(|it| Some((it as u32, self.target(it)?)));
-            let (successor, to) = targets.filter(|(_, to)| *to != at).nth(step).ok_or(IMPURE)?;
-            trace.push(self.step(Parent { state: at as u32, successor }, &self.state(to))?);
-            at = to;
+            let (successor, to) = targets.filter(|(_, to)| *to != index).nth(step).ok_or(IMPURE)?;
+            trace.push(self.step(Parent { state: index as u32, successor }, &self.state(to))?);
+            index = to;
         }
         Ok(trace)
     }
 
     /// Records a counterexample to a liveness property if a replay confirms it. Otherwise the
-    /// property is undecided, for the reason `why_not`.
-    fn confirm(&mut self, name: &'static str, trace: Vec<AnyStep>, why_not: &str) {
-        let whole = [&self.way[..], &trace].concat();
-        match LivenessViolation::of(self.scenario, &whole, Some(name)) {
+    /// property is undecided, for the reason `reason`.
+    fn confirm(&mut self, name: &'static str, trace: Vec<AnyStep>, reason: &str) {
+        let full_trace = [&self.prefix[..], &trace].concat();
+        match LivenessViolation::of(self.scenario, &full_trace, Some(name)) {
             Some(found) if self.findings.is_new(&found.violation) => {
                 self.findings.found.push((found.violation, trace));
             }
             Some(_) => {}
-            None => self.findings.liveness.unknown.push((name, why_not.to_string())),
+            None => self.findings.liveness.unknown.push((name, reason.to_string())),
         }
     }
 
     /// Gives up the graph after a predicate panicked in a state. That violates the properties which
     /// depend on the predicate.
-    fn abandon_liveness(&mut self, at: usize, panicked: &Panicked) -> Result<(), String> {
+    fn abandon_liveness(&mut self, index: usize, panicked: &Panicked) -> Result<(), String> {
         self.liveness = None;
-        let (trace, why) = (self.checked_trace(at)?, format!("a check panicked: {}", panicked.0));
+        let (trace, reason) =
+            (self.checked_trace(index)?, format!("a check panicked: {}", panicked.0));
         for name in self.properties.clone() {
             self.findings.liveness.answered.push(name);
-            self.confirm(name, trace.clone(), &why);
+            self.confirm(name, trace.clone(), &reason);
         }
         Ok(())
     }
@@ -509,27 +523,27 @@ impl TransitionStates<'_> {
     fn check_and_store(&mut self, parent: Parent, depth: u32) -> Result<(), String> {
         let successor = parent.successor as usize;
         self.worker.enter_successor(successor)?;
-        for violation in self.worker.here.violations(self.scenario, Some(NodeId(0))) {
-            self.note_violation(violation, parent)?;
+        for violation in self.worker.current.violations(self.scenario, Some(NodeId(0))) {
+            self.record_violation(violation, parent)?;
         }
-        if !self.scenario.includes(&self.worker.here.world) {
+        if !self.scenario.includes(&self.worker.current.world) {
             self.findings.cut.insert(Bound::Boundary);
             return Ok(());
         }
         self.findings.transitions += 1;
         self.stored.store(&mut *self.worker.expander, successor);
-        self.note_stored(parent, depth)
+        self.record_stored(parent, depth)
     }
 
     /// Counts the state that was just stored, and checks the goals in it.
-    fn note_stored(&mut self, parent: Parent, depth: u32) -> Result<(), String> {
+    fn record_stored(&mut self, parent: Parent, depth: u32) -> Result<(), String> {
         let number = self.states();
-        self.findings.quiet += 1;
+        self.findings.quiescent += 1;
         if self.findings.levels.len() as u32 <= depth {
             self.findings.levels.push(number);
         }
         self.parents.push(parent);
-        for panic in self.findings.look_for_goals(self.scenario, &self.worker.here, depth) {
+        for panic in self.findings.check_goals(self.scenario, &self.worker.current, depth) {
             let trace = self.checked_trace(number)?;
             self.findings.found.push((panic, trace));
         }
@@ -537,7 +551,7 @@ impl TransitionStates<'_> {
     }
 
     fn state(&self, number: usize) -> AnyState {
-        let mut state = self.worker.here.world.nodes[0].state.clone();
+        let mut state = self.worker.current.world.nodes[0].state.clone();
         self.worker.expander.read(
             self.stored.list(),
             self.stored.offset(number),
@@ -557,7 +571,7 @@ impl TransitionStates<'_> {
     /// Repeats a step in a separate state space to find its action.
     fn step(&self, parent: Parent, to: &AnyState) -> Result<AnyStep, String> {
         let successor = parent.successor as usize;
-        let again = || {
+        let rerun = || {
             let mut node = self.system.node(&self.state(parent.state as usize));
             let mut expander = self.system.expander(&node.state);
             let mut stored = StoredStates::new(&*expander, false);
@@ -569,24 +583,30 @@ impl TransitionStates<'_> {
             let act = AnyAct::Timeout(node.timers.get(action)?.0.clone());
             (node.state == *to).then(|| AnyStep { choices, ..AnyStep::new(NodeId(0), act) })
         };
-        Ok(try_user_code(again).ok().flatten().ok_or(IMPURE)?)
+        Ok(try_user_code(rerun).ok().flatten().ok_or(IMPURE)?)
     }
 
     /// Reports the fields in which the states differ, to explain why a search did not finish.
-    fn differ_by(&self) -> Coverage {
+    fn field_coverage(&self) -> Coverage {
         let mut table = Table::default();
         for state in (0..self.states().min(MOST)).map(|number| self.state(number)) {
-            table.add(reading::parts(&Shape::parse_simplified(&format!("{state:?}"))));
+            table.add(debug_fields::parts(&Shape::parse_simplified(&format!("{state:?}"))));
         }
         let count = self.parents.len();
         let locals = ValueSummary {
             count,
             looked_at: count.min(MOST),
-            different: table.different(),
+            different: table.distinct_rows(),
             parts: table.parts(),
         };
-        let (mails, most_letters) = (ValueSummary::default(), 0);
-        let node = NodeStates { node: NodeId(0), slots: count, locals, mails, most_letters };
+        let (mailboxes, most_envelopes) = (ValueSummary::default(), 0);
+        let node = NodeStates {
+            node: NodeId(0),
+            slots: count,
+            locals,
+            mails: mailboxes,
+            most_letters: most_envelopes,
+        };
         Coverage { nodes: vec![node], ..Coverage::default() }
     }
 }

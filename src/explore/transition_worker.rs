@@ -19,21 +19,21 @@ pub(super) struct TransitionWorker<'a> {
     pub(super) expander: Box<dyn StateExpander + 'a>,
     /// The state that is being checked. Only its typed node is kept up to date, because invariants,
     /// goals and state constraints read nothing else.
-    pub(super) here: SearchState,
+    pub(super) current: SearchState,
 }
 
 impl<'a> TransitionWorker<'a> {
-    /// Creates a worker. `here` is any state of the scenario.
-    pub(super) fn new(scenario: &'a AnyScenario, here: &SearchState) -> Self {
+    /// Creates a worker. `current` is any state of the scenario.
+    pub(super) fn new(scenario: &'a AnyScenario, current: &SearchState) -> Self {
         let system = scenario.protocol.as_transitions().expect("a transition system");
-        let expander = system.expander(&here.world.nodes[0].state);
-        TransitionWorker { scenario, expander, here: here.clone() }
+        let expander = system.expander(&current.world.nodes[0].state);
+        TransitionWorker { scenario, expander, current: current.clone() }
     }
 
     /// Computes the successors of a state and returns their number. Fails if another search must be
     /// used.
-    pub(super) fn expand(&mut self, stored: &StoredStates, at: usize) -> Result<usize, String> {
-        Ok(try_user_code(|| self.expander.expand(stored, at))
+    pub(super) fn expand(&mut self, stored: &StoredStates, index: usize) -> Result<usize, String> {
+        Ok(try_user_code(|| self.expander.expand(stored, index))
             .map_err(|panic| panic.0)?
             .ok_or(IMPURE)?)
     }
@@ -50,7 +50,7 @@ impl<'a> TransitionWorker<'a> {
 
     /// Makes a successor the state that is being checked, without its enabled actions.
     pub(super) fn read_successor(&mut self, successor: usize) {
-        let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
+        let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
         self.expander.read_successor(successor, node);
     }
 
@@ -62,40 +62,40 @@ impl<'a> TransitionWorker<'a> {
     }
 
     /// Like [`enter_successor`](Self::enter_successor), for a state in a list.
-    pub(super) fn enter(&mut self, list: &StateList, place: u32) -> Result<(), String> {
-        let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
-        self.expander.read(list, place, node);
+    pub(super) fn enter(&mut self, list: &StateList, position: u32) -> Result<(), String> {
+        let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
+        self.expander.read(list, position, node);
         self.list_actions()
     }
 
     fn list_actions(&mut self) -> Result<(), String> {
-        let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
+        let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
         match try_user_code(|| self.expander.set_timers(node)) {
-            Err(panic) if self.scenario.includes(&self.here.world) => Err(panic.0),
+            Err(panic) if self.scenario.includes(&self.current.world) => Err(panic.0),
             Ok(()) | Err(_) => Ok(()),
         }
     }
 
-    /// Checks the refinements and the predicates on steps, on the steps of the expanded state `at`.
+    /// Checks the refinements and the predicates on steps, on the steps of the expanded state `index`.
     /// Returns each violation with its successor.
     ///
     /// If `targets_from` is set, it checks only the steps to stored states from that number on.
     pub(super) fn check_steps(
         &mut self,
-        (stored, at, successors): (&StoredStates, usize, usize),
+        (stored, index, successors): (&StoredStates, usize, usize),
         targets_from: Option<usize>,
         steps: &mut MappedSteps,
-        unmoved: &mut Vec<usize>,
+        unchanged: &mut Vec<usize>,
     ) -> Vec<(Violation, usize)> {
-        let node = self.here.world.nodes[0].make_mut().state.as_any_mut();
-        self.expander.read(stored.list(), stored.offset(at), node);
-        steps.start_from(self.scenario, &self.here);
+        let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
+        self.expander.read(stored.list(), stored.offset(index), node);
+        steps.start_from(self.scenario, &self.current);
         let mut violations = Vec::new();
         for successor in 0..successors {
             // A step to an equal state may still change a part that `Eq` ignores.
             if targets_from.is_none_or(|from| stored.contains(&*self.expander, successor, from)) {
                 self.read_successor(successor);
-                for violation in steps.check(self.scenario, &self.here, unmoved) {
+                for violation in steps.check(self.scenario, &self.current, unchanged) {
                     violations.push((violation, successor));
                 }
             }

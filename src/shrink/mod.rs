@@ -30,7 +30,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::explore::order::steadiest;
+use crate::explore::order::minimize_switches;
 use crate::observer::{GRACE, Observer, Progress};
 use crate::protocol::Protocol;
 use crate::protocol::step::Step;
@@ -327,7 +327,7 @@ impl TraceShrinker<'_> {
     fn reorder(&mut self) {
         let bounded = search::within_budget_of(&self.scenario, &self.failing);
         let fixed = initial_step_count(&self.failing);
-        match steadiest(&bounded, &self.failing, fixed, &self.violation) {
+        match minimize_switches(&bounded, &self.failing, fixed, &self.violation) {
             Some((trace, violation))
                 if lenient::same_kind(&self.scenario, &violation, &self.violation)
                     && self.still_fails(&trace) =>

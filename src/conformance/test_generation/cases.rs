@@ -9,7 +9,7 @@ use rustc_hash::FxBuildHasher;
 use serde_json::Value as Json;
 
 use crate::conformance::fields::{self, kind, unwrapped};
-use crate::explore::coverage::reading::{parts, variant};
+use crate::explore::coverage::debug_fields::{parts, variant};
 use crate::lists::collect_by_insert;
 use crate::protocol::NodeId;
 use crate::protocol::choices::Chooser;

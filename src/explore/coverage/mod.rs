@@ -6,8 +6,8 @@
 //! state is a tuple of these. Its tables show which arms of the handlers ran. Leaving a field out
 //! of the table of local states shows how many of them are due to that field.
 
+pub(crate) mod debug_fields;
 pub(super) mod parts;
-pub(crate) mod reading;
 
 // The former name, kept for compatibility.
 #[doc(hidden)]
@@ -196,47 +196,52 @@ impl Coverage {
     /// The gain is the product of the gains at all nodes, because a global state is a tuple of
     /// local ones. It is an upper bound, because not every combination is reachable.
     pub fn bound_hints(&self) -> Vec<BoundHint> {
-        let mut levers: Vec<BoundHint> = Vec::new();
+        let mut hints: Vec<BoundHint> = Vec::new();
         let all = self.nodes.iter().flat_map(|node| {
-            let at = Some(node.node);
-            [(BoundTarget::Field, at, &node.locals), (BoundTarget::Messages, at, &node.mails)]
+            let node_id = Some(node.node);
+            [
+                (BoundTarget::Field, node_id, &node.locals),
+                (BoundTarget::Messages, node_id, &node.mails),
+            ]
         });
         let rest = [
             (BoundTarget::Budget, None, &self.budgets),
             (BoundTarget::Monitor, None, &self.monitors),
         ];
-        for (of, at, forms) in all.chain(rest) {
+        for (target, node_id, summary) in all.chain(rest) {
             // A nested field is bounded with its parent, and a whole value cannot be left out.
-            let whole = [reading::VARIANT, reading::VALUE];
-            let parts = forms.parts.iter();
+            let whole = [debug_fields::VARIANT, debug_fields::VALUE];
+            let parts = summary.parts.iter();
             let parts = parts
                 .filter(|part| !part.name.contains('.') && !whole.contains(&part.name.as_str()));
-            for part in parts.filter(|part| part.without < forms.different) {
-                let gain = (at, forms.different, part.without);
-                match levers.iter_mut().find(|one| one.of == of && one.name == part.name) {
+            for part in parts.filter(|part| part.without < summary.different) {
+                let gain = (node_id, summary.different, part.without);
+                match hints.iter_mut().find(|one| one.of == target && one.name == part.name) {
                     Some(known) => known.gains.push(gain),
-                    None => {
-                        levers.push(BoundHint { of, name: part.name.clone(), gains: vec![gain] })
-                    }
+                    None => hints.push(BoundHint {
+                        of: target,
+                        name: part.name.clone(),
+                        gains: vec![gain],
+                    }),
                 }
             }
         }
-        for lever in &mut levers {
-            lever.gains.shared_sort_by(|one, other| ratio(other).total_cmp(&ratio(one)));
+        for hint in &mut hints {
+            hint.gains.shared_sort_by(|one, other| ratio(other).total_cmp(&ratio(one)));
         }
-        let product = |lever: &BoundHint| lever.gains.iter().map(ratio).product::<f64>();
-        levers.shared_sort_by(|one, other| {
+        let product = |hint: &BoundHint| hint.gains.iter().map(ratio).product::<f64>();
+        hints.shared_sort_by(|one, other| {
             let by_gain = product(other).total_cmp(&product(one));
             by_gain.then_with(|| (one.of, &one.name).cmp(&(other.of, &other.name)))
         });
-        levers
+        hints
     }
 
     /// Describes what varies most and which bound would help, for a search that did not finish.
-    pub(super) fn grows(&self) -> Option<String> {
-        let alike = self.nodes.iter().filter(|node| node.locals.look_alike());
+    pub(super) fn growth_hint(&self) -> Option<String> {
+        let opaque = self.nodes.iter().filter(|node| node.locals.look_alike());
         if let Some(NodeStates { node, locals, .. }) =
-            alike.max_by_key(|node| node.locals.looked_at)
+            opaque.max_by_key(|node| node.locals.looked_at)
         {
             return Some(format!(
                 "what varies most is data that the states of {node} do not print: {} states have \
@@ -245,24 +250,24 @@ impl Coverage {
                 locals.looked_at, locals.different
             ));
         }
-        let lever = self.bound_hints().into_iter().next()?;
-        let name = &lever.name;
+        let hint = self.bound_hints().into_iter().next()?;
+        let name = &hint.name;
         // Messages that are plain numbers have no name.
         let gap = if name.is_empty() { "" } else { " " };
-        Some(match lever.of {
+        Some(match hint.of {
             BoundTarget::Field => {
-                let at = |node: &&NodeStates| Some(node.node) == lever.gains[0].0;
+                let is_node = |node: &&NodeStates| Some(node.node) == hint.gains[0].0;
                 let parts =
-                    self.nodes.iter().find(at).into_iter().flat_map(|node| &node.locals.parts);
-                let says =
+                    self.nodes.iter().find(is_node).into_iter().flat_map(|node| &node.locals.parts);
+                let summary =
                     parts.filter(|part| part.name == *name).find_map(|part| part.says.as_ref());
-                let says = says.map_or(String::new(), |says| format!(" ({says})"));
+                let summary = summary.map_or(String::new(), |summary| format!(" ({summary})"));
                 let what = match name.contains(' ') {
                     true => format!("in a node is {name}"),
                     false => format!("is the field `{name}` of the nodes"),
                 };
                 format!(
-                    "what varies most {what}{says}: bound it (Scenario::node_constraint), \
+                    "what varies most {what}{summary}: bound it (Scenario::node_constraint), \
                      or limit the timers that change it (Scenario::timer)"
                 )
             }
@@ -305,7 +310,7 @@ pub use self::{
 mod tests {
     use super::*;
 
-    fn forms(different: usize, parts: &[(&str, usize)]) -> ValueSummary {
+    fn summary(distinct: usize, parts: &[(&str, usize)]) -> ValueSummary {
         let part = |(name, without): &(&str, usize)| Part {
             name: (*name).to_string(),
             values: 2,
@@ -313,30 +318,30 @@ mod tests {
             says: None,
         };
         let parts = parts.iter().map(part).collect();
-        ValueSummary { count: different, looked_at: different, different, parts }
+        ValueSummary { count: distinct, looked_at: distinct, different: distinct, parts }
     }
 
-    fn node(at: u8, locals: ValueSummary, mails: ValueSummary) -> NodeStates {
-        NodeStates { node: NodeId(at), slots: 0, locals, mails, most_letters: 0 }
+    fn node(node_id: u8, locals: ValueSummary, mailboxes: ValueSummary) -> NodeStates {
+        NodeStates { node: NodeId(node_id), slots: 0, locals, mails: mailboxes, most_letters: 0 }
     }
 
     #[test]
-    fn what_makes_most_over_all_nodes_is_the_first_to_bound() {
+    fn hints_are_sorted_by_gain_over_all_nodes() {
         let coverage = Coverage {
             nodes: vec![
                 node(
                     0,
-                    forms(12, &[("its value", 1), ("log", 4), ("term", 6), ("idle", 12)]),
+                    summary(12, &[("its value", 1), ("log", 4), ("term", 6), ("idle", 12)]),
                     ValueSummary::default(),
                 ),
-                node(1, forms(12, &[("term", 3), ("role.votes", 1)]), forms(8, &[("Ask", 2)])),
+                node(1, summary(12, &[("term", 3), ("role.votes", 1)]), summary(8, &[("Ask", 2)])),
             ],
-            budgets: forms(10, &[("crashes", 1)]),
-            monitors: forms(4, &[("agreement", 1)]),
+            budgets: summary(10, &[("crashes", 1)]),
+            monitors: summary(4, &[("agreement", 1)]),
             ..Coverage::default()
         };
         let found: Vec<_> = coverage.bound_hints();
-        let names: Vec<_> = found.iter().map(|lever| (lever.of, lever.name.as_str())).collect();
+        let names: Vec<_> = found.iter().map(|hint| (hint.of, hint.name.as_str())).collect();
         assert_eq!(
             names,
             [
@@ -347,23 +352,23 @@ mod tests {
                 (BoundTarget::Field, "log"),
             ]
         );
-        let at = |node: u8| Some(NodeId(node));
-        assert_eq!(found[1].gains, [(at(1), 12, 3), (at(0), 12, 6)]);
+        let node_id = |node: u8| Some(NodeId(node));
+        assert_eq!(found[1].gains, [(node_id(1), 12, 3), (node_id(0), 12, 6)]);
     }
 
     #[test]
     fn unprinted_data_is_reported_before_any_bound() {
-        let locals = |looked_at| ValueSummary { looked_at, ..forms(10, &[("term", 1)]) };
-        let grows = |looked_at| {
-            let nodes = vec![node(0, locals(looked_at), ValueSummary::default())];
-            Coverage { nodes, ..Coverage::default() }.grows().expect("something varies")
+        let locals = |analysed| ValueSummary { looked_at: analysed, ..summary(10, &[("term", 1)]) };
+        let growth_hint = |analysed| {
+            let nodes = vec![node(0, locals(analysed), ValueSummary::default())];
+            Coverage { nodes, ..Coverage::default() }.growth_hint().expect("something varies")
         };
-        assert!(grows(39).contains("`term`"));
-        assert!(grows(4_000).contains("do not print: 4000 states have only 10 distinct"));
+        assert!(growth_hint(39).contains("`term`"));
+        assert!(growth_hint(4_000).contains("do not print: 4000 states have only 10 distinct"));
     }
 
     #[test]
-    fn where_nothing_differs_there_is_nothing_to_bound() {
+    fn empty_coverage_has_no_hints() {
         assert_eq!(Coverage::default().bound_hints(), []);
     }
 }

@@ -4,7 +4,7 @@ use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
 
 use crate::explore::coverage::Part;
-use crate::explore::coverage::reading::in_words;
+use crate::explore::coverage::debug_fields::summarise;
 use crate::lists::SharedSort;
 
 type Set<T> = IndexSet<T, FxBuildHasher>;
@@ -27,24 +27,24 @@ impl Table {
         let mut row = vec![ABSENT; self.columns.len()];
         for (name, text) in parts {
             let column = self.columns.entry(name);
-            let at = column.index();
+            let index = column.index();
             let (value, _) = column.or_default().insert_full(text);
-            row.resize(row.len().max(at + 1), ABSENT);
-            row[at] = value as u32 + 1;
+            row.resize(row.len().max(index + 1), ABSENT);
+            row[index] = value as u32 + 1;
         }
         self.rows.push(row);
     }
 
     /// Returns the number of distinct rows.
-    pub(in crate::explore) fn different(&self) -> usize {
-        self.without(&[])
+    pub(in crate::explore) fn distinct_rows(&self) -> usize {
+        self.distinct_without(&[])
     }
 
     /// Returns the parts in which rows differ, starting with the one whose removal leaves the
     /// fewest.
     pub(in crate::explore) fn parts(&self) -> Vec<Part> {
         let varying: Vec<usize> =
-            (0..self.columns.len()).filter(|&column| self.values(&[column]) > 1).collect();
+            (0..self.columns.len()).filter(|&column| self.distinct_in(&[column]) > 1).collect();
         let mut groups: IndexMap<&str, Vec<usize>, FxBuildHasher> = IndexMap::default();
         for &column in &varying {
             let name = self.name(column);
@@ -53,9 +53,9 @@ impl Table {
         let mut parts = Vec::new();
         for (group, columns) in &groups {
             parts.push(self.part(group, columns));
-            let deeper = columns.iter().filter(|&&column| self.name(column) != *group);
+            let nested = columns.iter().filter(|&&column| self.name(column) != *group);
             if columns.len() > 1 {
-                parts.extend(deeper.map(|&column| self.part(self.name(column), &[column])));
+                parts.extend(nested.map(|&column| self.part(self.name(column), &[column])));
             }
         }
         parts.shared_sort_by(|one, other| {
@@ -77,23 +77,24 @@ impl Table {
         };
         let says = described.and_then(|column| {
             let absent = self.rows.iter().any(|row| value(row, column) == ABSENT);
-            in_words(self.columns[column].iter().map(String::as_str), absent)
+            summarise(self.columns[column].iter().map(String::as_str), absent)
         });
-        let (values, without) = (self.values(columns), self.without(columns));
+        let (values, without) = (self.distinct_in(columns), self.distinct_without(columns));
         Part { name: name.to_string(), values, without, says }
     }
 
     /// Returns the number of distinct combinations of values in these columns.
-    fn values(&self, columns: &[usize]) -> usize {
-        let of = |row: &Vec<u32>| columns.iter().map(|&at| value(row, at)).collect::<Vec<_>>();
-        self.rows.iter().map(of).collect::<Set<Vec<u32>>>().len()
+    fn distinct_in(&self, columns: &[usize]) -> usize {
+        let project =
+            |row: &Vec<u32>| columns.iter().map(|&index| value(row, index)).collect::<Vec<_>>();
+        self.rows.iter().map(project).collect::<Set<Vec<u32>>>().len()
     }
 
     /// Returns the number of distinct rows without these columns.
-    fn without(&self, columns: &[usize]) -> usize {
+    fn distinct_without(&self, columns: &[usize]) -> usize {
         let all = 0..self.columns.len();
         let kept: Vec<usize> = all.filter(|column| !columns.contains(column)).collect();
-        self.values(&kept)
+        self.distinct_in(&kept)
     }
 }
 
@@ -124,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_most_values_comes_first_and_what_never_varies_is_not_named() {
+    fn parts_are_sorted_by_gain_and_constants_omitted() {
         let mut rows = Vec::new();
         for term in ["1", "2", "3"] {
             for vote in ["None", "Some(n0)"] {
@@ -133,7 +134,7 @@ mod tests {
         }
         let rows: Vec<&[(&str, &str)]> = rows.iter().map(Vec::as_slice).collect();
         let table = table(&rows);
-        assert_eq!(table.different(), 6);
+        assert_eq!(table.distinct_rows(), 6);
         // `term` and `twice` are equal, so removing either one merges no rows.
         assert_eq!(
             parts_of(&table),
@@ -142,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_variant_and_its_fields_are_left_out_together_and_one_by_one() {
+    fn nested_fields_count_as_a_group_and_individually() {
         let table = table(&[
             &[("at", "1"), ("role", "Follower")],
             &[("at", "1"), ("role", "Leader"), ("role.held", "[]")],
@@ -158,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn the_only_part_of_a_field_goes_by_the_name_of_the_field() {
+    fn single_nested_field_takes_its_parents_name() {
         let table = table(&[
             &[("log", "Log"), ("log.entries", "[]")],
             &[("log", "Log"), ("log.entries", "[7]")],
@@ -168,9 +169,9 @@ mod tests {
     }
 
     #[test]
-    fn no_rows_and_equal_rows_differ_by_nothing() {
-        assert_eq!((table(&[]).different(), parts_of(&table(&[]))), (0, vec![]));
+    fn empty_and_uniform_tables_have_no_parts() {
+        assert_eq!((table(&[]).distinct_rows(), parts_of(&table(&[]))), (0, vec![]));
         let twice = table(&[&[("a", "1")], &[("a", "1")]]);
-        assert_eq!((twice.different(), parts_of(&twice)), (1, vec![]));
+        assert_eq!((twice.distinct_rows(), parts_of(&twice)), (1, vec![]));
     }
 }

@@ -15,7 +15,7 @@ use crate::system::labels::{ClaimLabels, Labeller, LoopLabels, has_bit};
 const NO_COMPONENT: u32 = u32::MAX;
 
 /// The number of states that are visited between two polls.
-const POLL_EVERY: usize = 1 << 16;
+const POLL_INTERVAL: usize = 1 << 16;
 
 /// What a component means for a claim.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -172,7 +172,7 @@ impl<'a> FairComponents<'a> {
     #[inline]
     fn visit(&mut self, state: usize, poll: &mut Poll<'_>) -> Result<PathEntry, String> {
         self.visited += 1;
-        if self.visited.is_multiple_of(POLL_EVERY) {
+        if self.visited.is_multiple_of(POLL_INTERVAL) {
             poll()?;
         }
         self.stack.push(state as u32);
@@ -209,10 +209,11 @@ impl<'a> FairComponents<'a> {
                 if has_request { ComponentKind::FairWithRequest } else { ComponentKind::Fair };
             return self.kinds.push(kind);
         }
-        let may_have_fair_part = matters && self.neglected.iter().all(|&at| fair[at].is_strong);
+        let may_have_fair_part =
+            matters && self.neglected.iter().all(|&index| fair[index].is_strong);
         let mut rest = Vec::new();
         for &state in states {
-            let enables = |&at: &usize| has_bit(graph.state(state as usize), at);
+            let enables = |&index: &usize| has_bit(graph.state(state as usize), index);
             match may_have_fair_part && !self.neglected.iter().any(enables) {
                 true => rest.push(state),
                 false => self.marks[state as usize].component = NO_COMPONENT,

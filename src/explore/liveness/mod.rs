@@ -29,7 +29,7 @@ use crate::verdict::{Evidence, Omission};
 pub(super) type Poll<'a> = dyn FnMut() -> Result<(), String> + 'a;
 
 /// The most fairness conditions that a verdict names. Of more, it names half as many.
-const MOST_NAMED: usize = 12;
+const MAX_LISTED: usize = 12;
 
 /// The graph of a search, and the properties to check on it.
 pub(super) struct LivenessCheck<'a> {
@@ -50,7 +50,7 @@ pub(super) enum GraphExtent {
 }
 
 /// The result for one property.
-pub(super) enum LivenessAnswer {
+pub(super) enum LivenessResult {
     /// It holds. The note names the formulas that hold only because their left side never does.
     Holds(Option<String>),
     /// The first state of a lasso, and each step as its index among the steps of its state.
@@ -62,18 +62,18 @@ pub(super) enum LivenessAnswer {
 }
 
 impl<'a> LivenessCheck<'a> {
-    /// Prepares to check the named properties in a search that begins after `way`.
+    /// Prepares to check the named properties in a search that begins after `prefix_steps`.
     pub(super) fn new(
         scenario: &'a AnyScenario,
         names: &[&str],
-        way: &[AnyStep],
+        prefix_steps: &[AnyStep],
         expander: &mut dyn StateExpander,
     ) -> Result<LivenessCheck<'a>, Panicked> {
         let labeller = try_user_code(|| Labeller::new(scenario, names, expander))?;
         let prefix =
-            match way {
+            match prefix_steps {
                 [] => None,
-                _ => Some(LabelledTrace::of(scenario, way, names)?.ok_or_else(|| {
+                _ => Some(LabelledTrace::of(scenario, prefix_steps, names)?.ok_or_else(|| {
                     Panicked("the prefix is not a path of the system".to_string())
                 })?),
             };
@@ -119,7 +119,7 @@ impl<'a> LivenessCheck<'a> {
         name: &str,
         (starts, extent): (usize, GraphExtent),
         poll: &mut Poll<'_>,
-    ) -> Result<LivenessAnswer, String> {
+    ) -> Result<LivenessResult, String> {
         let (graph, labeller) = (&self.graph, &self.labeller);
         let claims = || labeller.claims.iter().filter(|claim| claim.property == name);
         let (mut best, mut cut_off) = (None::<GraphLasso>, None);
@@ -146,27 +146,27 @@ impl<'a> LivenessCheck<'a> {
             for step in &mut steps {
                 (*step, state) = (*step - graph.steps(state).start, graph.target(*step));
             }
-            return Ok(LivenessAnswer::Violated(start, steps));
+            return Ok(LivenessResult::Violated(start, steps));
         }
         Ok(if extent == GraphExtent::Partial {
-            LivenessAnswer::Unknown("the search stopped early".to_string())
+            LivenessResult::Unknown("the search stopped early".to_string())
         } else if extent == GraphExtent::Bounded
             && !FairComponents::find((graph, labeller), None, 0, poll)?.has_fair
         {
-            LivenessAnswer::Vacuous(format!("a fair behaviour within the bounds, for `{name}`"))
+            LivenessResult::Vacuous(format!("a fair behaviour within the bounds, for `{name}`"))
         } else if let Some(claim) = cut_off {
-            LivenessAnswer::Unknown(format!(
+            LivenessResult::Unknown(format!(
                 "the state constraint or the depth limit cuts off a behaviour that has not yet \
                  satisfied it{}, and cannot within these bounds",
                 parameters(claim)
             ))
         } else if claims().next().is_none() {
-            LivenessAnswer::Vacuous(format!("any formula of `{name}`, because it has none"))
+            LivenessResult::Vacuous(format!("any formula of `{name}`, because it has none"))
         } else {
             let idle: Vec<_> = claims().filter(|claim| self.is_never_requested(claim)).collect();
             match idle.len() == claims().count() {
-                true => LivenessAnswer::Vacuous(format!("the left side of `{name}`")),
-                false => LivenessAnswer::Holds(idle.first().map(|first| {
+                true => LivenessResult::Vacuous(format!("the left side of `{name}`")),
+                false => LivenessResult::Holds(idle.first().map(|first| {
                     let (first, all) = (parameters(first), claims().count());
                     let count = format!("{} of {all} formulas", idle.len());
                     format!("the left side of `{name}` never holds{first} ({count})")
@@ -184,7 +184,7 @@ impl<'a> LivenessCheck<'a> {
     /// Describes the assumptions under which the named properties hold.
     pub(super) fn covered(&self, names: &[&str], extent: GraphExtent) -> String {
         let fair = &self.labeller.fair;
-        let shown = if fair.len() > MOST_NAMED { MOST_NAMED / 2 } else { fair.len() };
+        let shown = if fair.len() > MAX_LISTED { MAX_LISTED / 2 } else { fair.len() };
         let mut named: Vec<String> = fair.iter().take(shown).map(ToString::to_string).collect();
         named.extend((fair.len() > shown).then(|| format!("and {} more", fair.len() - shown)));
         let fairness = match fair.len() {
@@ -219,18 +219,18 @@ pub(super) struct LivenessFindings {
 }
 
 impl LivenessFindings {
-    /// Completes the evidence of an exhaustive search. Each property in `asked` that it has not
+    /// Completes the evidence of an exhaustive search. Each property in `requested` that it has not
     /// answered is an omission, for the reason `why_skipped`.
     pub(super) fn add_to(
         &self,
         evidence: &mut Evidence,
-        asked: &[&'static str],
+        requested: &[&'static str],
         why_skipped: &str,
     ) {
-        let skipped = asked.iter().filter(|name| !self.answered.contains(name));
-        let unknown = self.unknown.iter().map(|(name, why)| (name, why.as_str()));
-        for (name, why) in unknown.chain(skipped.map(|name| (name, why_skipped))) {
-            evidence.omitted.push(Omission::liveness(name, why));
+        let skipped = requested.iter().filter(|name| !self.answered.contains(name));
+        let unknown = self.unknown.iter().map(|(name, reason)| (name, reason.as_str()));
+        for (name, reason) in unknown.chain(skipped.map(|name| (name, why_skipped))) {
+            evidence.omitted.push(Omission::liveness(name, reason));
         }
         evidence.unreached.extend_from_slice(&self.unreached);
         evidence.covered.push_str(&self.covered);

@@ -1,7 +1,7 @@
 //! Checks liveness in a second search, if other invariants needed the general one.
 
-use crate::explore::findings::by_waypoints;
-use crate::explore::transition_search::{TransitionStates, is_used, why_not_used};
+use crate::explore::findings::explore_via_waypoints;
+use crate::explore::transition_search::{TransitionSearch, is_used, why_not_used};
 use crate::explore::{Exploration, Limits};
 use crate::observer::Observer;
 use crate::system::untyped::AnyScenario;
@@ -15,20 +15,24 @@ pub(crate) fn add_liveness(
     explored: &mut Exploration,
     observer: &mut dyn Observer,
 ) {
-    let why = why_not_used(scenario, limits);
-    let skipped = |name: &str| Omission::liveness(name, &why);
+    let reason = why_not_used(scenario, limits);
+    let skipped = |name: &str| Omission::liveness(name, &reason);
     let mut names = scenario.temporal_names(limits.only.as_deref());
     names.retain(|name| explored.evidence.omitted.contains(&skipped(name)));
     let is_done = !explored.found.is_empty() && !limits.all_invariants && limits.only.is_none();
     if names.is_empty() || is_done || is_used(scenario, limits) {
         return;
     }
-    let mut alone = scenario.clone();
-    alone.invariants.retain(|invariant| names.contains(&invariant.name));
-    if !is_used(&alone, limits) {
+    let mut liveness_only = scenario.clone();
+    liveness_only.invariants.retain(|invariant| names.contains(&invariant.name));
+    if !is_used(&liveness_only, limits) {
         return;
     }
-    let Ok(second) = by_waypoints::<TransitionStates<'_>>(&alone, limits, observer) else { return };
+    let Ok(second) =
+        explore_via_waypoints::<TransitionSearch<'_>>(&liveness_only, limits, observer)
+    else {
+        return;
+    };
     for found in second.found {
         if explored.found.iter().all(|known| known.invariant != found.invariant) {
             explored.found.push(found);

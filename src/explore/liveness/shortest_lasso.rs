@@ -5,7 +5,7 @@ use crate::explore::liveness::state_graph::StateGraph;
 use crate::system::labels::{ClaimLabels, Labeller, has_bit};
 
 /// The number of loops that are compared, among those with an equally short prefix.
-const LOOPS_TRIED: usize = 8;
+const MAX_LOOP_CANDIDATES: usize = 8;
 
 /// A path through the graph that ends with one round of a loop.
 pub(super) struct GraphLasso {
@@ -33,48 +33,50 @@ impl LassoSearch<'_> {
     pub(super) fn shortest(&self, starts: usize, was_pending: bool) -> GraphLasso {
         let graph = self.graph;
         // The predecessor of a start is the start itself.
-        let mut before = vec![UNREACHED; 2 * graph.states()];
+        let mut parent = vec![UNREACHED; 2 * graph.states()];
         let starts = 0..starts.min(graph.states());
         let mut level: Vec<PendingState> = starts.map(|it| self.enter(was_pending, it)).collect();
-        level.iter().for_each(|&start| before[start] = start);
-        while !level.iter().any(|&at| self.starts_loop(at)) {
+        level.iter().for_each(|&start| parent[start] = start);
+        while !level.iter().any(|&current| self.starts_loop(current)) {
             assert!(!level.is_empty(), "a fair component is reachable");
             for from in std::mem::take(&mut level) {
-                for to in graph.steps(from / 2).filter_map(|step| self.after(from, step)) {
-                    if before[to] == UNREACHED {
-                        before[to] = from;
+                for to in graph.steps(from / 2).filter_map(|step| self.successor(from, step)) {
+                    if parent[to] == UNREACHED {
+                        parent[to] = from;
                         level.push(to);
                     }
                 }
             }
         }
-        level.retain(|&at| self.starts_loop(at));
-        let (mut at, round) = self.shortest_loop(&level);
+        level.retain(|&current| self.starts_loop(current));
+        let (mut current, cycle) = self.shortest_loop(&level);
         let mut steps = Vec::new();
-        while before[at] != at {
-            let from = before[at];
-            steps.extend(graph.steps(from / 2).find(|&step| self.after(from, step) == Some(at)));
-            at = from;
+        while parent[current] != current {
+            let from = parent[current];
+            steps.extend(
+                graph.steps(from / 2).find(|&step| self.successor(from, step) == Some(current)),
+            );
+            current = from;
         }
         steps.reverse();
         let prefix = steps.len();
-        steps.extend(round);
-        GraphLasso { start: at / 2, steps, prefix }
+        steps.extend(cycle);
+        GraphLasso { start: current / 2, steps, prefix }
     }
 
     fn enter(&self, was_pending: bool, state: usize) -> PendingState {
         2 * state + usize::from(self.claim.is_pending(was_pending, self.graph.state(state)))
     }
 
-    fn after(&self, from: PendingState, step: usize) -> Option<PendingState> {
+    fn successor(&self, from: PendingState, step: usize) -> Option<PendingState> {
         let target = self.graph.target(step);
         (target < self.graph.states()).then(|| self.enter(from % 2 == 1, target))
     }
 
-    fn starts_loop(&self, at: PendingState) -> bool {
-        match self.components.kind_at(at / 2) {
+    fn starts_loop(&self, current: PendingState) -> bool {
+        match self.components.kind_at(current / 2) {
             ComponentKind::Harmless => false,
-            ComponentKind::Fair => at % 2 == 1,
+            ComponentKind::Fair => current % 2 == 1,
             ComponentKind::FairWithRequest => true,
         }
     }
@@ -90,9 +92,9 @@ impl LassoSearch<'_> {
             }
         }
         let mut reached = vec![UNREACHED; self.graph.states()];
-        let loops = entries.iter().take(LOOPS_TRIED);
+        let loops = entries.iter().take(MAX_LOOP_CANDIDATES);
         let loops = loops.map(|&entry| (entry, self.fair_loop(entry, &mut reached)));
-        loops.min_by_key(|(_, round)| round.len()).expect("there is an entry")
+        loops.min_by_key(|(_, cycle)| cycle.len()).expect("there is an entry")
     }
 
     /// Builds a loop greedily: it goes to the nearest state or step that it still lacks, and then
@@ -100,14 +102,14 @@ impl LassoSearch<'_> {
     fn fair_loop(&self, entry: PendingState, reached: &mut [usize]) -> Vec<usize> {
         let (graph, fair, first) = (self.graph, &self.labeller.fair, entry / 2);
         let (mut labels, mut neglected) = (self.labeller.empty_loop(), Vec::new());
-        let (mut round, mut at) = (Vec::new(), first);
+        let (mut cycle, mut current) = (Vec::new(), first);
         labels.add_state(graph.state(first));
         loop {
             labels.list_neglected(fair, &mut neglected);
             let lacks_request = entry.is_multiple_of(2) && !self.claim.requests(&labels.in_any);
             let is_complete = neglected.is_empty() && !lacks_request;
-            if is_complete && at == first {
-                return round;
+            if is_complete && current == first {
+                return cycle;
             }
             let helps = |step: usize| {
                 let (target, taken) = (graph.target(step), graph.step(step));
@@ -119,11 +121,11 @@ impl LassoSearch<'_> {
                     || lacks_request && self.claim.requests(state)
                     || neglected.iter().any(satisfies)
             };
-            for step in self.path_to(at, &helps, reached) {
-                at = graph.target(step);
-                labels.add_state(graph.state(at));
+            for step in self.path_to(current, &helps, reached) {
+                current = graph.target(step);
+                labels.add_state(graph.state(current));
                 labels.add_step(graph.step(step));
-                round.push(step);
+                cycle.push(step);
             }
         }
     }
@@ -141,7 +143,7 @@ impl LassoSearch<'_> {
             |state| graph.steps(state).filter(|&it| self.components.stays_in(component, it));
         let (mut queue, mut next) = (vec![from as u32], 0);
         reached[from] = from;
-        let (mut at, last) = loop {
+        let (mut current, last) = loop {
             let state = *queue.get(next).expect("the component is fair") as usize;
             if let Some(step) = inner(state).find(|&step| is_wanted(step)) {
                 break (state, step);
@@ -155,9 +157,9 @@ impl LassoSearch<'_> {
             next += 1;
         };
         let mut path = vec![last];
-        while at != from {
-            path.extend(inner(reached[at]).find(|&step| graph.target(step) == at));
-            at = reached[at];
+        while current != from {
+            path.extend(inner(reached[current]).find(|&step| graph.target(step) == current));
+            current = reached[current];
         }
         queue.into_iter().for_each(|state| reached[state as usize] = UNREACHED);
         path.reverse();

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::explore::packed::interned::{Interned, Lookup};
 use crate::explore::packed::tables::{IMPURE, Tables};
 use crate::explore::packed::templates::id;
-use crate::explore::packed::values::{Cost, HandlerAnswer, Observation, Values};
+use crate::explore::packed::values::{Cost, HandlerResult, Observation, Values};
 use crate::explore::threads::Threads;
 use crate::parallel;
 use crate::protocol::NodeId;
@@ -25,10 +25,10 @@ use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyStep, AnyWatch, Valu
 pub(super) type Call = (usize, u32, u32);
 
 /// The most results that wait to be interned, which bounds their memory.
-const AT_ONCE: usize = 1 << 12;
+const CHUNK_SIZE: usize = 1 << 12;
 
 /// The smallest number of calls that is worth several threads.
-const PARALLEL_FROM: usize = 8;
+const PARALLEL_THRESHOLD: usize = 8;
 
 /// The result of a handler for one combination of choices, before it is interned.
 struct CallOutput {
@@ -41,7 +41,7 @@ struct CallOutput {
     shown: Observations,
     panicked: Option<Panicked>,
     /// How a second call differed, if it did.
-    differs: Option<String>,
+    mismatch: Option<String>,
 }
 
 impl Values<'_> {
@@ -57,8 +57,8 @@ impl Values<'_> {
         threads: Threads,
     ) -> Result<(), String> {
         let (mut calls, mut orbits) = (Interned::default(), Vec::new());
-        for &call @ (at, local, cause) in wanted {
-            if self.calls[at].known.get(local, cause).is_none() && calls.add(call).1 {
+        for &call @ (node_index, local, cause) in wanted {
+            if self.calls[node_index].cache.get(local, cause).is_none() && calls.add(call).1 {
                 let images = self.calls_under_renamings(call);
                 for &image in &images {
                     calls.add(image);
@@ -66,8 +66,8 @@ impl Values<'_> {
                 orbits.extend((!images.is_empty()).then_some(images));
             }
         }
-        for calls in calls.iter().as_slice().chunks(AT_ONCE) {
-            let threads = threads.for_items(calls.len(), PARALLEL_FROM);
+        for calls in calls.iter().as_slice().chunks(CHUNK_SIZE) {
+            let threads = threads.for_items(calls.len(), PARALLEL_THRESHOLD);
             let outputs =
                 parallel::map("handlers", threads, calls.len(), &|nth| self.call(calls[nth]));
             for (&call, outputs) in calls.iter().zip(outputs) {
@@ -78,13 +78,13 @@ impl Values<'_> {
     }
 
     /// Calls a handler twice with each combination of choices.
-    fn call(&self, (at, local, cause): Call) -> Vec<CallOutput> {
-        let (protocol, me) = (&self.scenario.protocol, NodeId::at(at));
-        let step = self.seen_step(me, cause);
+    fn call(&self, (node_index, local, cause): Call) -> Vec<CallOutput> {
+        let (protocol, me) = (&self.scenario.protocol, NodeId::at(node_index));
+        let step = self.step_for(me, cause);
         let occurrence = step.act.occurrence().expect("an action happens to its node");
         let call = |script: &[u32], out: &mut AnyOutbox| {
             out.choices.chooser = Chooser::Script(script.to_vec());
-            let mut node = AnyNode::clone(self.places[at].local(local));
+            let mut node = AnyNode::clone(self.nodes[node_index].local(local));
             let panicked = node.try_handle(protocol, me, occurrence.clone(), out).err();
             (Answer::capture(&node, panicked.as_ref(), out), node, panicked)
         };
@@ -107,39 +107,44 @@ impl Values<'_> {
             let mut sends = Vec::new();
             if panicked.is_none() {
                 for (to, message) in std::mem::take(&mut out.sends) {
-                    let letter = Envelope { from: me, message };
-                    sends.push((to, self.places[to.index()].letters.look_up(letter)));
+                    let envelope = Envelope { from: me, message };
+                    sends.push((to, self.nodes[to.index()].envelopes.look_up(envelope)));
                 }
             }
             outputs.push(CallOutput {
                 choices: out.choices.taken().into(),
-                node: self.places[at].locals.look_up(Shared::new(node)),
+                node: self.nodes[node_index].locals.look_up(Shared::new(node)),
                 sends,
                 events,
                 shown,
                 panicked,
-                differs: (first != second).then(|| first.diff(&second)),
+                mismatch: (first != second).then(|| first.diff(&second)),
             });
         }
         outputs
     }
 
     /// Interns the results of a call.
-    fn cache(&mut self, tables: &mut Tables, (at, local, cause): Call, outputs: Vec<CallOutput>) {
-        let step = self.seen_step(NodeId::at(at), cause);
+    fn cache(
+        &mut self,
+        tables: &mut Tables,
+        (node_index, local, cause): Call,
+        outputs: Vec<CallOutput>,
+    ) {
+        let step = self.step_for(NodeId::at(node_index), cause);
         self.handler_calls += u64::from(step.act.is_handled());
-        let is_impure = outputs.iter().any(|output| output.differs.is_some());
-        let range = (id(self.calls[at].answers.len()), id(outputs.len()));
+        let is_impure = outputs.iter().any(|output| output.mismatch.is_some());
+        let range = (id(self.calls[node_index].results.len()), id(outputs.len()));
         for mut output in outputs {
-            if let Some(differs) = output.differs.take() {
-                self.impure.push((local, step.clone(), differs));
+            if let Some(mismatch) = output.mismatch.take() {
+                self.impure.push((local, step.clone(), mismatch));
             }
-            let mut answer = self.intern_output(tables, &step, output);
-            answer.odd |= if is_impure { IMPURE } else { 0 };
-            self.calls[at].answers.push(answer);
+            let mut result = self.intern_output(tables, &step, output);
+            result.flags |= if is_impure { IMPURE } else { 0 };
+            self.calls[node_index].results.push(result);
         }
-        let calls = &mut self.calls[at];
-        calls.known.put(local, cause, id(calls.ranges.len()));
+        let calls = &mut self.calls[node_index];
+        calls.cache.put(local, cause, id(calls.ranges.len()));
         calls.ranges.push(range);
     }
 
@@ -148,38 +153,47 @@ impl Values<'_> {
         tables: &mut Tables,
         step: &AnyStep,
         output: CallOutput,
-    ) -> HandlerAnswer {
+    ) -> HandlerResult {
         let CallOutput { choices, node, sends, events, shown, panicked, .. } = output;
         let me = step.node;
-        let local = self.places[me.index()].locals.resolve(node).0;
+        let local = self.nodes[me.index()].locals.resolve(node).0;
         if let Some(panicked) = panicked {
-            let odd = self.cost(Cost::Panicked(me, panicked), None);
+            let flags = self.intern_cost(Cost::Panicked(me, panicked), None);
             let (own, post, observed, note, sent) = (0, 0, 0, 0, Box::default());
-            return HandlerAnswer { choices, local, own, post, observed, note, odd, sent };
+            return HandlerResult {
+                choices,
+                local,
+                self_batch: own,
+                post,
+                observed,
+                note,
+                flags,
+                sent,
+            };
         }
         let observed = events.map_or(0, |events| {
-            let by_itself =
+            let is_observable =
                 !matches!(step.act, AnyAct::Deliver { .. } | AnyAct::Timeout(_) | AnyAct::Tick);
-            let act = by_itself.then(|| step.act.clone());
-            self.observations.number_of(Observation { node: me, act, events, local })
+            let act = is_observable.then(|| step.act.clone());
+            self.observations.intern(Observation { node: me, act, events, local })
         });
         let mut sent = Vec::new();
-        for (to, letter) in sends {
-            sent.push((u32::from(to.0), self.places[to.index()].letters.resolve(letter).0));
+        for (to, envelope) in sends {
+            sent.push((u32::from(to.0), self.nodes[to.index()].envelopes.resolve(envelope).0));
         }
         let (mut own, mut batches) = (0, Vec::new());
-        for (to, place) in (0..).zip(&mut self.places) {
-            let mut letters = sent.iter().filter(|it| it.0 == to).map(|it| it.1).peekable();
-            if letters.peek().is_some() {
-                match place.batch_of(self.scenario.links, me, letters) {
+        for (to, receiver) in (0..).zip(&mut self.nodes) {
+            let mut envelopes = sent.iter().filter(|it| it.0 == to).map(|it| it.1).peekable();
+            if envelopes.peek().is_some() {
+                match receiver.intern_batch(self.scenario.links, me, envelopes) {
                     batch if to == u32::from(me.0) => own = batch + 1,
                     batch => batches.push((to, batch)),
                 }
             }
         }
-        let (post, note) = (self.post(tables, batches), self.note(&shown));
-        let sent = if self.names.is_some() { sent.into() } else { Box::default() };
-        HandlerAnswer { choices, local, own, post, observed, note, odd: 0, sent }
+        let (post, note) = (self.intern_post(tables, batches), self.intern_note(&shown));
+        let sent = if self.images.is_some() { sent.into() } else { Box::default() };
+        HandlerResult { choices, local, self_batch: own, post, observed, note, flags: 0, sent }
     }
 
     /// Applies observations to monitors, unless the result is cached. Each pair has the id of the
@@ -195,8 +209,8 @@ impl Values<'_> {
         threads: Threads,
     ) -> Result<(), String> {
         let (mut pairs, mut orbits) = (Interned::default(), Vec::new());
-        for &pair @ (watches, observed) in wanted {
-            if tables.observations.get(watches, observed).is_none() && pairs.add(pair).1 {
+        for &pair @ (monitors, observed) in wanted {
+            if tables.observations.get(monitors, observed).is_none() && pairs.add(pair).1 {
                 let images = self.observations_under_renamings(tables, pair);
                 for &image in &images {
                     pairs.add(image);
@@ -204,14 +218,14 @@ impl Values<'_> {
                 orbits.extend((!images.is_empty()).then_some(images));
             }
         }
-        for pairs in pairs.iter().as_slice().chunks(AT_ONCE) {
-            let threads = threads.for_items(pairs.len(), PARALLEL_FROM);
+        for pairs in pairs.iter().as_slice().chunks(CHUNK_SIZE) {
+            let threads = threads.for_items(pairs.len(), PARALLEL_THRESHOLD);
             let results =
                 parallel::map("monitors", threads, pairs.len(), &|nth| self.observe(pairs[nth]));
-            for (&(watches, observed), (after, with_actions)) in pairs.iter().zip(results) {
+            for (&(monitors, observed), (after, with_actions)) in pairs.iter().zip(results) {
                 self.with_actions.extend(with_actions);
-                let after = self.watch(tables, after);
-                tables.observations.put(watches, observed, after);
+                let after = self.intern_monitors(tables, after);
+                tables.observations.put(monitors, observed, after);
             }
         }
         orbits.iter().try_for_each(|pairs| self.learn_from_observations(tables, pairs))
@@ -219,21 +233,25 @@ impl Values<'_> {
 
     /// Returns the monitors after an observation, and the indices of those that have now observed a
     /// visible action.
-    fn observe(&self, (watches, observed): (u32, u32)) -> (Lookup<Arc<Vec<AnyWatch>>>, Vec<usize>) {
+    fn observe(
+        &self,
+        (monitors, observed): (u32, u32),
+    ) -> (Lookup<Arc<Vec<AnyWatch>>>, Vec<usize>) {
         let Observation { node, act, events, local } = self.observations[observed].clone();
-        let mut after = self.watches[watches].as_ref().clone();
+        let mut after = self.monitors[monitors].as_ref().clone();
         let mut out = self.scenario.outbox();
         out.reset(node, None);
         out.events = events;
         // Monitors do not observe ticks, so a tick replaces a step of which only the events are
         // observed.
         let step = AnyStep::new(node, act.unwrap_or(AnyAct::Tick));
-        let state = self.places[node.index()].local(local);
+        let state = self.nodes[node.index()].local(local);
         Dispatcher::new(&self.scenario.protocol, &[], &mut after, &mut Observations::default())
             .observe_step(&step, state, &out);
-        let is_new =
-            |at: &usize| after[*at].monitor.has_seen_action() && !self.with_actions.contains(at);
+        let is_new = |index: &usize| {
+            after[*index].monitor.has_seen_action() && !self.with_actions.contains(index)
+        };
         let with_actions = (0..after.len()).filter(is_new).collect();
-        (self.watches.look_up(Arc::new(after)), with_actions)
+        (self.monitors.look_up(Arc::new(after)), with_actions)
     }
 }

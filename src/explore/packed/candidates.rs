@@ -2,7 +2,7 @@
 
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::misses::Miss;
-use crate::explore::packed::sleep::Sleep;
+use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::tables::Tables;
 
 /// A list of successors.
@@ -26,13 +26,13 @@ pub(super) struct Candidates<W> {
 #[derive(Clone, Copy)]
 pub(super) struct SuccessorOrigin<W> {
     /// Its sleep set, before any renaming.
-    pub(super) sleep: Sleep<W>,
+    pub(super) sleep: SleepSet<W>,
     /// The node that took the step, after any renaming.
     pub(super) node: u8,
     /// The number of states that it represents.
-    pub(super) stands_for: u8,
+    pub(super) orbit_size: u8,
     /// The renaming that made it canonical.
-    pub(super) by: u16,
+    pub(super) renaming: u16,
 }
 
 /// The size of the cache of recent keys.
@@ -76,12 +76,12 @@ impl<W: Word> Candidates<W> {
     /// Returns whether the next successor has a hole.
     #[inline]
     fn next_has_hole(&self) -> bool {
-        self.holes.last().is_some_and(|(at, _)| *at as usize == self.keys.len())
+        self.holes.last().is_some_and(|(index, _)| *index as usize == self.keys.len())
     }
 
     /// Adds a successor. `step` holds the node, the action and the index of the outcome.
     #[inline(always)]
-    pub(super) fn add(&mut self, key: W, step: [u32; 3], sleep: Sleep<W>) {
+    pub(super) fn add(&mut self, key: W, step: [u32; 3], sleep: SleepSet<W>) {
         if !self.next_has_hole()
             && let Some(recent) = self.recent.get_mut(key.hash() as usize % RECENT_KEYS)
         {
@@ -91,14 +91,19 @@ impl<W: Word> Candidates<W> {
             *recent = (key, self.state);
         }
         self.keys.push(key);
-        self.origins.push(SuccessorOrigin { sleep, node: step[0] as u8, stands_for: 1, by: 0 });
+        self.origins.push(SuccessorOrigin {
+            sleep,
+            node: step[0] as u8,
+            orbit_size: 1,
+            renaming: 0,
+        });
         if let Some(steps) = &mut self.steps {
             steps.push(step);
         }
     }
 
     /// Removes the successors from index `from` on.
-    pub(super) fn take_back(&mut self, from: usize) {
+    pub(super) fn truncate(&mut self, from: usize) {
         for key in &self.keys[from..] {
             if let Some(recent) = self.recent.get_mut(key.hash() as usize % RECENT_KEYS) {
                 *recent = (W::default(), 0);
@@ -106,17 +111,17 @@ impl<W: Word> Candidates<W> {
         }
         self.keys.truncate(from);
         self.origins.truncate(from);
-        while self.holes.last().is_some_and(|(at, _)| *at as usize >= from) {
+        while self.holes.last().is_some_and(|(index, _)| *index as usize >= from) {
             self.holes.pop();
         }
     }
 
     /// Completes the keys with holes, after the tables were filled.
     pub(super) fn patch(&mut self, tables: &Tables, layout: &Layout) {
-        for &(at, miss) in &self.holes {
+        for &(index, miss) in &self.holes {
             let (field, changed) = tables.change(miss);
-            let key = &mut self.keys[at as usize];
-            *key = key.flipped(layout.field(field), changed);
+            let key = &mut self.keys[index as usize];
+            *key = key.xor_field(layout.field(field), changed);
         }
         self.holes.clear();
     }

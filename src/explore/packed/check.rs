@@ -19,26 +19,26 @@ pub(super) struct CheckedParts {
     /// By node and local state.
     locals: Vec<Vec<bool>>,
     /// By the id of the monitors.
-    watches: Vec<bool>,
+    monitors: Vec<bool>,
     /// By budget id, for the ids that record a panic.
     panics: Vec<bool>,
     /// Tuples of the local states of all nodes.
     tuples: Tuples,
     /// Tuples that were seen outside the state constraint, where goals are not evaluated.
-    past_boundary: Tuples,
+    outside_constraint: Tuples,
     /// Tuples of quiescent states, each followed by whether any node deferred a message.
-    quiet: Tuples,
+    quiescent: Tuples,
     /// Whether a step ever made the system quiescent. Tracked only if an invariant needs quiescent
     /// states.
-    pub(super) came_to_rest: bool,
+    pub(super) became_quiescent: bool,
     /// Whether an invariant reads single nodes.
-    by_node: bool,
+    checks_node: bool,
     /// Whether an invariant reads all nodes together.
-    by_nodes: bool,
+    checks_nodes: bool,
     /// Whether an invariant applies to quiescent states.
-    by_quiet: bool,
+    checks_quiescent: bool,
     /// Whether an invariant reads the whole global state.
-    by_world: bool,
+    checks_world: bool,
 }
 
 /// A state to check, with the step that led to it.
@@ -54,67 +54,69 @@ impl<W: Word> CheckedState<'_, W> {
     /// Returns the local state of a node in `key`.
     #[inline]
     fn local(&self, tables: &Tables, key: W, node: usize) -> u32 {
-        tables.places[node].heads[key.field(self.layout.field(node)) as usize].local
+        tables.nodes[node].heads[key.field(self.layout.field(node)) as usize].local
     }
 
     /// Returns whether the step may have changed its node's local state. With symmetry reduction
     /// this is assumed, because the nodes may have been renamed.
-    fn has_moved(&self, tables: &Tables, local: u32) -> bool {
-        tables.forms.is_some() || self.local(tables, self.before, self.node) != local
+    fn local_changed(&self, tables: &Tables, local: u32) -> bool {
+        tables.symmetry.is_some() || self.local(tables, self.before, self.node) != local
     }
 
     /// Returns whether this quiescent state came from a non-quiescent one, and not through a crash.
-    fn comes_to_rest(&self, tables: &Tables) -> bool {
+    fn becomes_quiescent(&self, tables: &Tables) -> bool {
         let slot = self.key.field(self.layout.field(self.node)) as usize;
-        tables.places[self.node].heads[slot].up && !is_quiet(tables, self.layout, self.before)
+        tables.nodes[self.node].heads[slot].up && !is_quiescent(tables, self.layout, self.before)
     }
 
     /// Returns the local states of all nodes.
     fn locals(&self, tables: &Tables) -> impl Iterator<Item = u32> + Clone {
-        (0..tables.places.len()).map(|node| self.local(tables, self.key, node))
+        (0..tables.nodes.len()).map(|node| self.local(tables, self.key, node))
     }
 
     /// Returns the local states of all nodes, followed by whether any node defers a message.
-    fn at_rest(&self, tables: &Tables) -> impl Iterator<Item = u32> + Clone {
-        let defers = tables.places.iter().enumerate().any(|(node, place)| {
-            place.heads[self.key.field(self.layout.field(node)) as usize].defers
+    fn quiescent_tuple(&self, tables: &Tables) -> impl Iterator<Item = u32> + Clone {
+        let defers = tables.nodes.iter().enumerate().any(|(node, table)| {
+            table.heads[self.key.field(self.layout.field(node)) as usize].defers
         });
         self.locals(tables).chain([u32::from(defers)])
     }
 }
 
 /// Returns whether a state is quiescent: no message can be delivered, and no handler has panicked.
-pub(super) fn is_quiet<W: Word>(tables: &Tables, layout: &Layout, key: W) -> bool {
-    let nodes = tables.places.len();
-    let mut places = tables.places.iter().enumerate();
+pub(super) fn is_quiescent<W: Word>(tables: &Tables, layout: &Layout, key: W) -> bool {
+    let nodes = tables.nodes.len();
+    let mut per_node = tables.nodes.iter().enumerate();
     !tables.panicked[key.field(layout.field(nodes)) as usize]
-        && places.all(|(at, place)| !place.heads[key.field(layout.field(at)) as usize].waiting)
+        && per_node
+            .all(|(index, table)| !table.heads[key.field(layout.field(index)) as usize].has_work)
 }
 
 impl CheckedParts {
     pub(super) fn new(scenario: &AnyScenario) -> CheckedParts {
-        let settles = scenario.has_invariant(InvariantKind::Converges);
+        let converges = scenario.has_invariant(InvariantKind::Converges);
         CheckedParts {
             locals: vec![Vec::new(); scenario.nodes],
-            watches: Vec::new(),
+            monitors: Vec::new(),
             panics: Vec::new(),
             tuples: Tuples::new(scenario.nodes),
-            past_boundary: Tuples::new(scenario.nodes),
-            quiet: Tuples::new(scenario.nodes + 1),
-            came_to_rest: false,
-            by_node: scenario.has_invariant(InvariantKind::Node),
-            by_nodes: scenario.has_invariant(InvariantKind::Nodes)
-                || settles && scenario.allows_implicit_loss(),
-            by_quiet: scenario.has_invariant(InvariantKind::Quiescent)
-                || settles && !scenario.allows_implicit_loss(),
-            by_world: scenario.has_invariant(InvariantKind::World),
+            outside_constraint: Tuples::new(scenario.nodes),
+            quiescent: Tuples::new(scenario.nodes + 1),
+            became_quiescent: false,
+            checks_node: scenario.has_invariant(InvariantKind::Node),
+            checks_nodes: scenario.has_invariant(InvariantKind::Nodes)
+                || converges && scenario.allows_implicit_loss(),
+            checks_quiescent: scenario.has_invariant(InvariantKind::Quiescent)
+                || converges && !scenario.allows_implicit_loss(),
+            checks_world: scenario.has_invariant(InvariantKind::World),
         }
     }
 
     /// Returns whether new states need any check.
-    pub(super) fn looks(&self, tables: &Tables, goals_open: bool) -> bool {
-        let by_state = self.by_node || self.by_nodes || self.by_quiet || self.by_world;
-        by_state || goals_open || tables.alarmed
+    pub(super) fn has_checks(&self, tables: &Tables, open_goals: bool) -> bool {
+        let by_state =
+            self.checks_node || self.checks_nodes || self.checks_quiescent || self.checks_world;
+        by_state || open_goals || tables.any_violation
     }
 
     /// Returns whether a state has a part that was never checked.
@@ -122,26 +124,28 @@ impl CheckedParts {
         &self,
         tables: &Tables,
         state: &CheckedState<'_, W>,
-        goals_open: bool,
+        open_goals: bool,
         is_outside: bool,
     ) -> bool {
-        let tuples = if is_outside { &self.past_boundary } else { &self.tuples };
-        let (node, nodes) = (state.node, tables.places.len());
-        let ledger = state.key.field(state.layout.field(nodes)) as usize;
-        if tables.panicked[ledger] {
-            return !known(&self.panics, ledger);
+        let tuples = if is_outside { &self.outside_constraint } else { &self.tuples };
+        let (node, nodes) = (state.node, tables.nodes.len());
+        let usage = state.key.field(state.layout.field(nodes)) as usize;
+        if tables.panicked[usage] {
+            return !is_marked(&self.panics, usage);
         }
-        let watches = state.key.field(state.layout.field(nodes + 1)) as usize;
+        let monitors = state.key.field(state.layout.field(nodes + 1)) as usize;
         let local = state.local(tables, state.key, node);
-        let moved = || state.has_moved(tables, local);
-        self.by_world
-            || self.by_node && !known(&self.locals[node], local as usize)
-            || tables.broken[watches] && !known(&self.watches, watches)
-            || (self.by_nodes || goals_open) && moved() && !tuples.contains(state.locals(tables))
-            || self.by_quiet
-                && is_quiet(tables, state.layout, state.key)
-                && (!self.quiet.contains(state.at_rest(tables))
-                    || !self.came_to_rest && state.comes_to_rest(tables))
+        let changed = || state.local_changed(tables, local);
+        self.checks_world
+            || self.checks_node && !is_marked(&self.locals[node], local as usize)
+            || tables.violated[monitors] && !is_marked(&self.monitors, monitors)
+            || (self.checks_nodes || open_goals)
+                && changed()
+                && !tuples.contains(state.locals(tables))
+            || self.checks_quiescent
+                && is_quiescent(tables, state.layout, state.key)
+                && (!self.quiescent.contains(state.quiescent_tuple(tables))
+                    || !self.became_quiescent && state.becomes_quiescent(tables))
     }
 
     /// Returns whether a state has a part that was never checked, and marks its parts as checked.
@@ -149,57 +153,57 @@ impl CheckedParts {
         &mut self,
         tables: &Tables,
         state: &CheckedState<'_, W>,
-        goals_open: bool,
+        open_goals: bool,
         is_outside: bool,
     ) -> bool {
-        let (node, nodes) = (state.node, tables.places.len());
-        let ledger = state.key.field(state.layout.field(nodes)) as usize;
-        if tables.panicked[ledger] {
-            return first(&mut self.panics, ledger);
+        let (node, nodes) = (state.node, tables.nodes.len());
+        let usage = state.key.field(state.layout.field(nodes)) as usize;
+        if tables.panicked[usage] {
+            return mark(&mut self.panics, usage);
         }
-        let watches = state.key.field(state.layout.field(nodes + 1)) as usize;
+        let monitors = state.key.field(state.layout.field(nodes + 1)) as usize;
         let local = state.local(tables, state.key, node);
-        let mut news = self.by_node && first(&mut self.locals[node], local as usize);
-        news |= tables.broken[watches] && first(&mut self.watches, watches);
-        if (self.by_nodes || goals_open) && state.has_moved(tables, local) {
-            let tuples = if is_outside { &mut self.past_boundary } else { &mut self.tuples };
-            news |= tuples.insert(state.locals(tables));
+        let mut is_new = self.checks_node && mark(&mut self.locals[node], local as usize);
+        is_new |= tables.violated[monitors] && mark(&mut self.monitors, monitors);
+        if (self.checks_nodes || open_goals) && state.local_changed(tables, local) {
+            let tuples = if is_outside { &mut self.outside_constraint } else { &mut self.tuples };
+            is_new |= tuples.insert(state.locals(tables));
         }
-        if self.by_quiet && is_quiet(tables, state.layout, state.key) {
-            news |= self.quiet.insert(state.at_rest(tables));
+        if self.checks_quiescent && is_quiescent(tables, state.layout, state.key) {
+            is_new |= self.quiescent.insert(state.quiescent_tuple(tables));
         }
-        news || self.by_world
+        is_new || self.checks_world
     }
 
-    /// Returns whether the step to a state would set [`came_to_rest`](Self::came_to_rest).
-    pub(super) fn comes_to_rest<W: Word>(
+    /// Returns whether the step to a state would set [`became_quiescent`](Self::became_quiescent).
+    pub(super) fn becomes_quiescent<W: Word>(
         &self,
         tables: &Tables,
         state: &CheckedState<'_, W>,
     ) -> bool {
-        self.by_quiet
-            && !self.came_to_rest
-            && is_quiet(tables, state.layout, state.key)
-            && state.comes_to_rest(tables)
+        self.checks_quiescent
+            && !self.became_quiescent
+            && is_quiescent(tables, state.layout, state.key)
+            && state.becomes_quiescent(tables)
     }
 
     /// Frees the tuples. Any that recur are checked again.
-    pub(super) fn forget_tuples(&mut self) {
+    pub(super) fn clear_tuples(&mut self) {
         let nodes = self.locals.len();
-        (self.tuples, self.past_boundary) = (Tuples::new(nodes), Tuples::new(nodes));
-        self.quiet = Tuples::new(nodes + 1);
+        (self.tuples, self.outside_constraint) = (Tuples::new(nodes), Tuples::new(nodes));
+        self.quiescent = Tuples::new(nodes + 1);
     }
 
     /// Returns the approximate size in bytes.
     pub(super) fn bytes(&self) -> usize {
-        self.tuples.bytes() + self.past_boundary.bytes() + self.quiet.bytes()
+        self.tuples.bytes() + self.outside_constraint.bytes() + self.quiescent.bytes()
     }
 }
 
 /// A set of tuples of local states, packed like states.
 #[derive(Debug)]
 pub(super) struct Tuples {
-    known: Visited<u128>,
+    packed: Visited<u128>,
     /// By node: the number of local states that its field can hold.
     counts: Vec<usize>,
     /// The tuples that are too wide to pack.
@@ -209,8 +213,8 @@ pub(super) struct Tuples {
 impl Tuples {
     pub(super) fn new(nodes: usize) -> Tuples {
         let counts = vec![1; nodes];
-        let known = Visited::new(Layout::tight(&counts));
-        Tuples { known, counts, wide: Pairs::default() }
+        let packed = Visited::new(Layout::tight(&counts));
+        Tuples { packed, counts, wide: Pairs::default() }
     }
 
     /// Returns the key of a tuple, if its ids fit the layout.
@@ -221,7 +225,7 @@ impl Tuples {
             if id as usize >= self.counts[node] {
                 return None;
             }
-            key = key.flipped(self.known.layout.field(node), id);
+            key = key.xor_field(self.packed.layout.field(node), id);
             node += 1;
         }
         Some(key)
@@ -229,7 +233,7 @@ impl Tuples {
 
     fn contains(&self, tuple: impl Iterator<Item = u32> + Clone) -> bool {
         match self.key(tuple.clone()) {
-            Some(key) => self.known.contains(key),
+            Some(key) => self.packed.contains(key),
             None => self.wide.find(tuple).is_some(),
         }
     }
@@ -242,7 +246,7 @@ impl Tuples {
             key = self.key(tuple.clone());
         }
         match key {
-            Some(key) => self.known.insert(key),
+            Some(key) => self.packed.insert(key),
             None => self.wide.intern(tuple).1,
         }
     }
@@ -259,36 +263,36 @@ impl Tuples {
             .collect();
         let layout = Layout::tight(&counts);
         if layout.bits() <= u128::BITS {
-            let known = std::mem::replace(&mut self.known, Visited::new(Layout::tight(&[1])));
-            self.known = known.repacked(layout, 1);
+            let packed = std::mem::replace(&mut self.packed, Visited::new(Layout::tight(&[1])));
+            self.packed = packed.repacked(layout, 1);
             self.counts = counts;
         }
     }
 
     fn bytes(&self) -> usize {
-        self.known.bytes_with(0) + self.wide.bytes()
+        self.packed.bytes_with(0) + self.wide.bytes()
     }
 }
 
-/// Returns whether `number` is marked.
-fn known(checked_parts: &[bool], number: usize) -> bool {
-    checked_parts.get(number).is_some_and(|checked_parts| *checked_parts)
+/// Returns whether `id` is marked.
+fn is_marked(marks: &[bool], id: usize) -> bool {
+    marks.get(id).is_some_and(|marks| *marks)
 }
 
-/// Marks `number`, and returns whether it was unmarked.
-fn first(checked_parts: &mut Vec<bool>, number: usize) -> bool {
-    if checked_parts.len() <= number {
-        checked_parts.resize(number + 1, false);
+/// Marks `id`, and returns whether it was unmarked.
+fn mark(marks: &mut Vec<bool>, id: usize) -> bool {
+    if marks.len() <= id {
+        marks.resize(id + 1, false);
     }
-    !std::mem::replace(&mut checked_parts[number], true)
+    !std::mem::replace(&mut marks[id], true)
 }
 
 /// Returns the indices of the goals on the nodes.
-pub(super) fn goals_of_nodes(scenario: &AnyScenario) -> Vec<usize> {
+pub(super) fn node_goals(scenario: &AnyScenario) -> Vec<usize> {
     let goals = scenario.goals.iter().enumerate();
     goals
         .filter(|(_, goal)| matches!(goal.condition, GoalCondition::Nodes(_)))
-        .map(|(at, _)| at)
+        .map(|(index, _)| index)
         .collect()
 }
 
@@ -297,7 +301,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_tuple_is_new_once_however_wide() {
+    fn tuples_of_any_width_are_deduplicated() {
         for nodes in [1, 2, 3, 9, 40] {
             let mut tuples = Tuples::new(nodes);
             let tuple = |seed: u32| (0..nodes as u32).map(move |node| seed * (node + 1) % 50_021);

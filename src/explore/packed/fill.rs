@@ -9,11 +9,11 @@ use crate::explore::packed::interned::Interned;
 use crate::explore::packed::large::miss_log::log_misses;
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::node_values::NodeValues;
-use crate::explore::packed::rows::Slim;
+use crate::explore::packed::rows::DenseRows;
 use crate::explore::packed::tables::{
-    Action, Extra, LOOP, PlaceTable, SlotHead, Tables, UNKNOWN, VOID,
+    Action, Extra, LOOP, NodeTable, SlotHead, Tables, UNKNOWN, VOID,
 };
-use crate::explore::packed::templates::{ActionKind, Need, Template, WantsOutcomes, id};
+use crate::explore::packed::templates::{ActionKind, Template, TemplateRequest, WantsOutcomes, id};
 use crate::explore::packed::values::{Calls, Values};
 use crate::explore::threads::Threads;
 use crate::parallel;
@@ -21,7 +21,7 @@ use crate::system::search_state::message_actions;
 use crate::system::untyped::AnyScenario;
 
 /// The smallest number of misses that is worth several threads.
-const PARALLEL_FROM: usize = 64;
+const PARALLEL_THRESHOLD: usize = 64;
 
 impl Values<'_> {
     /// Fills in the entries of all lists.
@@ -35,7 +35,7 @@ impl Values<'_> {
         threads: Threads,
     ) -> Result<(), String> {
         if let Some(miss_log) = &mut self.miss_log {
-            log_misses(lists, self.places.len(), miss_log);
+            log_misses(lists, self.nodes.len(), miss_log);
         }
         self.fill_shared(tables, lists, threads)?;
         let (mut blocked, mut needs) = self.fill_nodes(tables, lists, threads);
@@ -57,19 +57,22 @@ impl Values<'_> {
         for list in lists {
             for &miss in &list.shared {
                 match miss {
-                    Miss::Observed { watches, observed } => observations.push((watches, observed)),
-                    Miss::Cost { ledger, cost } if tables.costs.get(ledger, cost).is_none() => {
-                        let after = self.charged(tables, ledger, cost);
-                        tables.costs.put(ledger, cost, after);
+                    Miss::Observed { monitors, observed } => {
+                        observations.push((monitors, observed))
                     }
-                    Miss::Offer { node, input, slots } => {
-                        let slots = &list.slots[slots as usize..][..self.places.len()];
-                        self.find_offer(tables, node.into(), input, slots)?;
+                    Miss::Cost { usage, cost } if tables.costs.get(usage, cost).is_none() => {
+                        let after = self.charge(tables, usage, cost);
+                        tables.costs.put(usage, cost, after);
                     }
-                    Miss::Ledger { ledger } => self.find_ledgers(tables, ledger)?,
+                    Miss::InputGuard { node, input, slots } => {
+                        let slots = &list.slots[slots as usize..][..self.nodes.len()];
+                        self.fill_input_guard(tables, node.into(), input, slots)?;
+                    }
+                    Miss::Usage { usage } => self.fill_usage_images(tables, usage)?,
                     Miss::Order { pattern } => {
-                        let forms = tables.forms.as_mut().expect("symmetry reduction is in use");
-                        forms.find_order(pattern);
+                        let symmetry =
+                            tables.symmetry.as_mut().expect("symmetry reduction is in use");
+                        symmetry.find_order(pattern);
                     }
                     _ => {}
                 }
@@ -85,34 +88,48 @@ impl Values<'_> {
         tables: &mut Tables,
         lists: &[&Misses],
         threads: Threads,
-    ) -> (Vec<Misses>, Vec<(usize, Need)>) {
-        let nodes = self.places.len();
-        let Tables { places, extras, costs, asked, open, offers, .. } = tables;
-        let shared = SharedTables { extras, costs, asked, open, guards_inputs: offers.is_some() };
+    ) -> (Vec<Misses>, Vec<(usize, TemplateRequest)>) {
+        let nodes = self.nodes.len();
+        let Tables {
+            nodes: per_node,
+            extras,
+            costs,
+            input_ranges,
+            next_inputs,
+            input_guard: offers,
+            ..
+        } = tables;
+        let shared = SharedTables {
+            extras,
+            costs,
+            input_ranges,
+            next_inputs,
+            guards_inputs: offers.is_some(),
+        };
         let mut fillers = Vec::new();
         let mut count = 0;
-        for (at, (place, table)) in self.places.iter_mut().zip(places).enumerate() {
-            let misses = lists.iter().map(|list| list.of_node(at).len()).sum::<usize>();
+        for (node, (values, table)) in self.nodes.iter_mut().zip(per_node).enumerate() {
+            let misses = lists.iter().map(|list| list.of_node(node).len()).sum::<usize>();
             if misses > 0 {
                 count += misses;
                 fillers.push(NodeFiller {
                     scenario: self.scenario,
                     shared: &shared,
-                    at,
+                    node,
                     nodes,
-                    place,
+                    values,
                     table,
-                    calls: &self.calls[at],
+                    calls: &self.calls[node],
                     blocked: vec![Vec::new(); lists.len()],
                     needs: Interned::default(),
-                    letters: Vec::new(),
+                    envelopes: Vec::new(),
                     listed: Vec::new(),
                 });
             }
         }
-        let threads = threads.for_items(count, PARALLEL_FROM);
+        let threads = threads.for_items(count, PARALLEL_THRESHOLD);
         parallel::round_robin("slots", threads, &mut fillers, lists.len(), &|list, filler| {
-            for &miss in lists[list].of_node(filler.at) {
+            for &miss in lists[list].of_node(filler.node) {
                 if filler.fill(miss).is_none() {
                     filler.blocked[list].push(miss);
                 }
@@ -122,9 +139,9 @@ impl Values<'_> {
         for filler in fillers {
             blocked.resize_with(lists.len(), Misses::default);
             for (list, misses) in blocked.iter_mut().zip(filler.blocked) {
-                list.set_node(filler.at, misses);
+                list.set_node(filler.node, misses);
             }
-            needs.extend(filler.needs.iter().map(|&need| (filler.at, need)));
+            needs.extend(filler.needs.iter().map(|&need| (filler.node, need)));
         }
         (blocked, needs)
     }
@@ -133,9 +150,9 @@ impl Values<'_> {
 /// The shared tables that a [`NodeFiller`] reads. See [`Tables`] for the fields.
 struct SharedTables<'a> {
     extras: &'a [Extra],
-    costs: &'a Slim,
-    asked: &'a [(u32, u32)],
-    open: &'a [u32],
+    costs: &'a DenseRows,
+    input_ranges: &'a [(u32, u32)],
+    next_inputs: &'a [u32],
     /// Whether a function decides which inputs are offered.
     guards_inputs: bool,
 }
@@ -146,16 +163,16 @@ struct SharedTables<'a> {
 struct NodeFiller<'a> {
     scenario: &'a AnyScenario,
     shared: &'a SharedTables<'a>,
-    at: usize,
+    node: usize,
     nodes: usize,
-    place: &'a mut NodeValues,
-    table: &'a mut PlaceTable,
+    values: &'a mut NodeValues,
+    table: &'a mut NodeTable,
     calls: &'a Calls,
     /// By list: the misses that wait for templates.
     blocked: Vec<Vec<Miss>>,
-    needs: Interned<Need>,
+    needs: Interned<TemplateRequest>,
     /// Scratch space for the messages and the actions of a slot.
-    letters: Vec<u32>,
+    envelopes: Vec<u32>,
     listed: Vec<Action>,
 }
 
@@ -165,7 +182,7 @@ impl NodeFiller<'_> {
         match miss {
             Miss::Target { slot, action, nth, .. } => self.find_target(slot, action, nth),
             Miss::Arrival { slot, batch, .. } => self.find_arrival(slot, batch),
-            Miss::Actions { slot, ledger, .. } => self.list_actions(slot, ledger)?,
+            Miss::Actions { slot, usage, .. } => self.list_actions(slot, usage)?,
             Miss::Input { slot, input, .. } => {
                 let head = &self.table.heads[slot as usize];
                 if self.table.inputs.get(head.inputs, input).is_none() {
@@ -175,11 +192,11 @@ impl NodeFiller<'_> {
                 }
             }
             Miss::Outcomes { slot, action, .. } => {
-                let Action { what, count, .. } = self.table.actions[action as usize];
+                let Action { code: what, count, .. } = self.table.actions[action as usize];
                 if count == 0 {
                     let local = self.table.heads[slot as usize].local;
                     let complete = self.action(local, what, WantsOutcomes::Yes)?;
-                    self.table.actions[action as usize] = self.copied(complete?);
+                    self.table.actions[action as usize] = self.copy_outcomes(complete?);
                 }
             }
             _ => {}
@@ -194,25 +211,25 @@ impl NodeFiller<'_> {
             self.calls.templates.get(local, code)
         {
             // Coverage counts the drops and duplications that have outcomes as taken.
-            if !enabled || action.count > 0 && !ActionKind::of(code).is_link_fault() {
+            if !enabled || action.count > 0 && !ActionKind::from_code(code).is_link_fault() {
                 return Some(enabled.then_some(action));
             }
-            if !outcomes.of(&self.shared.extras[conditions as usize], self.shared.costs) {
+            if !outcomes.applies(&self.shared.extras[conditions as usize], self.shared.costs) {
                 return Some(Some(Action::without_outcomes(code, conditions)));
             }
             if action.count > 0 {
                 return Some(Some(action));
             }
         }
-        self.needs.add(Need { local, code: Some(code), outcomes });
+        self.needs.add(TemplateRequest { local, code: Some(code), outcomes });
         None
     }
 
     /// Gives an action from a template its own copy of the outcomes.
     #[inline]
-    fn copied(&mut self, mut action: Action) -> Action {
+    fn copy_outcomes(&mut self, mut action: Action) -> Action {
         if action.count > 1 {
-            let first = std::mem::replace(&mut action.only.to, id(self.table.outcomes.len()));
+            let first = std::mem::replace(&mut action.outcome.to, id(self.table.outcomes.len()));
             let outcomes = &self.calls.templates.outcomes[first as usize..];
             self.table.outcomes.extend_from_slice(&outcomes[..action.count as usize]);
         }
@@ -220,18 +237,19 @@ impl NodeFiller<'_> {
     }
 
     /// Lists the actions of a slot, sorted by content, and those of the inputs that are next in
-    /// `ledger`.
-    fn list_actions(&mut self, slot: u32, ledger: u32) -> Option<()> {
-        let (local, mail) = self.place.parts(slot);
+    /// `usage`.
+    fn list_actions(&mut self, slot: u32, usage: u32) -> Option<()> {
+        let (local, mailbox) = self.values.parts(slot);
         let SlotHead { actions: UNKNOWN, up, .. } = self.table.heads[slot as usize] else {
             return Some(());
         };
-        let (outcomes, inputs) = match ledger {
+        let (outcomes, inputs) = match usage {
             UNKNOWN => (WantsOutcomes::No, &[][..]),
             _ => {
-                let (first, count) = self.shared.asked[ledger as usize * self.nodes + self.at];
-                let inputs = &self.shared.open[first as usize..][..count as usize];
-                (WantsOutcomes::IfAllowed(ledger), if up { inputs } else { &[] })
+                let (first, count) =
+                    self.shared.input_ranges[usage as usize * self.nodes + self.node];
+                let inputs = &self.shared.next_inputs[first as usize..][..count as usize];
+                (WantsOutcomes::IfAllowed(usage), if up { inputs } else { &[] })
             }
         };
         // Go on after a missing template, to ask for all of them at once.
@@ -241,16 +259,16 @@ impl NodeFiller<'_> {
             None => complete = false,
         };
         self.listed.clear();
-        self.place.deliverable(self.scenario.links, mail, &mut self.letters);
+        self.values.deliverable(self.scenario.links, mailbox, &mut self.envelopes);
         for fate in message_actions(self.scenario, up) {
-            for nth in 0..self.letters.len() {
-                list(self, ActionKind::Letter(fate, self.letters[nth]).code());
+            for nth in 0..self.envelopes.len() {
+                list(self, ActionKind::Message(fate, self.envelopes[nth]).code());
             }
         }
         let own = self.calls.templates.own(local);
         match own {
             Some(own) => own.codes.iter().for_each(|&code| list(self, code)),
-            None => drop(self.needs.add(Need { local, code: None, outcomes })),
+            None => drop(self.needs.add(TemplateRequest { local, code: None, outcomes })),
         }
         let outcomes = if self.shared.guards_inputs { WantsOutcomes::No } else { outcomes };
         for &input in inputs {
@@ -273,19 +291,20 @@ impl NodeFiller<'_> {
         head.count = (id(early), id(late));
         head.specials = id(self.table.specials.len());
         for nth in 0..self.listed.len() {
-            let action = self.copied(self.listed[nth]);
+            let action = self.copy_outcomes(self.listed[nth]);
             // An action without outcomes has a nonzero extra, because its class is not known.
-            let is_plain = match action.only.extra {
+            let is_plain = match action.outcome.extra {
                 0 => self.table.outcomes_of(&action).iter().all(|outcome| outcome.extra == 0),
                 extra => extra == LOOP,
             };
             if is_plain {
                 head.plain += action.count;
-            } else if action.only.extra == VOID {
-                head.voids = true;
+            } else if action.outcome.extra == VOID {
+                head.has_void = true;
             } else {
                 self.table.specials.push(id(self.table.actions.len()));
-                *if nth < early { &mut head.special.0 } else { &mut head.special.1 } += 1;
+                *if nth < early { &mut head.special_count.0 } else { &mut head.special_count.1 } +=
+                    1;
             }
             self.table.actions.push(action);
         }
@@ -295,7 +314,7 @@ impl NodeFiller<'_> {
     /// Adds the action of an input to a slot, or records that the node does not accept it.
     fn add_input(&mut self, slot: u32, input: u32, action: Option<Action>) {
         let entry = action.map_or(0, |action| {
-            let action = self.copied(action);
+            let action = self.copy_outcomes(action);
             self.table.actions.push(action);
             id(self.table.actions.len())
         });
@@ -303,37 +322,37 @@ impl NodeFiller<'_> {
     }
 
     /// Finds the slot that the outcome `nth` of an action leads to.
-    fn find_target(&mut self, slot: u32, number: u32, nth: u32) {
-        let action = self.table.actions[number as usize];
+    fn find_target(&mut self, slot: u32, id: u32, nth: u32) {
+        let action = self.table.actions[id as usize];
         if self.table.outcomes_of(&action)[nth as usize].to != UNKNOWN {
             return;
         }
-        let (mut local, mut mail) = self.place.parts(slot);
-        let kind = ActionKind::of(action.what);
-        if let ActionKind::Letter(fate, letter) = kind {
-            mail = self.place.after(self.scenario, mail, letter, fate);
+        let (mut local, mut mailbox) = self.values.parts(slot);
+        let kind = ActionKind::from_code(action.code);
+        if let ActionKind::Message(fate, envelope) = kind {
+            mailbox = self.values.apply_fate(self.scenario, mailbox, envelope, fate);
         }
         if !kind.is_link_fault() {
-            let template = self.calls.templates.get(local, action.what).expect("it has outcomes");
-            let answer = &self.calls.answers[(template.answers + nth) as usize];
-            local = answer.local;
-            if answer.own != 0 {
-                mail = self.place.filled(self.scenario, mail, answer.own - 1);
+            let template = self.calls.templates.get(local, action.code).expect("it has outcomes");
+            let result = &self.calls.results[(template.first_result + nth) as usize];
+            local = result.local;
+            if result.self_batch != 0 {
+                mailbox = self.values.with_batch(self.scenario, mailbox, result.self_batch - 1);
             }
         }
-        let to = self.place.slot_of(self.scenario, self.table, local, mail);
+        let to = self.values.intern_slot(self.scenario, self.table, local, mailbox);
         match action.count {
-            1 => self.table.actions[number as usize].only.to = to,
-            _ => self.table.outcomes[(action.only.to + nth) as usize].to = to,
+            1 => self.table.actions[id as usize].outcome.to = to,
+            _ => self.table.outcomes[(action.outcome.to + nth) as usize].to = to,
         }
     }
 
     /// Finds the slot after a batch of messages arrives.
     fn find_arrival(&mut self, slot: u32, batch: u32) {
         if self.table.arrivals.get(self.table.heads[slot as usize].arrivals, batch).is_none() {
-            let (local, mail) = self.place.parts(slot);
-            let mail = self.place.filled(self.scenario, mail, batch);
-            let after = self.place.slot_of(self.scenario, self.table, local, mail);
+            let (local, mailbox) = self.values.parts(slot);
+            let mailbox = self.values.with_batch(self.scenario, mailbox, batch);
+            let after = self.values.intern_slot(self.scenario, self.table, local, mailbox);
             self.table.arrivals.put(&mut self.table.heads[slot as usize].arrivals, batch, after);
         }
     }

@@ -24,21 +24,21 @@ pub(super) struct Index {
     /// bits. They are allocated on first use.
     cells: Vec<AtomicU32>,
     /// The low bits of a cell, which hold the number.
-    numbers: u32,
+    id_mask: u32,
     /// The number of keys at which it grows.
-    most: usize,
+    capacity: usize,
     /// The capacity that it started with, from which all later ones follow.
-    first: usize,
+    initial_capacity: usize,
 }
 
 /// The number of lookups that overlap.
-const AT_ONCE: usize = 32;
+const PREFETCH_LEN: usize = 32;
 
 /// The maximum load factor, in tenths.
-const FULL: usize = 8;
+const MAX_LOAD_TENTHS: usize = 8;
 
 /// The initial capacity.
-const FIRST: usize = 1 << 12;
+const INITIAL_CAPACITY: usize = 1 << 12;
 
 /// Below this capacity, the index grows fourfold.
 const SMALL: usize = 1 << 20;
@@ -50,15 +50,15 @@ const LARGE: usize = 1 << 25;
 struct Lists<'a, S> {
     lists: &'a [(&'a [S], &'a [bool])],
     /// By list: the provisional number of its first key.
-    firsts: Vec<usize>,
+    offsets: Vec<usize>,
 }
 
 impl<S: Narrow> Lists<'_, S> {
     /// Returns the list of a provisional number, and the index in it.
     #[inline]
-    fn position(&self, number: usize) -> (usize, usize) {
-        let list = self.firsts.partition_point(|first| *first <= number) - 1;
-        (list, number - self.firsts[list])
+    fn position(&self, id: usize) -> (usize, usize) {
+        let list = self.offsets.partition_point(|first| *first <= id) - 1;
+        (list, id - self.offsets[list])
     }
 }
 
@@ -86,34 +86,34 @@ impl Index {
         ((u128::from(hash) * self.cells.len() as u128) >> 64) as usize
     }
 
-    /// Returns the cell after `at`.
+    /// Returns the cell after `pos`.
     #[inline]
-    fn next(&self, at: usize) -> usize {
-        if at + 1 == self.cells.len() { 0 } else { at + 1 }
+    fn next(&self, pos: usize) -> usize {
+        if pos + 1 == self.cells.len() { 0 } else { pos + 1 }
     }
 
     /// Returns the content of a key's cell. It has low bits of the hash, because the high ones
     /// select the cell.
     #[inline]
-    fn cell(&self, hash: u64, number: usize) -> u32 {
-        hash as u32 & !self.numbers | (number as u32 + 1)
+    fn cell(&self, hash: u64, id: usize) -> u32 {
+        hash as u32 & !self.id_mask | (id as u32 + 1)
     }
 
     /// Returns the number in a cell, if it is occupied and may belong to this hash.
     #[inline]
-    fn number(&self, cell: u32, hash: u64) -> Option<usize> {
-        let number = cell ^ (hash as u32 & !self.numbers);
-        (cell != 0 && number <= self.numbers).then(|| number as usize - 1)
+    fn id(&self, cell: u32, hash: u64) -> Option<usize> {
+        let id = cell ^ (hash as u32 & !self.id_mask);
+        (cell != 0 && id <= self.id_mask).then(|| id as usize - 1)
     }
 
     /// Writes to a cell that was empty. Returns `false` if another thread was faster, which is
     /// possible only if the index is `shared`.
     #[inline]
-    fn occupy(&self, at: usize, cell: u32, shared: bool) -> bool {
+    fn occupy(&self, pos: usize, cell: u32, shared: bool) -> bool {
         if shared {
-            return self.cells[at].compare_exchange(0, cell, Relaxed, Relaxed).is_ok();
+            return self.cells[pos].compare_exchange(0, cell, Relaxed, Relaxed).is_ok();
         }
-        self.cells[at].store(cell, Relaxed);
+        self.cells[pos].store(cell, Relaxed);
         true
     }
 
@@ -121,25 +121,25 @@ impl Index {
     #[inline]
     fn probe<S: Narrow>(&self, keys: &KeyList<S>, key: S) -> Result<usize, usize> {
         let hash = key.hash();
-        let mut at = self.home(hash);
+        let mut pos = self.home(hash);
         loop {
-            let cell = self.cells[at].load(Relaxed);
+            let cell = self.cells[pos].load(Relaxed);
             if cell == 0 {
-                return Err(at);
+                return Err(pos);
             }
             // The key list may have been truncated.
-            match self.number(cell, hash) {
-                Some(number) if number < keys.len() && keys.get(number) == key => {
-                    return Ok(number);
+            match self.id(cell, hash) {
+                Some(id) if id < keys.len() && keys.get(id) == key => {
+                    return Ok(id);
                 }
-                _ => at = self.next(at),
+                _ => pos = self.next(pos),
             }
         }
     }
 
     /// Returns the number of a key, if it is present.
     pub(super) fn find<S: Narrow>(&self, keys: &KeyList<S>, key: S) -> Option<usize> {
-        if self.most == 0 { None } else { self.probe(keys, key).ok() }
+        if self.capacity == 0 { None } else { self.probe(keys, key).ok() }
     }
 
     /// Inserts a key. Returns its number as `Ok` if it is new, and as `Err` if it was present.
@@ -148,11 +148,11 @@ impl Index {
         keys: &mut KeyList<S>,
         key: S,
     ) -> Result<usize, usize> {
-        self.make_room(keys, 1, 1);
+        self.reserve(keys, 1, 1);
         match self.probe(keys, key) {
             Ok(known) => Err(known),
-            Err(at) => {
-                self.occupy(at, self.cell(key.hash(), keys.len()), false);
+            Err(pos) => {
+                self.occupy(pos, self.cell(key.hash(), keys.len()), false);
                 keys.push(key);
                 Ok(keys.len() - 1)
             }
@@ -161,27 +161,27 @@ impl Index {
 
     /// Inserts the new keys of all lists in order, and returns their indices in each list. Each list
     /// comes with the flags of the keys to skip, which may be empty.
-    pub(super) fn admit<S: Narrow>(
+    pub(super) fn insert_batch<S: Narrow>(
         &mut self,
         keys: &mut KeyList<S>,
         lists: &[(&[S], &[bool])],
         threads: usize,
     ) -> Vec<Vec<u32>> {
-        let (mut lists, mut end) = (Lists { lists, firsts: Vec::new() }, keys.len());
+        let (mut lists, mut end) = (Lists { lists, offsets: Vec::new() }, keys.len());
         for (list, _) in lists.lists {
-            lists.firsts.push(end);
+            lists.offsets.push(end);
             end += list.len();
         }
-        self.make_room(keys, end - keys.len(), threads);
+        self.reserve(keys, end - keys.len(), threads);
         let mut all: Vec<CellClaims> = lists.lists.iter().map(|_| CellClaims::default()).collect();
         parallel::for_each("lookup", threads, &mut all, &|list, claims| {
             self.claim_cells(keys, &lists, list, threads > 1, claims);
         });
         let mut first = keys.len();
         for list in 0..all.len() {
-            for number in std::mem::take(&mut all[list].displaced) {
-                let (loser, at) = lists.position(number);
-                all[loser].lost.push(at as u32);
+            for id in std::mem::take(&mut all[list].displaced) {
+                let (loser, pos) = lists.position(id);
+                all[loser].lost.push(pos as u32);
             }
             all[list].first = first;
             first += all[list].won.len() - all[list].lost.len();
@@ -204,42 +204,42 @@ impl Index {
         shared: bool,
         claims: &mut CellClaims,
     ) {
-        let ((candidates, skipped), first) = (lists.lists[list], lists.firsts[list]);
+        let ((candidates, skipped), first) = (lists.lists[list], lists.offsets[list]);
         claims.won.reserve(candidates.len());
-        let mut hashes = [0; AT_ONCE];
-        for start in (0..candidates.len()).step_by(AT_ONCE) {
-            let few = &candidates[start..candidates.len().min(start + AT_ONCE)];
-            for nth in 0..few.len() {
-                hashes[nth] = few[nth].hash();
+        let mut hashes = [0; PREFETCH_LEN];
+        for start in (0..candidates.len()).step_by(PREFETCH_LEN) {
+            let chunk = &candidates[start..candidates.len().min(start + PREFETCH_LEN)];
+            for nth in 0..chunk.len() {
+                hashes[nth] = chunk[nth].hash();
             }
-            self.prefetch(keys, &hashes[..few.len()]);
-            for nth in 0..few.len() {
-                let (key, hash, index) = (few[nth], hashes[nth], start + nth);
+            self.prefetch(keys, &hashes[..chunk.len()]);
+            for nth in 0..chunk.len() {
+                let (key, hash, index) = (chunk[nth], hashes[nth], start + nth);
                 if skipped.get(index) == Some(&true) {
                     continue;
                 }
-                let (own, mut at) = (self.cell(hash, first + index), self.home(hash));
+                let (own, mut pos) = (self.cell(hash, first + index), self.home(hash));
                 loop {
-                    let cell = self.cells[at].load(Relaxed);
+                    let cell = self.cells[pos].load(Relaxed);
                     if cell == 0 {
-                        if self.occupy(at, own, shared) {
-                            claims.won.push((index as u32, at));
+                        if self.occupy(pos, own, shared) {
+                            claims.won.push((index as u32, pos));
                             break;
                         }
                         continue;
                     }
-                    match self.number(cell, hash) {
-                        Some(number) if number < keys.len() && keys.get(number) == key => break,
-                        Some(number) if number >= keys.len() => {
-                            let (other, position) = lists.position(number);
+                    match self.id(cell, hash) {
+                        Some(id) if id < keys.len() && keys.get(id) == key => break,
+                        Some(id) if id >= keys.len() => {
+                            let (other, position) = lists.position(id);
                             if lists.lists[other].0[position] == key {
-                                self.contest(at, own, index, claims);
+                                self.contest(pos, own, index, claims);
                                 break;
                             }
                         }
                         _ => {}
                     }
-                    at = self.next(at);
+                    pos = self.next(pos);
                 }
             }
         }
@@ -248,12 +248,12 @@ impl Index {
     /// Takes the cell of an equal candidate, if that comes later in the batch. The cells of equal
     /// keys differ only in their numbers.
     #[inline]
-    fn contest(&self, at: usize, own: u32, index: usize, claims: &mut CellClaims) {
-        if own < self.cells[at].load(Relaxed) {
-            let other = self.cells[at].fetch_min(own, Relaxed);
+    fn contest(&self, pos: usize, own: u32, index: usize, claims: &mut CellClaims) {
+        if own < self.cells[pos].load(Relaxed) {
+            let other = self.cells[pos].fetch_min(own, Relaxed);
             if own < other {
-                claims.displaced.push((other & self.numbers) as usize - 1);
-                claims.won.push((index as u32, at));
+                claims.displaced.push((other & self.id_mask) as usize - 1);
+                claims.won.push((index as u32, pos));
             }
         }
     }
@@ -265,10 +265,10 @@ impl Index {
         lost.iter().for_each(|&index| is_lost[index as usize] = true);
         fresh.reserve(won.len());
         encoded.reserve((won.len() + 1) * size_of::<S>());
-        for &(index, at) in &*won {
+        for &(index, pos) in &*won {
             if is_lost.get(index as usize) != Some(&true) {
                 let key = list[index as usize];
-                self.cells[at].store(self.cell(key.hash(), *first + fresh.len()), Relaxed);
+                self.cells[pos].store(self.cell(key.hash(), *first + fresh.len()), Relaxed);
                 fresh.push(index);
                 keys.encode(key, encoded);
             }
@@ -278,31 +278,31 @@ impl Index {
     /// Reads the cells of some hashes, and then the keys that they point to.
     #[inline]
     fn prefetch<S: Narrow>(&self, keys: &KeyList<S>, hashes: &[u64]) {
-        let (mut cells, mut read) = ([0; AT_ONCE], 0);
+        let (mut cells, mut read) = ([0; PREFETCH_LEN], 0);
         for nth in 0..hashes.len() {
             cells[nth] = self.cells[self.home(hashes[nth])].load(Relaxed);
         }
         for nth in 0..hashes.len() {
             // Without a match, this reads the first key instead of taking an unpredictable branch.
-            let number = (cells[nth] ^ (hashes[nth] as u32 & !self.numbers)).wrapping_sub(1);
-            read |= keys.first_byte(if (number as usize) < keys.len() { number } else { 0 });
+            let id = (cells[nth] ^ (hashes[nth] as u32 & !self.id_mask)).wrapping_sub(1);
+            read |= keys.first_byte(if (id as usize) < keys.len() { id } else { 0 });
         }
         std::hint::black_box(read);
     }
 
-    /// Reserves room for `more` keys.
-    fn make_room<S: Narrow>(&mut self, keys: &KeyList<S>, more: usize, threads: usize) {
-        let needed = keys.len() + more;
-        if needed > self.most {
-            self.build(keys, grown(self.most, needed), threads);
+    /// Reserves room for `additional` keys.
+    fn reserve<S: Narrow>(&mut self, keys: &KeyList<S>, additional: usize, threads: usize) {
+        let needed = keys.len() + additional;
+        if needed > self.capacity {
+            self.build(keys, next_capacity(self.capacity, needed), threads);
         }
     }
 
-    /// Returns the size in bytes after `more` keys are added to `keys`. The candidates of a batch may
+    /// Returns the size in bytes after `additional` keys are added to `keys`. The candidates of a batch may
     /// make the index grow a little earlier. That is ignored, because their number depends on the
     /// threads.
-    pub(super) fn bytes_with(&self, keys: usize, more: usize) -> usize {
-        grown(self.first, keys + more) * 4 * 10 / FULL
+    pub(super) fn bytes_with(&self, keys: usize, additional: usize) -> usize {
+        next_capacity(self.initial_capacity, keys + additional) * 4 * 10 / MAX_LOAD_TENTHS
     }
 
     /// Frees the cells. The index is unusable until it is rebuilt.
@@ -312,33 +312,37 @@ impl Index {
 
     /// Rebuilds the index for changed keys, with the same capacity.
     pub(super) fn rebuild<S: Narrow>(&mut self, keys: &KeyList<S>, threads: usize) {
-        self.build(keys, self.most, threads);
+        self.build(keys, self.capacity, threads);
     }
 
     /// Builds the index for keys that were stored without it, with room for more.
-    pub(super) fn take_over<S: Narrow>(&mut self, keys: &KeyList<S>, threads: usize) {
-        self.first = grown(keys.len(), keys.len() + 1).max(FIRST);
-        self.build(keys, self.first, threads);
+    pub(super) fn build_for<S: Narrow>(&mut self, keys: &KeyList<S>, threads: usize) {
+        self.initial_capacity = next_capacity(keys.len(), keys.len() + 1).max(INITIAL_CAPACITY);
+        self.build(keys, self.initial_capacity, threads);
     }
 
-    /// Builds the index with a capacity of `most` keys.
-    fn build<S: Narrow>(&mut self, keys: &KeyList<S>, most: usize, threads: usize) {
-        self.allocate(most, threads);
+    /// Builds the index with a capacity of `capacity` keys.
+    fn build<S: Narrow>(&mut self, keys: &KeyList<S>, capacity: usize, threads: usize) {
+        self.allocate(capacity, threads);
         let parts = parallel::parts(threads);
-        let each = keys.len().div_ceil(parts);
+        let chunk_len = keys.len().div_ceil(parts);
         parallel::for_each("rehash", threads, 0..parts, &|_, part| {
-            self.add_distinct(keys, part * each..keys.len().min((part + 1) * each), threads > 1);
+            self.add_distinct(
+                keys,
+                part * chunk_len..keys.len().min((part + 1) * chunk_len),
+                threads > 1,
+            );
         });
     }
 
-    /// Replaces the cells with empty ones for `most` keys.
-    fn allocate(&mut self, most: usize, threads: usize) {
-        let bits = usize::BITS - most.max(1).leading_zeros();
+    /// Replaces the cells with empty ones for `capacity` keys.
+    fn allocate(&mut self, capacity: usize, threads: usize) {
+        let bits = usize::BITS - capacity.max(1).leading_zeros();
         assert!(bits <= 32, "fewer than 2^32 states");
-        (self.most, self.numbers) = (most, u32::MAX >> (32 - bits));
+        (self.capacity, self.id_mask) = (capacity, u32::MAX >> (32 - bits));
         // Free the old cells first, to keep the peak memory low.
         self.clear();
-        let mut cells = vec![0; (most * 10).div_ceil(FULL) + 1];
+        let mut cells = vec![0; (capacity * 10).div_ceil(MAX_LOAD_TENTHS) + 1];
         // A page that is read before it is written takes two faults, and the second stops every
         // thread.
         parallel::touch_pages(threads, &mut cells, 0);
@@ -347,10 +351,10 @@ impl Index {
     }
 
     /// Inserts the keys with these numbers, which are distinct from all others.
-    fn add_distinct<S: Narrow>(&self, keys: &KeyList<S>, numbers: Range<usize>, shared: bool) {
-        let mut hashes = [0; AT_ONCE];
-        for start in numbers.clone().step_by(AT_ONCE) {
-            let (hashes, mut read) = (&mut hashes[..AT_ONCE.min(numbers.end - start)], 0);
+    fn add_distinct<S: Narrow>(&self, keys: &KeyList<S>, ids: Range<usize>, shared: bool) {
+        let mut hashes = [0; PREFETCH_LEN];
+        for start in ids.clone().step_by(PREFETCH_LEN) {
+            let (hashes, mut read) = (&mut hashes[..PREFETCH_LEN.min(ids.end - start)], 0);
             for (nth, hash) in hashes.iter_mut().enumerate() {
                 *hash = keys.get(start + nth).hash();
             }
@@ -359,24 +363,24 @@ impl Index {
             }
             std::hint::black_box(read);
             for (nth, &hash) in hashes.iter().enumerate() {
-                let (cell, mut at) = (self.cell(hash, start + nth), self.home(hash));
-                while self.cells[at].load(Relaxed) != 0 || !self.occupy(at, cell, shared) {
-                    at = self.next(at);
+                let (cell, mut pos) = (self.cell(hash, start + nth), self.home(hash));
+                while self.cells[pos].load(Relaxed) != 0 || !self.occupy(pos, cell, shared) {
+                    pos = self.next(pos);
                 }
             }
         }
     }
 }
 
-/// Returns the first capacity from `most` on that has room for `needed` keys.
-fn grown(mut most: usize, needed: usize) -> usize {
-    while most < needed {
-        most = match most {
-            0 => FIRST,
+/// Returns the first capacity from `capacity` on that has room for `needed` keys.
+fn next_capacity(mut capacity: usize, needed: usize) -> usize {
+    while capacity < needed {
+        capacity = match capacity {
+            0 => INITIAL_CAPACITY,
             small if small < SMALL => small * 4,
             middle if middle < LARGE => middle * 2,
             large => large + large / 2,
         };
     }
-    most.min(u32::MAX as usize)
+    capacity.min(u32::MAX as usize)
 }

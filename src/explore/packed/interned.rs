@@ -13,7 +13,7 @@ use rustc_hash::FxBuildHasher;
 #[derive(Clone, Debug)]
 pub(super) struct Interned<T> {
     values: Vec<T>,
-    numbers: Numbers,
+    ids: IdTable,
 }
 
 /// The number of a value, or its hash and the value if it was not interned when it was looked up.
@@ -24,26 +24,26 @@ pub(super) enum Lookup<T> {
 
 /// A hash table from the hashes of values to their numbers.
 #[derive(Clone, Debug, Default)]
-struct Numbers {
+struct IdTable {
     /// Each number with its hash, so that growing the table hashes no value again.
     table: HashTable<(u64, u32)>,
 }
 
-impl Numbers {
-    /// Returns the first number with this hash that `is_it` accepts.
-    fn find(&self, hash: u64, is_it: &dyn Fn(u32) -> bool) -> Option<u32> {
-        let found = self.table.find(hash, |&(other, number)| other == hash && is_it(number));
-        found.map(|(_, number)| *number)
+impl IdTable {
+    /// Returns the first number with this hash that `matches` accepts.
+    fn find(&self, hash: u64, matches: &dyn Fn(u32) -> bool) -> Option<u32> {
+        let found = self.table.find(hash, |&(other, id)| other == hash && matches(id));
+        found.map(|(_, id)| *id)
     }
 
-    fn add(&mut self, hash: u64, number: u32) {
-        self.table.insert_unique(hash, (hash, number), |(hash, _)| *hash);
+    fn add(&mut self, hash: u64, id: u32) {
+        self.table.insert_unique(hash, (hash, id), |(hash, _)| *hash);
     }
 }
 
 impl<T> Default for Interned<T> {
     fn default() -> Self {
-        Interned { values: Vec::new(), numbers: Numbers::default() }
+        Interned { values: Vec::new(), ids: IdTable::default() }
     }
 }
 
@@ -53,15 +53,15 @@ impl<T: Hash + Eq> Interned<T> {
     where
         T: Borrow<Q>,
     {
-        let is_it = |number: u32| self.values[number as usize].borrow() == value;
-        self.numbers.find(FxBuildHasher.hash_one(value), &is_it)
+        let matches = |id: u32| self.values[id as usize].borrow() == value;
+        self.ids.find(FxBuildHasher.hash_one(value), &matches)
     }
 
     /// Does the part of interning a value that needs no write access.
     pub(super) fn look_up(&self, value: T) -> Lookup<T> {
         let hash = FxBuildHasher.hash_one(&value);
-        let is_it = |number: u32| self.values[number as usize] == value;
-        match self.numbers.find(hash, &is_it) {
+        let matches = |id: u32| self.values[id as usize] == value;
+        match self.ids.find(hash, &matches) {
             Some(known) => Lookup::Known(known),
             None => Lookup::New(hash, value),
         }
@@ -70,7 +70,7 @@ impl<T: Hash + Eq> Interned<T> {
     /// Interns a value that was looked up, and returns its number and whether it is new.
     pub(super) fn resolve(&mut self, lookup: Lookup<T>) -> (u32, bool) {
         match lookup {
-            Lookup::Known(number) => (number, false),
+            Lookup::Known(id) => (id, false),
             Lookup::New(hash, value) => self.add_hashed(hash, value),
         }
     }
@@ -81,18 +81,18 @@ impl<T: Hash + Eq> Interned<T> {
     }
 
     fn add_hashed(&mut self, hash: u64, value: T) -> (u32, bool) {
-        let is_it = |number: u32| self.values[number as usize] == value;
-        if let Some(known) = self.numbers.find(hash, &is_it) {
+        let matches = |id: u32| self.values[id as usize] == value;
+        if let Some(known) = self.ids.find(hash, &matches) {
             return (known, false);
         }
-        let number = u32::try_from(self.values.len()).expect("fewer than 2^32 values");
-        self.numbers.add(hash, number);
+        let id = u32::try_from(self.values.len()).expect("fewer than 2^32 values");
+        self.ids.add(hash, id);
         self.values.push(value);
-        (number, true)
+        (id, true)
     }
 
     /// Interns a value, and returns its number.
-    pub(super) fn number_of(&mut self, value: T) -> u32 {
+    pub(super) fn intern(&mut self, value: T) -> u32 {
         self.add(value).0
     }
 }
@@ -123,8 +123,8 @@ impl<T> Interned<T> {
 impl<T> std::ops::Index<u32> for Interned<T> {
     type Output = T;
 
-    fn index(&self, number: u32) -> &T {
-        &self.values[number as usize]
+    fn index(&self, id: u32) -> &T {
+        &self.values[id as usize]
     }
 }
 
@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_has_one_number_whatever_its_hash() {
+    fn ids_are_unique_despite_hash_collisions() {
         /// A value with many hash collisions.
         #[derive(PartialEq, Eq, Debug)]
         struct Value(u32);
@@ -143,11 +143,11 @@ mod tests {
             }
         }
         let mut values = Interned::default();
-        for round in [true, false] {
-            for number in 0..500 {
-                assert_eq!(values.find(&Value(number)).is_none(), round);
-                assert_eq!(values.add(Value(number)), (number, round));
-                assert_eq!(values[number], Value(number));
+        for is_new in [true, false] {
+            for id in 0..500 {
+                assert_eq!(values.find(&Value(id)).is_none(), is_new);
+                assert_eq!(values.add(Value(id)), (id, is_new));
+                assert_eq!(values[id], Value(id));
             }
         }
         assert_eq!((values.len(), values.iter().count()), (500, 500));

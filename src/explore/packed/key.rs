@@ -22,34 +22,34 @@ pub(super) trait Word: Copy + Eq + Default + Debug + Send + Sync + 'static {
     /// Returns the value of a field.
     fn field(self, field: Field) -> u32;
     /// Returns the key with the bits of `changed` flipped in a field.
-    fn flipped(self, field: Field, changed: u32) -> Self;
+    fn xor_field(self, field: Field, changed: u32) -> Self;
     /// Returns the lowest `low` bits of this key, combined with the higher bits of `other`.
-    fn joined(self, low: u32, other: Self) -> Self;
+    fn splice(self, low: u32, other: Self) -> Self;
     /// Returns a hash for lookups. It never decides equality.
     fn hash(self) -> u64;
     /// Returns the stored form, adding missing pairs to the tree.
-    fn folded(self, tree: &mut Tree) -> Self::Stored;
+    fn compress(self, tree: &mut Tree) -> Self::Stored;
     /// Returns the stored form, if the tree has all its pairs.
-    fn known(self, tree: &Tree) -> Option<Self::Stored>;
+    fn try_compress(self, tree: &Tree) -> Option<Self::Stored>;
     /// Restores a word from its stored form.
-    fn unfolded(stored: Self::Stored, tree: &Tree) -> Self;
+    fn decompress(stored: Self::Stored, tree: &Tree) -> Self;
     /// Returns the stored forms of `words`, with arbitrary values for skipped ones. Narrow words
     /// are returned without a copy.
-    fn all_folded<'a>(
+    fn compress_all<'a>(
         words: &'a [Self],
         skipped: &[bool],
         tree: &mut Tree,
-        room: &'a mut Vec<Self::Stored>,
+        scratch: &'a mut Vec<Self::Stored>,
     ) -> &'a [Self::Stored];
     /// Returns the size of a stored key in bytes.
     fn stride(layout: &Layout) -> usize;
     /// Appends the lowest `bytes` bytes to `to`.
     fn put(self, bytes: usize, to: &mut Vec<u8>);
     /// Builds a word from its low bytes.
-    fn got(bytes: &[u8]) -> Self;
+    fn from_bytes(bytes: &[u8]) -> Self;
     /// Builds a word from the first `len` bytes.
-    fn leading(bytes: &[u8], len: usize) -> Self {
-        Self::got(&bytes[..len])
+    fn from_prefix(bytes: &[u8], len: usize) -> Self {
+        Self::from_bytes(&bytes[..len])
     }
 }
 
@@ -78,11 +78,11 @@ macro_rules! word {
                 (self >> field.shift) as u32 & field.mask
             }
             #[inline]
-            fn flipped(self, field: Field, changed: u32) -> Self {
+            fn xor_field(self, field: Field, changed: u32) -> Self {
                 self ^ (<$word>::from(changed) << field.shift)
             }
             #[inline]
-            fn joined(self, low: u32, other: Self) -> Self {
+            fn splice(self, low: u32, other: Self) -> Self {
                 let low = <$word>::MAX.checked_shl(low).map_or(<$word>::MAX, |high| !high);
                 other ^ ((self ^ other) & low)
             }
@@ -92,19 +92,19 @@ macro_rules! word {
                 hash(self)
             }
             #[inline]
-            fn folded(self, _: &mut Tree) -> Self {
+            fn compress(self, _: &mut Tree) -> Self {
                 self
             }
             #[inline]
-            fn known(self, _: &Tree) -> Option<Self> {
+            fn try_compress(self, _: &Tree) -> Option<Self> {
                 Some(self)
             }
             #[inline]
-            fn unfolded(stored: Self, _: &Tree) -> Self {
+            fn decompress(stored: Self, _: &Tree) -> Self {
                 stored
             }
             #[inline]
-            fn all_folded<'a>(
+            fn compress_all<'a>(
                 words: &'a [Self],
                 _: &[bool],
                 _: &mut Tree,
@@ -124,14 +124,14 @@ macro_rules! word {
                 to.truncate(end);
             }
             #[inline]
-            fn leading(bytes: &[u8], len: usize) -> Self {
+            fn from_prefix(bytes: &[u8], len: usize) -> Self {
                 match bytes.first_chunk() {
-                    Some(whole) => <$word>::from_le_bytes(*whole).joined(8 * len as u32, 0),
-                    None => Self::got(&bytes[..len]),
+                    Some(whole) => <$word>::from_le_bytes(*whole).splice(8 * len as u32, 0),
+                    None => Self::from_bytes(&bytes[..len]),
                 }
             }
             #[inline]
-            fn got(bytes: &[u8]) -> Self {
+            fn from_bytes(bytes: &[u8]) -> Self {
                 let mut whole = [0; size_of::<$word>()];
                 whole[..bytes.len()].copy_from_slice(bytes);
                 <$word>::from_le_bytes(whole)
@@ -153,15 +153,15 @@ macro_rules! word {
     };
 }
 
-word!(u64, |key| folded(key ^ 0x9E37_79B9_7F4A_7C15, 0xD6E8_FEB8_6659_FD93));
+word!(u64, |key| folded_multiply(key ^ 0x9E37_79B9_7F4A_7C15, 0xD6E8_FEB8_6659_FD93));
 word!(u128, |key| {
-    let low = folded(key as u64 ^ 0x9E37_79B9_7F4A_7C15, 0xD6E8_FEB8_6659_FD93);
-    folded(low ^ (key >> 64) as u64, 0xA076_1D64_78BD_642F)
+    let low = folded_multiply(key as u64 ^ 0x9E37_79B9_7F4A_7C15, 0xD6E8_FEB8_6659_FD93);
+    folded_multiply(low ^ (key >> 64) as u64, 0xA076_1D64_78BD_642F)
 });
 
 /// Multiplies two numbers, and XORs the halves of the product.
 #[inline]
-pub(super) fn folded(one: u64, other: u64) -> u64 {
+pub(super) fn folded_multiply(one: u64, other: u64) -> u64 {
     let product = u128::from(one) * u128::from(other);
     (product >> 64) as u64 ^ product as u64
 }
@@ -171,51 +171,53 @@ pub(super) fn folded(one: u64, other: u64) -> u64 {
 pub(super) struct Layout {
     fields: Vec<Field>,
     /// By field: the number of bits below it.
-    below: Vec<u32>,
+    offset: Vec<u32>,
     bits: u32,
 }
 
 impl Layout {
     /// Returns a layout for these id counts, with some room to grow.
-    pub(super) fn roomy(ids: &[usize]) -> Layout {
-        Layout::of(ids.iter().map(|&count| width(count + count / 4)))
+    pub(super) fn with_headroom(ids: &[usize]) -> Layout {
+        Layout::from_widths(ids.iter().map(|&count| width(count + count / 4)))
     }
 
     /// Returns a layout for these id counts that uses `bits` bits, if that is enough. Spare bits go
     /// to the fullest fields.
-    pub(super) fn ample(ids: &[usize], bits: u32) -> Layout {
+    pub(super) fn padded_to(ids: &[usize], bits: u32) -> Layout {
         let mut widths: Vec<u32> = ids.iter().map(|&count| width(count + count / 4)).collect();
-        let fill = |(at, width): (usize, &u32)| (ids[at] << 20) >> width;
+        let fill = |(index, width): (usize, &u32)| (ids[index] << 20) >> width;
         for _ in widths.iter().sum()..bits {
             let fullest = widths.iter().enumerate().filter(|(_, width)| **width < 30);
-            match fullest.max_by_key(|(at, width)| (fill((*at, width)), std::cmp::Reverse(*at))) {
+            match fullest
+                .max_by_key(|(index, width)| (fill((*index, width)), std::cmp::Reverse(*index)))
+            {
                 Some((fullest, _)) => widths[fullest] += 1,
                 None => break,
             }
         }
-        Layout::of(widths.into_iter())
+        Layout::from_widths(widths.into_iter())
     }
 
     /// Returns the narrowest layout for these id counts.
     pub(super) fn tight(ids: &[usize]) -> Layout {
-        Layout::of(ids.iter().map(|&count| width(count)))
+        Layout::from_widths(ids.iter().map(|&count| width(count)))
     }
 
     /// Returns the layout with these field widths.
-    pub(super) fn of(widths: impl Iterator<Item = u32>) -> Layout {
+    pub(super) fn from_widths(widths: impl Iterator<Item = u32>) -> Layout {
         let mut shift = 0;
-        let mut below = Vec::new();
+        let mut offsets = Vec::new();
         let fields = widths
             .map(|width| {
                 let mask = ((1_u64 << width) - 1) as u32;
                 // An empty field could start past the last bit, so it gets shift 0 and reads as 0.
                 let field = Field { shift: if width == 0 { 0 } else { shift }, mask };
-                below.push(shift);
+                offsets.push(shift);
                 shift += width;
                 field
             })
             .collect();
-        Layout { fields, below, bits: shift }
+        Layout { fields, offset: offsets, bits: shift }
     }
 
     /// Returns the width of each field.
@@ -224,7 +226,7 @@ impl Layout {
     }
 
     /// Returns whether these id counts fit.
-    pub(super) fn holds(&self, ids: impl Iterator<Item = usize>) -> bool {
+    pub(super) fn fits(&self, ids: impl Iterator<Item = usize>) -> bool {
         self.fields.iter().zip(ids).all(|(field, count)| count <= field.mask as usize + 1)
     }
 
@@ -240,8 +242,8 @@ impl Layout {
 
     /// Returns the number of bits below a field, or all bits if there is no such field.
     #[inline]
-    pub(super) fn below(&self, field: usize) -> u32 {
-        self.below.get(field).copied().unwrap_or(self.bits)
+    pub(super) fn offset(&self, field: usize) -> u32 {
+        self.offset.get(field).copied().unwrap_or(self.bits)
     }
 
     /// Returns the number of slot fields: all except the budget usage and the monitors.
@@ -254,27 +256,27 @@ impl Layout {
         &self.fields
     }
 
-    /// Returns the field with index `at`.
+    /// Returns the field with index `index`.
     #[inline]
-    pub(super) fn field(&self, at: usize) -> Field {
-        self.fields[at]
+    pub(super) fn field(&self, index: usize) -> Field {
+        self.fields[index]
     }
 
     /// Packs ids into a key.
     pub(super) fn pack<W: Word>(&self, ids: &[u32]) -> W {
-        assert!(self.holds(ids.iter().map(|&id| id as usize + 1)), "every id has room");
+        assert!(self.fits(ids.iter().map(|&id| id as usize + 1)), "every id has room");
         let fields = self.fields.iter().zip(ids);
-        fields.fold(W::default(), |key, (field, id)| key.flipped(*field, *id))
+        fields.fold(W::default(), |key, (field, id)| key.xor_field(*field, *id))
     }
 
     /// Converts a key to another layout.
     #[inline]
-    pub(super) fn again<W: Word, V: Word>(&self, key: W, to: &Layout) -> V {
-        let (to, mut again) = (&to.fields[..self.fields.len()], V::default());
-        for (at, &field) in to.iter().enumerate() {
-            again = again.flipped(field, key.field(self.fields[at]));
+    pub(super) fn convert<W: Word, V: Word>(&self, key: W, to: &Layout) -> V {
+        let (to, mut converted) = (&to.fields[..self.fields.len()], V::default());
+        for (index, &field) in to.iter().enumerate() {
+            converted = converted.xor_field(field, key.field(self.fields[index]));
         }
-        again
+        converted
     }
 
     /// Returns a fingerprint of `bits` bits that is independent of the layout: the XOR of a hash of
@@ -282,9 +284,11 @@ impl Layout {
     ///
     /// With random hashes, two different states have the same fingerprint with probability
     /// `2^-bits`, however similar they are.
-    pub(super) fn print<W: Word>(&self, key: W, bits: u32) -> u128 {
-        let ids = self.fields.iter().enumerate().map(|(at, &field)| (at, key.field(field)));
-        let whole = ids.fold(0, |print, (at, id)| print ^ mixed((at as u64) << 32 | u64::from(id)));
+    pub(super) fn fingerprint<W: Word>(&self, key: W, bits: u32) -> u128 {
+        let ids = self.fields.iter().enumerate().map(|(index, &field)| (index, key.field(field)));
+        let whole = ids.fold(0, |fingerprint, (index, id)| {
+            fingerprint ^ mix128((index as u64) << 32 | u64::from(id))
+        });
         whole & (u128::MAX >> (u128::BITS - bits))
     }
 
@@ -297,17 +301,16 @@ impl Layout {
 
 /// Hashes a number to 128 bits, with independently seeded halves.
 #[inline]
-fn mixed(number: u64) -> u128 {
+fn mix128(value: u64) -> u128 {
     // The finalizer of SplitMix64, applied twice for each half with different constants.
-    let finalized = |mut number: u64| {
-        number = (number ^ number >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        number = (number ^ number >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);
-        number ^ number >> 31
+    let finalize = |mut value: u64| {
+        value = (value ^ value >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
+        value = (value ^ value >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);
+        value ^ value >> 31
     };
-    let low =
-        finalized(finalized(number ^ 0x9E37_79B9_7F4A_7C15).wrapping_add(0xA076_1D64_78BD_642F));
+    let low = finalize(finalize(value ^ 0x9E37_79B9_7F4A_7C15).wrapping_add(0xA076_1D64_78BD_642F));
     let high =
-        finalized(finalized(number ^ 0xE703_7ED1_A0B4_28DB).wrapping_add(0x8EBC_6AF0_9C88_C6E3));
+        finalize(finalize(value ^ 0xE703_7ED1_A0B4_28DB).wrapping_add(0x8EBC_6AF0_9C88_C6E3));
     u128::from(high) << 64 | u128::from(low)
 }
 
@@ -343,27 +346,27 @@ impl<W: Narrow> KeyList<W> {
         self.len
     }
 
-    /// Returns the key with number `at`.
+    /// Returns the key with number `index`.
     #[inline]
-    pub(super) fn get(&self, at: usize) -> W {
-        assert!(at < self.len, "key {at} of {}", self.len);
-        W::read(&self.bytes[at * self.stride..], self.stride)
+    pub(super) fn get(&self, index: usize) -> W {
+        assert!(index < self.len, "key {index} of {}", self.len);
+        W::read(&self.bytes[index * self.stride..], self.stride)
     }
 
-    /// Returns the first byte of the key with number `at`, or 0. Reading it prefetches the key.
+    /// Returns the first byte of the key with number `index`, or 0. Reading it prefetches the key.
     #[inline]
-    pub(super) fn first_byte(&self, at: u32) -> u8 {
-        self.bytes.get(at as usize * self.stride).copied().unwrap_or(0)
+    pub(super) fn first_byte(&self, index: u32) -> u8 {
+        self.bytes.get(index as usize * self.stride).copied().unwrap_or(0)
     }
 
     /// Adds a key.
     pub(super) fn push(&mut self, key: W) {
-        let at = self.len * self.stride;
-        if at + 2 * Self::WORD > self.bytes.len() {
+        let index = self.len * self.stride;
+        if index + 2 * Self::WORD > self.bytes.len() {
             // Grow by many keys at once, because resizing costs more than writing a key.
-            self.bytes.resize(at + 256 * Self::WORD, 0);
+            self.bytes.resize(index + 256 * Self::WORD, 0);
         }
-        key.write(&mut self.bytes[at..]);
+        key.write(&mut self.bytes[index..]);
         self.len += 1;
     }
 
@@ -373,15 +376,15 @@ impl<W: Narrow> KeyList<W> {
         key.put(self.stride, to);
     }
 
-    /// Reserves room for `more` keys. Page faults take longer than appending, so the pages are
+    /// Reserves room for `additional` keys. Page faults take longer than appending, so the pages are
     /// touched here, in parallel.
-    pub(super) fn reserve(&mut self, more: usize, threads: usize) {
-        let needed = (self.len + more) * self.stride + Self::WORD;
+    pub(super) fn reserve(&mut self, additional: usize, threads: usize) {
+        let needed = (self.len + additional) * self.stride + Self::WORD;
         if threads > 1 && needed > self.touched.max(self.bytes.len()) {
             self.touched = needed + needed / 16;
-            let more = self.touched - self.bytes.len();
-            self.bytes.reserve(more);
-            let spare = &mut self.bytes.spare_capacity_mut()[..more];
+            let additional = self.touched - self.bytes.len();
+            self.bytes.reserve(additional);
+            let spare = &mut self.bytes.spare_capacity_mut()[..additional];
             parallel::touch_pages(threads, spare, MaybeUninit::new(0));
         }
     }
@@ -400,22 +403,22 @@ impl<W: Narrow> KeyList<W> {
     }
 
     /// Maps every key to one of `stride` bytes.
-    pub(super) fn changed<V: Narrow>(
+    pub(super) fn map<V: Narrow>(
         self,
         stride: usize,
-        mut again: impl FnMut(W) -> V,
+        mut convert: impl FnMut(W) -> V,
     ) -> KeyList<V> {
         let mut keys = KeyList::new(stride);
-        (0..self.len).for_each(|at| keys.push(again(self.get(at))));
+        (0..self.len).for_each(|index| keys.push(convert(self.get(index))));
         keys
     }
 
-    /// Like [`changed`](Self::changed), on several threads.
-    pub(super) fn changed_in_parallel<V: Narrow>(
+    /// Like [`map`](Self::map), on several threads.
+    pub(super) fn par_map<V: Narrow>(
         self,
         stride: usize,
         threads: usize,
-        again: impl Fn(W) -> V + Sync,
+        convert: impl Fn(W) -> V + Sync,
     ) -> KeyList<V> {
         const PART: usize = 1 << 12;
         let mut keys = KeyList::new(stride);
@@ -424,17 +427,17 @@ impl<W: Narrow> KeyList<W> {
         let parts = keys.bytes[..self.len * stride].chunks_mut(PART * stride);
         parallel::for_each("repack", threads, parts, &|nth, part| {
             let mut encoded = Vec::with_capacity(part.len() + size_of::<V>());
-            for at in nth * PART..self.len.min((nth + 1) * PART) {
-                again(self.get(at)).put(stride, &mut encoded);
+            for index in nth * PART..self.len.min((nth + 1) * PART) {
+                convert(self.get(index)).put(stride, &mut encoded);
             }
             part.copy_from_slice(&encoded);
         });
         keys
     }
 
-    /// Returns the size in bytes after `more` keys are added.
-    pub(super) fn bytes_with(&self, more: usize) -> usize {
-        (self.len + more) * self.stride + Self::WORD
+    /// Returns the size in bytes after `additional` keys are added.
+    pub(super) fn bytes_with(&self, additional: usize) -> usize {
+        (self.len + additional) * self.stride + Self::WORD
     }
 }
 
@@ -443,17 +446,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_come_back_from_a_key_of_any_width() {
+    fn ids_round_trip_at_any_key_width() {
         for ids in [vec![1, 1], vec![2, 3, 1, 900], vec![1 << 20, 7, 1 << 24, 1, 1 << 19, 5]] {
-            for layout in [Layout::tight(&ids), Layout::roomy(&ids)] {
-                assert!(layout.holds(ids.iter().copied()));
+            for layout in [Layout::tight(&ids), Layout::with_headroom(&ids)] {
+                assert!(layout.fits(ids.iter().copied()));
                 let last: Vec<u32> = ids.iter().map(|&count| count as u32 - 1).collect();
-                let mut back = Vec::new();
-                layout.unpack::<u128>(layout.pack(&last), &mut back);
-                assert_eq!(back, last);
+                let mut unpacked = Vec::new();
+                layout.unpack::<u128>(layout.pack(&last), &mut unpacked);
+                assert_eq!(unpacked, last);
                 if layout.bits() <= 64 {
-                    layout.unpack::<u64>(layout.pack(&last), &mut back);
-                    assert_eq!(back, last);
+                    layout.unpack::<u64>(layout.pack(&last), &mut unpacked);
+                    assert_eq!(unpacked, last);
                 }
             }
         }
@@ -463,30 +466,30 @@ mod tests {
     fn a_tight_layout_has_no_room_for_one_more() {
         let layout = Layout::tight(&[4, 1, 3]);
         assert_eq!(layout.bits(), 4);
-        assert!(layout.holds([4, 1, 4].into_iter()));
-        assert!(!layout.holds([5, 1, 4].into_iter()));
-        assert!(!layout.holds([4, 2, 4].into_iter()));
+        assert!(layout.fits([4, 1, 4].into_iter()));
+        assert!(!layout.fits([5, 1, 4].into_iter()));
+        assert!(!layout.fits([4, 2, 4].into_iter()));
     }
 
     #[test]
-    fn an_ample_layout_spends_its_bits_where_ids_run_out_first() {
+    fn spare_bits_go_to_the_fullest_fields() {
         let counts = [3, 60, 1, 200];
-        let layout = Layout::ample(&counts, 32);
+        let layout = Layout::padded_to(&counts, 32);
         assert_eq!(layout.bits(), 32);
-        assert!(layout.holds([6, 120, 2, 400].into_iter()));
-        assert_eq!(Layout::ample(&counts, 8), Layout::roomy(&counts));
+        assert!(layout.fits([6, 120, 2, 400].into_iter()));
+        assert_eq!(Layout::padded_to(&counts, 8), Layout::with_headroom(&counts));
     }
 
     #[test]
-    fn keys_are_joined_at_a_field() {
+    fn keys_are_spliced_at_a_field() {
         let layout = Layout::tight(&[16, 16, 16]);
         let (one, other) = (layout.pack::<u64>(&[1, 2, 3]), layout.pack::<u64>(&[9, 8, 7]));
         for (field, expected) in [(0, [9, 8, 7]), (1, [1, 8, 7]), (2, [1, 2, 7])] {
-            let joined = one.joined(layout.below(field), other);
-            assert_eq!(joined, layout.pack::<u64>(&expected), "below field {field}");
+            let splice = one.splice(layout.offset(field), other);
+            assert_eq!(splice, layout.pack::<u64>(&expected), "below field {field}");
         }
-        assert_eq!(one.joined(64, other), one);
-        assert_eq!(1_u128.joined(0, 2), 2);
+        assert_eq!(one.splice(64, other), one);
+        assert_eq!(1_u128.splice(0, 2), 2);
     }
 
     #[test]
@@ -494,41 +497,41 @@ mod tests {
         let small = Layout::tight(&[16, 100, 3]);
         let wide = Layout::tight(&[1 << 20, 1 << 17, 1 << 14]);
         let wider = Layout::tight(&[1 << 30, 1 << 30, 1 << 30]);
-        let ids = |at: u32| [at % 16, at % 100, at % 3];
+        let ids = |index: u32| [index % 16, index % 100, index % 3];
         let mut keys = KeyList::<u64>::new(small.stride());
-        for at in 0..1_000 {
-            keys.push(small.pack(&ids(at)));
+        for index in 0..1_000 {
+            keys.push(small.pack(&ids(index)));
         }
-        let keys = keys.changed::<u64>(wide.stride(), |key| small.again(key, &wide));
-        let keys = keys.changed::<u128>(wider.stride(), |key| wide.again(key, &wider));
-        let keys = keys.changed::<u128>(wide.stride(), |key| wider.again(key, &wide));
-        let mut back = Vec::new();
+        let keys = keys.map::<u64>(wide.stride(), |key| small.convert(key, &wide));
+        let keys = keys.map::<u128>(wider.stride(), |key| wide.convert(key, &wider));
+        let keys = keys.map::<u128>(wide.stride(), |key| wider.convert(key, &wide));
+        let mut unpacked = Vec::new();
         assert_eq!(keys.len(), 1_000);
-        for at in 0..1_000 {
-            wide.unpack(keys.get(at as usize), &mut back);
-            assert_eq!(back, ids(at));
+        for index in 0..1_000 {
+            wide.unpack(keys.get(index as usize), &mut unpacked);
+            assert_eq!(unpacked, ids(index));
         }
     }
 
     #[test]
     fn a_fingerprint_is_independent_of_the_layout() {
         let (narrow, wide) = (Layout::tight(&[16, 100, 3]), Layout::tight(&[1 << 30; 3]));
-        let mut prints = std::collections::BTreeSet::new();
-        for ids in (0..4_800).map(|at| [at % 16, at / 16 % 100, at / 1_600]) {
-            let print = narrow.print::<u64>(narrow.pack(&ids), 128);
-            assert_eq!(print, wide.print::<u128>(wide.pack(&ids), 128));
-            assert_eq!(print as u8, wide.print::<u128>(wide.pack(&ids), 8) as u8);
-            assert!(prints.insert(print as u64), "{ids:?}");
+        let mut fingerprints = std::collections::BTreeSet::new();
+        for ids in (0..4_800).map(|index| [index % 16, index / 16 % 100, index / 1_600]) {
+            let fingerprint = narrow.fingerprint::<u64>(narrow.pack(&ids), 128);
+            assert_eq!(fingerprint, wide.fingerprint::<u128>(wide.pack(&ids), 128));
+            assert_eq!(fingerprint as u8, wide.fingerprint::<u128>(wide.pack(&ids), 8) as u8);
+            assert!(fingerprints.insert(fingerprint as u64), "{ids:?}");
         }
     }
 
     #[test]
-    fn truncated_keys_take_new_ones() {
+    fn push_works_after_truncate() {
         let mut keys = KeyList::<u64>::new(3);
         (0..10).for_each(|key| keys.push(key));
         keys.truncate(4);
         keys.push(77);
-        let all: Vec<u64> = (0..keys.len()).map(|at| keys.get(at)).collect();
+        let all: Vec<u64> = (0..keys.len()).map(|index| keys.get(index)).collect();
         assert_eq!(all, [0, 1, 2, 3, 77]);
     }
 }

@@ -1,6 +1,6 @@
 //! The main loop: expands each level batch by batch, in the order of the reference search.
 //!
-//! A batch is a range of states of one depth. It is split among [workers](super::team), and goes
+//! A batch is a range of states of one depth. It is split among [workers](super::workers), and goes
 //! through these phases:
 //!
 //! 1. Expand each state to the keys of its successors, [fill](super::fill) in the table entries
@@ -14,21 +14,21 @@ use std::io;
 use std::ops::Range;
 
 use crate::explore::Limits;
-use crate::explore::findings::{Ended, Findings};
-use crate::explore::packed::check::{CheckedParts, Tuples, goals_of_nodes};
+use crate::explore::findings::{Findings, SearchEnd};
+use crate::explore::packed::check::{CheckedParts, Tuples, node_goals};
 use crate::explore::packed::expand::ExpansionCounts;
-use crate::explore::packed::found_states::{EARLY, FoundStates, in_any_width};
+use crate::explore::packed::found_states::{COMPACT_THRESHOLD, FoundStates, in_any_width};
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::large::archive::Archive;
-use crate::explore::packed::large::lockstep::misses_of_all;
+use crate::explore::packed::large::lockstep::gather_misses;
 use crate::explore::packed::large::window::OpenWindow;
 use crate::explore::packed::parents::Parents;
 use crate::explore::packed::step_check::StepCheck;
 use crate::explore::packed::tables::Tables;
-use crate::explore::packed::team::Worker;
-use crate::explore::packed::trace::StepNumbers;
+use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
+use crate::explore::packed::worker::Worker;
 use crate::explore::peers::Peers;
 use crate::explore::threads::Threads;
 use crate::observer::{Observer, Progress};
@@ -37,16 +37,16 @@ use crate::system::untyped::AnyScenario;
 use crate::words::pluralize;
 
 /// The number of states in a batch.
-pub(super) const BATCH: usize = 1 << 14;
+pub(super) const BATCH_LEN: usize = 1 << 14;
 
 /// The most states that the index can number, leaving room for the successors of a batch.
-pub(super) const MOST_IN_MEMORY: usize = u32::MAX as usize - 1000 * BATCH;
+pub(super) const MAX_IN_MEMORY: usize = u32::MAX as usize - 1000 * BATCH_LEN;
 
 /// The smallest number of states or successors that is worth several threads.
-const PARALLEL_FROM: usize = 64;
+const PARALLEL_THRESHOLD: usize = 64;
 
 /// The tables are measured again when the number of states has grown by one part in this many.
-pub(super) const MEASURED_BY: usize = 8;
+pub(super) const REMEASURE_DIVISOR: usize = 8;
 
 /// The part of the search that works on ids only: the states, their parents and the findings.
 pub(super) struct Core<'a> {
@@ -57,50 +57,50 @@ pub(super) struct Core<'a> {
     pub(super) states: FoundStates,
     pub(super) parents: Parents,
     /// The initial states, each with the index of its start and its ids.
-    pub(super) first: Vec<(usize, Vec<u32>)>,
+    pub(super) initial: Vec<(usize, Vec<u32>)>,
     pub(super) checked_parts: CheckedParts,
     /// The check of the refinement mappings, if there are any.
     pub(super) step_check: Option<Box<StepCheck>>,
     /// The goals on the nodes that were not reached yet.
-    pub(super) goals_open: Vec<usize>,
-    pub(super) findings: Findings<StepNumbers>,
+    pub(super) open_goals: Vec<usize>,
+    pub(super) findings: Findings<PackedStep>,
     /// By note: whether its goals were recorded.
     pub(super) noted: Vec<bool>,
-    pub(super) counted: ExpansionCounts,
+    pub(super) counts: ExpansionCounts,
     /// The next state to expand. `depth` is the depth of its batch.
-    pub(super) at: usize,
+    pub(super) cursor: usize,
     pub(super) depth: u32,
     /// For each new state that is not counted yet: how many states it represents. Empty without
     /// symmetry reduction.
-    pub(super) stand_for: Vec<u8>,
+    pub(super) orbit_sizes: Vec<u8>,
     /// Scratch space for the ids of one state.
     pub(super) ids: Vec<u32>,
     /// Whether there are enough states to need a narrow layout.
-    late: bool,
+    compact: bool,
     /// Why the trace of a violation could not be rebuilt, if that happened.
-    pub(super) lost: Option<String>,
+    pub(super) trace_error: Option<String>,
     /// The number of states when the tables were last measured, and their size in bytes.
     pub(super) measured: (usize, usize),
     /// The states on disk. `on_disk` is whether only the disk has all of them.
     pub(super) archive: Option<Archive>,
     pub(super) on_disk: bool,
     pub(super) window: Option<OpenWindow>,
-    /// The value of `at` at the last checkpoint.
+    /// The value of `cursor` at the last checkpoint.
     pub(super) saved: usize,
 }
 
 /// Receives a state's number, depth and ids. An error ends the iteration.
-type ShowIds<'s> = dyn FnMut((usize, u32), &[u32]) -> Result<(), String> + 's;
+type IdVisitor<'s> = dyn FnMut((usize, u32), &[u32]) -> Result<(), String> + 's;
 
 /// Work on keys of one width. It returns `None` if the keys must be repacked, and then keeps
 /// nothing of its last batch.
-type InOneWidth<'w, 'a, T> =
+type FixedWidthWork<'w, 'a, T> =
     dyn FnMut(&mut Core<'a>, &mut FoundStates, &mut Values<'_>) -> Result<Option<T>, Halt> + 'w;
 
 /// Why a search cannot continue.
 pub(super) enum Halt {
     /// No key is wide enough, or the assumed symmetry does not hold.
-    AnotherSearch(String),
+    Fallback(String),
     /// The disk or another worker has failed.
     Failed(io::Error),
     /// The checkpoint does not match this search.
@@ -108,8 +108,8 @@ pub(super) enum Halt {
 }
 
 impl From<String> for Halt {
-    fn from(why: String) -> Halt {
-        Halt::AnotherSearch(why)
+    fn from(reason: String) -> Halt {
+        Halt::Fallback(reason)
     }
 }
 
@@ -120,22 +120,25 @@ impl From<io::Error> for Halt {
 }
 
 /// Buffers that are reused from batch to batch.
-pub(super) struct BatchRoom<'p, W> {
-    team: Vec<Worker<W>>,
+pub(super) struct BatchScratch<'p, W> {
+    workers: Vec<Worker<W>>,
     /// The number of states in memory at which a batch ends early.
-    most: Option<usize>,
+    max_states: Option<usize>,
     /// The other processes, if they fill their tables together with this one.
     peers: Option<&'p dyn Peers>,
 }
 
-impl<'p, W: Word> BatchRoom<'p, W> {
-    pub(super) fn new(most: Option<usize>, peers: Option<&'p dyn Peers>) -> BatchRoom<'p, W> {
-        BatchRoom { team: Vec::new(), most, peers }
+impl<'p, W: Word> BatchScratch<'p, W> {
+    pub(super) fn new(
+        max_states: Option<usize>,
+        peers: Option<&'p dyn Peers>,
+    ) -> BatchScratch<'p, W> {
+        BatchScratch { workers: Vec::new(), max_states, peers }
     }
 }
 
 /// Statistics about the stored states.
-pub(super) struct Stored {
+pub(super) struct StorageStats {
     pub(super) key_bits: u32,
     pub(super) fingerprint_bits: Option<u32>,
     pub(super) bytes: usize,
@@ -147,29 +150,29 @@ impl<'a> Core<'a> {
         scenario: &'a AnyScenario,
         limits: &'a Limits,
         tables: Tables,
-        findings: Findings<StepNumbers>,
-        first: Vec<(usize, Vec<u32>)>,
+        findings: Findings<PackedStep>,
+        initial: Vec<(usize, Vec<u32>)>,
     ) -> Core<'a> {
         Core {
             scenario,
             limits,
             tables,
-            states: FoundStates::first(&first),
-            parents: Parents::of_search(first.len()),
-            first,
+            states: FoundStates::with_initial(&initial),
+            parents: Parents::new(initial.len()),
+            initial,
             checked_parts: CheckedParts::new(scenario),
             step_check: StepCheck::of(scenario),
-            goals_open: goals_of_nodes(scenario),
+            open_goals: node_goals(scenario),
             findings,
             noted: Vec::new(),
-            counted: ExpansionCounts::default(),
-            at: 0,
+            counts: ExpansionCounts::default(),
+            cursor: 0,
             ids: Vec::new(),
-            late: false,
-            lost: None,
+            compact: false,
+            trace_error: None,
             measured: (0, 0),
             depth: 0,
-            stand_for: Vec::new(),
+            orbit_sizes: Vec::new(),
             archive: None,
             on_disk: false,
             window: None,
@@ -179,56 +182,56 @@ impl<'a> Core<'a> {
 
     /// Prepares the layout for expansion, and records the goals that the initial states reach.
     pub(super) fn begin(&mut self, values: &Values<'_>, reached: &[usize]) {
-        if self.tables.forms.is_some() {
-            self.findings.unreduced.push(self.first.len());
+        if self.tables.symmetry.is_some() {
+            self.findings.unreduced.push(self.initial.len());
         }
         // If no key is wide enough, expanding the first state reports it.
-        self.make_room(values, self.len()).unwrap_or_default();
-        self.reach(reached, 0);
+        self.reserve(values, self.len()).unwrap_or_default();
+        self.mark_reached(reached, 0);
     }
 
     /// Repacks the keys to fit all current ids, in a search of `states` states.
-    pub(super) fn make_room(&mut self, values: &Values<'_>, states: usize) -> Result<(), String> {
-        match self.states.make_room(values.counts(), states, self.limits) {
+    pub(super) fn reserve(&mut self, values: &Values<'_>, states: usize) -> Result<(), String> {
+        match self.states.reserve(values.counts(), states, self.limits) {
             true => Ok(()),
-            false => Err(format!("a state takes more than {} bits", FoundStates::WIDEST)),
+            false => Err(format!("a state takes more than {} bits", FoundStates::MAX_BITS)),
         }
     }
 
-    /// Searches until the waypoint `to`, or to the end. Returns `None` if the search must continue
+    /// Searches until the waypoint `target`, or to the end. Returns `None` if the search must continue
     /// on disk.
     pub(super) fn run_in_memory(
         &mut self,
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
-        to: Option<usize>,
-    ) -> Result<Option<Ended>, Halt> {
-        self.in_widths(values, None, &mut |core, states, values| {
-            in_any_width!(states, visited => core.run_in(visited, values, observer, to))
+        target: Option<usize>,
+    ) -> Result<Option<SearchEnd>, Halt> {
+        self.with_repacking(values, None, &mut |core, states, values| {
+            in_any_width!(states, visited => core.run_at_width(visited, values, observer, target))
         })
     }
 
     /// Runs `work`, repacking the keys whenever it asks for that. `archived` is the total number of
     /// states if not all are in memory.
-    pub(super) fn in_widths<T>(
+    pub(super) fn with_repacking<T>(
         &mut self,
         values: &mut Values<'_>,
         archived: Option<usize>,
-        work: &mut InOneWidth<'_, 'a, T>,
+        work: &mut FixedWidthWork<'_, 'a, T>,
     ) -> Result<T, Halt> {
         loop {
-            let mut states = std::mem::replace(&mut self.states, FoundStates::none());
-            let went = work(self, &mut states, values);
+            let mut states = std::mem::replace(&mut self.states, FoundStates::placeholder());
+            let result = work(self, &mut states, values);
             self.states = states;
-            match went? {
+            match result? {
                 Some(done) => return Ok(done),
-                None => self.make_room(values, archived.unwrap_or(self.states.len()))?,
+                None => self.reserve(values, archived.unwrap_or(self.states.len()))?,
             }
         }
     }
 
     /// Returns the steps from the start of the search to a state, if they can be rebuilt.
-    pub(super) fn trace_to(&self, state: usize) -> Option<Vec<StepNumbers>> {
+    pub(super) fn trace_to(&self, state: usize) -> Option<Vec<PackedStep>> {
         if self.on_disk {
             return Some(self.path_on_disk(state).expect("the states that were just read").0);
         }
@@ -241,7 +244,7 @@ impl<'a> Core<'a> {
     }
 
     /// Returns the number of states, including those that symmetry reduction left out.
-    pub(super) fn all_states(&self) -> usize {
+    pub(super) fn unreduced_len(&self) -> usize {
         match &self.findings.unreduced[..] {
             [] => self.len(),
             all => all.iter().sum(),
@@ -250,10 +253,10 @@ impl<'a> Core<'a> {
 
     /// Visits the ids of the first state for each distinct tuple of local states or, if
     /// `with_messages` is set, of slots.
-    pub(super) fn each_world(
+    pub(super) fn for_each_world(
         &self,
         with_messages: bool,
-        show: &mut ShowIds<'_>,
+        visit: &mut IdVisitor<'_>,
     ) -> Result<(), String> {
         in_any_width!(&self.states, visited => {
             if visited.fingerprint_bits().is_some() {
@@ -262,19 +265,19 @@ impl<'a> Core<'a> {
             let (nodes, layout) = (self.scenario.nodes, &visited.layout);
             let mut known = Tuples::new(nodes);
             let mut keys = Vec::new().into_iter();
-            for at in 0..self.len() {
+            for index in 0..self.len() {
                 if keys.len() == 0 {
-                    keys = self.keys_from(visited, at).map_err(|it| it.to_string())?.into_iter();
+                    keys = self.keys_from(visited, index).map_err(|it| it.to_string())?.into_iter();
                 }
                 let key = keys.next().expect("a block has states");
                 let parts = (0..nodes).map(|node| {
                     let slot = key.field(layout.field(node));
-                    let heads = &self.tables.places[node].heads;
+                    let heads = &self.tables.nodes[node].heads;
                     if with_messages { slot } else { heads[slot as usize].local }
                 });
                 let panicked = self.tables.panicked[key.field(layout.field(nodes)) as usize];
                 if !panicked && known.insert(parts) {
-                    show((at, self.findings.depth_of(at)), &ids_of(visited, key))?;
+                    visit((index, self.findings.depth_of(index)), &ids_of(visited, key))?;
                 }
             }
             Ok(())
@@ -282,8 +285,8 @@ impl<'a> Core<'a> {
     }
 
     /// Returns statistics about the stored states.
-    pub(super) fn stored(&self) -> Stored {
-        in_any_width!(&self.states, visited => Stored {
+    pub(super) fn storage_stats(&self) -> StorageStats {
+        in_any_width!(&self.states, visited => StorageStats {
             key_bits: visited.layout.bits(),
             fingerprint_bits: visited.fingerprint_bits(),
             bytes: visited.bytes_with(0),
@@ -291,93 +294,98 @@ impl<'a> Core<'a> {
     }
 
     /// Adds the counters to the findings after the search has ended.
-    pub(super) fn close(&mut self, values: &mut Values<'_>) -> Result<(), String> {
+    pub(super) fn finish(&mut self, values: &mut Values<'_>) -> Result<(), String> {
         self.flush_counters(values);
-        let waiting = self.at..self.len();
-        let states = std::mem::replace(&mut self.states, FoundStates::none());
-        let quiet = in_any_width!(&states, visited => self.quiet_among(visited, values, waiting));
+        let frontier = self.cursor..self.len();
+        let states = std::mem::replace(&mut self.states, FoundStates::placeholder());
+        let quiescent =
+            in_any_width!(&states, visited => self.count_quiescent(visited, values, frontier));
         self.states = states;
-        self.findings.quiet += quiet?;
+        self.findings.quiescent += quiescent?;
         Ok(())
     }
 }
 
 impl Core<'_> {
-    fn run_in<W: Word + std::hash::Hash>(
+    fn run_at_width<W: Word + std::hash::Hash>(
         &mut self,
         visited: &mut Visited<W>,
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
-        to: Option<usize>,
-    ) -> Result<Option<Option<Ended>>, Halt> {
+        target: Option<usize>,
+    ) -> Result<Option<Option<SearchEnd>>, Halt> {
         let ends = |ended| Ok(Some(Some(ended)));
-        let mut room = BatchRoom::new(self.limits.states, None);
+        let mut scratch = BatchScratch::new(self.limits.states, None);
         let spills =
-            self.limits.spill.is_some() && self.limits.fingerprint.is_none() && to.is_none();
-        while self.at < visited.len() {
-            if *self.findings.levels.last().expect("a level") == self.at && self.at > 0 {
+            self.limits.spill.is_some() && self.limits.fingerprint.is_none() && target.is_none();
+        while self.cursor < visited.len() {
+            if *self.findings.levels.last().expect("a level") == self.cursor && self.cursor > 0 {
                 let depth = self.findings.levels.len() - 1;
-                tracing::debug!(depth, states = self.at, "a level is complete");
+                tracing::debug!(depth, states = self.cursor, "a level is complete");
             }
-            if self.findings.done(self.limits) {
-                return ends(Ended::Found);
+            if self.findings.is_done(self.limits) {
+                return ends(SearchEnd::Found);
             }
-            self.depth = self.findings.depth_of(self.at);
-            let mut end = self.level_end(self.at, visited.len()).min(self.at + BATCH);
-            if let Some(waypoint) = to {
-                let there =
-                    |at: &usize| values.is_at(waypoint, &ids_of(visited, visited.keys.get(*at)));
-                let there = (self.at..end).find(there);
-                match there {
-                    Some(at) if at == self.at && self.path_to(visited, at).is_none() => {
-                        let sentence = self.scenario.waypoints[waypoint].sentence;
-                        let why = format!(
-                            "the path to `{sentence}` cannot be rebuilt, because two states have \
+            self.depth = self.findings.depth_of(self.cursor);
+            let mut end = self.level_end(self.cursor, visited.len()).min(self.cursor + BATCH_LEN);
+            if let Some(waypoint) = target {
+                let at_waypoint = |index: &usize| {
+                    values.is_at(waypoint, &ids_of(visited, visited.keys.get(*index)))
+                };
+                let at_waypoint = (self.cursor..end).find(at_waypoint);
+                match at_waypoint {
+                    Some(index)
+                        if index == self.cursor && self.path_to(visited, index).is_none() =>
+                    {
+                        let description = self.scenario.waypoints[waypoint].sentence;
+                        let reason = format!(
+                            "the path to `{description}` cannot be rebuilt, because two states have \
                              the same fingerprint; use wider fingerprints, or none"
                         );
-                        return ends(Ended::Stopped(why, at));
+                        return ends(SearchEnd::Stopped(reason, index));
                     }
-                    Some(at) if at == self.at => return ends(Ended::Waypoint(at)),
-                    there => end = there.unwrap_or(end),
+                    Some(index) if index == self.cursor => return ends(SearchEnd::Waypoint(index)),
+                    at_waypoint => end = at_waypoint.unwrap_or(end),
                 }
             }
             if spills && self.is_full(visited, values) {
                 return Ok(Some(None));
             }
-            if let Some(why) = self.limit(visited, values, observer) {
-                return ends(Ended::Stopped(why, self.at));
+            if let Some(reason) = self.check_limits(visited, values, observer) {
+                return ends(SearchEnd::Stopped(reason, self.cursor));
             }
             if self.checkpoint_is_due(values, observer) {
                 self.store(visited)?;
                 self.save(values, observer)?;
             }
-            let late = !std::mem::replace(&mut self.late, visited.len() >= EARLY) && self.late;
+            let compact = !std::mem::replace(&mut self.compact, visited.len() >= COMPACT_THRESHOLD)
+                && self.compact;
             let before = visited.len();
-            if late || !self.take_batch(visited, values, end, &mut room)? {
+            if compact || !self.process_batch(visited, values, end, &mut scratch)? {
                 return Ok(None);
             }
-            let unreduced = self.stand_for.drain(..).map(usize::from).sum();
+            let unreduced = self.orbit_sizes.drain(..).map(usize::from).sum();
             self.count_states(before..visited.len(), unreduced);
         }
-        ends(match self.lost.take() {
-            _ if self.findings.done(self.limits) => Ended::Found,
-            Some(why) => Ended::Stopped(why, self.at),
-            None => Ended::Exhausted,
+        ends(match self.trace_error.take() {
+            _ if self.findings.is_done(self.limits) => SearchEnd::Found,
+            Some(reason) => SearchEnd::Stopped(reason, self.cursor),
+            None => SearchEnd::Exhausted,
         })
     }
 
     /// Expands the states from `self.at` to `end`, and stores their new successors. Returns `false`
     /// if the ids have outgrown the layout.
-    pub(super) fn take_batch<W: Word + std::hash::Hash>(
+    pub(super) fn process_batch<W: Word + std::hash::Hash>(
         &mut self,
         visited: &mut Visited<W>,
         values: &mut Values<'_>,
         end: usize,
-        room: &mut BatchRoom<'_, W>,
+        scratch: &mut BatchScratch<'_, W>,
     ) -> Result<bool, Halt> {
-        let fits = self.expand_batch(visited, values, end, room)?;
+        let fits = self.expand_batch(visited, values, end, scratch)?;
         if fits {
-            self.commit_batch(visited, values, room)?;
+            self.commit_batch(visited, values, scratch)?;
         }
         Ok(fits)
     }
@@ -389,25 +397,27 @@ impl Core<'_> {
         visited: &Visited<W>,
         values: &mut Values<'_>,
         end: usize,
-        room: &mut BatchRoom<'_, W>,
+        scratch: &mut BatchScratch<'_, W>,
     ) -> Result<bool, Halt> {
-        let (layout, bottom) = (&visited.layout, self.is_bottom(self.depth));
+        let (layout, at_max_depth) = (&visited.layout, self.is_max_depth(self.depth));
         let threads = self.threads(visited);
         // Successors outside the state constraint are subtracted from the transitions, so all must
         // be kept.
         let keeps_duplicates = self.scenario.has_global_constraint();
-        room.team.resize_with(parallel::parts(threads.count), || Worker::new(keeps_duplicates));
-        let (first, states, parts) = (self.at, end - self.at, room.team.len());
-        for (nth, worker) in room.team.iter_mut().enumerate() {
+        scratch
+            .workers
+            .resize_with(parallel::parts(threads.count), || Worker::new(keeps_duplicates));
+        let (first, states, parts) = (self.cursor, end - self.cursor, scratch.workers.len());
+        for (nth, worker) in scratch.workers.iter_mut().enumerate() {
             worker.begin(first + nth * states / parts..first + (nth + 1) * states / parts);
         }
-        let expand = |tables: &Tables, it: &mut Worker<W>| it.expand(tables, visited, bottom);
-        let fits = self.until_complete("expand", layout, values, room, threads, &expand)?;
-        if !fits || self.tables.forms.is_none() {
+        let expand = |tables: &Tables, it: &mut Worker<W>| it.expand(tables, visited, at_max_depth);
+        let fits = self.until_complete("expand", layout, values, scratch, threads, &expand)?;
+        if !fits || self.tables.symmetry.is_none() {
             return Ok(fits);
         }
-        room.team.iter_mut().for_each(Worker::begin_renaming);
-        self.until_complete("rename", layout, values, room, threads, &|tables, it| {
+        scratch.workers.iter_mut().for_each(Worker::begin_renaming);
+        self.until_complete("rename", layout, values, scratch, threads, &|tables, it| {
             it.rename(tables, layout)
         })
     }
@@ -420,11 +430,11 @@ impl Core<'_> {
         &mut self,
         visited: &mut Visited<W>,
         values: &Values<'_>,
-        room: &mut BatchRoom<'_, W>,
+        scratch: &mut BatchScratch<'_, W>,
     ) -> Result<(), String> {
-        let successors = room.team.iter().map(|it| it.candidates.keys.len()).sum();
-        let threads = self.threads(visited).for_items(successors, PARALLEL_FROM);
-        self.commit(visited, values, &mut room.team, room.most, threads)
+        let successors = scratch.workers.iter().map(|it| it.candidates.keys.len()).sum();
+        let threads = self.threads(visited).for_items(successors, PARALLEL_THRESHOLD);
+        self.commit(visited, values, &mut scratch.workers, scratch.max_states, threads)
     }
 
     /// Returns the number of threads that the search uses at its current size.
@@ -439,24 +449,26 @@ impl Core<'_> {
         phase: &str,
         layout: &Layout,
         values: &mut Values<'_>,
-        room: &mut BatchRoom<'_, W>,
+        scratch: &mut BatchScratch<'_, W>,
         threads: Threads,
         work: &(dyn Fn(&Tables, &mut Worker<W>) + Sync),
     ) -> Result<bool, Halt> {
         loop {
-            let (tables, team) = (&self.tables, &mut room.team);
-            let unfinished = team.iter().map(Worker::unfinished).sum();
-            let now = threads.for_items(unfinished, PARALLEL_FROM);
-            parallel::for_each(phase, now, &mut *team, &|_, worker| work(tables, worker));
-            let own: Vec<_> = team.iter().map(|worker| &worker.expander.misses).collect();
-            let all = room.peers.map(|peers| misses_of_all(peers, values, tables, &own));
+            let (tables, workers) = (&self.tables, &mut scratch.workers);
+            let unfinished = workers.iter().map(Worker::unfinished).sum();
+            let thread_count = threads.for_items(unfinished, PARALLEL_THRESHOLD);
+            parallel::for_each(phase, thread_count, &mut *workers, &|_, worker| {
+                work(tables, worker)
+            });
+            let own: Vec<_> = workers.iter().map(|worker| &worker.expander.misses).collect();
+            let all = scratch.peers.map(|peers| gather_misses(peers, values, tables, &own));
             let all = all.transpose()?;
             let lists = all.as_ref().map_or(own, |all| all.iter().collect());
             if lists.iter().all(|misses| misses.is_empty()) {
                 return Ok(true);
             }
             values.fill(&mut self.tables, &lists, threads)?;
-            if !layout.holds(values.counts()) {
+            if !layout.fits(values.counts()) {
                 return Ok(false);
             }
         }
@@ -469,51 +481,51 @@ impl Core<'_> {
     }
 
     /// Returns the reason to end the search, if a limit is reached.
-    fn limit<W: Word>(
+    fn check_limits<W: Word>(
         &mut self,
         visited: &Visited<W>,
         values: &Values<'_>,
         observer: &mut dyn Observer,
     ) -> Option<String> {
         let states = visited.len();
-        if let Some(why) = self.lost.clone().or_else(|| self.out_of_room(states)) {
-            return Some(why);
+        if let Some(reason) = self.trace_error.clone().or_else(|| self.check_state_limit(states)) {
+            return Some(reason);
         }
-        if visited.numbers() >= MOST_IN_MEMORY {
+        if visited.id_count() >= MAX_IN_MEMORY {
             return Some("too many states for 32-bit state numbers".to_string());
         }
-        if let Some(most) = self.limits.bytes
-            && let (keys, tables) = self.bytes_soon(visited, values)
-            && keys + tables > most
+        if let Some(max) = self.limits.bytes
+            && let (keys, tables) = self.projected_bytes(visited, values)
+            && keys + tables > max
         {
             return Some(self.out_of_memory());
         }
-        self.show(observer, self.at..states)
+        self.report_progress(observer, self.cursor..states)
     }
 
     /// Returns the reason to end the search, if `states` has reached the state limit.
-    pub(super) fn out_of_room(&self, states: usize) -> Option<String> {
-        let most = self.limits.states.filter(|most| states >= *most)?;
-        Some(format!("state limit reached: {} allowed", pluralize(most, "state")))
+    pub(super) fn check_state_limit(&self, states: usize) -> Option<String> {
+        let max = self.limits.states.filter(|max| states >= *max)?;
+        Some(format!("state limit reached: {} allowed", pluralize(max, "state")))
     }
 
     pub(super) fn out_of_memory(&self) -> String {
-        let why = self.limits.out_of_memory(usize::MAX);
-        why.unwrap_or_else(|| "too many states for 32-bit state numbers".to_string())
+        let reason = self.limits.out_of_memory(usize::MAX);
+        reason.unwrap_or_else(|| "too many states for 32-bit state numbers".to_string())
     }
 
-    /// Reports progress, with `waiting` as the frontier. Returns the observer's reason to end the
+    /// Reports progress, with `frontier` as the frontier. Returns the observer's reason to end the
     /// search, if any.
-    pub(super) fn show(
+    pub(super) fn report_progress(
         &self,
         observer: &mut dyn Observer,
-        waiting: Range<usize>,
+        frontier: Range<usize>,
     ) -> Option<String> {
         observer.look(&Progress::Exploring {
-            states: waiting.end,
-            transitions: self.findings.transitions + self.counted.transitions,
+            states: frontier.end,
+            transitions: self.findings.transitions + self.counts.transitions,
             depth: self.depth,
-            frontier: waiting.len(),
+            frontier: frontier.len(),
             levels: &self.findings.levels,
             deepest: self.scenario.depth,
         })
@@ -521,24 +533,24 @@ impl Core<'_> {
 
     /// Returns the sizes of the states and of the tables in bytes after the next few batches. It
     /// looks ahead because the index grows in large steps.
-    pub(super) fn bytes_soon<W: Word>(
+    pub(super) fn projected_bytes<W: Word>(
         &mut self,
         visited: &Visited<W>,
         values: &Values<'_>,
     ) -> (usize, usize) {
         // Measuring the tables is slow, so it is repeated only after the search has grown.
         let (states, _) = self.measured;
-        if visited.len() >= states + states / MEASURED_BY {
+        if visited.len() >= states + states / REMEASURE_DIVISOR {
             self.measured = (visited.len(), self.bytes() + values.bytes());
         }
         let (_, tables) = self.measured;
-        (visited.bytes_with(8 * BATCH), tables + tables / MEASURED_BY)
+        (visited.bytes_with(8 * BATCH_LEN), tables + tables / REMEASURE_DIVISOR)
     }
 
     /// Returns whether `depth` is at the depth bound, where states are only checked for enabled
     /// steps.
-    pub(super) fn is_bottom(&self, depth: u32) -> bool {
-        self.scenario.depth.is_some_and(|most| depth >= most)
+    pub(super) fn is_max_depth(&self, depth: u32) -> bool {
+        self.scenario.depth.is_some_and(|max| depth >= max)
     }
 
     /// Returns the approximate size in bytes, excluding the states and the values.

@@ -3,9 +3,9 @@
 /// A table entry that expansion needs, and that is not filled in yet.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Miss {
-    /// The actions of a slot, with the outcomes of those that `ledger` certainly allows. If it is
+    /// The actions of a slot, with the outcomes of those that `usage` certainly allows. If it is
     /// [`UNKNOWN`](super::tables::UNKNOWN), no handler is called.
-    Actions { node: u8, slot: u32, ledger: u32 },
+    Actions { node: u8, slot: u32, usage: u32 },
     /// The action of an input at a slot.
     Input { node: u8, slot: u32, input: u32 },
     /// The outcomes of an action.
@@ -15,16 +15,16 @@ pub(super) enum Miss {
     /// The slot after a batch of messages arrives.
     Arrival { node: u8, slot: u32, batch: u32 },
     /// The image of a slot under a renaming.
-    Renamed { node: u8, slot: u32, by: u16 },
+    Renamed { node: u8, slot: u32, renaming: u16 },
     /// The budget usage after a cost.
-    Cost { ledger: u32, cost: u32 },
+    Cost { usage: u32, cost: u32 },
     /// The monitors after an observation.
-    Observed { watches: u32, observed: u32 },
+    Observed { monitors: u32, observed: u32 },
     /// Whether an input is offered at a node. The state's slots start at `slots` in
     /// [`Misses::slots`].
-    Offer { node: u8, input: u32, slots: u32 },
+    InputGuard { node: u8, input: u32, slots: u32 },
     /// The images of a ledger under all renamings.
-    Ledger { ledger: u32 },
+    Usage { usage: u32 },
     /// The renamings that sort nodes whose kinds compare as in `pattern`.
     Order { pattern: u32 },
 }
@@ -36,7 +36,7 @@ pub(super) struct Misses {
     by_node: Vec<Vec<Miss>>,
     /// The misses in the tables that all nodes share.
     pub(super) shared: Vec<Miss>,
-    /// The slots of the states that have a [`Miss::Offer`].
+    /// The slots of the states that have a [`Miss::InputGuard`].
     pub(super) slots: Vec<u32>,
 }
 
@@ -51,19 +51,19 @@ impl Misses {
             | Miss::Renamed { node, .. } => self.of_node_mut(node.into()).push(miss),
             Miss::Cost { .. }
             | Miss::Observed { .. }
-            | Miss::Offer { .. }
-            | Miss::Ledger { .. }
+            | Miss::InputGuard { .. }
+            | Miss::Usage { .. }
             | Miss::Order { .. } => self.shared.push(miss),
         }
     }
 
-    /// Adds a [`Miss::Offer`] in the state with these slots.
-    pub(super) fn push_offer(&mut self, node: u8, input: u32, slots: &[u32]) {
+    /// Adds a [`Miss::InputGuard`] in the state with these slots.
+    pub(super) fn push_input_guard(&mut self, node: u8, input: u32, slots: &[u32]) {
         if !self.slots.ends_with(slots) {
             self.slots.extend_from_slice(slots);
         }
         let slots = (self.slots.len() - slots.len()) as u32;
-        self.push(Miss::Offer { node, input, slots });
+        self.push(Miss::InputGuard { node, input, slots });
     }
 
     /// Replaces the misses in the tables of a node.

@@ -17,8 +17,8 @@
 //!   selects their width, and [`frontier`] keeps unexpanded keys when only fingerprints are stored.
 //! - [`check`]: which states need their invariants and goals evaluated.
 //! - [`step_check`]: checking refinement mappings on every step.
-//! - [`level`]: expanding a level in batches; [`team`] and [`candidates`]: the parts of a batch;
-//!   [`merge`]: committing a batch.
+//! - [`level`]: expanding a level in batches; [`worker`] and [`candidates`]: the parts of a batch;
+//!   [`commit`]: committing a batch.
 //! - [`trace`]: rebuilding a trace.
 //! - [`symmetry`]: symmetry reduction and its proof.
 //! - [`obsolete_messages`]: discarding obsolete messages, and its proof.
@@ -31,6 +31,7 @@
 mod calls;
 mod candidates;
 mod check;
+mod commit;
 mod coverage;
 mod expand;
 mod fill;
@@ -41,7 +42,6 @@ mod interned;
 mod key;
 pub(super) mod large;
 mod level;
-mod merge;
 mod misses;
 mod node_values;
 mod obsolete_messages;
@@ -52,13 +52,13 @@ mod sleep;
 mod step_check;
 mod symmetry;
 mod tables;
-mod team;
 mod templates;
 mod trace;
 mod tree;
 mod values;
 mod visited;
 mod wide;
+mod worker;
 
 use crate::explore::findings;
 use crate::explore::{Exploration, Limits, ObsoleteMessages, reference};
@@ -81,10 +81,10 @@ pub(super) fn explore(
 ) -> Result<Exploration, String> {
     // This call also resets the record of what the protocol has learned.
     if scenario.protocol.learns().is_none() {
-        return once(scenario, limits, observer);
+        return explore_once(scenario, limits, observer);
     }
     loop {
-        let explored = once(scenario, limits, observer)?;
+        let explored = explore_once(scenario, limits, observer)?;
         for found in &explored.found {
             // States were merged, so this replay is the first time that the trace runs as a whole.
             replay(scenario, &found.trace, Some(&found.invariant));
@@ -97,7 +97,7 @@ pub(super) fn explore(
     }
 }
 
-fn once(
+fn explore_once(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
@@ -112,34 +112,40 @@ fn once(
     if limits.plain {
         return reference::explore(scenario, limits, observer);
     }
-    let is_asked = !limits.alike.is_empty();
-    let search = if is_asked { symmetry::explore_declared_symmetry } else { symmetry::explored };
+    let is_declared = !limits.alike.is_empty();
+    let search = if is_declared {
+        symmetry::explore_declared_symmetry
+    } else {
+        symmetry::explore_detected_symmetry
+    };
     let mut explored = match search(scenario, limits, observer) {
         Ok(explored) => explored,
-        Err(why) if limits.needs_keys() => return Err(large::needs_keys(&why)),
-        Err(why) => {
+        Err(reason) if limits.needs_packed_search() => {
+            return Err(large::unsupported_error(&reason));
+        }
+        Err(reason) => {
             let mut explored = reference::explore(scenario, limits, observer)?;
-            explored.searched.fallback = Some(why);
+            explored.searched.fallback = Some(reason);
             if limits.coverage && scenario.has_refinement(RefinementKind::State) {
                 // Only the packed search collects coverage, which those checks do not affect.
                 let mut rest = scenario.clone();
                 rest.invariants.retain(|it| it.refinement() != Some(RefinementKind::State));
                 let limits = Limits { states: Some(explored.states + 1), ..limits.clone() };
-                explored.coverage = once(&rest, &limits, observer)?.coverage;
+                explored.coverage = explore_once(&rest, &limits, observer)?.coverage;
             }
             return Ok(explored);
         }
     };
-    let ObsoleteMessages::Refuted { why } = &explored.searched.dead_mail else {
+    let ObsoleteMessages::Refuted { why: reason } = &explored.searched.dead_mail else {
         return Ok(explored);
     };
-    let why = why.clone();
+    let reason = reason.clone();
     let violated = matches!(explored.verdict, Verdict::Violated { .. });
     if scenario.bug.is_some() || violated {
         // Either the bug may be what makes the claim false, or the trace may not be the shortest.
         let full = Limits { full: true, ..limits.clone() };
-        explored = once(scenario, &full, observer)?;
-        explored.searched.dead_mail = ObsoleteMessages::Refuted { why };
+        explored = explore_once(scenario, &full, observer)?;
+        explored.searched.dead_mail = ObsoleteMessages::Refuted { why: reason };
         return Ok(explored);
     }
     let covered = format!(
@@ -148,23 +154,23 @@ fn once(
         pluralize(explored.transitions, "transition")
     );
     explored.amend(|evidence| {
-        evidence.omitted.insert(0, Omission::UnsoundReduction(why));
+        evidence.omitted.insert(0, Omission::UnsoundReduction(reason));
         evidence.covered = covered;
     });
     explored.exhausted = false;
     Ok(explored)
 }
 
-/// Returns a path through a scenario's waypoints; see [`way`](super::way).
-pub(super) fn way(
+/// Returns a path through a scenario's waypoints; see [`path`](super::path).
+pub(super) fn path(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Vec<AnyStep>, String> {
     if !limits.plain
-        && let Ok(way) = findings::way::<Packed<'_>>(scenario, limits, observer)
+        && let Ok(path) = findings::path::<Packed<'_>>(scenario, limits, observer)
     {
-        return way;
+        return path;
     }
     reference::path_to(scenario, limits, observer)
 }

@@ -20,7 +20,7 @@ use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyProtocol, Any
 
 /// Returns why obsolete messages must be kept in this scenario, if something other than their
 /// receiver depends on them.
-pub(super) fn must_stay(scenario: &AnyScenario) -> Option<&'static str> {
+pub(super) fn reason_to_keep(scenario: &AnyScenario) -> Option<&'static str> {
     let reasons = [
         (scenario.links == Links::Fifo, "on FIFO links they delay other messages"),
         (!scenario.patience.is_empty(), "timers wait for messages in flight"),
@@ -31,67 +31,68 @@ pub(super) fn must_stay(scenario: &AnyScenario) -> Option<&'static str> {
         (scenario.quiescent_invariant().is_some(), "an invariant applies to quiescent states"),
         (!scenario.waypoints.is_empty(), "the search uses waypoints"),
     ];
-    reasons.into_iter().find_map(|(stays, why)| stays.then_some(why))
+    reasons.into_iter().find_map(|(applies, reason)| applies.then_some(reason))
 }
 
 /// Proves that the discarded messages were obsolete, or reports where the claim fails.
-pub(super) fn proved(values: &Values<'_>) -> ObsoleteMessages {
-    let letters = values.places.iter().map(|place| place.discarded.len()).sum::<usize>();
-    if letters == 0 {
+pub(super) fn prove_obsolete(values: &Values<'_>) -> ObsoleteMessages {
+    let envelopes = values.nodes.iter().map(|node_data| node_data.discarded.len()).sum::<usize>();
+    if envelopes == 0 {
         return ObsoleteMessages::None;
     }
     let mut checks = 0;
-    for at in 0..values.places.len() {
-        match proved_at(values, at) {
-            Ok(more) => checks += more,
-            Err(why) => return ObsoleteMessages::Refuted { why },
+    for index in 0..values.nodes.len() {
+        match prove_node(values, index) {
+            Ok(additional) => checks += additional,
+            Err(reason) => return ObsoleteMessages::Refuted { why: reason },
         }
     }
     if checks == 0 {
-        let why = "nothing could be checked".to_string();
-        return ObsoleteMessages::Refuted { why };
+        let reason = "nothing could be checked".to_string();
+        return ObsoleteMessages::Refuted { why: reason };
     }
-    ObsoleteMessages::Forgotten { letters, checks }
+    ObsoleteMessages::Forgotten { letters: envelopes, checks }
 }
 
 /// Proves the claims of one node. Returns the number of checks, or the claim that fails.
-fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
-    let (place, me) = (&values.places[at], NodeId::at(at));
-    if place.discarded.is_empty() {
+fn prove_node(values: &Values<'_>, index: usize) -> Result<u64, String> {
+    let (node_data, me) = (&values.nodes[index], NodeId::at(index));
+    if node_data.discarded.is_empty() {
         return Ok(0);
     }
     let protocol = &values.scenario.protocol;
     let mut out = values.scenario.outbox();
     let mut checks = 0;
     // By local state: a bit for each discarded message, set if it is claimed obsolete there.
-    let mut claims: Vec<Vec<u64>> = Vec::with_capacity(place.locals.len());
-    for node in place.locals.iter() {
-        let mut claimed = vec![0; place.discarded.len().div_ceil(64)];
-        for (number, &letter) in place.discarded.iter().enumerate() {
-            let letter = place.letter(letter);
+    let mut claims: Vec<Vec<u64>> = Vec::with_capacity(node_data.locals.len());
+    for node in node_data.locals.iter() {
+        let mut claimed = vec![0; node_data.discarded.len().div_ceil(64)];
+        for (bit, &envelope) in node_data.discarded.iter().enumerate() {
+            let envelope = node_data.envelope(envelope);
             checks += 1;
-            if protocol.ignores(me, &node.state, letter.from, &letter.message) {
-                claimed[number / 64] |= 1_u64 << (number % 64);
-                if node.can_receive(protocol, me, letter.from, &letter.message) {
-                    let (from, message) = (letter.from, letter.message.clone());
-                    let what = AnyOccurrence::Message { from, message };
-                    does_nothing(protocol, me, node, what, &mut out)?;
+            if protocol.ignores(me, &node.state, envelope.from, &envelope.message) {
+                claimed[bit / 64] |= 1_u64 << (bit % 64);
+                if node.can_receive(protocol, me, envelope.from, &envelope.message) {
+                    let (from, message) = (envelope.from, envelope.message.clone());
+                    let cause = AnyOccurrence::Message { from, message };
+                    check_no_effect(protocol, me, node, cause, &mut out)?;
                 }
             }
         }
         claims.push(claimed);
     }
-    let calls = &values.calls[at];
+    let calls = &values.calls[index];
     for (before, claimed) in claims.iter().enumerate() {
-        for (what, range) in calls.known.row(before as u32) {
+        for (cause, range) in calls.cache.row(before as u32) {
             let (first, count) = calls.ranges[range as usize];
-            for answer in &calls.answers[first as usize..(first + count) as usize] {
+            for result in &calls.results[first as usize..(first + count) as usize] {
                 checks += 1;
-                let kept = &claims[answer.local as usize];
+                let kept = &claims[result.local as usize];
                 let lost = |(old, new): (&u64, &u64)| old & !new != 0;
-                if !answer.panicked() && claimed.iter().zip(kept).any(lost) {
-                    let step = values.seen_step(me, what);
-                    let (old, new) = (place.local(before as u32), place.local(answer.local));
+                if !result.panicked() && claimed.iter().zip(kept).any(lost) {
+                    let step = values.step_for(me, cause);
+                    let (old, new) =
+                        (node_data.local(before as u32), node_data.local(result.local));
                     return Err(format!(
                         "{me} ignores a message in {:?}, but after `{step}` no longer does, in \
                          {:?}",
@@ -105,26 +106,26 @@ fn proved_at(values: &Values<'_>, at: usize) -> Result<u64, String> {
 }
 
 /// Checks that delivering a message that is claimed obsolete has no effect.
-fn does_nothing(
+fn check_no_effect(
     protocol: &AnyProtocol,
     me: NodeId,
     node: &Shared<AnyNode>,
-    what: AnyOccurrence,
+    cause: AnyOccurrence,
     out: &mut AnyOutbox,
 ) -> Result<(), String> {
-    let AnyOccurrence::Message { from, message } = &what else {
+    let AnyOccurrence::Message { from, message } = &cause else {
         unreachable!("only messages are discarded");
     };
-    let said = format!("{message:?} from {from}");
+    let description = format!("{message:?} from {from}");
     out.choices.chooser = Chooser::Script(Vec::new());
     let mut after = AnyNode::clone(node);
-    let came = after.try_handle(protocol, me, what, out);
+    let result = after.try_handle(protocol, me, cause, out);
     let silent = out.sends.is_empty() && out.events.is_empty() && out.choices.recorded.is_empty();
-    if came.is_ok() && silent && after == **node {
+    if result.is_ok() && silent && after == **node {
         return Ok(());
     }
     Err(format!(
-        "{me} does not ignore {said} in {:?}, although Protocol::ignores says so",
+        "{me} does not ignore {description} in {:?}, although Protocol::ignores says so",
         node.state
     ))
 }

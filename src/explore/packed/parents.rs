@@ -8,7 +8,7 @@
 #[derive(Debug, Default)]
 pub(super) struct Parents {
     /// The number of initial states.
-    first: usize,
+    initial: usize,
     bits: Vec<u64>,
     len: usize,
     /// The number of expanded states, which is the number of zero bits.
@@ -16,9 +16,9 @@ pub(super) struct Parents {
 }
 
 impl Parents {
-    /// Creates it for a search with `first` initial states.
-    pub(super) fn of_search(first: usize) -> Parents {
-        Parents { first, ..Parents::default() }
+    /// Creates it for a search with `initial` initial states.
+    pub(super) fn new(initial: usize) -> Parents {
+        Parents { initial, ..Parents::default() }
     }
 
     /// Records that the next expanded state had `children` new successors.
@@ -34,11 +34,11 @@ impl Parents {
     }
 
     /// Appends the children of the next expanded states.
-    pub(super) fn append(&mut self, later: &Parents) {
-        for (word, &bits) in later.bits.iter().enumerate() {
-            self.add_bits(bits, (later.len - word * 64).min(64));
+    pub(super) fn append(&mut self, other: &Parents) {
+        for (word, &bits) in other.bits.iter().enumerate() {
+            self.add_bits(bits, (other.len - word * 64).min(64));
         }
-        self.expanded += later.expanded;
+        self.expanded += other.expanded;
     }
 
     /// Removes all expanded states.
@@ -49,26 +49,26 @@ impl Parents {
 
     /// Records the parent of the next new state.
     pub(super) fn add_child_of(&mut self, parent: usize) {
-        self.go_to(parent);
+        self.advance_to(parent);
         self.add_bits(1, 1);
     }
 
     /// Records that the states before `state` have no more children.
-    pub(super) fn go_to(&mut self, state: usize) {
+    pub(super) fn advance_to(&mut self, state: usize) {
         (self.expanded..state).for_each(|_| self.push(0));
     }
 
     /// Returns the parent of each state from `state` on, with 0 for initial states.
     pub(super) fn starting_at(&self, state: usize) -> impl Iterator<Item = usize> {
-        let (mut word, mut children, passed) = (0, 0, state.saturating_sub(self.first));
+        let (mut word, mut children, skipped) = (0, 0, state.saturating_sub(self.initial));
         while let Some(ones) = self.bits.get(word).map(|bits| bits.count_ones() as usize)
-            && children + ones <= passed
+            && children + ones <= skipped
         {
             (word, children) = (word + 1, children + ones);
         }
-        let ones = (word * 64..self.len).filter(|at| self.bits[at / 64] >> (at % 64) & 1 == 1);
-        let parents = ones.zip(children..).map(|(at, ones_before)| at - ones_before);
-        (state..self.first).map(|_| 0).chain(parents.skip(passed - children))
+        let ones = (word * 64..self.len).filter(|pos| self.bits[pos / 64] >> (pos % 64) & 1 == 1);
+        let parents = ones.zip(children..).map(|(pos, ones_before)| pos - ones_before);
+        (state..self.initial).map(|_| 0).chain(parents.skip(skipped - children))
     }
 
     /// Appends the lowest `count` bits of a word, from 1 to 64. Its other bits are zero.
@@ -91,22 +91,22 @@ impl Parents {
     ///
     /// It scans the bits once, whatever the length of the path.
     pub(super) fn path_to(&self, state: usize) -> Vec<usize> {
-        let mut way = vec![state];
+        let mut path = vec![state];
         // The zeros before a child's one count the states expanded before its parent.
         let mut parent = self.expanded;
-        let mut child = self.first - 1 + self.len - self.expanded;
-        for at in (0..self.len).rev() {
-            if self.bits[at / 64] >> (at % 64) & 1 == 0 {
+        let mut child = self.initial - 1 + self.len - self.expanded;
+        for pos in (0..self.len).rev() {
+            if self.bits[pos / 64] >> (pos % 64) & 1 == 0 {
                 parent -= 1;
                 continue;
             }
-            if way.last() == Some(&child) {
-                way.push(parent);
+            if path.last() == Some(&child) {
+                path.push(parent);
             }
             child -= 1;
         }
-        way.reverse();
-        way
+        path.reverse();
+        path
     }
 
     /// Returns the size in bytes.
@@ -123,23 +123,23 @@ mod tests {
     fn paths_lead_through_the_parents_that_were_pushed() {
         // By state: the number of its children.
         let children = [3, 0, 2, 70, 1, 0, 0, 5, 1];
-        for first in [1, 2, 5, 60] {
-            let mut parents = Parents::of_search(first);
-            let mut parent_of = vec![0; first];
+        for initial in [1, 2, 5, 60] {
+            let mut parents = Parents::new(initial);
+            let mut parent_of = vec![0; initial];
             for (state, &count) in children.iter().enumerate() {
-                let mut later = Parents::default();
-                later.push(count);
-                parents.append(&later);
+                let mut other = Parents::default();
+                other.push(count);
+                parents.append(&other);
                 parent_of.extend((0..count).map(|_| state));
             }
             for state in 0..parent_of.len() {
                 assert_eq!(parents.starting_at(state).collect::<Vec<_>>(), parent_of[state..]);
                 let mut expected = vec![state];
-                while let Some(&at) = expected.last().filter(|&&at| at >= first) {
-                    expected.push(parent_of[at]);
+                while let Some(&pos) = expected.last().filter(|&&pos| pos >= initial) {
+                    expected.push(parent_of[pos]);
                 }
                 expected.reverse();
-                assert_eq!(parents.path_to(state), expected, "the path to {state} of {first}");
+                assert_eq!(parents.path_to(state), expected, "the path to {state} of {initial}");
             }
         }
     }

@@ -13,48 +13,48 @@ pub(super) struct Rows {
 
 /// A partial function of two ids, of which the second is usually small.
 #[derive(Default, Debug, Hash)]
-pub(super) struct Slim {
-    /// By row, for the first [`Slim::WIDE`] columns: the value, or [`Slim::NONE`].
+pub(super) struct DenseRows {
+    /// By row, for the first [`DenseRows::DENSE_COLUMNS`] columns: the value, or [`DenseRows::NONE`].
     dense: Vec<u32>,
-    others: Rows,
+    overflow: Rows,
 }
 
-impl Slim {
+impl DenseRows {
     /// The number of columns that are stored densely.
-    const WIDE: u32 = 16;
+    const DENSE_COLUMNS: u32 = 16;
     /// Marks an unknown value.
     const NONE: u32 = u32::MAX;
 
-    fn place(row: u32, column: u32) -> usize {
-        row as usize * Slim::WIDE as usize + column as usize
+    fn offset(row: u32, column: u32) -> usize {
+        row as usize * DenseRows::DENSE_COLUMNS as usize + column as usize
     }
 
     /// Returns the value at a position, if it is known.
     #[inline]
     pub(super) fn get(&self, row: u32, column: u32) -> Option<u32> {
-        if column >= Slim::WIDE {
-            return self.others.get(row, column);
+        if column >= DenseRows::DENSE_COLUMNS {
+            return self.overflow.get(row, column);
         }
-        let value = *self.dense.get(Slim::place(row, column))?;
-        (value != Slim::NONE).then_some(value)
+        let value = *self.dense.get(DenseRows::offset(row, column))?;
+        (value != DenseRows::NONE).then_some(value)
     }
 
     /// Stores the value at a position that has none.
     pub(super) fn put(&mut self, row: u32, column: u32, value: u32) {
-        if column >= Slim::WIDE {
-            return self.others.put(row, column, value);
+        if column >= DenseRows::DENSE_COLUMNS {
+            return self.overflow.put(row, column, value);
         }
-        assert_ne!(value, Slim::NONE, "this value marks an unknown entry");
-        let at = Slim::place(row, column);
-        if self.dense.len() <= at {
-            self.dense.resize(Slim::place(row + 1, 0), Slim::NONE);
+        assert_ne!(value, DenseRows::NONE, "this value marks an unknown entry");
+        let index = DenseRows::offset(row, column);
+        if self.dense.len() <= index {
+            self.dense.resize(DenseRows::offset(row + 1, 0), DenseRows::NONE);
         }
-        self.dense[at] = value;
+        self.dense[index] = value;
     }
 
     /// Returns the size in bytes.
     pub(super) fn bytes(&self) -> usize {
-        self.dense.capacity() * 4 + self.others.bytes()
+        self.dense.capacity() * 4 + self.overflow.bytes()
     }
 }
 
@@ -77,7 +77,7 @@ pub(super) struct RowSpan {
 }
 
 /// The log2 of a row's initial size.
-const FIRST_BITS: u32 = 1;
+const INITIAL_BITS: u32 = 1;
 
 impl RowSpan {
     fn new(first: u32, len: u32, bits: u32) -> RowSpan {
@@ -104,16 +104,16 @@ impl Cells {
             return None;
         }
         let cells = &self.cells[row.first as usize..][..1 << bits];
-        let mut at = home(column, bits);
+        let mut index = home(column, bits);
         loop {
-            let cell = cells[at & (cells.len() - 1)];
+            let cell = cells[index & (cells.len() - 1)];
             if (cell >> 32) as u32 == column + 1 {
                 return Some(cell as u32);
             }
             if cell == 0 {
                 return None;
             }
-            at += 1;
+            index += 1;
         }
     }
 
@@ -122,9 +122,9 @@ impl Cells {
         assert!(self.get(*row, column).is_none(), "each entry is written once");
         let (len, bits) = (row.len(), row.bits());
         if bits == 0 {
-            *row = RowSpan::new(self.room(FIRST_BITS), 0, FIRST_BITS);
+            *row = RowSpan::new(self.allocate(INITIAL_BITS), 0, INITIAL_BITS);
         } else if (len + 1) * 4 > (1 << bits) * 3 {
-            *row = self.grown(*row);
+            *row = self.grow(*row);
         }
         self.insert(*row, u64::from(column + 1) << 32 | u64::from(value));
         *row = RowSpan::new(row.first, len + 1, row.bits());
@@ -145,18 +145,18 @@ impl Cells {
 
     fn insert(&mut self, row: RowSpan, cell: u64) {
         let mask = (1_usize << row.bits()) - 1;
-        let mut at = home((cell >> 32) as u32 - 1, row.bits());
-        while self.cells[row.first as usize + (at & mask)] != 0 {
-            at += 1;
+        let mut index = home((cell >> 32) as u32 - 1, row.bits());
+        while self.cells[row.first as usize + (index & mask)] != 0 {
+            index += 1;
         }
-        self.cells[row.first as usize + (at & mask)] = cell;
+        self.cells[row.first as usize + (index & mask)] = cell;
     }
 
     /// Moves a row to twice as many cells, and frees the old ones.
-    fn grown(&mut self, old: RowSpan) -> RowSpan {
-        let new = RowSpan::new(self.room(old.bits() + 1), old.len(), old.bits() + 1);
-        for at in old.first..old.first + (1 << old.bits()) {
-            let cell = std::mem::take(&mut self.cells[at as usize]);
+    fn grow(&mut self, old: RowSpan) -> RowSpan {
+        let new = RowSpan::new(self.allocate(old.bits() + 1), old.len(), old.bits() + 1);
+        for index in old.first..old.first + (1 << old.bits()) {
+            let cell = std::mem::take(&mut self.cells[index as usize]);
             if cell != 0 {
                 self.insert(new, cell);
             }
@@ -166,7 +166,7 @@ impl Cells {
     }
 
     /// Allocates `2^bits` empty cells.
-    fn room(&mut self, bits: u32) -> u32 {
+    fn allocate(&mut self, bits: u32) -> u32 {
         if let Some(first) = self.free[bits as usize].pop() {
             return first;
         }
@@ -214,7 +214,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     #[test]
-    fn it_answers_what_was_noted_and_nothing_else() {
+    fn rows_behave_like_a_map() {
         let mut rows = Rows::default();
         let mut known = BTreeMap::new();
         // A fixed pseudorandom sequence that fills some rows far more than others.
@@ -239,21 +239,21 @@ mod tests {
     }
 
     #[test]
-    fn a_slim_function_knows_small_columns_and_large_ones() {
-        let mut slim = Slim::default();
-        let places = [(0, 0), (3, 15), (3, 16), (1, 1_000), (7, 2)];
-        for (value, (row, column)) in places.into_iter().enumerate() {
-            assert_eq!(slim.get(row, column), None);
-            slim.put(row, column, value as u32);
+    fn dense_rows_store_small_and_large_columns() {
+        let mut dense = DenseRows::default();
+        let positions = [(0, 0), (3, 15), (3, 16), (1, 1_000), (7, 2)];
+        for (value, (row, column)) in positions.into_iter().enumerate() {
+            assert_eq!(dense.get(row, column), None);
+            dense.put(row, column, value as u32);
         }
-        for (value, (row, column)) in places.into_iter().enumerate() {
-            assert_eq!(slim.get(row, column), Some(value as u32));
+        for (value, (row, column)) in positions.into_iter().enumerate() {
+            assert_eq!(dense.get(row, column), Some(value as u32));
         }
-        assert_eq!([slim.get(3, 14), slim.get(900, 3), slim.get(7, 1_000)], [None; 3]);
+        assert_eq!([dense.get(3, 14), dense.get(900, 3), dense.get(7, 1_000)], [None; 3]);
     }
 
     #[test]
-    fn outgrown_rows_are_used_again() {
+    fn freed_rows_are_reused() {
         let mut rows = Rows::default();
         for column in 0..1_000 {
             rows.put(0, column, column);

@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::explore::findings::{Ended, Findings, Search};
-use crate::explore::packed::check::goals_of_nodes;
-use crate::explore::packed::coverage::covered;
+use crate::explore::findings::{Findings, Search, SearchEnd};
+use crate::explore::packed::check::node_goals;
+use crate::explore::packed::coverage::report;
 use crate::explore::packed::level::{Core, Halt};
-use crate::explore::packed::obsolete_messages::{must_stay, proved};
+use crate::explore::packed::obsolete_messages::{prove_obsolete, reason_to_keep};
 use crate::explore::packed::symmetry;
-use crate::explore::packed::trace::StepNumbers;
+use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
 use crate::explore::{Limits, ObsoleteMessages, SearchStats, Symmetry};
 use crate::observer::Observer;
@@ -35,7 +35,7 @@ pub(super) struct Packed<'a> {
     /// The initial choices of each start.
     starts: Vec<Vec<AnyStep>>,
     /// The steps before the search begins.
-    way: Vec<AnyStep>,
+    prefix: Vec<AnyStep>,
     /// Why the checkpoint was refused, if it was.
     refused: Option<String>,
 }
@@ -44,7 +44,7 @@ impl<'a> Search<'a> for Packed<'a> {
     fn begin(
         scenario: &'a AnyScenario,
         limits: &'a Limits,
-        way: &[AnyStep],
+        prefix: &[AnyStep],
     ) -> Result<Self, String> {
         if scenario.timers.len() > 240 {
             return Err("it has more than 240 rules for timers".to_string());
@@ -52,30 +52,30 @@ impl<'a> Search<'a> for Packed<'a> {
         if scenario.has_refinement(RefinementKind::Actions) {
             return Err("a refinement observes the actions of a transition system".to_string());
         }
-        if scenario.maps_states() && limits.needs_keys() {
+        if scenario.maps_states() && limits.needs_packed_search() {
             return Err("a refinement mapping is checked in a single process".to_string());
         }
         // It replaces a state with an equal one, which may differ in a part that `Eq` ignores.
         if scenario.has_refinement(RefinementKind::State) {
             return Err("a check reads the states of a transition system's steps".to_string());
         }
-        let discards = !limits.full && must_stay(scenario).is_none();
+        let discards = !limits.full && reason_to_keep(scenario).is_none();
         let (mut values, mut tables) = Values::new(scenario, discards);
         let mut findings = Findings::new(scenario);
-        let (mut starts, mut first, mut all_reached) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut starts, mut initial, mut all_reached) = (Vec::new(), Vec::new(), Vec::new());
         let mut known = BTreeSet::new();
-        let goals = goals_of_nodes(scenario);
-        for Start { steps, state: here, observations: shown, in_constraint: within } in
-            Start::of_search(scenario, way)
+        let goals = node_goals(scenario);
+        for Start { steps, state, observations: shown, in_constraint: within } in
+            Start::of_search(scenario, prefix)
         {
             // There is no state to pack.
-            if here.world.nodes.is_empty() {
+            if state.world.nodes.is_empty() {
                 return Err("a node panics as it starts".to_string());
             }
-            let begun = [StepNumbers::begun(starts.len())];
+            let start_step = [PackedStep::start(starts.len())];
             starts.push(steps);
-            findings.note(0, &shown);
-            findings.begin_with(here.violations(scenario, None), &begun);
+            findings.record(0, &shown);
+            findings.record_initial(state.violations(scenario, None), &start_step);
             if !within {
                 findings.cut.insert(Bound::Boundary);
                 continue;
@@ -85,50 +85,64 @@ impl<'a> Search<'a> for Packed<'a> {
                 .boundary
                 .as_ref()
                 .is_some_and(|it| matches!(it.within, ConstraintPredicate::Nodes(_)))
-                && !scenario.includes(&here.world)
+                && !scenario.includes(&state.world)
             {
                 return Err("it starts outside the constraint on nodes".to_string());
             }
-            let (reached, panics) = reached(scenario, &here, &goals);
+            let (reached, panics) = reached(scenario, &state, &goals);
             all_reached.extend(reached);
-            findings.begin_with(panics, &begun);
-            let ids = values.ids_of(&mut tables, &here);
+            findings.record_initial(panics, &start_step);
+            let ids = values.ids_of(&mut tables, &state);
             // Some starts may differ only in obsolete messages.
             if known.insert(ids.clone()) {
-                first.push((starts.len() - 1, ids));
+                initial.push((starts.len() - 1, ids));
             }
         }
-        if let ([(_, ids)], Some(group)) = (&first[..], symmetry::asked_for(scenario, limits)) {
+        if let ([(_, ids)], Some(group)) =
+            (&initial[..], symmetry::configured_group(scenario, limits))
+        {
             values.begin_renaming(&mut tables, group, ids)?;
         }
-        let mut core = Core::new(scenario, limits, tables, findings, first);
+        let mut core = Core::new(scenario, limits, tables, findings, initial);
         core.begin(&values, &all_reached);
-        Ok(Packed { scenario, limits, values, core, starts, way: way.to_vec(), refused: None })
+        Ok(Packed {
+            scenario,
+            limits,
+            values,
+            core,
+            starts,
+            prefix: prefix.to_vec(),
+            refused: None,
+        })
     }
 
-    fn run(&mut self, observer: &mut dyn Observer, to: Option<usize>) -> Result<Ended, String> {
+    fn run(
+        &mut self,
+        observer: &mut dyn Observer,
+        waypoint: Option<usize>,
+    ) -> Result<SearchEnd, String> {
         let Packed { core, values, .. } = self;
         let in_memory =
-            |ended: Option<Ended>| ended.expect("a search for a waypoint stays in memory");
-        let ended = match to {
-            Some(_) => core.run_in_memory(values, observer, to).map(in_memory),
-            None => core.run_to_the_end(values, observer),
+            |ended: Option<SearchEnd>| ended.expect("a search for a waypoint stays in memory");
+        let ended = match waypoint {
+            Some(_) => core.run_in_memory(values, observer, waypoint).map(in_memory),
+            None => core.run_to_end(values, observer),
         };
         let ended = match ended {
             Ok(ended) => ended,
-            Err(Halt::AnotherSearch(why)) => return Err(why),
+            Err(Halt::Fallback(reason)) => return Err(reason),
             Err(Halt::Failed(error)) => {
-                core.give_up_window();
-                Ended::Stopped(error.to_string(), core.at)
+                core.discard_window();
+                SearchEnd::Stopped(error.to_string(), core.cursor)
             }
-            Err(Halt::Refused(why)) => {
+            Err(Halt::Refused(reason)) => {
                 // The tables are partly filled, so start again.
-                *self = Packed::begin(self.scenario, self.limits, &self.way)?;
-                self.refused = Some(why.clone());
-                Ended::Stopped(why, 0)
+                *self = Packed::begin(self.scenario, self.limits, &self.prefix)?;
+                self.refused = Some(reason.clone());
+                SearchEnd::Stopped(reason, 0)
             }
         };
-        self.core.close(&mut self.values)?;
+        self.core.finish(&mut self.values)?;
         self.values.check_ignores_symmetric()?;
         Ok(ended)
     }
@@ -138,100 +152,105 @@ impl<'a> Search<'a> for Packed<'a> {
     }
 
     fn discarded(&self, parts: &mut InternedParts<'_>) -> Vec<u32> {
-        let mut numbers = Vec::new();
-        for (to, place) in self.scenario.node_ids().zip(&self.values.places) {
-            let letters = place.discarded.iter().map(|&letter| place.letter(letter));
-            numbers.extend(letters.map(|letter| parts.intern_message(to, letter)));
+        let mut ids = Vec::new();
+        for (to, node_data) in self.scenario.node_ids().zip(&self.values.nodes) {
+            let envelopes =
+                node_data.discarded.iter().map(|&envelope| node_data.envelope(envelope));
+            ids.extend(envelopes.map(|envelope| parts.intern_message(to, envelope)));
         }
-        numbers
+        ids
     }
 
     fn trace_to(&self, state: usize) -> Vec<AnyStep> {
-        let way = self.core.trace_to(state);
-        let way = way.expect("a waypoint without a trace ends the search");
-        steps_of(&self.values, &self.starts, way)
+        let path = self.core.trace_to(state);
+        let path = path.expect("a waypoint without a trace ends the search");
+        steps_of(&self.values, &self.starts, path)
     }
 
     fn states(&self) -> usize {
-        self.core.all_states()
+        self.core.unreduced_len()
     }
 
     fn bytes(&self) -> usize {
-        self.core.stored().bytes + self.core.bytes() + self.values.bytes()
+        self.core.storage_stats().bytes + self.core.bytes() + self.values.bytes()
     }
 
-    fn worlds(&self, with_messages: bool, show: &mut OriginVisitor<'_>) -> Result<(), String> {
-        self.core.each_world(with_messages, &mut |start, ids| {
-            show(start, &self.values.situation(ids, true).world)
+    fn for_each_world(
+        &self,
+        with_messages: bool,
+        visit: &mut OriginVisitor<'_>,
+    ) -> Result<(), String> {
+        self.core.for_each_world(with_messages, &mut |start, ids| {
+            visit(start, &self.values.unpack(ids, true).world)
         })
     }
 
-    fn closed(mut self, wants_coverage: bool) -> (Findings<AnyStep>, SearchStats) {
+    fn finish(mut self, wants_coverage: bool) -> (Findings<AnyStep>, SearchStats) {
         let values = &self.values;
-        let mut unmoved = UnchangedMonitors::initial(self.scenario);
-        values.watches.iter().for_each(|watches| unmoved.update(watches));
-        unmoved.remove(&values.with_actions);
-        unmoved.remove(self.core.step_check.as_ref().map_or(&[], |check| &check.moved));
-        self.core.findings.unmoved = unmoved.indices;
-        self.core.findings.came_to_rest = self.core.checked_parts.came_to_rest;
+        let mut unchanged = UnchangedMonitors::initial(self.scenario);
+        values.monitors.iter().for_each(|monitors| unchanged.update(monitors));
+        unchanged.remove(&values.with_actions);
+        unchanged.remove(self.core.step_check.as_ref().map_or(&[], |check| &check.changed));
+        self.core.findings.unchanged_monitors = unchanged.indices;
+        self.core.findings.became_quiescent = self.core.checked_parts.became_quiescent;
         if wants_coverage {
             let goals = &self.core.findings.goals;
-            self.core.findings.coverage = Some(covered(values, &self.core.tables, goals));
+            self.core.findings.coverage = Some(report(values, &self.core.tables, goals));
         }
-        let stored = self.core.stored();
-        let searched = SearchStats {
+        let stored = self.core.storage_stats();
+        let stats = SearchStats {
             packed: true,
             fallback: None,
             on_disk: self.core.on_disk && self.limits.peers.is_none(),
             refused: self.refused,
             key_bits: stored.key_bits,
             fingerprint: stored.fingerprint_bits,
-            slots: values.places.iter().map(|place| place.slots.len()).sum(),
+            slots: values.nodes.iter().map(|node_data| node_data.slots.len()).sum(),
             handler_calls: values.handler_calls,
             bytes: stored.bytes + self.core.bytes() + values.bytes(),
-            symmetry: match &values.names {
+            symmetry: match &values.images {
                 None => Symmetry::Unsought,
-                Some(names) => {
-                    let nodes = names.group.interchangeable_nodes().into_iter();
-                    let nodes = nodes.map(|these| {
-                        let these = these.into_iter();
-                        these.map(|at| self.scenario.node_name(NodeId::at(at))).collect()
+                Some(images) => {
+                    let nodes = images.group.symmetric_nodes().into_iter();
+                    let nodes = nodes.map(|orbit| {
+                        let orbit = orbit.into_iter();
+                        orbit.map(|index| self.scenario.node_name(NodeId::at(index))).collect()
                     });
-                    let clients = names.group.interchangeable_clients().into_iter();
-                    let clients = clients.map(|these| {
-                        these.into_iter().map(|at| ClientId(at as u8).to_string()).collect()
+                    let clients = images.group.symmetric_clients().into_iter();
+                    let clients = clients.map(|orbit| {
+                        orbit.into_iter().map(|index| ClientId(index as u8).to_string()).collect()
                     });
                     let interchangeable = nodes.chain(clients).collect();
                     Symmetry::Found { states: self.core.len(), interchangeable }
                 }
             },
-            dead_mail: match must_stay(self.scenario) {
+            dead_mail: match reason_to_keep(self.scenario) {
                 _ if self.limits.full => ObsoleteMessages::Kept { why: "as requested".to_string() },
-                Some(why) => ObsoleteMessages::Kept { why: why.to_string() },
-                None => proved(values),
+                Some(reason) => ObsoleteMessages::Kept { why: reason.to_string() },
+                None => prove_obsolete(values),
             },
         };
         let findings = self.core.findings;
         let mut findings = findings.map_steps(|steps| steps_of(values, &self.starts, steps));
-        if values.names.is_some() {
+        if values.images.is_some() {
             // The reason describes the stored state, whose nodes may have other names in the trace.
             for (violation, trace) in &mut findings.found {
-                let whole = [&self.way[..], trace].concat();
-                let again = replay(self.scenario, &whole, Some(&violation.invariant));
-                if let Replay::Breaks { violation: there, .. } = again {
-                    *violation = there;
+                let full_trace = [&self.prefix[..], trace].concat();
+                let replayed = replay(self.scenario, &full_trace, Some(&violation.invariant));
+                if let Replay::Breaks { violation: actual, .. } = replayed {
+                    *violation = actual;
                 }
             }
         }
-        (findings, searched)
+        (findings, stats)
     }
 }
 
 /// Converts steps from ids to values.
-fn steps_of(values: &Values<'_>, starts: &[Vec<AnyStep>], steps: Vec<StepNumbers>) -> Vec<AnyStep> {
-    let steps_of = |step: StepNumbers| match step.as_begun() {
+fn steps_of(values: &Values<'_>, starts: &[Vec<AnyStep>], steps: Vec<PackedStep>) -> Vec<AnyStep> {
+    let steps_of = |step: PackedStep| match step.as_start() {
         Some(start) => starts[start].clone(),
-        None => vec![values.step_renamed(step)],
+        None => vec![values.renamed_step(step)],
     };
     steps.into_iter().flat_map(steps_of).collect()
 }
@@ -239,12 +258,12 @@ fn steps_of(values: &Values<'_>, starts: &[Vec<AnyStep>], steps: Vec<StepNumbers
 /// Returns those of `goals` that the nodes of a state reach, and the panics of goals.
 fn reached(
     scenario: &AnyScenario,
-    there: &SearchState,
+    state: &SearchState,
     goals: &[usize],
 ) -> (Vec<usize>, Vec<Violation>) {
     let (mut reached, mut panics) = (Vec::new(), Vec::new());
     for &goal in goals {
-        match there.reaches(scenario, &scenario.goals[goal]) {
+        match state.reaches(scenario, &scenario.goals[goal]) {
             Ok(true) => reached.push(goal),
             Ok(false) => {}
             Err(panic) => panics.push(panic),
@@ -260,28 +279,28 @@ impl Values<'_> {
     ///
     /// # Errors
     /// Fails if the result differs under a renaming.
-    pub(super) fn look(
+    pub(super) fn check_state(
         &self,
         ids: &[u32],
         node: usize,
         goals: &[usize],
     ) -> Result<(Vec<Violation>, Vec<usize>), String> {
-        let seen = self.judge(&self.situation(ids, self.judges_mail), node, goals);
-        self.check_invariants_symmetric(ids, node, goals, &seen)?;
-        Ok(seen)
+        let result = self.evaluate(&self.unpack(ids, self.reads_messages), node, goals);
+        self.check_invariants_symmetric(ids, node, goals, &result)?;
+        Ok(result)
     }
 
     /// Like [`update`](Self::update), for an unpacked state and without the symmetry check.
-    pub(super) fn judge(
+    pub(super) fn evaluate(
         &self,
-        there: &SearchState,
+        state: &SearchState,
         node: usize,
         goals: &[usize],
     ) -> (Vec<Violation>, Vec<usize>) {
-        let (reached, panics) = reached(self.scenario, there, goals);
-        let mut broken = there.violations(self.scenario, Some(NodeId::at(node)));
-        broken.extend(panics);
-        (broken, reached)
+        let (reached, panics) = reached(self.scenario, state, goals);
+        let mut violations = state.violations(self.scenario, Some(NodeId::at(node)));
+        violations.extend(panics);
+        (violations, reached)
     }
 
     /// Returns whether the state with these ids is outside the state constraint.
@@ -289,14 +308,14 @@ impl Values<'_> {
     /// # Errors
     /// Fails if the result differs under a renaming.
     pub(super) fn is_outside(&self, ids: &[u32]) -> Result<bool, String> {
-        let there = self.situation(ids, true);
-        if there.panicked.is_some() {
+        let state = self.unpack(ids, true);
+        if state.panicked.is_some() {
             return Ok(false);
         }
-        let slots = &ids[..self.places.len()];
+        let slots = &ids[..self.nodes.len()];
         self.evaluate_under_renamings(
             "the state constraint",
-            &there.world,
+            &state.world,
             slots,
             true,
             |_, world| !self.scenario.includes(world),
@@ -305,13 +324,13 @@ impl Values<'_> {
 
     /// Returns whether the state with these ids is at a waypoint.
     pub(super) fn is_at(&self, waypoint: usize, ids: &[u32]) -> bool {
-        let there = self.situation(ids, false);
-        there.panicked.is_none() && self.scenario.is_at(waypoint, &there.world.nodes)
+        let state = self.unpack(ids, false);
+        state.panicked.is_none() && self.scenario.is_at(waypoint, &state.world.nodes)
     }
 
     /// Returns the violation for a nondeterministic handler.
-    pub(super) fn impurity(&self, step: StepNumbers) -> Violation {
-        let (differs, step) = (self.differs(step), self.step(step));
-        Violation::nondeterminism(&AnyStep { choices: Vec::new(), ..step }, differs)
+    pub(super) fn impurity(&self, step: PackedStep) -> Violation {
+        let (mismatch, step) = (self.mismatch(step), self.step(step));
+        Violation::nondeterminism(&AnyStep { choices: Vec::new(), ..step }, mismatch)
     }
 }

@@ -12,7 +12,7 @@ use crate::explore::packed::candidates::Candidates;
 use crate::explore::packed::expand::{Expander, ExpansionResult};
 use crate::explore::packed::key::Word;
 use crate::explore::packed::level::Core;
-use crate::explore::packed::sleep::Sleep;
+use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::tables::{Pairs, Tables};
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
@@ -22,7 +22,7 @@ use crate::system::refinement::MappedStates;
 use crate::system::untyped::AnyScenario;
 
 /// The number of entries at which the caches are cleared.
-const MOST_CACHED: usize = 1 << 20;
+const MAX_CACHED: usize = 1 << 20;
 
 /// The check of the mappings, with its caches.
 #[derive(Default)]
@@ -37,7 +37,7 @@ pub(super) struct StepCheck {
     /// The pairs of indices in `mapped` that were checked.
     checked: IndexSet<(usize, usize), FxBuildHasher>,
     /// The monitors whose abstract state has changed in some step.
-    pub(super) moved: Vec<usize>,
+    pub(super) changed: Vec<usize>,
 }
 
 impl StepCheck {
@@ -48,30 +48,31 @@ impl StepCheck {
     }
 
     fn limit_caches(&mut self) {
-        if self.mapped_to.len().max(self.checked.len()) >= MOST_CACHED {
-            let (reads_messages, moved) = (self.reads_messages, std::mem::take(&mut self.moved));
-            *self = StepCheck { reads_messages, moved, ..StepCheck::default() };
+        if self.mapped_to.len().max(self.checked.len()) >= MAX_CACHED {
+            let (reads_messages, changed) =
+                (self.reads_messages, std::mem::take(&mut self.changed));
+            *self = StepCheck { reads_messages, changed, ..StepCheck::default() };
         }
     }
 
     /// Returns the index of the abstract states of the state with these ids, or `None` after a
     /// panic.
     fn index_of(&mut self, tables: &Tables, values: &Values<'_>, ids: &[u32]) -> Option<usize> {
-        let [slots @ .., ledger, watches] = ids else {
+        let [slots @ .., usage, monitors] = ids else {
             unreachable!("a state has budget usage and monitors");
         };
-        if tables.panicked[*ledger as usize] {
+        if tables.panicked[*usage as usize] {
             return None;
         }
         let reads_messages = self.reads_messages;
-        let parts = slots.iter().zip(&tables.places).map(|(&slot, place)| match reads_messages {
+        let parts = slots.iter().zip(&tables.nodes).map(|(&slot, table)| match reads_messages {
             true => slot,
-            false => place.heads[slot as usize].local,
+            false => table.heads[slot as usize].local,
         });
-        let (id, is_new) = self.parts.intern(parts.chain([*watches]));
+        let (id, is_new) = self.parts.intern(parts.chain([*monitors]));
         if is_new {
-            let here = values.situation(ids, reads_messages);
-            let mapped = MappedStates::of(&values.scenario.protocol, &here.world, &here.watches);
+            let state = values.unpack(ids, reads_messages);
+            let mapped = MappedStates::of(&values.scenario.protocol, &state.world, &state.watches);
             self.mapped_to.resize(self.mapped_to.len().max(id as usize + 1), 0);
             self.mapped_to[id as usize] = self.mapped.insert_full(mapped).0;
         }
@@ -84,22 +85,22 @@ impl StepCheck {
             return Vec::new();
         }
         let results = self.mapped[from].check_step(&self.mapped[to]);
-        for at in results.changed {
-            if !self.moved.contains(&at) {
-                self.moved.push(at);
+        for index in results.changed {
+            if !self.changed.contains(&index) {
+                self.changed.push(index);
             }
         }
         let mut violations = Vec::new();
-        for (at, broken) in results.violations {
-            let invariant = scenario.history_names().nth(at).expect("a monitor").to_string();
-            violations.push(Violation { invariant, reason: broken.to_string() });
+        for (index, error) in results.violations {
+            let invariant = scenario.history_names().nth(index).expect("a monitor").to_string();
+            violations.push(Violation { invariant, reason: error.to_string() });
         }
         violations
     }
 }
 
 impl Core<'_> {
-    /// Checks every step from the expanded state `at`.
+    /// Checks every step from the expanded state `index`.
     ///
     /// # Errors
     /// Fails if the tables lack one of its steps.
@@ -108,17 +109,17 @@ impl Core<'_> {
         &mut self,
         visited: &Visited<W>,
         values: &Values<'_>,
-        at: usize,
+        index: usize,
     ) -> Result<(), String> {
         let Some(check) = &mut self.step_check else { return Ok(()) };
         check.limit_caches();
-        let (layout, here) = (&visited.layout, visited.keys.get(at));
-        let (awake, mut successors) = ((here, Sleep::none()), Candidates::new());
+        let (layout, state) = (&visited.layout, visited.keys.get(index));
+        let (awake, mut successors) = ((state, SleepSet::none()), Candidates::new());
         let expanded = check.expander.expand(&self.tables, layout, awake, false, &mut successors);
-        if expanded == ExpansionResult::Short || !successors.holes.is_empty() {
+        if expanded == ExpansionResult::Incomplete || !successors.holes.is_empty() {
             return Err("a step that the refinement mapping must see was skipped".to_string());
         }
-        layout.unpack(here, &mut self.ids);
+        layout.unpack(state, &mut self.ids);
         let Some(from) = check.index_of(&self.tables, values, &self.ids) else { return Ok(()) };
         let mut found = Vec::new();
         for key in successors.keys {
@@ -131,7 +132,7 @@ impl Core<'_> {
         }
         for (violation, key) in found {
             if self.findings.is_new(&violation) {
-                self.find(visited, violation, (at, key));
+                self.record_violation(visited, violation, (index, key));
             }
         }
         Ok(())

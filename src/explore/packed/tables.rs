@@ -6,11 +6,11 @@
 //! slots seen so far. They contain no protocol values, and expansion reads nothing else. A missing
 //! entry is a [`Miss`], which [`fill`](super::fill) resolves.
 //!
-//! Here, `ledger` is the id of a state's budget usage, and `watches` the id of its monitors.
+//! Here, `ledger` is the id of a state's budget usage, and `monitors` the id of its monitors.
 
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::misses::{Miss, Misses};
-use crate::explore::packed::rows::{Cells, RowSpan, Rows, Slim};
+use crate::explore::packed::rows::{Cells, DenseRows, RowSpan, Rows};
 use crate::explore::packed::symmetry::canonical::CanonicalForms;
 
 /// Marks an id that is not known yet.
@@ -20,7 +20,7 @@ pub(super) const UNKNOWN: u32 = u32::MAX;
 #[derive(Debug, Default)]
 pub(super) struct Tables {
     /// By node.
-    pub(super) places: Vec<PlaceTable>,
+    pub(super) nodes: Vec<NodeTable>,
     /// The distinct extras. Number 0 is empty, 1 is [`VOID`], and 2 is [`LOOP`].
     pub(super) extras: Vec<Extra>,
     /// By post (all that one step sends to other nodes): the start and length of its range in
@@ -29,55 +29,55 @@ pub(super) struct Tables {
     /// The messages that one step sends to one other node: the receiver, and the batch's id there.
     pub(super) batches: Vec<(u32, u32)>,
     /// `(ledger, cost) → ledger`, or the bound that forbids the cost.
-    pub(super) costs: Slim,
+    pub(super) costs: DenseRows,
     /// By ledger: whether it records a panic.
     pub(super) panicked: Vec<bool>,
     /// Whether any panic or any violation of a history invariant has been seen.
-    pub(super) alarmed: bool,
-    /// By ledger and node: the start and length of the range in `open` of the inputs that may go to
+    pub(super) any_violation: bool,
+    /// By ledger and node: the start and length of the range in `next_inputs` of the inputs that may go to
     /// that node next.
-    pub(super) asked: Vec<(u32, u32)>,
+    pub(super) input_ranges: Vec<(u32, u32)>,
     /// By ledger: a bit for each of the first 64 nodes that may receive an input. All bits are set
     /// if a later node may.
-    pub(super) asking: Vec<u64>,
+    pub(super) input_nodes: Vec<u64>,
     /// The ids of the inputs that are next in their client scripts.
-    pub(super) open: Vec<u32>,
-    /// `(watches, observed) → watches`: the monitors after an observation.
+    pub(super) next_inputs: Vec<u32>,
+    /// `(monitors, observed) → monitors`: the monitors after an observation.
     pub(super) observations: Rows,
     /// By watches: whether a monitor has found a violation.
-    pub(super) broken: Vec<bool>,
+    pub(super) violated: Vec<bool>,
     /// The number of words in a bit set with a bit for each timing assumption and node.
-    pub(super) held_words: usize,
+    pub(super) timer_words: usize,
     /// By guard: the bits that must all be clear for the timer to fire. Guard 0 is empty.
     pub(super) guards: Vec<u64>,
     /// The bound on clock skew in ticks, or `None` if there are no clocks.
-    pub(super) apart: Option<u64>,
+    pub(super) max_skew: Option<u64>,
     /// Present if the offered inputs depend on nodes or messages.
-    pub(super) offers: Option<Offers>,
+    pub(super) input_guard: Option<InputGuardCache>,
     /// The tables of symmetry reduction, if it is in use.
-    pub(super) forms: Option<CanonicalForms>,
+    pub(super) symmetry: Option<CanonicalForms>,
 }
 
 /// The cached results of a scenario's `offered`: 1 for no, and 2 for yes. The key is
 /// `(tuple of local states or slots, node and input)`, or
-/// `(local state of the node that the input is about, input)`.
+/// `(local state of the node that the input is subjects, input)`.
 #[derive(Debug, Default)]
-pub(super) struct Offers {
+pub(super) struct InputGuardCache {
     pub(super) tuples: Pairs,
     /// Whether the function reads messages in flight, so that the tuples are of slots.
-    pub(super) by_mail: bool,
-    pub(super) said: Rows,
+    pub(super) reads_messages: bool,
+    pub(super) results: Rows,
     /// The total number of inputs in all client scripts.
     pub(super) inputs: u32,
     /// By input: the one node that it depends on. Empty if inputs depend on all nodes.
-    pub(super) about: Vec<u32>,
+    pub(super) subjects: Vec<u32>,
 }
 
 /// The tables of one node's slots.
 #[derive(Debug, Default, Hash)]
 // Different threads fill the tables of different nodes, which must not share a cache line.
 #[repr(align(128))]
-pub(super) struct PlaceTable {
+pub(super) struct NodeTable {
     /// By slot.
     pub(super) heads: Vec<SlotHead>,
     /// The actions, contiguous for each slot.
@@ -92,20 +92,20 @@ pub(super) struct PlaceTable {
     pub(super) arrivals: Cells,
     /// `input → action number + 1`, or 0 if the input is not accepted, with a row for each slot.
     pub(super) inputs: Cells,
-    /// By slot, `held_words` each: the timers that its messages hold back.
-    pub(super) held: Vec<u64>,
+    /// By slot, `timer_words` each: the timers that its messages hold back.
+    pub(super) blocked_timers: Vec<u64>,
     /// By slot: the node's clock, `u64::MAX` if it has none. Empty where there are no clocks.
     pub(super) clocks: Vec<u64>,
 }
 
-impl PlaceTable {
+impl NodeTable {
     /// Returns the outcomes of an action, or none if they are not known yet.
     #[inline]
     pub(super) fn outcomes_of<'a>(&'a self, action: &'a Action) -> &'a [ActionOutcome] {
         match action.count {
             0 => &[],
-            1 => std::slice::from_ref(&action.only),
-            count => &self.outcomes[action.only.to as usize..][..count as usize],
+            1 => std::slice::from_ref(&action.outcome),
+            count => &self.outcomes[action.outcome.to as usize..][..count as usize],
         }
     }
 }
@@ -122,19 +122,19 @@ pub(super) struct SlotHead {
     /// Its first special action.
     pub(super) specials: u32,
     /// The number of special actions before its inputs, and after them.
-    pub(super) special: (u32, u32),
-    /// Its row in [`PlaceTable::arrivals`].
+    pub(super) special_count: (u32, u32),
+    /// Its row in [`NodeTable::arrivals`].
     pub(super) arrivals: RowSpan,
-    /// Its row in [`PlaceTable::inputs`].
+    /// Its row in [`NodeTable::inputs`].
     pub(super) inputs: RowSpan,
     /// Whether any of its actions is [`VOID`].
-    pub(super) voids: bool,
+    pub(super) has_void: bool,
     /// Its local state.
     pub(super) local: u32,
     /// Whether the node is up.
     pub(super) up: bool,
     /// Whether a message can be delivered, or the node has work left.
-    pub(super) waiting: bool,
+    pub(super) has_work: bool,
     /// Whether the node has messages in flight, all of which it defers or gets after its restart.
     pub(super) defers: bool,
     /// Whether it is outside the scenario's constraint on nodes.
@@ -149,13 +149,13 @@ impl SlotHead {
             count: (0, 0),
             plain: 0,
             specials: 0,
-            special: (0, 0),
+            special_count: (0, 0),
             arrivals: RowSpan::default(),
             inputs: RowSpan::default(),
-            voids: false,
+            has_void: false,
             local,
             up,
-            waiting: false,
+            has_work: false,
             defers: false,
             outside,
         }
@@ -167,19 +167,23 @@ impl SlotHead {
 pub(super) struct Action {
     /// Identifies the action across the slots of one node; see
     /// [`ActionKind`](super::templates::ActionKind).
-    pub(super) what: u32,
+    pub(super) code: u32,
     /// The number of outcomes; 0 until the handler is called.
     pub(super) count: u32,
     /// Its only outcome. If there are several, `to` is the index of the first in
-    /// [`PlaceTable::outcomes`].
-    pub(super) only: ActionOutcome,
+    /// [`NodeTable::outcomes`].
+    pub(super) outcome: ActionOutcome,
 }
 
 impl Action {
     /// Creates an action whose handler was not called yet. `conditions` is the id of the extra with
     /// its cost and its guard.
-    pub(super) fn without_outcomes(what: u32, conditions: u32) -> Action {
-        Action { what, count: 0, only: ActionOutcome { to: UNKNOWN, post: 0, extra: conditions } }
+    pub(super) fn without_outcomes(code: u32, conditions: u32) -> Action {
+        Action {
+            code,
+            count: 0,
+            outcome: ActionOutcome { to: UNKNOWN, post: 0, extra: conditions },
+        }
     }
 }
 
@@ -199,22 +203,22 @@ pub(super) struct ActionOutcome {
 pub(super) struct Extra {
     /// The id of its cost, or 0.
     pub(super) cost: u32,
-    /// What may block it: 0 for nothing, [`TICKS`] for other clocks, or else the id of a guard.
+    /// What may block it: 0 for nothing, [`TICK_GUARD`] for other clocks, or else the id of a guard.
     pub(super) guard: u32,
     /// The id of what monitors observe, or 0.
     pub(super) observed: u32,
     /// The id of its note (the goals reached and the marks hit), or 0.
     pub(super) note: u32,
-    /// A panic (see [`Extra::panic`]) and the flags [`IMPURE`], [`OUTSIDE`] and [`UNSEEN`], or 0.
-    pub(super) odd: u32,
+    /// A panic (see [`Extra::panic`]) and the flags [`IMPURE`], [`OUTSIDE`] and [`UNCHECKED`], or 0.
+    pub(super) flags: u32,
     /// What it commutes with.
     pub(super) class: Class,
     /// Further sleep bits that it clears, for steps that it may enable or that may disable it.
     pub(super) wakes: u64,
     /// Whether its cost depends on the order of steps.
-    pub(super) in_turn: bool,
+    pub(super) order_dependent: bool,
     /// Whether it changes nothing. This only distinguishes [`LOOP`] from the empty extra.
-    pub(super) still: bool,
+    pub(super) is_noop: bool,
 }
 
 /// The extra of an action that only leaves the state constraint, and needs no check.
@@ -226,19 +230,19 @@ pub(super) const LOOP: u32 = 2;
 /// Determines which steps of other nodes a step commutes with. See [`sleep`](super::sleep).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug)]
 pub(super) enum Class {
-    /// Commutes with all but `Alone`. It changes only slots and budget counters.
+    /// Commutes with all but `Exclusive`. It changes only slots and budget counters.
     #[default]
     Free,
-    /// Commutes with all but `Seen` and `Alone`. Monitors observe it, but do not change. A step
-    /// that is `Seen` in one state may be `Known` in another.
-    Known,
+    /// Commutes with all but `Observed` and `Exclusive`. Monitors observe it, but do not change. A step
+    /// that is `Observed` in one state may be `ReadsMonitors` in another.
+    ReadsMonitors,
     /// Commutes with `Free` and `Tick`. Monitors observe it, or its cost depends on the order of
     /// steps.
-    Seen,
-    /// Commutes with all but `Tick` and `Alone`. It advances a clock that others may wait for.
+    Observed,
+    /// Commutes with all but `Tick` and `Exclusive`. It advances a clock that others may wait for.
     Tick,
     /// Commutes with nothing, or is not classified yet.
-    Alone,
+    Exclusive,
 }
 
 impl Class {
@@ -247,28 +251,28 @@ impl Class {
         match (self, other) {
             (Class::Free, class) | (class, Class::Free) => class,
             (one, other) if one == other => one,
-            _ => Class::Alone,
+            _ => Class::Exclusive,
         }
     }
 }
 
 /// The guard of a tick, which waits for clocks that lag too far.
-pub(super) const TICKS: u32 = u32::MAX;
+pub(super) const TICK_GUARD: u32 = u32::MAX;
 
-/// In [`Extra::odd`]: the handler is nondeterministic.
+/// In [`Extra::flags`]: the handler is nondeterministic.
 pub(super) const IMPURE: u32 = 1 << 31;
 
-/// In [`Extra::odd`]: the step leaves the constraint on nodes.
+/// In [`Extra::flags`]: the step leaves the constraint on nodes.
 pub(super) const OUTSIDE: u32 = 1 << 30;
 
-/// In [`Extra::odd`], with [`OUTSIDE`]: the target state needs no check.
-pub(super) const UNSEEN: u32 = 1 << 29;
+/// In [`Extra::flags`], with [`OUTSIDE`]: the target state needs no check.
+pub(super) const UNCHECKED: u32 = 1 << 29;
 
 impl Extra {
     /// Returns the cost that records the handler's panic, if it panicked.
     #[inline]
     pub(super) fn panic(&self) -> Option<u32> {
-        match self.odd & !(IMPURE | OUTSIDE | UNSEEN) {
+        match self.flags & !(IMPURE | OUTSIDE | UNCHECKED) {
             0 => None,
             cost => Some(cost),
         }
@@ -285,17 +289,17 @@ impl Tables {
     pub(super) fn change(&self, miss: Miss) -> (usize, u32) {
         let (field, before, after) = match miss {
             Miss::Target { node, slot, action, nth } => {
-                let place = &self.places[usize::from(node)];
-                let after = place.outcomes_of(&place.actions[action as usize])[nth as usize].to;
+                let table = &self.nodes[usize::from(node)];
+                let after = table.outcomes_of(&table.actions[action as usize])[nth as usize].to;
                 (usize::from(node), slot, (after != UNKNOWN).then_some(after))
             }
             Miss::Arrival { node, slot, batch } => {
-                let place = &self.places[usize::from(node)];
-                let after = place.arrivals.get(place.heads[slot as usize].arrivals, batch);
+                let table = &self.nodes[usize::from(node)];
+                let after = table.arrivals.get(table.heads[slot as usize].arrivals, batch);
                 (usize::from(node), slot, after)
             }
-            Miss::Observed { watches, observed } => {
-                (self.places.len() + 1, watches, self.observations.get(watches, observed))
+            Miss::Observed { monitors, observed } => {
+                (self.nodes.len() + 1, monitors, self.observations.get(monitors, observed))
             }
             _ => unreachable!("no field of a key depends on {miss:?}"),
         };
@@ -305,31 +309,31 @@ impl Tables {
     /// Returns the number of states that a stored state represents, or records what is missing. It
     /// is 1 without symmetry reduction.
     #[inline]
-    pub(super) fn stands_for<W: Word>(
+    pub(super) fn orbit_size<W: Word>(
         &self,
         layout: &Layout,
         key: W,
         misses: &mut Misses,
     ) -> Option<u64> {
-        match &self.forms {
+        match &self.symmetry {
             None => Some(1),
-            Some(forms) => forms.stands_for(layout, key, misses),
+            Some(symmetry) => symmetry.orbit_size(layout, key, misses),
         }
     }
 
     /// Returns the size in bytes.
     pub(super) fn bytes(&self) -> usize {
-        let places = self.places.iter().map(|place| {
-            place.heads.capacity() * size_of::<SlotHead>()
-                + place.actions.capacity() * size_of::<Action>()
-                + place.outcomes.capacity() * size_of::<ActionOutcome>()
-                + place.specials.capacity() * 4
-                + place.arrivals.bytes()
-                + place.inputs.bytes()
-                + (place.held.capacity() + place.clocks.capacity()) * 8
+        let nodes = self.nodes.iter().map(|table| {
+            table.heads.capacity() * size_of::<SlotHead>()
+                + table.actions.capacity() * size_of::<Action>()
+                + table.outcomes.capacity() * size_of::<ActionOutcome>()
+                + table.specials.capacity() * 4
+                + table.arrivals.bytes()
+                + table.inputs.bytes()
+                + (table.blocked_timers.capacity() + table.clocks.capacity()) * 8
         });
-        let forms = self.forms.as_ref().map_or(0, CanonicalForms::bytes);
-        places.sum::<usize>() + self.costs.bytes() + self.observations.bytes() + forms
+        let symmetry = self.symmetry.as_ref().map_or(0, CanonicalForms::bytes);
+        nodes.sum::<usize>() + self.costs.bytes() + self.observations.bytes() + symmetry
     }
 }
 
@@ -343,14 +347,14 @@ impl Pairs {
     /// Returns the id of a tuple, if it is interned.
     pub(super) fn find(&self, mut tuple: impl Iterator<Item = u32>) -> Option<u32> {
         tuple.try_fold(UNKNOWN, |left, right| {
-            self.known.get_index_of(&joined(left, right)).map(|id| id as u32)
+            self.known.get_index_of(&pack_pair(left, right)).map(|id| id as u32)
         })
     }
 
     /// Interns a tuple, and returns its id and whether it is new.
     pub(super) fn intern(&mut self, tuple: impl Iterator<Item = u32>) -> (u32, bool) {
         tuple.fold((UNKNOWN, false), |(left, _), right| {
-            let (id, new) = self.known.insert_full(joined(left, right));
+            let (id, new) = self.known.insert_full(pack_pair(left, right));
             (u32::try_from(id).expect("fewer than 2^32 tuples"), new)
         })
     }
@@ -366,7 +370,7 @@ impl Pairs {
     }
 }
 
-fn joined(left: u32, right: u32) -> u64 {
+fn pack_pair(left: u32, right: u32) -> u64 {
     u64::from(left) << 32 | u64::from(right)
 }
 
@@ -375,7 +379,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_tuple_of_any_length_is_new_once() {
+    fn tuples_of_any_length_are_interned_once() {
         for tuples in [
             vec![vec![0], vec![1], vec![7]],
             vec![vec![0, 0], vec![0, 1], vec![1, 0]],

@@ -5,13 +5,14 @@
 //! kept as a **template**. The actions of a slot are copied from templates, which each node can do
 //! on its own thread.
 
-use crate::explore::packed::node_values::held_bit;
-use crate::explore::packed::rows::{Rows, Slim};
+use crate::explore::packed::node_values::timer_bit;
+use crate::explore::packed::rows::{DenseRows, Rows};
 use crate::explore::packed::sleep::bits;
 use crate::explore::packed::tables::{
-    Action, ActionOutcome, Class, Extra, FORBIDDEN, LOOP, OUTSIDE, TICKS, Tables, UNKNOWN, UNSEEN,
+    Action, ActionOutcome, Class, Extra, FORBIDDEN, LOOP, OUTSIDE, TICK_GUARD, Tables, UNCHECKED,
+    UNKNOWN,
 };
-use crate::explore::packed::values::{Cause, Cost, HandlerAnswer, Values};
+use crate::explore::packed::values::{Cause, Cost, HandlerResult, Values};
 use crate::explore::threads::Threads;
 use crate::protocol::NodeId;
 use crate::protocol::mailbox::Links;
@@ -25,7 +26,7 @@ use crate::system::untyped::{AnyAct, Value};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum ActionKind {
     /// The message with this id is delivered, dropped or duplicated.
-    Letter(MessageAction, u32),
+    Message(MessageAction, u32),
     /// The input with this id is delivered.
     Input(u32),
     /// A handler is called for the cause with this id: a timer, a tick, a crash or a restart.
@@ -33,13 +34,13 @@ pub(super) enum ActionKind {
 }
 
 impl ActionKind {
-    /// Encodes it as [`Action::what`].
+    /// Encodes it as [`Action::code`].
     #[inline]
     pub(super) fn code(self) -> u32 {
         let (id, kind) = match self {
-            ActionKind::Letter(MessageAction::Deliver, letter) => (letter, 0),
-            ActionKind::Letter(MessageAction::Drop, letter) => (letter, 1),
-            ActionKind::Letter(MessageAction::Duplicate, letter) => (letter, 2),
+            ActionKind::Message(MessageAction::Deliver, message) => (message, 0),
+            ActionKind::Message(MessageAction::Drop, message) => (message, 1),
+            ActionKind::Message(MessageAction::Duplicate, message) => (message, 2),
             ActionKind::Input(input) => (input, 3),
             ActionKind::Call(cause) => (cause, 4),
         };
@@ -47,13 +48,13 @@ impl ActionKind {
         id << 3 | kind
     }
 
-    /// Decodes an [`Action::what`].
+    /// Decodes an [`Action::code`].
     #[inline]
-    pub(super) fn of(code: u32) -> ActionKind {
+    pub(super) fn from_code(code: u32) -> ActionKind {
         match (code >> 3, code & 7) {
-            (letter, 0) => ActionKind::Letter(MessageAction::Deliver, letter),
-            (letter, 1) => ActionKind::Letter(MessageAction::Drop, letter),
-            (letter, 2) => ActionKind::Letter(MessageAction::Duplicate, letter),
+            (message, 0) => ActionKind::Message(MessageAction::Deliver, message),
+            (message, 1) => ActionKind::Message(MessageAction::Drop, message),
+            (message, 2) => ActionKind::Message(MessageAction::Duplicate, message),
             (input, 3) => ActionKind::Input(input),
             (cause, _) => ActionKind::Call(cause),
         }
@@ -62,7 +63,7 @@ impl ActionKind {
     /// Returns whether it drops or duplicates a message, which calls no handler.
     #[inline]
     pub(super) fn is_link_fault(self) -> bool {
-        matches!(self, ActionKind::Letter(MessageAction::Drop | MessageAction::Duplicate, _))
+        matches!(self, ActionKind::Message(MessageAction::Drop | MessageAction::Duplicate, _))
     }
 }
 
@@ -96,7 +97,7 @@ pub(super) struct Template {
     /// The action, without target slots. Several outcomes are in [`Templates::outcomes`].
     pub(super) action: Action,
     /// The index of the handler's first result.
-    pub(super) answers: u32,
+    pub(super) first_result: u32,
 }
 
 impl Templates {
@@ -122,7 +123,7 @@ impl Templates {
 
 /// A request for the templates of a local state.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) struct Need {
+pub(super) struct TemplateRequest {
     pub(super) local: u32,
     /// The action, or `None` for those that need no message or input.
     pub(super) code: Option<u32>,
@@ -142,14 +143,13 @@ pub(super) enum WantsOutcomes {
 impl WantsOutcomes {
     /// Decides it for an action with these conditions.
     #[inline]
-    pub(super) fn of(self, conditions: &Extra, costs: &Slim) -> bool {
+    pub(super) fn applies(self, conditions: &Extra, costs: &DenseRows) -> bool {
         let Extra { guard, cost, .. } = *conditions;
         match self {
             WantsOutcomes::No => false,
             WantsOutcomes::Yes => true,
-            WantsOutcomes::IfAllowed(ledger) => {
-                guard == 0
-                    && (cost == 0 || costs.get(ledger, cost).is_some_and(|it| it < FORBIDDEN))
+            WantsOutcomes::IfAllowed(usage) => {
+                guard == 0 && (cost == 0 || costs.get(usage, cost).is_some_and(|it| it < FORBIDDEN))
             }
         }
     }
@@ -163,60 +163,60 @@ impl Values<'_> {
     pub(super) fn make_templates(
         &mut self,
         tables: &mut Tables,
-        needs: &[(usize, Need)],
+        needs: &[(usize, TemplateRequest)],
         threads: Threads,
     ) -> Result<(), String> {
         let (mut incomplete, mut calls) = (Vec::new(), Vec::new());
-        for &(at, Need { local, code, outcomes }) in needs {
-            let own = code.is_none().then(|| self.list_own_actions(at, local));
+        for &(node, TemplateRequest { local, code, outcomes }) in needs {
+            let own = code.is_none().then(|| self.list_own_actions(node, local));
             for &code in own.as_deref().unwrap_or(code.as_slice()) {
-                let index = self.template(tables, at, local, code)?;
-                let template = self.calls[at].templates.all[index];
+                let index = self.template(tables, node, local, code)?;
+                let template = self.calls[node].templates.all[index];
                 let conditions = &tables.extras[template.conditions as usize];
                 if template.enabled
                     && template.action.count == 0
-                    && outcomes.of(conditions, &tables.costs)
+                    && outcomes.applies(conditions, &tables.costs)
                 {
-                    let cause = self.cause_of(at, ActionKind::of(code));
-                    let cause = cause.map(|cause| self.calls[at].causes.number_of(cause));
-                    calls.extend(cause.map(|cause| (at, local, cause)));
-                    incomplete.push((at, local, index, cause));
+                    let cause = self.cause_of(node, ActionKind::from_code(code));
+                    let cause = cause.map(|cause| self.calls[node].causes.intern(cause));
+                    calls.extend(cause.map(|cause| (node, local, cause)));
+                    incomplete.push((node, local, index, cause));
                 }
             }
         }
         self.call_handlers(tables, &calls, threads)?;
-        for (at, local, index, cause) in incomplete {
-            if self.calls[at].templates.all[index].action.count == 0 {
-                self.add_outcomes(tables, at, local, index, cause);
+        for (node, local, index, cause) in incomplete {
+            if self.calls[node].templates.all[index].action.count == 0 {
+                self.add_outcomes(tables, node, local, index, cause);
             }
         }
         Ok(())
     }
 
     /// Returns the cause of the handler call that an action makes, if it makes one.
-    pub(super) fn cause_of(&self, at: usize, kind: ActionKind) -> Option<Cause> {
+    pub(super) fn cause_of(&self, node: usize, kind: ActionKind) -> Option<Cause> {
         match kind {
-            ActionKind::Letter(MessageAction::Deliver, letter) => Some(Cause::Letter(letter)),
-            ActionKind::Letter(MessageAction::Drop | MessageAction::Duplicate, _) => None,
+            ActionKind::Message(MessageAction::Deliver, message) => Some(Cause::Message(message)),
+            ActionKind::Message(MessageAction::Drop | MessageAction::Duplicate, _) => None,
             ActionKind::Input(input) => Some(Cause::Input(input)),
-            ActionKind::Call(cause) => Some(self.calls[at].causes[cause].clone()),
+            ActionKind::Call(cause) => Some(self.calls[node].causes[cause].clone()),
         }
     }
 
     /// Returns the actions of a local state that need no message or input, sorted by content.
-    fn list_own_actions(&mut self, at: usize, local: u32) -> Box<[u32]> {
-        let calls = &mut self.calls[at];
+    fn list_own_actions(&mut self, node_index: usize, local: u32) -> Box<[u32]> {
+        let calls = &mut self.calls[node_index];
         if let Some(known) = calls.templates.own(local) {
             return known.codes.clone();
         }
-        let node = self.places[at].local(local);
+        let node = self.nodes[node_index].local(local);
         let mut codes = Vec::new();
-        let mut code = |cause| ActionKind::Call(calls.causes.number_of(cause)).code();
+        let mut code = |cause| ActionKind::Call(calls.causes.intern(cause)).code();
         for (timer, _) in node.timers.iter().filter(|_| node.up) {
             codes.push(code(Cause::Timer(timer.clone())));
         }
         let timers = codes.len();
-        for act in other_acts(self.scenario, NodeId::at(at), node) {
+        for act in other_acts(self.scenario, NodeId::at(node_index), node) {
             codes.push(code(Cause::Other(act)));
         }
         let own = &mut calls.templates.own;
@@ -230,38 +230,39 @@ impl Values<'_> {
     fn template(
         &mut self,
         tables: &mut Tables,
-        at: usize,
+        node_index: usize,
         local: u32,
         code: u32,
     ) -> Result<usize, String> {
-        if let Some(known) = self.calls[at].templates.index.get(local, code) {
+        if let Some(known) = self.calls[node_index].templates.index.get(local, code) {
             return Ok(known as usize);
         }
-        let (me, node) = (NodeId::at(at), self.places[at].local(local));
-        let (enabled, cost, guard) = match ActionKind::of(code) {
-            ActionKind::Letter(MessageAction::Deliver, letter) => {
-                let takes = self.places[at].takes(self.scenario, node, letter);
-                self.check_defers_symmetric(at, local, letter, takes)?;
-                (takes, 0, 0)
+        let (me, node) = (NodeId::at(node_index), self.nodes[node_index].local(local));
+        let (enabled, cost, guard) = match ActionKind::from_code(code) {
+            ActionKind::Message(MessageAction::Deliver, message) => {
+                let accepted = self.nodes[node_index].takes(self.scenario, node, message);
+                self.check_defers_symmetric(node_index, local, message, accepted)?;
+                (accepted, 0, 0)
             }
-            ActionKind::Letter(fate @ MessageAction::Drop, letter) => {
-                (true, self.letter_cost(at, Cost::Drop, fate, letter), 0)
+            ActionKind::Message(fate @ MessageAction::Drop, message) => {
+                (true, self.message_cost(node_index, Cost::Drop, fate, message), 0)
             }
-            ActionKind::Letter(fate @ MessageAction::Duplicate, letter) => {
-                (true, self.letter_cost(at, Cost::Duplicate, fate, letter), 0)
+            ActionKind::Message(fate @ MessageAction::Duplicate, message) => {
+                (true, self.message_cost(node_index, Cost::Duplicate, fate, message), 0)
             }
-            ActionKind::Input(number) => {
-                let (client, _, input) = self.inputs[number as usize].clone();
+            ActionKind::Input(index) => {
+                let (client, _, input) = self.inputs[index as usize].clone();
                 let accepts = node.accepts(&self.scenario.protocol, me, &input);
-                self.check_accepts_symmetric(at, local, number, accepts)?;
+                self.check_accepts_symmetric(node_index, local, index, accepts)?;
                 let cost = accepts.then(|| self.act_cost(me, AnyAct::Input { client, input }));
                 (accepts, cost.unwrap_or(0), 0)
             }
-            ActionKind::Call(cause) => match self.act_of(me, &self.calls[at].causes[cause]) {
+            ActionKind::Call(cause) => match self.act_of(me, &self.calls[node_index].causes[cause])
+            {
                 AnyAct::Tick if node.clock.unwrap_or(0) >= self.scenario.clocks.until => {
-                    (true, self.cost(Cost::ClockEnds, None), TICKS)
+                    (true, self.intern_cost(Cost::ClockLimit, None), TICK_GUARD)
                 }
-                AnyAct::Tick => (true, 0, TICKS),
+                AnyAct::Tick => (true, 0, TICK_GUARD),
                 AnyAct::Timeout(timer) => {
                     let guard = self.timer_guard(tables, me, &timer);
                     (true, self.act_cost(me, AnyAct::Timeout(timer)), guard)
@@ -269,12 +270,12 @@ impl Values<'_> {
                 act => (true, self.act_cost(me, act), 0),
             },
         };
-        let conditions = Extra { cost, guard, class: Class::Alone, ..Extra::default() };
+        let conditions = Extra { cost, guard, class: Class::Exclusive, ..Extra::default() };
         let conditions = self.extra(tables, conditions);
         let action = Action::without_outcomes(code, conditions);
-        let templates = &mut self.calls[at].templates;
+        let templates = &mut self.calls[node_index].templates;
         templates.index.put(local, code, id(templates.all.len()));
-        templates.all.push(Template { enabled, conditions, action, answers: UNKNOWN });
+        templates.all.push(Template { enabled, conditions, action, first_result: UNKNOWN });
         Ok(templates.all.len() - 1)
     }
 
@@ -282,111 +283,118 @@ impl Values<'_> {
     fn add_outcomes(
         &mut self,
         tables: &mut Tables,
-        at: usize,
+        node: usize,
         local: u32,
         index: usize,
         cause: Option<u32>,
     ) {
-        let mut template = self.calls[at].templates.all[index];
+        let mut template = self.calls[node].templates.all[index];
         let before = tables.extras[template.conditions as usize];
-        let class = self.class_of(at, cause, &before);
-        let before = Extra { class, in_turn: self.is_in_turn(before.cost), ..before };
+        let class = self.class_of(node, cause, &before);
+        let before =
+            Extra { class, order_dependent: self.is_order_dependent(before.cost), ..before };
         let outcome = |post, extra| ActionOutcome { to: UNKNOWN, post, extra };
-        let (count, only) = match cause.map(|cause| (cause, self.calls[at].results(local, cause))) {
-            None => (1, outcome(0, self.extra(tables, before))),
-            Some((cause, (first, 1))) => {
-                template.answers = first;
-                let answer = &self.calls[at].answers[first as usize];
-                let (post, extra) = (answer.post, self.extra_of(at, local, cause, answer, before));
-                let takes_message = matches!(self.calls[at].causes[cause], Cause::Letter(_))
-                    && self.scenario.links != Links::Set;
-                let stays = (answer.local, answer.own, post) == (local, 0, 0) && !takes_message;
-                let is_loop = stays && extra == Extra::default();
-                (1, outcome(post, if is_loop { LOOP } else { self.extra(tables, extra) }))
-            }
-            Some((cause, (first, count))) => {
-                template.answers = first;
-                let (mut outcomes, mut class) = (Vec::new(), Class::Free);
-                for answer in &self.calls[at].answers[first as usize..][..count as usize] {
-                    let extra = self.extra_of(at, local, cause, answer, before);
-                    class = class.and(extra.class);
-                    outcomes.push((answer.post, extra));
+        let (count, only) =
+            match cause.map(|cause| (cause, self.calls[node].result_range(local, cause))) {
+                None => (1, outcome(0, self.extra(tables, before))),
+                Some((cause, (first, 1))) => {
+                    template.first_result = first;
+                    let result = &self.calls[node].results[first as usize];
+                    let (post, extra) =
+                        (result.post, self.extra_of(node, local, cause, result, before));
+                    let takes_message = matches!(self.calls[node].causes[cause], Cause::Message(_))
+                        && self.scenario.links != Links::Set;
+                    let stays =
+                        (result.local, result.self_batch, post) == (local, 0, 0) && !takes_message;
+                    let is_loop = stays && extra == Extra::default();
+                    (1, outcome(post, if is_loop { LOOP } else { self.extra(tables, extra) }))
                 }
-                // All outcomes of an action get the same class.
-                let to = id(self.calls[at].templates.outcomes.len());
-                for (post, extra) in outcomes {
-                    let extra = self.extra(tables, Extra { class, ..extra });
-                    self.calls[at].templates.outcomes.push(outcome(post, extra));
+                Some((cause, (first, count))) => {
+                    template.first_result = first;
+                    let (mut outcomes, mut class) = (Vec::new(), Class::Free);
+                    for result in &self.calls[node].results[first as usize..][..count as usize] {
+                        let extra = self.extra_of(node, local, cause, result, before);
+                        class = class.and(extra.class);
+                        outcomes.push((result.post, extra));
+                    }
+                    // All outcomes of an action get the same class.
+                    let to = id(self.calls[node].templates.outcomes.len());
+                    for (post, extra) in outcomes {
+                        let extra = self.extra(tables, Extra { class, ..extra });
+                        self.calls[node].templates.outcomes.push(outcome(post, extra));
+                    }
+                    let extra = self.extra(tables, Extra { class, ..before });
+                    (count, ActionOutcome { to, post: 0, extra })
                 }
-                let extra = self.extra(tables, Extra { class, ..before });
-                (count, ActionOutcome { to, post: 0, extra })
-            }
-        };
-        template.action = Action { count, only, ..template.action };
-        self.calls[at].templates.all[index] = template;
+            };
+        template.action = Action { count, outcome: only, ..template.action };
+        self.calls[node].templates.all[index] = template;
     }
 
     /// Returns the extra of one result of a handler call. `before` is that of the action.
     fn extra_of(
         &self,
-        at: usize,
+        node: usize,
         local: u32,
         cause: u32,
-        answer: &HandlerAnswer,
+        result: &HandlerResult,
         before: Extra,
     ) -> Extra {
-        let HandlerAnswer { observed, note, mut odd, .. } = *answer;
-        let after = self.places[at].local(answer.local);
-        if !answer.panicked() && !self.scenario.includes_node(NodeId::at(at), after) {
-            odd |= OUTSIDE;
-            if observed == 0 && self.needs_no_look(at, answer.local) {
-                odd |= UNSEEN;
+        let HandlerResult { observed, note, mut flags, .. } = *result;
+        let after = self.nodes[node].local(result.local);
+        if !result.panicked() && !self.scenario.includes_node(NodeId::at(node), after) {
+            flags |= OUTSIDE;
+            if observed == 0 && self.can_skip_check(node, result.local) {
+                flags |= UNCHECKED;
             }
         }
-        let class = match (odd, observed) {
+        let class = match (flags, observed) {
             (0, 0) => Class::Free,
-            (0, _) => Class::Seen,
-            _ => Class::Alone,
+            (0, _) => Class::Observed,
+            _ => Class::Exclusive,
         };
-        let wakes = self.wakes(at, cause, local, answer.local);
-        Extra { observed, note, odd, class: before.class.and(class), wakes, ..before }
+        let wakes = self.wakes(node, cause, local, result.local);
+        Extra { observed, note, flags, class: before.class.and(class), wakes, ..before }
     }
 
     /// Returns the class of an action, as far as it is known before the action is taken.
-    fn class_of(&self, at: usize, what: Option<u32>, extra: &Extra) -> Class {
-        let what = what.map(|what| &self.calls[at].causes[what]);
-        let is_input = matches!(what, Some(Cause::Input(_)));
+    fn class_of(&self, node: usize, cause: Option<u32>, extra: &Extra) -> Class {
+        let cause = cause.map(|cause| &self.calls[node].causes[cause]);
+        let is_input = matches!(cause, Some(Cause::Input(_)));
         match (&self.scenario.offered, extra.guard) {
-            (Some(InputGuard::Nodes(_) | InputGuard::World(_)), _) if is_input => Class::Alone,
-            (_, TICKS) => Class::Tick,
-            (_, 0) if self.is_in_turn(extra.cost) => Class::Seen,
+            (Some(InputGuard::Nodes(_) | InputGuard::World(_)), _) if is_input => Class::Exclusive,
+            (_, TICK_GUARD) => Class::Tick,
+            (_, 0) if self.is_order_dependent(extra.cost) => Class::Observed,
             (_, 0) => Class::Free,
-            _ => Class::Alone,
+            _ => Class::Exclusive,
         }
     }
 
     /// Returns the sleep bits that an outcome clears in addition to those of its class. This
     /// matters if an input is offered depending on the node that it is about.
-    fn wakes(&self, at: usize, what: u32, before: u32, after: u32) -> u64 {
+    fn wakes(&self, node_index: usize, cause: u32, before: u32, after: u32) -> u64 {
         let Some(InputGuard::About(..)) = &self.scenario.offered else {
             return 0;
         };
-        let whom = |input| self.scenario.input_subject(input).expect("every input is about a node");
+        let subject =
+            |input| self.scenario.input_subject(input).expect("every input is about a node");
         let mut wakes = 0;
-        if let Cause::Input(input) = self.calls[at].causes[what] {
+        if let Cause::Input(input) = self.calls[node_index].causes[cause] {
             // A step of the node that the input is about might have withdrawn it.
-            wakes |= bits(whom(&self.inputs[input as usize].2).index(), Class::Alone);
+            wakes |= bits(subject(&self.inputs[input as usize].2).index(), Class::Exclusive);
         }
-        let (before, after) = (self.places[at].local(before), self.places[at].local(after));
+        let (before, after) =
+            (self.nodes[node_index].local(before), self.nodes[node_index].local(after));
         for (_, to, input) in &self.inputs {
             // An input that has just become available was not explored earlier.
-            if whom(input).index() == at
+            if subject(input).index() == node_index
                 && self.scenario.guard_allows_about(input, after)
                 && !self.scenario.guard_allows_about(input, before)
             {
                 let to = self.scenario.node_ids().filter(|node| to.admits(*node));
-                wakes |=
-                    to.map(|node| bits(node.index(), Class::Seen)).fold(0, |all, one| all | one);
+                wakes |= to
+                    .map(|node| bits(node.index(), Class::Observed))
+                    .fold(0, |all, one| all | one);
             }
         }
         wakes
@@ -394,21 +402,22 @@ impl Values<'_> {
 
     /// Interns an extra.
     fn extra(&mut self, tables: &mut Tables, extra: Extra) -> u32 {
-        let (number, new) = self.extras.add(extra);
+        let (index, new) = self.extras.add(extra);
         if new {
             tables.extras.push(extra);
         }
-        number
+        index
     }
 
     /// Returns whether a step into this local state cannot violate an invariant, provided that no
     /// monitor observes it.
-    fn needs_no_look(&self, at: usize, local: u32) -> bool {
-        let node = self.places[at].local(local);
+    fn can_skip_check(&self, node_index: usize, local: u32) -> bool {
+        let node = self.nodes[node_index].local(local);
         self.scenario.invariants.iter().all(|invariant| match &invariant.scope {
             Scope::Node(check) => {
-                let said = try_user_code(|| check(&self.scenario.protocol, NodeId::at(at), node));
-                said.is_ok_and(|result| result.is_ok())
+                let outcome =
+                    try_user_code(|| check(&self.scenario.protocol, NodeId::at(node_index), node));
+                outcome.is_ok_and(|result| result.is_ok())
             }
             Scope::History(monitor) => !monitor.maps_states(),
             Scope::Recovers(..) | Scope::Temporal(_) => true,
@@ -418,18 +427,18 @@ impl Values<'_> {
 
     /// Returns the guard of a timer: the timing assumptions that may keep it from firing.
     pub(super) fn timer_guard(&mut self, tables: &mut Tables, me: NodeId, timer: &Value) -> u32 {
-        let mut guard = vec![0; tables.held_words];
+        let mut guard = vec![0; tables.timer_words];
         for rule in 0..self.scenario.patience.len() {
             if self.scenario.is_held_back(rule, timer) {
-                let (word, bit) = held_bit(rule, me, self.scenario.nodes);
+                let (word, bit) = timer_bit(rule, me, self.scenario.nodes);
                 guard[word] |= bit;
             }
         }
-        self.guard(tables, guard)
+        self.intern_guard(tables, guard)
     }
 }
 
 /// Converts an index to an id.
-pub(super) fn id(number: usize) -> u32 {
-    u32::try_from(number).expect("fewer than 2^32 of a kind")
+pub(super) fn id(index: usize) -> u32 {
+    u32::try_from(index).expect("fewer than 2^32 of a kind")
 }

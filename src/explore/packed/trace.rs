@@ -11,10 +11,10 @@ use serde::{Deserialize, Serialize};
 use crate::explore::packed::candidates::Candidates;
 use crate::explore::packed::expand::Expander;
 use crate::explore::packed::key::{Layout, Word};
-use crate::explore::packed::large::window::Untraced;
+use crate::explore::packed::large::window::UntracedViolation;
 use crate::explore::packed::level::Core;
 use crate::explore::packed::misses::Misses;
-use crate::explore::packed::sleep::Sleep;
+use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::symmetry::canonical::CanonicalState;
 use crate::explore::packed::tables::{IMPURE, UNKNOWN};
 use crate::explore::packed::values::Values;
@@ -23,92 +23,99 @@ use crate::scenario::invariant::Violation;
 
 /// A step as ids.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(super) struct StepNumbers {
+pub(super) struct PackedStep {
     pub(super) node: usize,
     /// The node's slot before the step.
     pub(super) slot: u32,
-    /// The action, as in [`Action::what`](super::tables::Action::what).
+    /// The action, as in [`Action::code`](super::tables::Action::code).
     pub(super) action: u32,
-    /// The index of the action's outcome, or [`UNCHOSEN`].
+    /// The index of the action's outcome, or [`NO_OUTCOME`].
     pub(super) nth: u32,
     /// The renaming from the stored state to the state in the trace.
     pub(super) by: u16,
 }
 
-impl StepNumbers {
+impl PackedStep {
     /// Returns the pseudo-step that selects the start with this index.
-    pub(super) fn begun(start: usize) -> StepNumbers {
-        StepNumbers { node: start, slot: UNKNOWN, action: UNKNOWN, nth: UNCHOSEN, by: 0 }
+    pub(super) fn start(start: usize) -> PackedStep {
+        PackedStep { node: start, slot: UNKNOWN, action: UNKNOWN, nth: NO_OUTCOME, by: 0 }
     }
 
     /// Returns the index of the start, if this is such a pseudo-step.
-    pub(super) fn as_begun(self) -> Option<usize> {
+    pub(super) fn as_start(self) -> Option<usize> {
         (self.action == UNKNOWN).then_some(self.node)
     }
 }
 
 /// In place of an outcome: the step has no choices, so its handler takes the first alternatives.
-pub(super) const UNCHOSEN: u32 = u32::MAX;
+pub(super) const NO_OUTCOME: u32 = u32::MAX;
 
 impl Core<'_> {
-    /// Records the violation for a nondeterministic handler that ran in state `at`.
-    pub(super) fn blame<W: Word>(&mut self, visited: &Visited<W>, values: &Values<'_>, at: usize) {
+    /// Records the violation for a nondeterministic handler that ran in state `index`.
+    pub(super) fn record_impurity<W: Word>(
+        &mut self,
+        visited: &Visited<W>,
+        values: &Values<'_>,
+        index: usize,
+    ) {
         let is_impure = |_, [node, action, nth]: [u32; 3]| {
-            let place = &self.tables.places[node as usize];
-            let extra = place.outcomes_of(&place.actions[action as usize])[nth as usize].extra;
-            self.tables.extras[extra as usize].odd & IMPURE != 0
+            let table = &self.tables.nodes[node as usize];
+            let extra = table.outcomes_of(&table.actions[action as usize])[nth as usize].extra;
+            self.tables.extras[extra as usize].flags & IMPURE != 0
         };
-        let Some((_, step)) = self.seek(&visited.layout, visited.keys.get(at), &is_impure) else {
+        let Some((_, step)) = self.find_step(&visited.layout, visited.keys.get(index), &is_impure)
+        else {
             return;
         };
         let violation = values.impurity(step);
         if self.findings.is_new(&violation) {
-            self.trace(visited, violation, at, StepNumbers { nth: UNCHOSEN, ..step });
+            self.record_trace(visited, violation, index, PackedStep { nth: NO_OUTCOME, ..step });
         }
     }
 
     /// Records a violation in `key`, a successor of the state `from`.
-    pub(super) fn find<W: Word>(
+    pub(super) fn record_violation<W: Word>(
         &mut self,
         visited: &Visited<W>,
         violation: Violation,
         (from, key): (usize, W),
     ) {
-        let is_it = |next, _| self.stored_as(&visited.layout, next).is_some_and(|it| it.0 == key);
-        match self.seek(&visited.layout, visited.keys.get(from), &is_it) {
-            Some((_, step)) => self.trace(visited, violation, from, step),
-            None => self.lose(violation),
+        let is_target =
+            |next, _| self.canonicalize(&visited.layout, next).is_some_and(|it| it.0 == key);
+        match self.find_step(&visited.layout, visited.keys.get(from), &is_target) {
+            Some((_, step)) => self.record_trace(visited, violation, from, step),
+            None => self.record_untraceable(violation),
         }
     }
 
     /// Records a violation that `step` causes in the state `from`. In a window, the trace is
     /// rebuilt later.
-    fn trace<W: Word>(
+    fn record_trace<W: Word>(
         &mut self,
         visited: &Visited<W>,
         violation: Violation,
         from: usize,
-        step: StepNumbers,
+        step: PackedStep,
     ) {
         if let Some(window) = &mut self.window {
             let (Violation { invariant, reason }, from) =
                 (violation.clone(), window.states.start + from);
-            window.untraced.push(Untraced { invariant, reason, from, step });
+            window.untraced.push(UntracedViolation { invariant, reason, from, step });
             return self.findings.found.push((violation, Vec::new()));
         }
         match self.path_and_renaming(visited, from) {
-            Some((mut trace, by)) => {
-                trace.push(StepNumbers { by, ..step });
+            Some((mut trace, renaming)) => {
+                trace.push(PackedStep { by: renaming, ..step });
                 self.findings.found.push((violation, trace));
             }
-            None => self.lose(violation),
+            None => self.record_untraceable(violation),
         }
     }
 
     /// Records that a violation was found, but its trace cannot be rebuilt.
-    fn lose(&mut self, violation: Violation) {
+    fn record_untraceable(&mut self, violation: Violation) {
         let Violation { invariant, reason } = violation;
-        self.lost.get_or_insert(format!(
+        self.trace_error.get_or_insert(format!(
             "`{invariant}` is violated ({reason}), but two states have the same fingerprint, and \
              the trace cannot be rebuilt; use wider fingerprints, or none"
         ));
@@ -120,16 +127,16 @@ impl Core<'_> {
         &self,
         visited: &Visited<W>,
         state: usize,
-    ) -> Option<Vec<StepNumbers>> {
+    ) -> Option<Vec<PackedStep>> {
         self.path_and_renaming(visited, state).map(|(steps, _)| steps)
     }
 
     /// Returns the canonical form of a state, and the renaming that produces it.
-    fn stored_as<W: Word>(&self, layout: &Layout, key: W) -> Option<(W, u16)> {
-        let Some(forms) = &self.tables.forms else { return Some((key, 0)) };
-        let CanonicalState { key, by, .. } =
-            forms.canonical_form(layout, key, &mut Misses::default())?;
-        Some((key, by))
+    fn canonicalize<W: Word>(&self, layout: &Layout, key: W) -> Option<(W, u16)> {
+        let Some(symmetry) = &self.tables.symmetry else { return Some((key, 0)) };
+        let CanonicalState { key, renaming, .. } =
+            symmetry.canonical_form(layout, key, &mut Misses::default())?;
+        Some((key, renaming))
     }
 
     /// Like [`path_to`](Self::path_to), but also returns the renaming from the stored state to the
@@ -138,12 +145,12 @@ impl Core<'_> {
         &self,
         visited: &Visited<W>,
         state: usize,
-    ) -> Option<(Vec<StepNumbers>, u16)> {
-        let way = self.parents.path_to(state);
-        let is_next = |nth: usize, key| visited.looks_like(way[nth + 1], key);
-        let (steps, names, last) =
-            self.path_through(&visited.layout, way[0], way.len() - 1, &is_next)?;
-        (visited.keys.get(state) == last).then_some((steps, names))
+    ) -> Option<(Vec<PackedStep>, u16)> {
+        let path = self.parents.path_to(state);
+        let is_next = |nth: usize, key| visited.matches(path[nth + 1], key);
+        let (steps, composed, last) =
+            self.path_through(&visited.layout, path[0], path.len() - 1, &is_next)?;
+        (visited.keys.get(state) == last).then_some((steps, composed))
     }
 
     /// Finds `length` steps from the initial state `first`, such that `is_next` accepts the target
@@ -154,44 +161,44 @@ impl Core<'_> {
         first: usize,
         length: usize,
         is_next: &dyn Fn(usize, W) -> bool,
-    ) -> Option<(Vec<StepNumbers>, u16, W)> {
-        let mut names = 0;
-        let (start, ids) = &self.first[first];
-        let mut steps = vec![StepNumbers::begun(*start)];
-        let mut here = layout.pack(ids);
+    ) -> Option<(Vec<PackedStep>, u16, W)> {
+        let mut composed = 0;
+        let (start, ids) = &self.initial[first];
+        let mut steps = vec![PackedStep::start(*start)];
+        let mut state = layout.pack(ids);
         for nth in 0..length {
             let is_next =
-                |key, _| self.stored_as(layout, key).is_some_and(|(key, _)| is_next(nth, key));
-            let (key, step) = self.seek(layout, here, &is_next)?;
-            steps.push(StepNumbers { by: names, ..step });
-            let (stored, by) = self.stored_as(layout, key)?;
-            here = stored;
-            if let Some(forms) = &self.tables.forms {
-                names = forms.group.product(names, forms.group.inverse(by));
+                |key, _| self.canonicalize(layout, key).is_some_and(|(key, _)| is_next(nth, key));
+            let (key, step) = self.find_step(layout, state, &is_next)?;
+            steps.push(PackedStep { by: composed, ..step });
+            let (stored, renaming) = self.canonicalize(layout, key)?;
+            state = stored;
+            if let Some(symmetry) = &self.tables.symmetry {
+                composed = symmetry.group.product(composed, symmetry.group.inverse(renaming));
             }
         }
-        Some((steps, names, here))
+        Some((steps, composed, state))
     }
 
     /// Returns the first step from a state that `wanted` accepts, with its target.
-    fn seek<W: Word>(
+    fn find_step<W: Word>(
         &self,
         layout: &Layout,
         from: W,
         wanted: &dyn Fn(W, [u32; 3]) -> bool,
-    ) -> Option<(W, StepNumbers)> {
+    ) -> Option<(W, PackedStep)> {
         // This also tries steps that were asleep. Their missing table entries can be skipped,
         // because they lead to states that were already known.
         let mut successors = Candidates::with_steps();
-        let here = (from, Sleep::none());
-        Expander::default().expand(&self.tables, layout, here, false, &mut successors);
+        let state = (from, SleepSet::none());
+        Expander::default().expand(&self.tables, layout, state, false, &mut successors);
         let Candidates { keys, steps, holes, .. } = successors;
-        for (at, (key, step @ [node, action, nth])) in (0..).zip(keys.into_iter().zip(steps?)) {
-            if holes.iter().all(|(hole, _)| *hole != at) && wanted(key, step) {
+        for (index, (key, step @ [node, action, nth])) in (0..).zip(keys.into_iter().zip(steps?)) {
+            if holes.iter().all(|(hole, _)| *hole != index) && wanted(key, step) {
                 let node = node as usize;
-                let action = self.tables.places[node].actions[action as usize].what;
+                let action = self.tables.nodes[node].actions[action as usize].code;
                 let slot = from.field(layout.field(node));
-                return Some((key, StepNumbers { node, slot, action, nth, by: 0 }));
+                return Some((key, PackedStep { node, slot, action, nth, by: 0 }));
             }
         }
         None

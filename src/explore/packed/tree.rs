@@ -26,26 +26,26 @@ use crate::explore::packed::key::{KeyList, Narrow};
 #[derive(Debug, Default)]
 pub(super) struct Tree {
     /// Pairs of limbs.
-    leaves: Numbered<u128>,
+    leaves: Interner<u128>,
     /// Pairs of ids, at any height. The number of limbs determines the height of a root.
-    inner_pairs: Numbered<u64>,
+    inner_pairs: Interner<u64>,
 }
 
 /// Distinct values, numbered in insertion order.
 #[derive(Debug)]
-struct Numbered<S> {
+struct Interner<S> {
     values: KeyList<S>,
     index: Index,
 }
 
-impl<S: Narrow> Default for Numbered<S> {
+impl<S: Narrow> Default for Interner<S> {
     fn default() -> Self {
-        Numbered { values: KeyList::new(size_of::<S>()), index: Index::default() }
+        Interner { values: KeyList::new(size_of::<S>()), index: Index::default() }
     }
 }
 
-impl<S: Narrow> Numbered<S> {
-    fn number(&mut self, value: S) -> u32 {
+impl<S: Narrow> Interner<S> {
+    fn intern(&mut self, value: S) -> u32 {
         match self.index.insert(&mut self.values, value) {
             Ok(new) => new as u32,
             Err(known) => known as u32,
@@ -53,16 +53,16 @@ impl<S: Narrow> Numbered<S> {
     }
 
     fn find(&self, value: S) -> Option<u32> {
-        self.index.find(&self.values, value).map(|number| number as u32)
+        self.index.find(&self.values, value).map(|id| id as u32)
     }
 
-    fn bytes_with(&self, more: usize) -> usize {
-        self.values.bytes_with(more) + self.index.bytes_with(self.values.len(), more)
+    fn bytes_with(&self, additional: usize) -> usize {
+        self.values.bytes_with(additional) + self.index.bytes_with(self.values.len(), additional)
     }
 }
 
 /// The most leaves of a tree.
-const MOST: usize = 8;
+const MAX_LEAVES: usize = 8;
 
 fn pair(low: u32, high: u32) -> u64 {
     u64::from(high) << 32 | u64::from(low)
@@ -77,9 +77,9 @@ impl Tree {
     /// least 4.
     pub(super) fn fold(&mut self, limbs: &[u64]) -> u64 {
         let Tree { leaves, inner_pairs } = self;
-        let leaf = |pair| Some(leaves.number(pair));
-        let twig = |pair| Some(inner_pairs.number(pair));
-        root(limbs, leaf, twig).expect("missing pairs are interned")
+        let leaf = |pair| Some(leaves.intern(pair));
+        let inner = |pair| Some(inner_pairs.intern(pair));
+        root(limbs, leaf, inner).expect("missing pairs are interned")
     }
 
     /// Returns the root of these limbs, if all pairs are interned.
@@ -90,12 +90,12 @@ impl Tree {
     /// Writes the limbs of a root to `limbs`.
     #[inline]
     pub(super) fn unfold(&self, root: u64, limbs: &mut [u64]) {
-        let (mut ids, mut count, leaves) = ([0; MOST], 2, limbs.len() / 2);
+        let (mut ids, mut count, leaves) = ([0; MAX_LEAVES], 2, limbs.len() / 2);
         [ids[0], ids[1]] = halves(root);
         while count < leaves {
-            for at in (0..count).rev() {
-                [ids[2 * at], ids[2 * at + 1]] =
-                    halves(self.inner_pairs.values.get(ids[at] as usize));
+            for index in (0..count).rev() {
+                [ids[2 * index], ids[2 * index + 1]] =
+                    halves(self.inner_pairs.values.get(ids[index] as usize));
             }
             count *= 2;
         }
@@ -106,17 +106,17 @@ impl Tree {
     }
 
     /// Returns the number of leaves or of inner pairs, whichever is larger.
-    pub(super) fn numbers(&self) -> usize {
+    pub(super) fn id_count(&self) -> usize {
         self.leaves.values.len().max(self.inner_pairs.values.len())
     }
 
-    /// Returns the approximate size in bytes after `more` keys are added, or 0 if the tree is
+    /// Returns the approximate size in bytes after `additional` keys are added, or 0 if the tree is
     /// unused.
-    pub(super) fn bytes_with(&self, more: usize) -> usize {
-        if self.numbers() == 0 {
+    pub(super) fn bytes_with(&self, additional: usize) -> usize {
+        if self.id_count() == 0 {
             return 0;
         }
-        self.leaves.bytes_with(more) + self.inner_pairs.bytes_with(more)
+        self.leaves.bytes_with(additional) + self.inner_pairs.bytes_with(additional)
     }
 }
 
@@ -125,17 +125,17 @@ impl Tree {
 fn root(
     limbs: &[u64],
     mut leaf: impl FnMut(u128) -> Option<u32>,
-    mut twig: impl FnMut(u64) -> Option<u32>,
+    mut inner: impl FnMut(u64) -> Option<u32>,
 ) -> Option<u64> {
-    let mut ids = [0; MOST];
+    let mut ids = [0; MAX_LEAVES];
     let mut count = limbs.len() / 2;
     for (id, limbs) in ids.iter_mut().zip(limbs.chunks_exact(2)) {
         *id = leaf(u128::from(limbs[1]) << 64 | u128::from(limbs[0]))?;
     }
     while count > 2 {
         count /= 2;
-        for at in 0..count {
-            ids[at] = twig(pair(ids[2 * at], ids[2 * at + 1]))?;
+        for index in 0..count {
+            ids[index] = inner(pair(ids[2 * index], ids[2 * index + 1]))?;
         }
     }
     Some(pair(ids[0], ids[1]))
@@ -147,29 +147,29 @@ mod tests {
     use std::collections::BTreeMap;
 
     #[test]
-    fn a_root_and_its_share_of_the_tree_take_less_than_the_key() {
+    fn compressed_keys_are_smaller() {
         // Nodes with a state of 0 or 1, three bits apart in 210 of the 256 bits: 27 bytes per key.
         let mut keys = vec![[0_u64; 4]];
         let mut known: BTreeMap<[u64; 4], ()> = BTreeMap::new();
         let mut tree = Tree::default();
-        let mut at = 0;
+        let mut index = 0;
         while keys.len() < 50_000 {
             for bit in (0..210).step_by(3) {
-                let mut next: [u64; 4] = keys[at];
+                let mut next: [u64; 4] = keys[index];
                 next[bit / 64] |= 1 << (bit % 64);
                 if known.insert(next, ()).is_none() {
                     keys.push(next);
                     tree.fold(&next);
                 }
             }
-            at += 1;
+            index += 1;
         }
-        let each = 8 + tree.bytes_with(0) / keys.len();
-        assert!(each <= 15, "{each} bytes");
+        let bytes_per_key = 8 + tree.bytes_with(0) / keys.len();
+        assert!(bytes_per_key <= 15, "{bytes_per_key} bytes");
     }
 
     #[test]
-    fn roots_are_equal_exactly_where_limbs_are_and_unfold_to_them() {
+    fn compression_is_injective_and_round_trips() {
         for width in [4, 8, 16] {
             let mut tree = Tree::default();
             let mut roots = BTreeMap::new();
@@ -184,15 +184,15 @@ mod tests {
                 let known = tree.find(&limbs);
                 let root = tree.fold(&limbs);
                 assert_eq!(tree.find(&limbs), Some(root));
-                let mut back = vec![0; width];
-                tree.unfold(root, &mut back);
-                assert_eq!(back, limbs);
+                let mut unfolded = vec![0; width];
+                tree.unfold(root, &mut unfolded);
+                assert_eq!(unfolded, limbs);
                 let before = roots.insert(limbs, root);
                 assert!(before.is_none_or(|before| before == root && known == Some(root)));
             }
-            let different: std::collections::BTreeSet<_> = roots.values().collect();
-            assert_eq!(different.len(), roots.len());
-            assert!(tree.numbers() <= 20_000 * width / 2);
+            let distinct: std::collections::BTreeSet<_> = roots.values().collect();
+            assert_eq!(distinct.len(), roots.len());
+            assert!(tree.id_count() <= 20_000 * width / 2);
         }
     }
 }

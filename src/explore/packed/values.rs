@@ -8,14 +8,15 @@
 use std::sync::Arc;
 
 use crate::explore::packed::interned::{Interned, Lookup};
-use crate::explore::packed::node_values::{NodeValues, held_words};
+use crate::explore::packed::node_values::{NodeValues, timer_words};
 use crate::explore::packed::rows::Rows;
-use crate::explore::packed::symmetry::proof::{ValueImages, input_renamed};
+use crate::explore::packed::symmetry::proof::{ValueImages, renamed_input};
 use crate::explore::packed::tables::{
-    Class, Extra, FORBIDDEN, IMPURE, OUTSIDE, Offers, PlaceTable, Tables, UNKNOWN, UNSEEN,
+    Class, Extra, FORBIDDEN, IMPURE, InputGuardCache, NodeTable, OUTSIDE, Tables, UNCHECKED,
+    UNKNOWN,
 };
 use crate::explore::packed::templates::{ActionKind, Templates};
-use crate::explore::packed::trace::{StepNumbers, UNCHOSEN};
+use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
 use crate::protocol::node::Panicked;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::budget::{Bound, BudgetUsage, Charge};
@@ -28,12 +29,12 @@ use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWatch, An
 pub(super) struct Values<'a> {
     pub(super) scenario: &'a AnyScenario,
     /// Whether an invariant that is checked in each state depends on messages in flight.
-    pub(super) judges_mail: bool,
-    pub(super) places: Vec<NodeValues>,
+    pub(super) reads_messages: bool,
+    pub(super) nodes: Vec<NodeValues>,
     pub(super) calls: Vec<Calls>,
     /// Budget usage, each with the panic that ended the run, if any.
-    pub(super) ledgers: Interned<BudgetOrPanic>,
-    pub(super) watches: Interned<Arc<Vec<AnyWatch>>>,
+    pub(super) usages: Interned<BudgetOrPanic>,
+    pub(super) monitors: Interned<Arc<Vec<AnyWatch>>>,
     /// The indices of the monitors that have observed a visible action.
     pub(super) with_actions: Vec<usize>,
     pub(super) costs: Interned<Cost>,
@@ -51,7 +52,7 @@ pub(super) struct Values<'a> {
     /// The nondeterministic handler calls: the local state, the step, and the difference.
     pub(super) impure: Vec<(u32, AnyStep, String)>,
     /// The images of values under renamings, if symmetry reduction is in use.
-    pub(super) names: Option<ValueImages>,
+    pub(super) images: Option<ValueImages>,
     /// The table misses since the last checkpoint, if the search writes checkpoints.
     pub(super) miss_log: Option<Vec<u8>>,
 }
@@ -64,10 +65,10 @@ pub(super) struct Calls {
     /// The distinct causes of calls.
     pub(super) causes: Interned<Cause>,
     /// `(local state, cause) → index in ranges`.
-    pub(super) known: Rows,
-    /// By call: the start and length of its range in `answers`.
+    pub(super) cache: Rows,
+    /// By call: the start and length of its range in `results`.
     pub(super) ranges: Vec<(u32, u32)>,
-    pub(super) answers: Vec<HandlerAnswer>,
+    pub(super) results: Vec<HandlerResult>,
     pub(super) templates: Templates,
 }
 
@@ -75,7 +76,7 @@ pub(super) struct Calls {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Cause {
     /// The message with this id is delivered.
-    Letter(u32),
+    Message(u32),
     /// A timer fires.
     Timer(Value),
     /// The input with this id is delivered.
@@ -86,24 +87,24 @@ pub(super) enum Cause {
 
 /// The result of a handler call for one combination of choices.
 #[derive(Clone, Debug)]
-pub(super) struct HandlerAnswer {
+pub(super) struct HandlerResult {
     /// The alternatives that the handler took.
     pub(super) choices: Box<[u32]>,
     pub(super) local: u32,
     /// The messages that the node sent to itself: a batch id plus 1, or 0.
-    pub(super) own: u32,
+    pub(super) self_batch: u32,
     pub(super) post: u32,
     pub(super) observed: u32,
     pub(super) note: u32,
-    pub(super) odd: u32,
+    pub(super) flags: u32,
     /// The receiver and id of each message sent, in order. Recorded only with symmetry reduction.
     pub(super) sent: Box<[(u32, u32)]>,
 }
 
-impl HandlerAnswer {
+impl HandlerResult {
     /// Returns whether the handler panicked.
     pub(super) fn panicked(&self) -> bool {
-        self.odd & !IMPURE != 0
+        self.flags & !IMPURE != 0
     }
 }
 
@@ -116,7 +117,7 @@ pub(super) enum Cost {
     /// A timer at a node, an input, a crash or a restart.
     Act(NodeId, AnyAct),
     /// The clock has reached its limit.
-    ClockEnds,
+    ClockLimit,
     Panicked(NodeId, Panicked),
 }
 
@@ -132,20 +133,20 @@ pub(super) struct Observation {
 }
 
 impl<'a> Values<'a> {
-    /// Creates empty values and tables. `forgets` is whether to discard obsolete messages.
+    /// Creates empty values and tables. `discards` is whether to discard obsolete messages.
     pub(super) fn new(scenario: &'a AnyScenario, discards: bool) -> (Self, Tables) {
-        let lanes = scenario.lanes.iter().enumerate();
-        let inputs = lanes.flat_map(|(client, lane)| {
-            let whose = ClientId(client as u8);
-            lane.inputs.iter().map(move |(to, input)| (whose, *to, input.clone()))
+        let scripts = scenario.lanes.iter().enumerate();
+        let inputs = scripts.flat_map(|(client, script)| {
+            let client_id = ClientId(client as u8);
+            script.inputs.iter().map(move |(to, input)| (client_id, *to, input.clone()))
         });
         let mut values = Values {
             scenario,
-            judges_mail: scenario.checks_messages(),
-            places: scenario.node_ids().map(|me| NodeValues::new(me, discards)).collect(),
+            reads_messages: scenario.checks_messages(),
+            nodes: scenario.node_ids().map(|me| NodeValues::new(me, discards)).collect(),
             calls: scenario.node_ids().map(|_| Calls::new()).collect(),
-            ledgers: Interned::default(),
-            watches: Interned::default(),
+            usages: Interned::default(),
+            monitors: Interned::default(),
             with_actions: Vec::new(),
             costs: Interned::default(),
             charged_for: Vec::new(),
@@ -157,43 +158,44 @@ impl<'a> Values<'a> {
             inputs: inputs.collect(),
             handler_calls: 0,
             impure: Vec::new(),
-            names: None,
+            images: None,
             miss_log: None,
         };
-        let words = held_words(scenario);
+        let words = timer_words(scenario);
         let mut tables = Tables {
-            places: scenario.node_ids().map(|_| PlaceTable::default()).collect(),
-            held_words: words,
-            apart: (!scenario.clocks.of.is_empty()).then_some(scenario.clocks.apart),
-            offers: scenario.offered.as_ref().map(|offered| Offers {
-                by_mail: scenario.guard_reads_messages(),
+            nodes: scenario.node_ids().map(|_| NodeTable::default()).collect(),
+            timer_words: words,
+            max_skew: (!scenario.clocks.of.is_empty()).then_some(scenario.clocks.apart),
+            input_guard: scenario.offered.as_ref().map(|offered| InputGuardCache {
+                reads_messages: scenario.guard_reads_messages(),
                 inputs: values.inputs.len() as u32,
-                about: match offered {
+                subjects: match offered {
                     InputGuard::Nodes(_) | InputGuard::World(_) => Vec::new(),
                     InputGuard::About(..) => {
-                        let about =
+                        let subject =
                             values.inputs.iter().filter_map(|(.., it)| scenario.input_subject(it));
-                        about.map(|node| u32::from(node.0)).collect()
+                        subject.map(|node| u32::from(node.0)).collect()
                     }
                 },
-                ..Offers::default()
+                ..InputGuardCache::default()
             }),
             ..Tables::default()
         };
         // In each of these tables, id 0 means "none".
-        values.cost(Cost::Nothing, None);
+        values.intern_cost(Cost::Nothing, None);
         values.observations.add(Observation {
             node: NodeId(0),
             act: None,
             events: Vec::new(),
             local: UNKNOWN,
         });
-        values.note(&Observations::default());
-        values.post(&mut tables, Vec::new());
-        values.guard(&mut tables, vec![0; words]);
-        let void = Extra { odd: OUTSIDE | UNSEEN, class: Class::Alone, ..Extra::default() };
-        let still = Extra { still: true, ..Extra::default() };
-        for extra in [Extra::default(), void, still] {
+        values.intern_note(&Observations::default());
+        values.intern_post(&mut tables, Vec::new());
+        values.intern_guard(&mut tables, vec![0; words]);
+        let void =
+            Extra { flags: OUTSIDE | UNCHECKED, class: Class::Exclusive, ..Extra::default() };
+        let noop = Extra { is_noop: true, ..Extra::default() };
+        for extra in [Extra::default(), void, noop] {
             values.extras.add(extra);
             tables.extras.push(extra);
         }
@@ -202,32 +204,37 @@ impl<'a> Values<'a> {
 
     /// Interns a state, and returns its ids: a slot for each node, the budget usage and the
     /// monitors.
-    pub(super) fn ids_of(&mut self, tables: &mut Tables, situation: &SearchState) -> Vec<u32> {
-        let SearchState { world, ledger, watches, panicked } = situation;
+    pub(super) fn ids_of(&mut self, tables: &mut Tables, state: &SearchState) -> Vec<u32> {
+        let SearchState { world, ledger: usage, watches: monitors, panicked } = state;
         let mut ids = Vec::new();
-        for (at, (node, mail)) in world.nodes.iter().zip(&world.mail).enumerate() {
-            let place = &mut self.places[at];
-            let local = place.local_of(self.scenario, AnyNode::clone(node));
-            let mail = place.mail_of(self.scenario, mail);
-            ids.push(place.slot_of(self.scenario, &mut tables.places[at], local, mail));
+        for (node_index, (node, mailbox)) in world.nodes.iter().zip(&world.mail).enumerate() {
+            let node_data = &mut self.nodes[node_index];
+            let local = node_data.intern_local(self.scenario, AnyNode::clone(node));
+            let mailbox = node_data.intern_messages(self.scenario, mailbox);
+            ids.push(node_data.intern_slot(
+                self.scenario,
+                &mut tables.nodes[node_index],
+                local,
+                mailbox,
+            ));
         }
-        ids.push(self.ledger(tables, Arc::clone(ledger), panicked.clone()));
-        ids.push(self.watch(tables, self.watches.look_up(Arc::clone(watches))));
+        ids.push(self.intern_usage(tables, Arc::clone(usage), panicked.clone()));
+        ids.push(self.intern_monitors(tables, self.monitors.look_up(Arc::clone(monitors))));
         ids
     }
 
     /// Unpacks the state with these ids. It has messages in flight only if `with_messages` is set,
     /// and never has discarded ones.
-    pub(super) fn situation(&self, ids: &[u32], with_messages: bool) -> SearchState {
-        let [slots @ .., ledger, watches] = ids else {
+    pub(super) fn unpack(&self, ids: &[u32], with_messages: bool) -> SearchState {
+        let [slots @ .., usage, monitors] = ids else {
             unreachable!("a state has budget usage and monitors");
         };
-        let (ledger, panicked) = &self.ledgers[*ledger];
-        let watches = &self.watches[*watches];
+        let (usage, panicked) = &self.usages[*usage];
+        let monitors = &self.monitors[*monitors];
         SearchState {
             world: self.world(slots, with_messages),
-            ledger: Arc::clone(ledger),
-            watches: Arc::clone(watches),
+            ledger: Arc::clone(usage),
+            watches: Arc::clone(monitors),
             panicked: panicked.clone(),
         }
     }
@@ -235,27 +242,27 @@ impl<'a> Values<'a> {
     /// Unpacks the nodes in these slots, and their messages in flight if `with_messages` is set.
     fn world(&self, slots: &[u32], with_messages: bool) -> AnyWorld {
         let mut nodes = Vec::with_capacity(slots.len());
-        let mut mail = Vec::with_capacity(if with_messages { slots.len() } else { 0 });
-        for (slot, place) in slots.iter().zip(&self.places) {
-            let (local, letters) = place.parts(*slot);
-            nodes.push(place.local(local).clone());
+        let mut mailboxes = Vec::with_capacity(if with_messages { slots.len() } else { 0 });
+        for (slot, node_data) in slots.iter().zip(&self.nodes) {
+            let (local, mailbox_id) = node_data.parts(*slot);
+            nodes.push(node_data.local(local).clone());
             if with_messages {
-                mail.push(place.written_out(self.scenario.links, letters));
+                mailboxes.push(node_data.resolved(self.scenario.links, mailbox_id));
             }
         }
-        AnyWorld { nodes, mail }
+        AnyWorld { nodes, mail: mailboxes }
     }
 
     /// Returns the step for a cause at a node, without choices.
-    pub(super) fn seen_step(&self, me: NodeId, what: u32) -> AnyStep {
-        AnyStep::new(me, self.act_of(me, &self.calls[me.index()].causes[what]))
+    pub(super) fn step_for(&self, me: NodeId, cause: u32) -> AnyStep {
+        AnyStep::new(me, self.act_of(me, &self.calls[me.index()].causes[cause]))
     }
 
-    pub(super) fn act_of(&self, me: NodeId, what: &Cause) -> AnyAct {
-        match what {
-            Cause::Letter(letter) => {
-                let letter = self.places[me.index()].letter(*letter);
-                MessageAction::Deliver.to_act(letter.from, letter.message.clone())
+    pub(super) fn act_of(&self, me: NodeId, cause: &Cause) -> AnyAct {
+        match cause {
+            Cause::Message(envelope) => {
+                let envelope = self.nodes[me.index()].envelope(*envelope);
+                MessageAction::Deliver.to_act(envelope.from, envelope.message.clone())
             }
             Cause::Timer(timer) => AnyAct::Timeout(timer.clone()),
             Cause::Input(input) => {
@@ -267,46 +274,46 @@ impl<'a> Values<'a> {
     }
 
     /// Returns the difference between the two calls of a step's nondeterministic handler.
-    pub(super) fn differs(&self, step: StepNumbers) -> &str {
-        let (local, _) = self.places[step.node].parts(step.slot);
-        let what = self.step(StepNumbers { nth: UNCHOSEN, ..step });
-        let known = self.impure.iter().find(|(at, of, _)| (*at, of) == (local, &what));
-        known.map_or("", |(_, _, differs)| differs)
+    pub(super) fn mismatch(&self, step: PackedStep) -> &str {
+        let (local, _) = self.nodes[step.node].parts(step.slot);
+        let target = self.step(PackedStep { nth: NO_OUTCOME, ..step });
+        let known = self.impure.iter().find(|(from, call, _)| (*from, call) == (local, &target));
+        known.map_or("", |(_, _, mismatch)| mismatch)
     }
 
     /// Converts a step from ids to values.
-    pub(super) fn step(&self, step: StepNumbers) -> AnyStep {
-        let StepNumbers { node: at, slot, action, nth, .. } = step;
-        let me = NodeId::at(at);
-        let calls = &self.calls[at];
-        let kind = ActionKind::of(action);
-        if let ActionKind::Letter(fate, letter) = kind
+    pub(super) fn step(&self, step: PackedStep) -> AnyStep {
+        let PackedStep { node, slot, action, nth, .. } = step;
+        let me = NodeId::at(node);
+        let calls = &self.calls[node];
+        let kind = ActionKind::from_code(action);
+        if let ActionKind::Message(fate, envelope) = kind
             && kind.is_link_fault()
         {
-            let letter = self.places[at].letter(letter);
-            return AnyStep::new(me, fate.to_act(letter.from, letter.message.clone()));
+            let envelope = self.nodes[node].envelope(envelope);
+            return AnyStep::new(me, fate.to_act(envelope.from, envelope.message.clone()));
         }
-        let what = self.cause_of(at, kind).and_then(|cause| calls.causes.find(&cause));
-        let what = what.expect("an action that was taken");
-        if nth == UNCHOSEN {
-            return self.seen_step(me, what);
+        let code = self.cause_of(node, kind).and_then(|cause| calls.causes.find(&cause));
+        let code = code.expect("an action that was taken");
+        if nth == NO_OUTCOME {
+            return self.step_for(me, code);
         }
-        let (local, _) = self.places[at].parts(slot);
-        let (first, _) = calls.results(local, what);
-        let choices = calls.answers[(first + nth) as usize].choices.to_vec();
-        AnyStep { choices, ..self.seen_step(me, what) }
+        let (local, _) = self.nodes[node].parts(slot);
+        let (first, _) = calls.result_range(local, code);
+        let choices = calls.results[(first + nth) as usize].choices.to_vec();
+        AnyStep { choices, ..self.step_for(me, code) }
     }
 
-    pub(super) fn letter_cost(
+    pub(super) fn message_cost(
         &mut self,
-        at: usize,
+        node: usize,
         cost: Cost,
         fate: MessageAction,
-        letter: u32,
+        envelope: u32,
     ) -> u32 {
-        let letter = self.places[at].letter(letter);
-        let act = fate.to_act(letter.from, letter.message.clone());
-        self.cost_of(cost, AnyStep::new(NodeId::at(at), act))
+        let envelope = self.nodes[node].envelope(envelope);
+        let act = fate.to_act(envelope.from, envelope.message.clone());
+        self.cost_of(cost, AnyStep::new(NodeId::at(node), act))
     }
 
     pub(super) fn act_cost(&mut self, me: NodeId, act: AnyAct) -> u32 {
@@ -318,175 +325,175 @@ impl<'a> Values<'a> {
     fn cost_of(&mut self, cost: Cost, step: AnyStep) -> u32 {
         match BudgetUsage::charge(self.scenario, &step) {
             Charge::Free => 0,
-            Charge::Counted | Charge::Ordered => self.cost(cost, Some(step)),
+            Charge::Counted | Charge::Ordered => self.intern_cost(cost, Some(step)),
         }
     }
 
     /// Returns whether a cost depends on the order of steps.
-    pub(super) fn is_in_turn(&self, cost: u32) -> bool {
+    pub(super) fn is_order_dependent(&self, cost: u32) -> bool {
         let step = &self.charged_for[cost as usize];
         step.as_ref()
             .is_some_and(|step| BudgetUsage::charge(self.scenario, step) == Charge::Ordered)
     }
 
-    pub(super) fn cost(&mut self, cost: Cost, step: Option<AnyStep>) -> u32 {
-        let (number, new) = self.costs.add(cost);
+    pub(super) fn intern_cost(&mut self, cost: Cost, step: Option<AnyStep>) -> u32 {
+        let (id, new) = self.costs.add(cost);
         if new {
             self.charged_for.push(step);
         }
-        number
+        id
     }
 
     /// Returns the budget usage after a cost, or the bound that forbids it.
-    pub(super) fn charged(&mut self, tables: &mut Tables, ledger: u32, cost: u32) -> u32 {
-        let (spent, _) = self.ledgers[ledger].clone();
+    pub(super) fn charge(&mut self, tables: &mut Tables, usage: u32, cost: u32) -> u32 {
+        let (spent, _) = self.usages[usage].clone();
         let (cost, step) = (&self.costs[cost], &self.charged_for[cost as usize]);
         if let Cost::Panicked(node, panicked) = cost {
             let panicked = Some((*node, panicked.clone()));
-            return self.ledger(tables, spent, panicked);
+            return self.intern_usage(tables, spent, panicked);
         }
         let after = match step {
             Some(step) => spent.after(self.scenario, step),
             None => Err(Bound::Clocks),
         };
         match after {
-            Ok(None) => ledger,
-            Ok(Some(after)) => self.ledger(tables, Arc::new(after), None),
-            Err(bound) => FORBIDDEN + number_of(bound),
+            Ok(None) => usage,
+            Ok(Some(after)) => self.intern_usage(tables, Arc::new(after), None),
+            Err(bound) => FORBIDDEN + bound_id(bound),
         }
     }
 
-    pub(super) fn ledger(
+    pub(super) fn intern_usage(
         &mut self,
         tables: &mut Tables,
-        ledger: Arc<BudgetUsage>,
+        usage: Arc<BudgetUsage>,
         panicked: Option<(NodeId, Panicked)>,
     ) -> u32 {
-        let (number, new) = self.ledgers.add((ledger, panicked));
+        let (id, new) = self.usages.add((usage, panicked));
         if new {
-            let (ledger, panicked) = &self.ledgers[number];
+            let (usage, panicked) = &self.usages[id];
             tables.panicked.push(panicked.is_some());
-            tables.alarmed |= panicked.is_some();
-            let mut asking = 0;
+            tables.any_violation |= panicked.is_some();
+            let mut input_nodes = 0;
             for me in self.scenario.node_ids() {
-                let open = tables.open.len();
-                let mut lane_first = 0;
-                for (lane, given) in self.scenario.lanes.iter().zip(&ledger.lanes) {
-                    let next = lane_first + usize::from(*given);
-                    lane_first += lane.inputs.len();
-                    if next < lane_first && self.inputs[next].1.admits(me) {
-                        tables.open.push(next as u32);
+                let open = tables.next_inputs.len();
+                let mut script_first = 0;
+                for (script, sent) in self.scenario.lanes.iter().zip(&usage.lanes) {
+                    let next = script_first + usize::from(*sent);
+                    script_first += script.inputs.len();
+                    if next < script_first && self.inputs[next].1.admits(me) {
+                        tables.next_inputs.push(next as u32);
                     }
                 }
-                let count = tables.open.len() - open;
-                tables.asked.push((open as u32, count as u32));
+                let count = tables.next_inputs.len() - open;
+                tables.input_ranges.push((open as u32, count as u32));
                 if count > 0 {
-                    asking |= 1_u64.checked_shl(u32::from(me.0)).unwrap_or(u64::MAX);
+                    input_nodes |= 1_u64.checked_shl(u32::from(me.0)).unwrap_or(u64::MAX);
                 }
             }
-            tables.asking.push(asking);
+            tables.input_nodes.push(input_nodes);
         }
-        number
+        id
     }
 
     /// Interns the states of the monitors.
-    pub(super) fn watch(
+    pub(super) fn intern_monitors(
         &mut self,
         tables: &mut Tables,
-        watches: Lookup<Arc<Vec<AnyWatch>>>,
+        monitors: Lookup<Arc<Vec<AnyWatch>>>,
     ) -> u32 {
-        let (number, new) = self.watches.resolve(watches);
+        let (id, new) = self.monitors.resolve(monitors);
         if new {
-            let broken = self.watches[number].iter().any(|watch| watch.violation.is_some());
-            tables.broken.push(broken);
-            tables.alarmed |= broken;
+            let violated = self.monitors[id].iter().any(|monitor| monitor.violation.is_some());
+            tables.violated.push(violated);
+            tables.any_violation |= violated;
         }
-        number
+        id
     }
 
-    pub(super) fn note(&mut self, shown: &Observations) -> u32 {
-        self.notes.number_of((shown.goals.clone(), shown.marks.clone()))
+    pub(super) fn intern_note(&mut self, shown: &Observations) -> u32 {
+        self.notes.intern((shown.goals.clone(), shown.marks.clone()))
     }
 
-    pub(super) fn post(&mut self, tables: &mut Tables, batches: Vec<(u32, u32)>) -> u32 {
-        let (number, new) = self.posts.add(batches);
+    pub(super) fn intern_post(&mut self, tables: &mut Tables, batches: Vec<(u32, u32)>) -> u32 {
+        let (id, new) = self.posts.add(batches);
         if new {
-            let batches = &self.posts[number];
+            let batches = &self.posts[id];
             tables.posts.push((tables.batches.len() as u32, batches.len() as u32));
             tables.batches.extend(batches);
         }
-        number
+        id
     }
 
-    pub(super) fn guard(&mut self, tables: &mut Tables, guard: Vec<u64>) -> u32 {
-        let (number, new) = self.guards.add(guard);
+    pub(super) fn intern_guard(&mut self, tables: &mut Tables, guard: Vec<u64>) -> u32 {
+        let (id, new) = self.guards.add(guard);
         if new {
-            tables.guards.extend(&self.guards[number]);
+            tables.guards.extend(&self.guards[id]);
         }
-        number
+        id
     }
 
     /// Caches whether an input is offered at a node when the nodes are in these slots.
-    pub(super) fn find_offer(
+    pub(super) fn fill_input_guard(
         &mut self,
         tables: &mut Tables,
-        at: usize,
+        node: usize,
         input: u32,
         slots: &[u32],
     ) -> Result<(), String> {
-        let mut offers = tables.offers.take().expect("inputs are offered by a function");
+        let mut cache = tables.input_guard.take().expect("inputs are offered by a function");
         let locals: Vec<u32> = super::expand::locals(tables, slots).collect();
-        let (row, column) = match offers.about.get(input as usize) {
-            Some(&about) => (locals[about as usize], input),
+        let (row, column) = match cache.subjects.get(input as usize) {
+            Some(&subject) => (locals[subject as usize], input),
             None => {
-                let seen = if offers.by_mail { slots } else { &locals };
-                let (tuple, _) = offers.tuples.intern(seen.iter().copied());
-                (tuple, at as u32 * offers.inputs + input)
+                let seen = if cache.reads_messages { slots } else { &locals };
+                let (tuple, _) = cache.tuples.intern(seen.iter().copied());
+                (tuple, node as u32 * cache.inputs + input)
             }
         };
-        if offers.said.get(row, column).is_none() {
-            let world = self.world(slots, offers.by_mail);
-            let clients = "the condition for client requests";
+        if cache.results.get(row, column).is_none() {
+            let world = self.world(slots, cache.reads_messages);
+            let name = "the condition for client requests";
             let offered = self.evaluate_under_renamings(
-                clients,
+                name,
                 &world,
                 slots,
-                offers.by_mail,
+                cache.reads_messages,
                 |renaming, world| {
-                    let (to, input) = renaming.map_or((at, input), |renaming| {
-                        let input = input_renamed(self.scenario, renaming, input);
-                        (renaming.nodes[at].into(), input)
+                    let (to, input) = renaming.map_or((node, input), |renaming| {
+                        let input = renamed_input(self.scenario, renaming, input);
+                        (renaming.nodes[node].into(), input)
                     });
-                    let (_, _, asked) = &self.inputs[input as usize];
-                    self.scenario.guard_allows(world, NodeId::at(to), asked)
+                    let (_, _, value) = &self.inputs[input as usize];
+                    self.scenario.guard_allows(world, NodeId::at(to), value)
                 },
             )?;
-            offers.said.put(row, column, 1 + u32::from(offered));
+            cache.results.put(row, column, 1 + u32::from(offered));
         }
-        tables.offers = Some(offers);
+        tables.input_guard = Some(cache);
         Ok(())
     }
 
     /// Returns the number of ids for each field of a key.
     pub(super) fn counts(&self) -> impl Iterator<Item = usize> {
-        let slots = self.places.iter().map(|place| place.slots.len());
-        slots.chain([self.ledgers.len(), self.watches.len()])
+        let slots = self.nodes.iter().map(|node_data| node_data.slots.len());
+        slots.chain([self.usages.len(), self.monitors.len()])
     }
 
     /// Returns the approximate size in bytes.
     pub(super) fn bytes(&self) -> usize {
         let sizes = self.scenario.protocol.sizes();
-        let places = self.places.iter().map(|place| place.bytes(sizes)).sum::<usize>();
+        let nodes = self.nodes.iter().map(|node_data| node_data.bytes(sizes)).sum::<usize>();
         let calls = self.calls.iter().map(|calls| {
-            calls.answers.capacity() * size_of::<HandlerAnswer>()
+            calls.results.capacity() * size_of::<HandlerResult>()
                 + calls.templates.bytes()
-                + calls.known.bytes()
+                + calls.cache.bytes()
                 + calls.ranges.capacity() * 8
         });
-        let names = self.names.as_ref().map_or(0, ValueImages::bytes);
-        let monitors = (self.watches.len() + self.observations.len()) * 256;
+        let images = self.images.as_ref().map_or(0, ValueImages::bytes);
+        let monitors = (self.monitors.len() + self.observations.len()) * 256;
         let miss_log = self.miss_log.as_ref().map_or(0, Vec::capacity);
-        names + places + calls.sum::<usize>() + monitors + miss_log
+        images + nodes + calls.sum::<usize>() + monitors + miss_log
     }
 }
 
@@ -494,21 +501,21 @@ impl Calls {
     fn new() -> Calls {
         Calls {
             causes: Interned::default(),
-            known: Rows::default(),
+            cache: Rows::default(),
             ranges: Vec::new(),
-            answers: Vec::new(),
+            results: Vec::new(),
             templates: Templates::default(),
         }
     }
 
-    /// Returns the start and the length of the range in `answers` of a call that was made.
-    pub(super) fn results(&self, local: u32, cause: u32) -> (u32, u32) {
-        self.ranges[self.known.get(local, cause).expect("the handler was called") as usize]
+    /// Returns the start and the length of the range in `results` of a call that was made.
+    pub(super) fn result_range(&self, local: u32, cause: u32) -> (u32, u32) {
+        self.ranges[self.cache.get(local, cause).expect("the handler was called") as usize]
     }
 }
 
 /// Returns the number of a bound, as stored in the table of costs.
-pub(super) const fn number_of(bound: Bound) -> u32 {
+pub(super) const fn bound_id(bound: Bound) -> u32 {
     match bound {
         Bound::Crashes => 0,
         Bound::Restarts => 1,
@@ -523,7 +530,7 @@ pub(super) const fn number_of(bound: Bound) -> u32 {
 }
 
 /// Returns the bound with this number.
-pub(super) fn bound_of(number: usize) -> Bound {
+pub(super) fn bound_from_id(id: usize) -> Bound {
     let single = [
         Bound::Crashes,
         Bound::Restarts,
@@ -534,7 +541,7 @@ pub(super) fn bound_of(number: usize) -> Bound {
         Bound::Boundary,
         Bound::Depth,
     ];
-    let rule = |number: usize| Bound::Timer(number - single.len());
-    let found = single.iter().find(|bound| number_of(**bound) as usize == number);
-    found.copied().unwrap_or_else(|| rule(number))
+    let rule = |id: usize| Bound::Timer(id - single.len());
+    let found = single.iter().find(|bound| bound_id(**bound) as usize == id);
+    found.copied().unwrap_or_else(|| rule(id))
 }

@@ -3,7 +3,7 @@
 //! They hold candidates and the bases of sleep sets during expansion. A state is *stored* as the
 //! root of a [`Tree`], which has 64 bits for any width.
 
-use crate::explore::packed::key::{Field, Layout, Word, folded};
+use crate::explore::packed::key::{Field, Layout, Word, folded_multiply};
 use crate::explore::packed::tree::Tree;
 
 /// An integer of `N` 64-bit limbs, lowest first. `N` is a power of two, and at least 4.
@@ -18,7 +18,7 @@ impl<const N: usize> Default for Wide<N> {
 
 /// Returns the limb that contains a bit, and the bit's position in it.
 #[inline]
-fn place(bit: u32) -> (usize, u32) {
+fn locate(bit: u32) -> (usize, u32) {
     ((bit / u64::BITS) as usize, bit % u64::BITS)
 }
 
@@ -28,15 +28,15 @@ impl<const N: usize> Word for Wide<N> {
 
     #[inline]
     fn field(self, field: Field) -> u32 {
-        let (limb, bit) = place(field.shift);
+        let (limb, bit) = locate(field.shift);
         // A field may straddle two limbs. Shifting in two steps also works for bit 0.
         let above = self.0.get(limb + 1).map_or(0, |above| above << 1 << (63 - bit));
         (self.0[limb] >> bit | above) as u32 & field.mask
     }
 
     #[inline]
-    fn flipped(mut self, field: Field, changed: u32) -> Self {
-        let (limb, bit) = place(field.shift);
+    fn xor_field(mut self, field: Field, changed: u32) -> Self {
+        let (limb, bit) = locate(field.shift);
         self.0[limb] ^= u64::from(changed) << bit;
         if let Some(above) = self.0.get_mut(limb + 1) {
             *above ^= u64::from(changed) >> 1 >> (63 - bit);
@@ -45,8 +45,8 @@ impl<const N: usize> Word for Wide<N> {
     }
 
     #[inline]
-    fn joined(self, low: u32, mut other: Self) -> Self {
-        let (limb, bit) = place(low);
+    fn splice(self, low: u32, mut other: Self) -> Self {
+        let (limb, bit) = locate(low);
         let whole = limb.min(N);
         other.0[..whole].copy_from_slice(&self.0[..whole]);
         if let Some(part) = other.0.get_mut(limb) {
@@ -59,38 +59,36 @@ impl<const N: usize> Word for Wide<N> {
     fn hash(self) -> u64 {
         self.0.iter().fold(0x9E37_79B9_7F4A_7C15, |hash, &limb| {
             // Mix the hash in again, so that no limb can cancel the earlier ones.
-            folded(hash ^ limb, 0xD6E8_FEB8_6659_FD93) ^ hash.rotate_left(23)
+            folded_multiply(hash ^ limb, 0xD6E8_FEB8_6659_FD93) ^ hash.rotate_left(23)
         })
     }
 
-    fn folded(self, tree: &mut Tree) -> u64 {
+    fn compress(self, tree: &mut Tree) -> u64 {
         tree.fold(&self.0)
     }
 
-    fn known(self, tree: &Tree) -> Option<u64> {
+    fn try_compress(self, tree: &Tree) -> Option<u64> {
         tree.find(&self.0)
     }
 
     #[inline]
-    fn unfolded(root: u64, tree: &Tree) -> Self {
+    fn decompress(root: u64, tree: &Tree) -> Self {
         let mut limbs = [0; N];
         tree.unfold(root, &mut limbs);
         Wide(limbs)
     }
 
-    fn all_folded<'a>(
+    fn compress_all<'a>(
         words: &'a [Self],
         skipped: &[bool],
         tree: &mut Tree,
-        room: &'a mut Vec<u64>,
+        scratch: &'a mut Vec<u64>,
     ) -> &'a [u64] {
         let words = words.iter().enumerate();
-        room.extend(
-            words.map(
-                |(at, word)| if skipped.get(at) == Some(&true) { 0 } else { tree.fold(&word.0) },
-            ),
-        );
-        room
+        scratch.extend(words.map(|(index, word)| {
+            if skipped.get(index) == Some(&true) { 0 } else { tree.fold(&word.0) }
+        }));
+        scratch
     }
 
     fn stride(_: &Layout) -> usize {
@@ -101,10 +99,10 @@ impl<const N: usize> Word for Wide<N> {
         to.extend(self.0.iter().flat_map(|limb| limb.to_le_bytes()).take(bytes));
     }
 
-    fn got(bytes: &[u8]) -> Self {
+    fn from_bytes(bytes: &[u8]) -> Self {
         let mut wide = Wide([0; N]);
-        for (at, &byte) in bytes.iter().enumerate() {
-            wide.0[at / 8] |= u64::from(byte) << (at % 8 * 8);
+        for (index, &byte) in bytes.iter().enumerate() {
+            wide.0[index / 8] |= u64::from(byte) << (index % 8 * 8);
         }
         wide
     }
@@ -149,35 +147,35 @@ mod tests {
             let wide = [layout.pack::<Wide<4>>(&ids), layout.pack::<Wide<4>>(&others)];
             let limbs = |key: u128| Wide([key as u64, (key >> 64) as u64, 0, 0]);
             assert_eq!(wide, [limbs(one), limbs(other)], "{counts:?}");
-            for at in 0..counts.len() {
-                let field = layout.field(at);
+            for index in 0..counts.len() {
+                let field = layout.field(index);
                 assert_eq!(wide[0].field(field), one.field(field));
-                let changed = ids[at] ^ others[at];
-                assert_eq!(wide[0].flipped(field, changed), limbs(one.flipped(field, changed)));
-                let low = layout.below(at);
-                assert_eq!(wide[0].joined(low, wide[1]), limbs(one.joined(low, other)));
+                let changed = ids[index] ^ others[index];
+                assert_eq!(wide[0].xor_field(field, changed), limbs(one.xor_field(field, changed)));
+                let low = layout.offset(index);
+                assert_eq!(wide[0].splice(low, wide[1]), limbs(one.splice(low, other)));
             }
         }
     }
 
     #[test]
-    fn ids_come_back_from_a_wide_word_wherever_its_fields_lie() {
+    fn ids_round_trip_in_any_layout() {
         let mut random = TestRandom(2);
-        let mut back = Vec::new();
+        let mut unpacked = Vec::new();
         for _ in 0..1_000 {
             let counts = random.counts(512);
             let layout = Layout::tight(&counts);
             let (ids, others) = (random.ids(&counts), random.ids(&counts));
             let key = layout.pack::<Wide<8>>(&ids);
-            layout.unpack(key, &mut back);
-            assert_eq!(back, ids, "{counts:?}");
-            let at = random.next(counts.len() as u64) as usize;
-            layout.unpack(key.joined(layout.below(at), layout.pack(&others)), &mut back);
-            assert_eq!((&back[..at], &back[at..]), (&ids[..at], &others[at..]));
+            layout.unpack(key, &mut unpacked);
+            assert_eq!(unpacked, ids, "{counts:?}");
+            let index = random.next(counts.len() as u64) as usize;
+            layout.unpack(key.splice(layout.offset(index), layout.pack(&others)), &mut unpacked);
+            assert_eq!((&unpacked[..index], &unpacked[index..]), (&ids[..index], &others[index..]));
         }
         let all = Wide::<4>([u64::MAX; 4]);
-        assert_eq!(all.joined(256, Wide::default()), all);
-        assert_eq!(all.joined(0, Wide::default()), Wide::default());
+        assert_eq!(all.splice(256, Wide::default()), all);
+        assert_eq!(all.splice(0, Wide::default()), Wide::default());
     }
 
     #[test]

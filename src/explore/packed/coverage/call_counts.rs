@@ -5,18 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
 
-use crate::explore::coverage::{Arm, Category, KindCount, Unreached, reading};
+use crate::explore::coverage::{Arm, Category, KindCount, Unreached, debug_fields};
 use crate::explore::packed::coverage::PartsByNode;
-use crate::explore::packed::coverage::snapshot::{NodeCoverageData, TableSnapshot};
+use crate::explore::packed::coverage::snapshot::{NodeSnapshot, TableSnapshot};
 use crate::lists::distinct;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::budget::Faults;
 
 /// An enum with more variants than this is not treated as a role.
-const ROLES: usize = 8;
+const MAX_ROLES: usize = 8;
 
 /// The counts of what happened.
-pub(super) struct Happened {
+pub(super) struct CallCounts {
     pub(super) variants: Vec<String>,
     pub(super) kinds: Vec<KindCount>,
     /// By node and local state: the index of its role, if it was analysed and has one.
@@ -24,30 +24,30 @@ pub(super) struct Happened {
     /// By note: the number of calls that produced it.
     notes: BTreeMap<u32, u64>,
     /// The ids of the inputs that were delivered.
-    asked: BTreeSet<usize>,
+    delivered_inputs: BTreeSet<usize>,
 }
 
 /// The counts of all kinds that may have happened, in order.
 type PossibleKinds = IndexMap<(Category, String), KindCount, FxBuildHasher>;
 
-impl Happened {
+impl CallCounts {
     /// Counts the cached handler calls.
-    pub(super) fn read(snapshot: &TableSnapshot, parts: &PartsByNode) -> Happened {
+    pub(super) fn new(snapshot: &TableSnapshot, parts: &PartsByNode) -> CallCounts {
         let (variants, variant_of) = variants(parts);
-        let mut happened = Happened {
+        let mut counts = CallCounts {
             variants,
             kinds: Vec::new(),
             variant_of,
             notes: BTreeMap::new(),
-            asked: BTreeSet::new(),
+            delivered_inputs: BTreeSet::new(),
         };
-        let mut known = happened.kinds_of(snapshot);
-        for (at, place) in snapshot.places.iter().enumerate() {
-            happened.calls_of(snapshot, NodeId::at(at), place, &mut known);
-            happened.lost_and_duplicated(snapshot, NodeId::at(at), place, &mut known);
+        let mut known = counts.kinds_of(snapshot);
+        for (index, node) in snapshot.nodes.iter().enumerate() {
+            counts.count_calls(snapshot, NodeId::at(index), node, &mut known);
+            counts.count_link_faults(snapshot, NodeId::at(index), node, &mut known);
         }
-        happened.kinds = known.into_values().filter(|kind| kind.calls > 0).collect();
-        happened
+        counts.kinds = known.into_values().filter(|kind| kind.calls > 0).collect();
+        counts
     }
 
     /// Returns zero counts for every kind that may have happened, ordered by category and then as
@@ -56,47 +56,54 @@ impl Happened {
         let faults = ["drop", "duplicate"].map(|name| (Category::Fault, name.to_string()));
         let events = snapshot.events.iter().map(|name| (Category::Event, name.clone()));
         let mut known = PossibleKinds::default();
-        for (sort, name) in snapshot.acts.iter().cloned().chain(faults).chain(events) {
+        for (category, name) in snapshot.acts.iter().cloned().chain(faults).chain(events) {
             let (nodes, by_variant) = (Vec::new(), vec![Arm::default(); self.variants.len()]);
-            let kind = KindCount { sort, name: name.clone(), calls: 0, idle: 0, nodes, by_variant };
-            known.entry((sort, name)).or_insert(kind);
+            let kind = KindCount {
+                sort: category,
+                name: name.clone(),
+                calls: 0,
+                idle: 0,
+                nodes,
+                by_variant,
+            };
+            known.entry((category, name)).or_insert(kind);
         }
         known
     }
 
     /// Counts the calls of one node's handlers.
-    fn calls_of(
+    fn count_calls(
         &mut self,
         snapshot: &TableSnapshot,
         me: NodeId,
-        place: &NodeCoverageData,
+        node: &NodeSnapshot,
         known: &mut PossibleKinds,
     ) {
-        let number = |kind: &(Category, String)| known.get_index_of(kind).expect("a kind");
-        let kinds: Vec<usize> = place.causes.iter().map(number).collect();
+        let index = |kind: &(Category, String)| known.get_index_of(kind).expect("a kind");
+        let kinds: Vec<usize> = node.causes.iter().map(index).collect();
         let kinds_of = |events: &Vec<String>| -> Vec<usize> {
-            events.iter().map(|event| number(&(Category::Event, event.clone()))).collect()
+            events.iter().map(|event| index(&(Category::Event, event.clone()))).collect()
         };
         let snapshot: Vec<Vec<usize>> = snapshot.observations.iter().map(kinds_of).collect();
-        for call in &place.calls {
-            self.count(known, kinds[call.what as usize], me, call.local, call.idle);
+        for call in &node.calls {
+            self.count(known, kinds[call.cause as usize], me, call.local, call.idle);
             let observations =
-                call.answers.iter().map(|(observed, _)| &snapshot[*observed as usize]);
+                call.results.iter().map(|(observed, _)| &snapshot[*observed as usize]);
             for event in distinct(observations.flatten().copied()) {
                 self.count(known, event, me, call.local, false);
             }
-            let notes = distinct(call.answers.iter().map(|(_, note)| *note));
+            let notes = distinct(call.results.iter().map(|(_, note)| *note));
             notes.into_iter().for_each(|note| *self.notes.entry(note).or_default() += 1);
-            self.asked.extend(call.input.map(|input| input as usize));
+            self.delivered_inputs.extend(call.input.map(|input| input as usize));
         }
     }
 
     /// Counts the messages that were lost or duplicated at one node.
-    fn lost_and_duplicated(
+    fn count_link_faults(
         &self,
         snapshot: &TableSnapshot,
         me: NodeId,
-        place: &NodeCoverageData,
+        node: &NodeSnapshot,
         known: &mut PossibleKinds,
     ) {
         let Faults { drops, duplicates, .. } = snapshot.faults;
@@ -104,9 +111,9 @@ impl Happened {
             return;
         }
         let kind = |name: &str| known.get_index_of(&(Category::Fault, name.to_string()));
-        let (drop, double) = (kind("drop").expect("a kind"), kind("duplicate").expect("a kind"));
-        for &(local, lost) in &place.faults {
-            self.count(known, if lost { drop } else { double }, me, local, false);
+        let (drop, duplicate) = (kind("drop").expect("a kind"), kind("duplicate").expect("a kind"));
+        for &(local, lost) in &node.faults {
+            self.count(known, if lost { drop } else { duplicate }, me, local, false);
         }
     }
 
@@ -133,21 +140,23 @@ impl Happened {
             self.notes.iter().filter_map(of_note).sum()
         };
         let goals = snapshot.goals.iter().enumerate();
-        goals.map(|(at, (name, seen))| ((*name).to_string(), seen.then(|| calls(at)))).collect()
+        goals
+            .map(|(index, (name, seen))| ((*name).to_string(), seen.then(|| calls(index))))
+            .collect()
     }
 
     /// Returns what the scenario allows but never happened.
-    pub(super) fn never(
+    pub(super) fn unreached(
         &self,
         snapshot: &TableSnapshot,
         goals: &[(&'static str, Option<u32>)],
     ) -> Vec<Unreached> {
-        let mut never = Vec::new();
-        let mut add = |sort: Category, name: String, why: &str| {
-            never.push(Unreached { sort, name, why: why.to_string() });
+        let mut unreached = Vec::new();
+        let mut add = |category: Category, name: String, reason: &str| {
+            unreached.push(Unreached { sort: category, name, why: reason.to_string() });
         };
-        let letters = snapshot.places.iter().flat_map(|place| &place.letters);
-        for kind in letters.map(|(_, text)| reading::kind(text)) {
+        let envelopes = snapshot.nodes.iter().flat_map(|node| &node.envelopes);
+        for kind in envelopes.map(|(_, text)| debug_fields::kind(text)) {
             if !self.has(Category::Message, &kind) {
                 add(Category::Message, kind, "sent, and never delivered");
             }
@@ -160,15 +169,15 @@ impl Happened {
         for (rule, _) in snapshot.rules.iter().filter(|(_, set)| !set) {
             add(Category::Timer, rule.clone(), "has a rule, and was never set");
         }
-        self.inputs_never(snapshot, &mut add);
+        self.unsent_inputs(snapshot, &mut add);
         let Faults { crashes, restarts, wipes, drops, duplicates } = snapshot.faults;
         for (name, possible) in [
             ("tick", snapshot.clocks),
             ("crash", crashes > 0),
             ("restart", restarts > 0),
             ("wiped", wipes > 0),
-            ("drop", drops > 0 && !snapshot.set),
-            ("duplicate", duplicates > 0 && !snapshot.set),
+            ("drop", drops > 0 && !snapshot.set_links),
+            ("duplicate", duplicates > 0 && !snapshot.set_links),
         ] {
             if possible && !self.has(Category::Fault, name) {
                 add(Category::Fault, name.to_string(), "allowed, and never happened");
@@ -177,29 +186,33 @@ impl Happened {
         for (goal, _) in goals.iter().filter(|(_, depth)| depth.is_none()) {
             add(Category::Goal, (*goal).to_string(), "never reached");
         }
-        distinct(never)
+        distinct(unreached)
     }
 
     /// Reports the inputs that were delivered neither in this search nor before it began.
-    fn inputs_never(&self, snapshot: &TableSnapshot, add: &mut impl FnMut(Category, String, &str)) {
+    fn unsent_inputs(
+        &self,
+        snapshot: &TableSnapshot,
+        add: &mut impl FnMut(Category, String, &str),
+    ) {
         // The first entry is the budget usage at the start of the search.
-        let given = snapshot.ledgers.first().map(|(ledger, _)| ledger.lanes.clone());
-        let given = given.unwrap_or_default();
-        let mut number = 0;
-        for (lane, client) in snapshot.lanes.iter().zip(0..) {
-            let before = given.get(usize::from(client)).copied().unwrap_or(0);
-            for (at, input) in lane.iter().enumerate() {
-                if at >= usize::from(before) && !self.asked.contains(&number) {
+        let sent = snapshot.usages.first().map(|(usage, _)| usage.lanes.clone());
+        let sent = sent.unwrap_or_default();
+        let mut index = 0;
+        for (script, client) in snapshot.scripts.iter().zip(0..) {
+            let before = sent.get(usize::from(client)).copied().unwrap_or(0);
+            for (at, input) in script.iter().enumerate() {
+                if at >= usize::from(before) && !self.delivered_inputs.contains(&index) {
                     let name = format!("{input} of {}", ClientId(client));
                     add(Category::Input, name, "never sent by its client");
                 }
-                number += 1;
+                index += 1;
             }
         }
     }
 
-    fn has(&self, sort: Category, name: &str) -> bool {
-        self.kinds.iter().any(|kind| kind.sort == sort && kind.name == name)
+    fn has(&self, category: Category, name: &str) -> bool {
+        self.kinds.iter().any(|kind| kind.sort == category && kind.name == name)
     }
 }
 
@@ -209,17 +222,17 @@ type Roles<'a> = IndexMap<&'a str, Option<BTreeSet<String>>, FxBuildHasher>;
 
 /// Returns the roles of nodes and, by node, the role of each local state.
 fn variants(parts: &PartsByNode) -> (Vec<String>, Vec<Vec<Option<usize>>>) {
-    let own = |local: &'_ [(String, String)]| {
-        let found = local.iter().find(|(name, _)| name == reading::VARIANT);
+    let state_variant = |local: &'_ [(String, String)]| {
+        let found = local.iter().find(|(name, _)| name == debug_fields::VARIANT);
         found.map_or_else(String::new, |(_, variant)| variant.clone())
     };
     // The candidates for a role, by variant of the state.
     let mut roles: IndexMap<String, Roles<'_>, FxBuildHasher> = IndexMap::default();
     for local in parts.iter().flatten() {
-        let of_own = roles.entry(own(local)).or_default();
-        for (name, text) in local.iter().filter(|(name, _)| name != reading::VARIANT) {
-            let seen = of_own.entry(name).or_insert_with(|| Some(BTreeSet::new()));
-            match (reading::variant(text), seen.as_mut()) {
+        let candidates = roles.entry(state_variant(local)).or_default();
+        for (name, text) in local.iter().filter(|(name, _)| name != debug_fields::VARIANT) {
+            let seen = candidates.entry(name).or_insert_with(|| Some(BTreeSet::new()));
+            match (debug_fields::variant(text), seen.as_mut()) {
                 (Some(variant), Some(seen)) => {
                     seen.insert(variant);
                 }
@@ -228,29 +241,29 @@ fn variants(parts: &PartsByNode) -> (Vec<String>, Vec<Vec<Option<usize>>>) {
             }
         }
     }
-    let many = roles.len() > 1;
+    let has_variants = roles.len() > 1;
     let is_role = |(name, seen): (&&str, &Option<BTreeSet<String>>)| {
         let variants = seen.as_ref().map_or(0, BTreeSet::len);
-        (2..=ROLES).contains(&variants).then(|| (*name).to_string())
+        (2..=MAX_ROLES).contains(&variants).then(|| (*name).to_string())
     };
     let fields: Vec<Option<String>> =
         roles.values().map(|seen| seen.iter().find_map(is_role)).collect();
     let mut names: IndexSet<String, FxBuildHasher> = IndexSet::default();
-    let mut of_local = |local: &Vec<(String, String)>| {
-        let own = own(local);
-        let field = fields[roles.get_index_of(&own).expect("every variant was listed")].as_ref();
+    let mut role_of = |local: &Vec<(String, String)>| {
+        let state_variant = state_variant(local);
+        let field =
+            fields[roles.get_index_of(&state_variant).expect("every variant was listed")].as_ref();
         let role = field.and_then(|field| local.iter().find(|(name, _)| name == field));
-        let role = role.and_then(|(_, text)| reading::variant(text));
-        let name = match (many, role) {
-            (true, Some(role)) => format!("{own} {role}"),
-            (true, None) => own,
+        let role = role.and_then(|(_, text)| debug_fields::variant(text));
+        let name = match (has_variants, role) {
+            (true, Some(role)) => format!("{state_variant} {role}"),
+            (true, None) => state_variant,
             (false, Some(role)) => role,
             (false, None) => return None,
         };
         (!name.is_empty()).then(|| names.insert_full(name).0)
     };
-    let variant_of =
-        parts.iter().map(|locals| locals.iter().map(&mut of_local).collect()).collect();
+    let variant_of = parts.iter().map(|locals| locals.iter().map(&mut role_of).collect()).collect();
     (names.into_iter().collect(), variant_of)
 }
 
@@ -260,15 +273,15 @@ mod tests {
     use crate::shape::Shape;
 
     /// Returns the roles of a node with these local states, and the role of each.
-    fn of(locals: &[&str]) -> (Vec<String>, Vec<Option<usize>>) {
+    fn roles_of(locals: &[&str]) -> (Vec<String>, Vec<Option<usize>>) {
         let parts =
-            locals.iter().map(|text| reading::parts(&Shape::parse_simplified(text))).collect();
+            locals.iter().map(|text| debug_fields::parts(&Shape::parse_simplified(text))).collect();
         let (names, mut variant_of) = variants(&vec![parts]);
         (names, variant_of.remove(0))
     }
 
     #[test]
-    fn a_node_is_what_its_enum_or_its_first_field_of_an_enum_says() {
+    fn role_is_the_state_variant_or_first_enum_field() {
         for (locals, expected) in [
             (vec!["Even(0)", "Odd(1)"], vec!["Even", "Odd"]),
             (
@@ -291,15 +304,15 @@ mod tests {
             (vec!["1", "2"], vec![]),
             (vec![], vec![]),
         ] {
-            assert_eq!(of(&locals).0, expected, "{locals:?}");
+            assert_eq!(roles_of(&locals).0, expected, "{locals:?}");
         }
     }
 
     #[test]
-    fn an_enum_of_very_many_variants_is_no_role() {
-        let states: Vec<String> = (0..9).map(|at| format!("S {{ at: At{at} }}")).collect();
+    fn large_enum_is_not_a_role() {
+        let states: Vec<String> = (0..9).map(|index| format!("S {{ at: At{index} }}")).collect();
         let states: Vec<&str> = states.iter().map(String::as_str).collect();
-        assert_eq!(of(&states), (vec![], vec![None; 9]));
-        assert_eq!(of(&states[..8]).0.len(), 8);
+        assert_eq!(roles_of(&states), (vec![], vec![None; 9]));
+        assert_eq!(roles_of(&states[..8]).0.len(), 8);
     }
 }

@@ -5,44 +5,43 @@ mod call_counts;
 mod snapshot;
 mod value_summaries;
 
-use crate::explore::coverage::{Coverage, reading};
+use crate::explore::coverage::{Coverage, debug_fields};
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
 use crate::shape::Shape;
-use snapshot::{NodeCoverageData, TableSnapshot};
+use snapshot::{NodeSnapshot, TableSnapshot};
 
 /// By node and analysed local state: its parts.
 type PartsByNode = Vec<Vec<Vec<(String, String)>>>;
 
 /// Returns the coverage of a search. `goals` has the depth at which each goal was reached. The
 /// caller fills in `begun_at`.
-pub(super) fn covered(
+pub(super) fn report(
     values: &Values<'_>,
     tables: &Tables,
     goals: &[(&'static str, Option<u32>)],
 ) -> Coverage {
-    read(&TableSnapshot::of(values, tables), goals)
+    from_snapshot(&TableSnapshot::new(values, tables), goals)
 }
 
-fn read(snapshot: &TableSnapshot, goals: &[(&'static str, Option<u32>)]) -> Coverage {
-    let parts = |place: &NodeCoverageData| {
-        place
-            .locals
+fn from_snapshot(snapshot: &TableSnapshot, goals: &[(&'static str, Option<u32>)]) -> Coverage {
+    let parts = |node: &NodeSnapshot| {
+        node.locals
             .iter()
-            .map(|local| reading::parts(&Shape::parse_simplified(&local.state)))
+            .map(|local| debug_fields::parts(&Shape::parse_simplified(&local.state)))
             .collect()
     };
-    let parts: PartsByNode = snapshot.places.iter().map(parts).collect();
-    let happened = call_counts::Happened::read(snapshot, &parts);
+    let parts: PartsByNode = snapshot.nodes.iter().map(parts).collect();
+    let counts = call_counts::CallCounts::new(snapshot, &parts);
     Coverage {
         begun_at: 0,
-        goals: happened.goals(snapshot),
-        never: happened.never(snapshot, goals),
+        goals: counts.goals(snapshot),
+        never: counts.unreached(snapshot, goals),
         nodes: value_summaries::of_nodes(snapshot, parts),
-        budgets: value_summaries::of_ledgers(snapshot),
+        budgets: value_summaries::of_usages(snapshot),
         monitors: value_summaries::of_monitors(snapshot),
-        variants: happened.variants,
-        kinds: happened.kinds,
+        variants: counts.variants,
+        kinds: counts.kinds,
     }
 }
 
@@ -63,7 +62,7 @@ mod tests {
 
     /// On an input, node 0 pings the other node, and is done when the reply arrives.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-    struct Errands;
+    struct PingPong;
 
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
     struct State {
@@ -95,7 +94,7 @@ mod tests {
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
     struct Done;
 
-    impl Protocol for Errands {
+    impl Protocol for PingPong {
         type State = State;
         type Message = Message;
         type Timer = Timer;
@@ -137,17 +136,17 @@ mod tests {
         }
     }
 
-    fn done_so_far(done: &mut u8, observed: &Observed<'_, Errands>) -> InvariantResult {
+    fn count_done(done: &mut u8, observed: &Observed<'_, PingPong>) -> InvariantResult {
         *done += u8::from(matches!(observed, Observed::Event { .. }));
         Ok(())
     }
 
     /// Two requests, and one firing of the timer.
-    fn errands() -> Scenario<Errands> {
-        Scenario::new("errands", Errands, 2)
+    fn ping_pong() -> Scenario<PingPong> {
+        Scenario::new("errands", PingPong, 2)
             .client([(To::Node(NodeId(0)), Ask), (To::Node(NodeId(0)), Ask)])
             .timer("retries", |timer| *timer == Timer::Retry, TimerBound::Times(1))
-            .invariant(Invariant::history("count", "It is counted.", 0, done_so_far))
+            .invariant(Invariant::history("count", "It is counted.", 0, count_done))
             .goal(Goal::seen("done", "It is done.", |_, observed| {
                 matches!(observed, Observed::Event { .. })
             }))
@@ -173,17 +172,17 @@ mod tests {
         kinds.collect()
     }
 
-    fn parts(forms: &ValueSummary) -> Vec<String> {
-        let parts = forms.parts.iter().map(|part| {
-            let says = part.says.as_deref().unwrap_or("-");
-            format!("{} {} values, {} without: {says}", part.name, part.values, part.without)
+    fn parts(summary: &ValueSummary) -> Vec<String> {
+        let parts = summary.parts.iter().map(|part| {
+            let description = part.says.as_deref().unwrap_or("-");
+            format!("{} {} values, {} without: {description}", part.name, part.values, part.without)
         });
         parts.collect()
     }
 
     #[test]
     fn calls_are_counted_by_kind_and_role() {
-        let found = coverage(&errands());
+        let found = coverage(&ping_pong());
         assert_eq!(found.variants, ["Free", "Busy"]);
         // Node 0 is free after 0, 1 and 2 requests and busy after 1 and 2, each with and without
         // its timer.
@@ -203,8 +202,8 @@ mod tests {
     }
 
     #[test]
-    fn what_each_part_makes_is_counted() {
-        let found = coverage(&errands());
+    fn distinct_values_are_counted_per_part() {
+        let found = coverage(&ping_pong());
         let [n0, n1] = found.nodes.as_slice() else { panic!("two nodes") };
         // Node 0 has a message in flight only while busy: 10 slots without one, and 4 with one.
         assert_eq!((n0.slots, n0.locals.count, n0.mails.count, n0.most_letters), (14, 10, 2, 1));
@@ -225,8 +224,8 @@ mod tests {
             ["inputs of c0 3 values, 2 without: 0 to 2", "retries 2 values, 3 without: 0 to 1",]
         );
         assert_eq!(parts(&found.monitors), ["count 3 values, 1 without: -"]);
-        let levers = found.bound_hints();
-        let first: Vec<_> = levers.iter().map(|one| (one.of, one.name.as_str())).take(3).collect();
+        let hints = found.bound_hints();
+        let first: Vec<_> = hints.iter().map(|one| (one.of, one.name.as_str())).take(3).collect();
         assert_eq!(
             first,
             [
@@ -239,11 +238,11 @@ mod tests {
 
     #[test]
     fn losses_and_duplicates_are_counted_and_late_replies_are_idle() {
-        let found = coverage(&errands().faults(Faults { drops: 1, ..Faults::NONE }));
+        let found = coverage(&ping_pong().faults(Faults { drops: 1, ..Faults::NONE }));
         let lines = kinds(&found);
         // A reply in each of 4 slots, and the ping in one.
         assert!(lines.contains(&"Fault drop 5/0 [n0, n1] 1/0 4/0".to_string()), "{lines:?}");
-        let found = coverage(&errands().faults(Faults { duplicates: 1, ..Faults::NONE }));
+        let found = coverage(&ping_pong().faults(Faults { duplicates: 1, ..Faults::NONE }));
         let lines = kinds(&found);
         // A duplicate reply finds node 0 free after 1 and 2 requests.
         assert!(lines.contains(&"Message Pong 8/4 [n0] 4/4 4/0".to_string()), "{lines:?}");
@@ -252,7 +251,7 @@ mod tests {
     #[test]
     fn crashes_and_restarts_are_counted_and_never_idle() {
         let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
-        let found = coverage(&errands().may_crash([NodeId(1)]).faults(faults));
+        let found = coverage(&ping_pong().may_crash([NodeId(1)]).faults(faults));
         let lines = kinds(&found);
         assert!(lines.contains(&"Fault crash 1/0 [n1] 1/0 0/0".to_string()), "{lines:?}");
         assert!(lines.contains(&"Fault restart 1/0 [n1] 1/0 0/0".to_string()), "{lines:?}");
@@ -260,8 +259,8 @@ mod tests {
     }
 
     #[test]
-    fn what_could_have_happened_and_did_not_is_named() {
-        let scenario = errands()
+    fn unreached_items_are_listed() {
+        let scenario = ping_pong()
             .depth(1)
             .client([(To::Node(NodeId(1)), Ask)])
             .timer("never set", |timer| *timer == Timer::Unused, TimerBound::Any)
@@ -269,7 +268,9 @@ mod tests {
             .may_crash([])
             .faults(Faults { crashes: 1, drops: 1, ..Faults::NONE });
         let found = coverage(&scenario);
-        let name = |Unreached { sort, name, why }: &Unreached| format!("{sort:?} {name}: {why}");
+        let name = |Unreached { sort: category, name, why: reason }: &Unreached| {
+            format!("{category:?} {name}: {reason}")
+        };
         assert_eq!(
             found.never.iter().map(name).collect::<Vec<_>>(),
             [
@@ -287,10 +288,10 @@ mod tests {
     }
 
     #[test]
-    fn what_the_prefix_did_is_not_counted_and_not_missed() {
+    fn prefix_steps_are_neither_counted_nor_unreached() {
         let act = Act::Input { client: ClientId(0), input: Ask };
-        let asked = vec![Step::new(NodeId(0), act)];
-        let found = coverage(&errands().after("an errand", asked));
+        let prefix = vec![Step::new(NodeId(0), act)];
+        let found = coverage(&ping_pong().after("an errand", prefix));
         assert_eq!(found.begun_at, 1);
         // The second request, with and without the timer. The first is done in both cases.
         let lines = kinds(&found);
@@ -340,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn more_than_can_be_looked_at_is_said_to_be_more() {
+    fn counts_include_values_beyond_the_analysis_limit() {
         let found = coverage(&Scenario::new("counts", Counts, 1));
         let locals = &found.nodes[0].locals;
         assert_eq!((locals.count, locals.looked_at, locals.different), (MOST + 6, MOST, MOST));
@@ -352,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_to_which_nothing_happens_covers_nothing() {
+    fn idle_node_has_empty_coverage() {
         let alone = Scenario::new("alone", Counts, 1).depth(0);
         let found = coverage(&alone);
         assert_eq!(found.kinds, []);
@@ -370,24 +371,24 @@ mod tests {
 
     #[test]
     fn only_the_packed_search_reports_coverage_and_only_on_request() {
-        let snapshot = |limits: &Limits, scenario: &Scenario<Errands>| {
+        let has_coverage = |limits: &Limits, scenario: &Scenario<PingPong>| {
             let explored = explore(scenario, limits, &mut NoObserver).expect("it makes sense");
             explored.coverage.is_some()
         };
-        let asked = Limits { coverage: true, ..Limits::default() };
-        let plain = Limits { plain: true, ..asked.clone() };
-        assert!(snapshot(&asked, &errands()));
-        assert!(!snapshot(&Limits::default(), &errands()));
-        assert!(!snapshot(&plain, &errands()));
-        let many = (0..300)
-            .fold(errands(), |scenario, _| scenario.timer("retries", |_| true, TimerBound::Any));
-        assert!(!snapshot(&asked, &many), "the plain search stands in");
+        let enabled = Limits { coverage: true, ..Limits::default() };
+        let plain = Limits { plain: true, ..enabled.clone() };
+        assert!(has_coverage(&enabled, &ping_pong()));
+        assert!(!has_coverage(&Limits::default(), &ping_pong()));
+        assert!(!has_coverage(&plain, &ping_pong()));
+        let many_timers = (0..300)
+            .fold(ping_pong(), |scenario, _| scenario.timer("retries", |_| true, TimerBound::Any));
+        assert!(!has_coverage(&enabled, &many_timers), "the plain search stands in");
     }
 
     #[test]
-    fn threads_change_nothing() {
+    fn coverage_is_independent_of_thread_count() {
         let all =
-            errands().faults(Faults { duplicates: 2, crashes: 1, restarts: 1, ..Faults::NONE });
+            ping_pong().faults(Faults { duplicates: 2, crashes: 1, restarts: 1, ..Faults::NONE });
         let limits = Limits { coverage: true, threads: 2, ..Limits::default() };
         let two = explore(&all, &limits, &mut NoObserver).expect("it makes sense");
         assert_eq!(two.coverage.expect("coverage was requested"), coverage(&all));

@@ -5,11 +5,11 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use crate::explore::coverage::{Category, MOST, reading};
+use crate::explore::coverage::{Category, MOST, debug_fields};
 use crate::explore::packed::node_values::NodeValues;
 use crate::explore::packed::tables::{Tables, UNKNOWN};
 use crate::explore::packed::templates::ActionKind;
-use crate::explore::packed::values::{Cause, HandlerAnswer, Values};
+use crate::explore::packed::values::{Cause, HandlerResult, Values};
 use crate::protocol::NodeId;
 use crate::protocol::mailbox::Links;
 use crate::scenario::budget::{BudgetUsage, Faults};
@@ -20,7 +20,7 @@ use crate::system::untyped::{AnyAct, Value};
 
 /// A snapshot of a search's tables.
 pub(super) struct TableSnapshot {
-    pub(super) places: Vec<NodeCoverageData>,
+    pub(super) nodes: Vec<NodeSnapshot>,
     /// The kinds of action, sorted by content.
     pub(super) acts: Vec<(Category, String)>,
     /// The kinds of event, sorted by content.
@@ -32,8 +32,8 @@ pub(super) struct TableSnapshot {
     /// The goals, each with whether an observation reaches it, as opposed to a state.
     pub(super) goals: Vec<(&'static str, bool)>,
     /// The analysed budget usage, each with the panic that ended the run, if any.
-    pub(super) ledgers: Vec<(Arc<BudgetUsage>, Option<String>)>,
-    pub(super) ledger_count: usize,
+    pub(super) usages: Vec<(Arc<BudgetUsage>, Option<String>)>,
+    pub(super) usage_count: usize,
     /// The analysed states of the monitors, by invariant.
     pub(super) monitors: Vec<Vec<(String, String)>>,
     pub(super) monitor_count: usize,
@@ -42,23 +42,23 @@ pub(super) struct TableSnapshot {
     /// The kinds of the timers that were ever set.
     pub(super) timers: Vec<String>,
     /// By client: the text of its inputs.
-    pub(super) lanes: Vec<Vec<String>>,
+    pub(super) scripts: Vec<Vec<String>>,
     pub(super) faults: Faults,
     /// Whether links are sets. `clocks` is whether clocks may advance.
-    pub(super) set: bool,
+    pub(super) set_links: bool,
     pub(super) clocks: bool,
 }
 
 /// A snapshot of one node's tables.
-pub(super) struct NodeCoverageData {
+pub(super) struct NodeSnapshot {
     pub(super) slots: usize,
     /// The analysed local states.
     pub(super) locals: Vec<LocalSnapshot>,
     pub(super) local_count: usize,
     /// The sender and the text of every message that was ever in a mailbox.
-    pub(super) letters: Vec<(NodeId, String)>,
+    pub(super) envelopes: Vec<(NodeId, String)>,
     /// The analysed mailboxes, as message ids.
-    pub(super) mails: Vec<Vec<u32>>,
+    pub(super) mailboxes: Vec<Vec<u32>>,
     pub(super) mailbox_count: usize,
     /// The kind of each cause of a handler call.
     pub(super) causes: Vec<(Category, String)>,
@@ -78,25 +78,28 @@ pub(super) struct LocalSnapshot {
 /// A call of a handler.
 pub(super) struct CallSnapshot {
     pub(super) local: u32,
-    pub(super) what: u32,
+    pub(super) cause: u32,
     /// Whether it had no effect.
     pub(super) idle: bool,
     /// The observation and the note of each result.
-    pub(super) answers: Vec<(u32, u32)>,
+    pub(super) results: Vec<(u32, u32)>,
     /// The id of the input that caused it, if any.
     pub(super) input: Option<u32>,
 }
 
 impl TableSnapshot {
     /// Takes the snapshot.
-    pub(super) fn of(values: &Values<'_>, tables: &Tables) -> TableSnapshot {
+    pub(super) fn new(values: &Values<'_>, tables: &Tables) -> TableSnapshot {
         let scenario = values.scenario;
         let timers = timers_set(values);
         let kind = |event: &Value| kind_of(event);
         TableSnapshot {
-            places: (0..values.places.len()).map(|at| node_snapshot(values, tables, at)).collect(),
+            nodes: (0..values.nodes.len())
+                .map(|index| node_snapshot(values, tables, index))
+                .collect(),
             acts: acts(values),
-            events: named(in_order(values.observations.iter().flat_map(|it| &it.events))).collect(),
+            events: kind_names(sorted_kinds(values.observations.iter().flat_map(|it| &it.events)))
+                .collect(),
             observations: values
                 .observations
                 .iter()
@@ -108,28 +111,28 @@ impl TableSnapshot {
                 .iter()
                 .map(|goal| (goal.name, matches!(goal.condition, GoalCondition::Observed(_))))
                 .collect(),
-            ledgers: values
-                .ledgers
+            usages: values
+                .usages
                 .iter()
                 .take(MOST)
-                .map(|(ledger, panicked)| (Arc::clone(ledger), panicked.as_ref().map(debug)))
+                .map(|(usage, panicked)| (Arc::clone(usage), panicked.as_ref().map(debug)))
                 .collect(),
-            ledger_count: values.ledgers.len(),
+            usage_count: values.usages.len(),
             monitors: monitors(values),
-            monitor_count: values.watches.len(),
+            monitor_count: values.monitors.len(),
             rules: scenario
                 .timers
                 .iter()
                 .map(|rule| (rule.name.clone(), timers.iter().any(|timer| rule.of.include(timer))))
                 .collect(),
             timers: timers.into_iter().map(kind_of).collect(),
-            lanes: scenario
+            scripts: scenario
                 .lanes
                 .iter()
-                .map(|lane| lane.inputs.iter().map(|(_, it)| simplified_debug(it)).collect())
+                .map(|script| script.inputs.iter().map(|(_, it)| simplified_debug(it)).collect())
                 .collect(),
             faults: scenario.faults,
-            set: scenario.links == Links::Set,
+            set_links: scenario.links == Links::Set,
             clocks: !scenario.clocks.of.is_empty() && scenario.clocks.until > 0,
         }
     }
@@ -141,26 +144,28 @@ fn debug(value: &impl Debug) -> String {
 }
 
 fn kind_of(value: &impl Debug) -> String {
-    reading::kind(&debug(value))
+    debug_fields::kind(&debug(value))
 }
 
 /// Returns the kinds of these values, sorted by the least value of each.
-fn in_order<'a, T: Ord + Debug + 'a>(values: impl Iterator<Item = &'a T>) -> Vec<(String, &'a T)> {
+fn sorted_kinds<'a, T: Ord + Debug + 'a>(
+    values: impl Iterator<Item = &'a T>,
+) -> Vec<(String, &'a T)> {
     let mut kinds: Vec<(String, &T)> = Vec::new();
     for value in values {
         let name = kind_of(value);
         match kinds.iter().position(|(kind, _)| *kind == name) {
-            Some(at) if kinds[at].1 <= value => continue,
-            Some(at) => drop(kinds.remove(at)),
+            Some(index) if kinds[index].1 <= value => continue,
+            Some(index) => drop(kinds.remove(index)),
             None => {}
         }
-        let place = kinds.partition_point(|(_, other)| *other < value);
-        kinds.insert(place, (name, value));
+        let position = kinds.partition_point(|(_, other)| *other < value);
+        kinds.insert(position, (name, value));
     }
     kinds
 }
 
-fn named<T>(kinds: Vec<(String, T)>) -> impl Iterator<Item = String> {
+fn kind_names<T>(kinds: Vec<(String, T)>) -> impl Iterator<Item = String> {
     kinds.into_iter().map(|(name, _)| name)
 }
 
@@ -170,28 +175,28 @@ fn acts(values: &Values<'_>) -> Vec<(Category, String)> {
         values
             .calls
             .iter()
-            .zip(&values.places)
-            .flat_map(|(calls, place)| calls.causes.iter().map(move |what| (place, what)))
+            .zip(&values.nodes)
+            .flat_map(|(calls, node)| calls.causes.iter().map(move |cause| (node, cause)))
     };
-    let messages = in_order(causes().filter_map(|(place, what)| match what {
-        Cause::Letter(letter) => Some(&place.letter(*letter).message),
+    let messages = sorted_kinds(causes().filter_map(|(node, cause)| match cause {
+        Cause::Message(envelope) => Some(&node.envelope(*envelope).message),
         Cause::Timer(_) | Cause::Input(_) | Cause::Other(_) => None,
     }));
-    let timers = in_order(causes().filter_map(|(_, what)| match what {
+    let timers = sorted_kinds(causes().filter_map(|(_, cause)| match cause {
         Cause::Timer(timer) => Some(timer),
-        Cause::Letter(_) | Cause::Input(_) | Cause::Other(_) => None,
+        Cause::Message(_) | Cause::Input(_) | Cause::Other(_) => None,
     }));
-    let inputs = in_order(causes().filter_map(|(_, what)| match what {
+    let inputs = sorted_kinds(causes().filter_map(|(_, cause)| match cause {
         Cause::Input(input) => Some(&values.inputs[*input as usize].2),
-        Cause::Letter(_) | Cause::Timer(_) | Cause::Other(_) => None,
+        Cause::Message(_) | Cause::Timer(_) | Cause::Other(_) => None,
     }));
-    let messages = named(messages).map(|name| (Category::Message, name));
-    let timers = named(timers).map(|name| (Category::Timer, name));
-    let inputs = named(inputs).map(|name| (Category::Input, name));
+    let messages = kind_names(messages).map(|name| (Category::Message, name));
+    let timers = kind_names(timers).map(|name| (Category::Timer, name));
+    let inputs = kind_names(inputs).map(|name| (Category::Input, name));
     let happened: Vec<&str> = causes()
-        .filter_map(|(_, what)| match what {
+        .filter_map(|(_, cause)| match cause {
             Cause::Other(act) => Some(fault(act)),
-            Cause::Letter(_) | Cause::Timer(_) | Cause::Input(_) => None,
+            Cause::Message(_) | Cause::Timer(_) | Cause::Input(_) => None,
         })
         .collect();
     let faults = FAULTS.into_iter().filter(|name| happened.contains(name));
@@ -220,11 +225,11 @@ fn fault(act: &AnyAct) -> &'static str {
 /// Returns the distinct timers that were ever set, sorted.
 fn timers_set<'m>(values: &'m Values<'_>) -> Vec<&'m Value> {
     let mut set: Vec<&Value> = Vec::new();
-    let nodes = values.places.iter().flat_map(|place| place.locals.iter());
+    let nodes = values.nodes.iter().flat_map(|position| position.locals.iter());
     for timer in nodes.flat_map(|node| node.timers.iter().map(|(timer, _)| timer)) {
-        let place = set.partition_point(|other| *other < timer);
-        if set.get(place) != Some(&timer) {
-            set.insert(place, timer);
+        let position = set.partition_point(|other| *other < timer);
+        if set.get(position) != Some(&timer) {
+            set.insert(position, timer);
         }
     }
     set
@@ -237,61 +242,65 @@ fn monitors(values: &Values<'_>) -> Vec<Vec<(String, String)>> {
         .filter(|invariant| invariant.kind() == InvariantKind::History)
         .map(|invariant| invariant.name)
         .collect();
-    let watches = values.watches.iter().take(MOST);
-    watches
-        .map(|watches| {
-            let watches = names.iter().zip(watches.iter());
-            watches.map(|(name, watch)| ((*name).to_string(), debug(watch))).collect()
+    let monitors = values.monitors.iter().take(MOST);
+    monitors
+        .map(|monitors| {
+            let monitors = names.iter().zip(monitors.iter());
+            monitors.map(|(name, monitor)| ((*name).to_string(), debug(monitor))).collect()
         })
         .collect()
 }
 
 /// Takes the snapshot of one node.
-fn node_snapshot(values: &Values<'_>, tables: &Tables, at: usize) -> NodeCoverageData {
-    let (place, calls) = (&values.places[at], &values.calls[at]);
-    let locals = place.locals.iter().take(MOST).map(|node| LocalSnapshot {
+fn node_snapshot(values: &Values<'_>, tables: &Tables, index: usize) -> NodeSnapshot {
+    let (node_data, calls) = (&values.nodes[index], &values.calls[index]);
+    let locals = node_data.locals.iter().take(MOST).map(|node| LocalSnapshot {
         state: debug(&node.state),
         timers: debug(&node.timers),
         up: node.up,
         clock: node.clock,
     });
-    let mails = place.mails.iter().take(MOST);
-    let causes = calls.causes.iter().map(|what| match what {
-        Cause::Letter(letter) => (Category::Message, kind_of(&place.letter(*letter).message)),
+    let mailboxes = node_data.mailboxes.iter().take(MOST);
+    let causes = calls.causes.iter().map(|cause| match cause {
+        Cause::Message(envelope) => {
+            (Category::Message, kind_of(&node_data.envelope(*envelope).message))
+        }
         Cause::Timer(timer) => (Category::Timer, kind_of(timer)),
         Cause::Input(input) => (Category::Input, kind_of(&values.inputs[*input as usize].2)),
         Cause::Other(act) => (Category::Fault, fault(act).to_string()),
     });
-    NodeCoverageData {
-        slots: place.slots.len(),
+    NodeSnapshot {
+        slots: node_data.slots.len(),
         locals: locals.collect(),
-        local_count: place.locals.len(),
-        letters: place.letters.iter().map(|it| (it.from, debug(&it.message))).collect(),
-        mails: mails.map(|it| it.envelopes().iter().map(|it| it.message).collect()).collect(),
-        mailbox_count: place.mails.len(),
+        local_count: node_data.locals.len(),
+        envelopes: node_data.envelopes.iter().map(|it| (it.from, debug(&it.message))).collect(),
+        mailboxes: mailboxes
+            .map(|it| it.envelopes().iter().map(|it| it.message).collect())
+            .collect(),
+        mailbox_count: node_data.mailboxes.len(),
         causes: causes.collect(),
-        calls: call_snapshots(values, at),
-        faults: fault_snapshots(tables, at),
+        calls: call_snapshots(values, index),
+        faults: fault_snapshots(tables, index),
     }
 }
 
 /// Returns the calls of one node's handlers.
-fn call_snapshots(values: &Values<'_>, at: usize) -> Vec<CallSnapshot> {
-    let calls = &values.calls[at];
+fn call_snapshots(values: &Values<'_>, index: usize) -> Vec<CallSnapshot> {
+    let calls = &values.calls[index];
     let mut snapshot = Vec::new();
-    for local in 0..values.places[at].locals.len() as u32 {
-        for (number, range) in calls.known.row(local) {
+    for local in 0..values.nodes[index].locals.len() as u32 {
+        for (id, range) in calls.cache.row(local) {
             let (first, count) = calls.ranges[range as usize];
-            let answers = &calls.answers[first as usize..][..count as usize];
-            let what = &calls.causes[number];
+            let results = &calls.results[first as usize..][..count as usize];
+            let cause = &calls.causes[id];
             snapshot.push(CallSnapshot {
                 local,
-                what: number,
-                idle: answers.iter().all(|answer| is_idle(values, at, local, what, answer)),
-                answers: answers.iter().map(|answer| (answer.observed, answer.note)).collect(),
-                input: match what {
+                cause: id,
+                idle: results.iter().all(|result| is_idle(values, index, local, cause, result)),
+                results: results.iter().map(|result| (result.observed, result.note)).collect(),
+                input: match cause {
                     Cause::Input(input) => Some(*input),
-                    Cause::Letter(_) | Cause::Timer(_) | Cause::Other(_) => None,
+                    Cause::Message(_) | Cause::Timer(_) | Cause::Other(_) => None,
                 },
             });
         }
@@ -300,18 +309,18 @@ fn call_snapshots(values: &Values<'_>, at: usize) -> Vec<CallSnapshot> {
 }
 
 /// Returns the losses and duplications of messages at one node.
-fn fault_snapshots(tables: &Tables, at: usize) -> Vec<(u32, bool)> {
-    let place = &tables.places[at];
+fn fault_snapshots(tables: &Tables, index: usize) -> Vec<(u32, bool)> {
+    let table = &tables.nodes[index];
     let mut snapshot = Vec::new();
-    for head in place.heads.iter().filter(|head| head.actions != UNKNOWN) {
+    for head in table.heads.iter().filter(|head| head.actions != UNKNOWN) {
         let actions = head.actions..head.actions + head.count.0;
-        for action in actions.filter(|action| place.actions[*action as usize].count > 0) {
-            match ActionKind::of(place.actions[action as usize].what) {
-                ActionKind::Letter(MessageAction::Drop, _) => snapshot.push((head.local, true)),
-                ActionKind::Letter(MessageAction::Duplicate, _) => {
+        for action in actions.filter(|action| table.actions[*action as usize].count > 0) {
+            match ActionKind::from_code(table.actions[action as usize].code) {
+                ActionKind::Message(MessageAction::Drop, _) => snapshot.push((head.local, true)),
+                ActionKind::Message(MessageAction::Duplicate, _) => {
                     snapshot.push((head.local, false))
                 }
-                ActionKind::Letter(MessageAction::Deliver, _)
+                ActionKind::Message(MessageAction::Deliver, _)
                 | ActionKind::Input(_)
                 | ActionKind::Call(_) => {}
             }
@@ -323,24 +332,24 @@ fn fault_snapshots(tables: &Tables, at: usize) -> Vec<(u32, bool)> {
 /// Returns whether a call had no effect. The expiry of the timer that fired does not count.
 fn is_idle(
     values: &Values<'_>,
-    at: usize,
+    index: usize,
     local: u32,
-    what: &Cause,
-    answer: &HandlerAnswer,
+    cause: &Cause,
+    result: &HandlerResult,
 ) -> bool {
-    let said = |observed: u32| !values.observations[observed].events.is_empty();
-    let silent = answer.post == 0 && answer.own == 0 && !said(answer.observed);
-    if matches!(what, Cause::Other(_)) || !silent || answer.panicked() {
+    let has_events = |observed: u32| !values.observations[observed].events.is_empty();
+    let silent = result.post == 0 && result.self_batch == 0 && !has_events(result.observed);
+    if matches!(cause, Cause::Other(_)) || !silent || result.panicked() {
         return false;
     }
-    let place: &NodeValues = &values.places[at];
-    let (before, after) = (place.local(local), place.local(answer.local));
-    match what {
+    let node: &NodeValues = &values.nodes[index];
+    let (before, after) = (node.local(local), node.local(result.local));
+    match cause {
         Cause::Timer(fired) if before.state == after.state => {
             let set_before = before.timers.iter().filter(|(timer, _)| timer != fired);
             let set_after = after.timers.iter().filter(|(timer, _)| timer != fired);
             set_before.eq(set_after)
         }
-        _ => answer.local == local,
+        _ => result.local == local,
     }
 }

@@ -28,10 +28,10 @@ const CHECKPOINT: u8 = 2;
 
 /// The bytes before a record: its length, its checksum, and the checksum of those two. Without the
 /// last, a damaged length would look like an incomplete record.
-const HEAD: u64 = 24;
+const HEADER_LEN: u64 = 24;
 
 /// The file extensions: one for the states, and two for the sleep sets.
-const ENDINGS: [&str; 3] = ["states", "even", "odd"];
+const EXTENSIONS: [&str; 3] = ["states", "even", "odd"];
 
 /// A file of records.
 struct RecordFile {
@@ -43,50 +43,55 @@ struct RecordFile {
 /// What a file holds at some offset.
 enum RecordAt {
     /// A record, with its checksum.
-    Whole(Vec<u8>, u64),
+    Complete(Vec<u8>, u64),
     /// The end of the file, or the start of a record that was never finished.
     Incomplete,
     Damaged,
 }
 
-fn head_of(len: u64, sum: u64) -> [[u8; 8]; 3] {
+fn encode_header(len: u64, sum: u64) -> [[u8; 8]; 3] {
     let [len, sum] = [len, sum].map(u64::to_le_bytes);
     [len, sum, checksum([len, sum].as_flattened()).to_le_bytes()]
 }
 
 /// Returns the digest of the records that had `digest`, followed by one with the checksum `sum`.
-fn chained(digest: u64, sum: u64) -> u64 {
+fn chain_digest(digest: u64, sum: u64) -> u64 {
     checksum([digest, sum].map(u64::to_le_bytes).as_flattened())
 }
 
 impl RecordFile {
     /// Appends a record, and returns its offset and its checksum.
     fn append(&mut self, record: &[u8]) -> io::Result<(u64, u64)> {
-        let (at, sum) = (self.end, checksum(record));
-        self.file.seek(SeekFrom::Start(at))?;
-        self.file.write_all(head_of(record.len() as u64, sum).as_flattened())?;
+        let (offset, sum) = (self.end, checksum(record));
+        self.file.seek(SeekFrom::Start(offset))?;
+        self.file.write_all(encode_header(record.len() as u64, sum).as_flattened())?;
         self.file.write_all(record)?;
-        self.end += HEAD + record.len() as u64;
-        Ok((at, sum))
+        self.end += HEADER_LEN + record.len() as u64;
+        Ok((offset, sum))
     }
 
-    fn read(&self, at: u64) -> io::Result<RecordAt> {
-        let (mut file, mut head) = (&self.file, [[0; 8]; 3]);
-        let Some(left) = file.metadata()?.len().checked_sub(at.saturating_add(HEAD)) else {
+    fn read(&self, offset: u64) -> io::Result<RecordAt> {
+        let (mut file, mut header) = (&self.file, [[0; 8]; 3]);
+        let Some(remaining) = file.metadata()?.len().checked_sub(offset.saturating_add(HEADER_LEN))
+        else {
             return Ok(RecordAt::Incomplete);
         };
-        file.seek(SeekFrom::Start(at))?;
-        file.read_exact(head.as_flattened_mut())?;
-        let [len, sum, _] = head.map(u64::from_le_bytes);
-        if len == 0 || head != head_of(len, sum) {
+        file.seek(SeekFrom::Start(offset))?;
+        file.read_exact(header.as_flattened_mut())?;
+        let [len, sum, _] = header.map(u64::from_le_bytes);
+        if len == 0 || header != encode_header(len, sum) {
             return Ok(RecordAt::Damaged);
         }
-        if len > left {
+        if len > remaining {
             return Ok(RecordAt::Incomplete);
         }
         let mut record = vec![0; len as usize];
         file.read_exact(&mut record)?;
-        Ok(if checksum(&record) == sum { RecordAt::Whole(record, sum) } else { RecordAt::Damaged })
+        Ok(if checksum(&record) == sum {
+            RecordAt::Complete(record, sum)
+        } else {
+            RecordAt::Damaged
+        })
     }
 }
 
@@ -103,24 +108,26 @@ struct ArchiveContents {
 
 impl ArchiveContents {
     /// Reads the whole file without changing it. The error for a damaged file says how to proceed.
-    fn of(path: &Path) -> io::Result<ArchiveContents> {
-        let unreadable = |error| failed("read", path, &error);
+    fn scan(path: &Path) -> io::Result<ArchiveContents> {
+        let unreadable = |error| io_context("read", path, &error);
         let records = RecordFile { file: File::open(path).map_err(unreadable)?, end: 0 };
         let mut contents = ArchiveContents::default();
-        let (mut at, mut summary, mut depth, mut digest) = (0, BlockSummary::default(), 0, 0_u64);
+        let (mut offset, mut summary, mut depth, mut digest) =
+            (0, BlockSummary::default(), 0, 0_u64);
         loop {
-            let damaged = |contents: &ArchiveContents| io::Error::other(contents.damaged(path, at));
-            let (record, sum) = match records.read(at).map_err(unreadable)? {
-                RecordAt::Whole(record, sum) => (record, sum),
+            let damaged =
+                |contents: &ArchiveContents| io::Error::other(contents.damaged(path, offset));
+            let (record, sum) = match records.read(offset).map_err(unreadable)? {
+                RecordAt::Complete(record, sum) => (record, sum),
                 RecordAt::Incomplete => break,
                 RecordAt::Damaged => return Err(damaged(&contents)),
             };
-            let (next, before) = (at + HEAD + record.len() as u64, digest.to_le_bytes());
-            digest = chained(digest, sum);
+            let (next, before) = (offset + HEADER_LEN + record.len() as u64, digest.to_le_bytes());
+            digest = chain_digest(digest, sum);
             match &record[..] {
                 [STATES, rest @ ..] => {
-                    let (block, sleep) = block_in(rest).ok_or_else(|| damaged(&contents))?;
-                    contents.blocks.push((summary.states, at));
+                    let (block, sleep) = decode_block(rest).ok_or_else(|| damaged(&contents))?;
+                    contents.blocks.push((summary.states, offset));
                     summary.add(&block).ok_or_else(|| damaged(&contents))?;
                     depth = sleep.map_or(depth, |(depth, _)| depth);
                 }
@@ -130,55 +137,55 @@ impl ArchiveContents {
                     if !checkpoint.is_some_and(|it| it.can_follow(&summary)) {
                         return Err(damaged(&contents));
                     }
-                    contents.checkpoints.push(at);
+                    contents.checkpoints.push(offset);
                     contents.summary.clone_from(&summary);
                     (contents.end, contents.depth, contents.digest) = (next, depth, digest);
                 }
                 _ => return Err(damaged(&contents)),
             }
-            at = next;
+            offset = next;
         }
         contents.blocks.retain(|(first, _)| *first < contents.summary.states);
         Ok(contents)
     }
 
-    fn damaged(&self, path: &Path, at: u64) -> String {
+    fn damaged(&self, path: &Path, offset: u64) -> String {
         let file = path.display().to_string();
-        let to = match self.summary.states {
+        let action = match self.summary.states {
             0 => "start that search again, as no checkpoint precedes the damage".to_string(),
             states => {
                 format!("resume from the last good checkpoint ({})", pluralize(states, "state"))
             }
         };
         format!(
-            "{file} is damaged in the record at byte {at}; nothing was changed. Restore it from a \
-             copy, or, to {to}, run `truncate -s {} {}` and repeat the command",
+            "{file} is damaged in the record at byte {offset}; nothing was changed. Restore it from a \
+             copy, or, to {action}, run `truncate -s {} {}` and repeat the command",
             self.end,
             shell::path(&file)
         )
     }
 }
 
-/// Returns the files of states in `folder`. One exploration may keep several.
-pub(super) fn archives_in(folder: &Path) -> Vec<PathBuf> {
-    let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|file| file.path());
+/// Returns the files of states in `dir`. One exploration may keep several.
+pub(super) fn archives_in(dir: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(dir).into_iter().flatten().flatten().map(|file| file.path());
     let mut paths: Vec<_> =
-        paths.filter(|path| path.extension().is_some_and(|it| it == ENDINGS[0])).collect();
+        paths.filter(|path| path.extension().is_some_and(|it| it == EXTENSIONS[0])).collect();
     paths.shared_sort();
     paths
 }
 
-/// Checks every archive in `folder` for damage, and changes nothing.
-pub(super) fn verify(folder: &Path) -> io::Result<()> {
-    archives_in(folder).iter().try_for_each(|path| ArchiveContents::of(path).map(drop))
+/// Checks every archive in `dir` for damage, and changes nothing.
+pub(super) fn verify(dir: &Path) -> io::Result<()> {
+    archives_in(dir).iter().try_for_each(|path| ArchiveContents::scan(path).map(drop))
 }
 
 /// The location of a block's sleep sets: the depth, the offset and the checksum.
-type SleepPlace = Option<(u32, (u64, u64))>;
+type SleepLocation = Option<(u32, (u64, u64))>;
 
 /// All states of a search, on disk.
 pub(crate) struct Archive {
-    folder: PathBuf,
+    dir: PathBuf,
     records: RecordFile,
     sleep: [RecordFile; 2],
     /// The depth of the last states whose sleep sets were written.
@@ -195,11 +202,11 @@ pub(crate) struct Archive {
 
 impl Archive {
     /// Creates an empty archive. Its files are unlinked, so they vanish however the process ends.
-    pub(super) fn temporary(folder: &Path) -> io::Result<Archive> {
-        Archive::of_files(folder, &|_| {
+    pub(super) fn temporary(dir: &Path) -> io::Result<Archive> {
+        Archive::from_files(dir, &|_| {
             let mut nth = 0;
             loop {
-                let path = folder.join(format!("splitbrain-{}-{nth}", std::process::id()));
+                let path = dir.join(format!("splitbrain-{}-{nth}", std::process::id()));
                 match File::create_new(&path) {
                     Ok(file) => return fs::remove_file(path).map(|()| file),
                     Err(error) if error.kind() == io::ErrorKind::AlreadyExists => nth += 1,
@@ -212,27 +219,27 @@ impl Archive {
     /// Opens the archive called `name` as it was at its last checkpoint; it is empty if it has
     /// none. The work after that checkpoint stays in the file until the first write. Also returns a
     /// summary of its states.
-    pub(super) fn open(folder: &Path, name: &str) -> io::Result<(Archive, BlockSummary)> {
-        let path = |ending: &str| folder.join(format!("{name}.{ending}"));
-        let mut archive = Archive::of_files(folder, &|ending| open_or_create(&path(ending)))?;
-        sync_dir(folder).map_err(|error| failed("write to", folder, &error))?;
+    pub(super) fn open(dir: &Path, name: &str) -> io::Result<(Archive, BlockSummary)> {
+        let path = |extension: &str| dir.join(format!("{name}.{extension}"));
+        let mut archive = Archive::from_files(dir, &|extension| open_or_create(&path(extension)))?;
+        sync_dir(dir).map_err(|error| io_context("write to", dir, &error))?;
         let ArchiveContents { end, depth, blocks, checkpoints, summary, digest } =
-            ArchiveContents::of(&path(ENDINGS[0]))?;
+            ArchiveContents::scan(&path(EXTENSIONS[0]))?;
         (archive.records.end, archive.has_stale_tail) = (end, true);
         let states = summary.states;
         Ok((Archive { depth, blocks, checkpoints, states, digest, ..archive }, summary))
     }
 
-    fn of_files(folder: &Path, open: &dyn Fn(&str) -> io::Result<File>) -> io::Result<Archive> {
-        let [records, even, odd] = ENDINGS.map(|ending| {
-            let file = fs::create_dir_all(folder).and_then(|()| open(ending));
+    fn from_files(dir: &Path, open: &dyn Fn(&str) -> io::Result<File>) -> io::Result<Archive> {
+        let [records, even, flags] = EXTENSIONS.map(|extension| {
+            let file = fs::create_dir_all(dir).and_then(|()| open(extension));
             let file = file.and_then(|file| Ok(RecordFile { end: file.metadata()?.len(), file }));
-            file.map_err(|error| failed("write to", folder, &error))
+            file.map_err(|error| io_context("write to", dir, &error))
         });
         Ok(Archive {
-            folder: folder.to_path_buf(),
+            dir: dir.to_path_buf(),
             records: records?,
-            sleep: [even?, odd?],
+            sleep: [even?, flags?],
             depth: 0,
             blocks: Vec::new(),
             checkpoints: Vec::new(),
@@ -248,9 +255,9 @@ impl Archive {
             self.records.file.set_len(self.records.end)?;
             self.has_stale_tail = false;
         }
-        let (at, sum) = self.records.append(record)?;
-        self.digest = chained(self.digest, sum);
-        Ok(at)
+        let (offset, sum) = self.records.append(record)?;
+        self.digest = chain_digest(self.digest, sum);
+        Ok(offset)
     }
 
     /// Returns the number of states.
@@ -265,23 +272,23 @@ impl Archive {
 
     /// Appends a block of states at the given depth.
     pub(super) fn add(&mut self, block: StateBlock, depth: u32) -> io::Result<()> {
-        self.write(block, depth).map_err(|error| failed("write to", &self.folder, &error))
+        self.write(block, depth).map_err(|error| io_context("write to", &self.dir, &error))
     }
 
     fn write(&mut self, mut block: StateBlock, depth: u32) -> io::Result<()> {
-        let (sleep, mut place) = (std::mem::take(&mut block.sleep), SleepPlace::None);
+        let (sleep, mut location) = (std::mem::take(&mut block.sleep), SleepLocation::None);
         if !sleep.is_empty() {
             let file = &mut self.sleep[depth as usize % 2];
             if std::mem::replace(&mut self.depth, depth) != depth {
                 file.end = 0;
             }
-            place = Some((depth, file.append(&sleep)?));
+            location = Some((depth, file.append(&sleep)?));
         }
         let mut record = vec![STATES];
         block.put(&mut record);
-        record.extend(value_part(&place));
-        let at = self.append(&record)?;
-        self.blocks.push((self.states, at));
+        record.extend(value_part(&location));
+        let offset = self.append(&record)?;
+        self.blocks.push((self.states, offset));
         self.states += block.states;
         Ok(())
     }
@@ -290,14 +297,16 @@ impl Archive {
     pub(super) fn add_checkpoint(&mut self, parts: [&[u8]; 2]) -> io::Result<()> {
         let digest = self.digest.to_le_bytes();
         let written = self.append(&[&[CHECKPOINT], &digest[..], parts[0], parts[1]].concat());
-        let synced = written.and_then(|at| self.records.file.sync_data().map(|()| at));
-        self.checkpoints.push(synced.map_err(|error| failed("write to", &self.folder, &error))?);
+        let synced = written.and_then(|offset| self.records.file.sync_data().map(|()| offset));
+        self.checkpoints.push(synced.map_err(|error| io_context("write to", &self.dir, &error))?);
         Ok(())
     }
 
     /// Returns the checkpoints, oldest first.
     pub(super) fn checkpoints(&self) -> impl Iterator<Item = io::Result<Vec<u8>>> {
-        self.checkpoints.iter().map(|&at| Ok(self.record(at)?.split_off(1 + size_of::<u64>())))
+        self.checkpoints
+            .iter()
+            .map(|&offset| Ok(self.record(offset)?.split_off(1 + size_of::<u64>())))
     }
 
     /// Returns the blocks that hold these states, each with the number of its first state.
@@ -311,14 +320,16 @@ impl Archive {
             true => &[],
             false => &self.blocks[after(states.start) - 1..after(states.end - 1)],
         };
-        blocks.iter().map(move |&(first, at)| Ok((first, self.block(at, with_sleep)?)))
+        blocks.iter().map(move |&(first, offset)| Ok((first, self.block(offset, with_sleep)?)))
     }
 
-    fn block(&self, at: u64, with_sleep: bool) -> io::Result<StateBlock> {
-        let (mut block, place) = block_in(&self.record(at)?[1..]).expect("a checked block");
+    fn block(&self, offset: u64, with_sleep: bool) -> io::Result<StateBlock> {
+        let (mut block, location) =
+            decode_block(&self.record(offset)?[1..]).expect("a checked block");
         // A later level may have overwritten it before the search was killed.
-        if let Some((depth, (at, sum))) = place.filter(|_| with_sleep)
-            && let Ok(RecordAt::Whole(sleep, found)) = self.sleep[depth as usize % 2].read(at)
+        if let Some((depth, (offset, sum))) = location.filter(|_| with_sleep)
+            && let Ok(RecordAt::Complete(sleep, found)) =
+                self.sleep[depth as usize % 2].read(offset)
             && found == sum
         {
             block.sleep = sleep;
@@ -326,18 +337,18 @@ impl Archive {
         Ok(block)
     }
 
-    fn record(&self, at: u64) -> io::Result<Vec<u8>> {
-        let record = self.records.read(at).and_then(|record| match record {
-            RecordAt::Whole(record, _) => Ok(record),
+    fn record(&self, offset: u64) -> io::Result<Vec<u8>> {
+        let record = self.records.read(offset).and_then(|record| match record {
+            RecordAt::Complete(record, _) => Ok(record),
             RecordAt::Incomplete | RecordAt::Damaged => {
                 Err(io::Error::other("the data on disk differs from what was written"))
             }
         });
-        record.map_err(|error| failed("read", &self.folder, &error))
+        record.map_err(|error| io_context("read", &self.dir, &error))
     }
 }
 
-fn block_in(mut record: &[u8]) -> Option<(StateBlock, SleepPlace)> {
+fn decode_block(mut record: &[u8]) -> Option<(StateBlock, SleepLocation)> {
     Some((StateBlock::try_take(&mut record)?, try_value(&mut record)?))
 }
 
@@ -347,6 +358,6 @@ pub(super) fn open_or_create(path: &Path) -> io::Result<File> {
 }
 
 /// Adds the operation and the folder to an error.
-pub(super) fn failed(to: &str, folder: &Path, error: &io::Error) -> io::Error {
-    io::Error::other(format!("the search cannot {to} {}: {error}", folder.display()))
+pub(super) fn io_context(action: &str, dir: &Path, error: &io::Error) -> io::Error {
+    io::Error::other(format!("the search cannot {action} {}: {error}", dir.display()))
 }

@@ -4,14 +4,14 @@ use std::ops::Range;
 
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::large::encoding::{
-    put_number, put_part, read_keys, take_layout, try_layout, try_number, try_part, write_keys,
+    put_part, put_varint, read_keys, take_layout, try_layout, try_part, try_varint, write_keys,
 };
-use crate::explore::packed::sleep::Sleep;
+use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::visited::Visited;
 use crate::explore::packed::wide::Wide;
 
 /// The most states in a block of the archive.
-pub(super) const BLOCK: usize = 1 << 12;
+pub(super) const BLOCK_LEN: usize = 1 << 12;
 
 /// Serialized states of one level.
 pub(super) struct StateBlock {
@@ -28,83 +28,83 @@ impl StateBlock {
     pub(super) fn new<W: Word>(
         layout: &Layout,
         keys: &[W],
-        sleep: &[Sleep<W>],
+        sleep: &[SleepSet<W>],
         parents: &[usize],
     ) -> StateBlock {
-        let (mut gaps, mut before) = (Vec::new(), 0);
+        let (mut deltas, mut before) = (Vec::new(), 0);
         for &parent in parents {
-            put_number(parent - std::mem::replace(&mut before, parent), &mut gaps);
+            put_varint(parent - std::mem::replace(&mut before, parent), &mut deltas);
         }
-        let sleep = Sleep::write_all(layout, sleep);
-        StateBlock { states: keys.len(), keys: write_keys(layout, keys), parents: gaps, sleep }
+        let sleep = SleepSet::write_all(layout, sleep);
+        StateBlock { states: keys.len(), keys: write_keys(layout, keys), parents: deltas, sleep }
     }
 
     /// Serializes the states with these numbers, including their sleep sets if they are
     /// `to_be_expanded`.
-    pub(super) fn of<W: Word>(
+    pub(super) fn from_visited<W: Word>(
         visited: &Visited<W>,
         states: &[usize],
         parents: &[usize],
         to_be_expanded: bool,
     ) -> StateBlock {
-        let keys: Vec<W> = states.iter().map(|&at| visited.keys.get(at)).collect();
+        let keys: Vec<W> = states.iter().map(|&index| visited.keys.get(index)).collect();
         let asleep = if to_be_expanded { states } else { &[] };
-        let sleep: Vec<_> = asleep.iter().map(|&at| visited.asleep.of(at)).collect();
+        let sleep: Vec<_> = asleep.iter().map(|&index| visited.sleep_sets.get(index)).collect();
         StateBlock::new(&visited.layout, &keys, &sleep, parents)
     }
 
     /// Returns each key with its sleep set, converted to `layout`.
-    pub(super) fn read<W: Word>(&self, layout: &Layout) -> impl Iterator<Item = (W, Sleep<W>)> {
-        let sleep = Sleep::read_all(&self.sleep, &take_layout(&mut &self.keys[..]), layout);
-        let sleep = sleep.into_iter().chain(std::iter::repeat(Sleep::none()));
+    pub(super) fn read<W: Word>(&self, layout: &Layout) -> impl Iterator<Item = (W, SleepSet<W>)> {
+        let sleep = SleepSet::read_all(&self.sleep, &take_layout(&mut &self.keys[..]), layout);
+        let sleep = sleep.into_iter().chain(std::iter::repeat(SleepSet::none()));
         read_keys(&self.keys, layout).into_iter().zip(sleep)
     }
 
     /// Returns whether each node's base, in each sleep set, is below its number of `slots`.
     pub(super) fn has_bases_below<W: Word>(&self, visited: &Visited<W>, slots: &[usize]) -> bool {
         let layout = &visited.layout;
-        let all = Sleep::<W>::read_all(&self.sleep, &take_layout(&mut &self.keys[..]), layout);
+        let all = SleepSet::<W>::read_all(&self.sleep, &take_layout(&mut &self.keys[..]), layout);
         let mut nodes = slots.iter().enumerate();
         nodes.all(|(node, slots)| all.iter().all(|it| (it.base(layout, node) as usize) < *slots))
     }
 
     /// Returns the number of each state's parent.
     pub(super) fn parents(&self) -> impl Iterator<Item = usize> {
-        let (mut gaps, mut parent) = (&self.parents[..], 0);
+        let (mut deltas, mut parent) = (&self.parents[..], 0);
         (0..self.states).map(move |_| {
-            parent += try_number(&mut gaps).expect("a parent for each state");
+            parent += try_varint(&mut deltas).expect("a parent for each state");
             parent
         })
     }
 
     /// Adds the states whose numbers are in `wanted` to `visited`. The block's numbers start at
-    /// `first`, and the states from `waiting` on are not expanded yet.
+    /// `first`, and the states from `frontier_start` on are not expanded yet.
     pub(super) fn load<W: Word>(
         &self,
         first: usize,
         wanted: &Range<usize>,
-        waiting: usize,
+        frontier_start: usize,
         visited: &mut Visited<W>,
     ) {
         let layout = visited.layout.clone();
-        for (at, (key, sleep)) in (first..).zip(self.read(&layout)) {
-            if wanted.contains(&at) {
-                visited.restore(key, (at >= waiting).then_some(&sleep));
+        for (index, (key, sleep)) in (first..).zip(self.read(&layout)) {
+            if wanted.contains(&index) {
+                visited.restore(key, (index >= frontier_start).then_some(&sleep));
             }
         }
     }
 
-    /// Appends the block to `to`.
-    pub(super) fn put(&self, to: &mut Vec<u8>) {
-        put_number(self.states, to);
+    /// Appends the block to `out`.
+    pub(super) fn put(&self, out: &mut Vec<u8>) {
+        put_varint(self.states, out);
         for part in [&self.keys, &self.parents, &self.sleep] {
-            put_part(part, to);
+            put_part(part, out);
         }
     }
 
     /// Reads the next block. Returns `None` if its parts are incomplete.
     pub(super) fn try_take(bytes: &mut &[u8]) -> Option<StateBlock> {
-        let states = try_number(bytes)?;
+        let states = try_varint(bytes)?;
         let mut part = || try_part(bytes).map(<[u8]>::to_vec);
         Some(StateBlock { states, keys: part()?, parents: part()?, sleep: part()? })
     }
@@ -115,7 +115,7 @@ impl StateBlock {
     }
 
     /// Reads blocks to the end of the bytes.
-    pub(super) fn all(mut bytes: &[u8]) -> impl Iterator<Item = StateBlock> {
+    pub(super) fn read_all(mut bytes: &[u8]) -> impl Iterator<Item = StateBlock> {
         std::iter::from_fn(move || (!bytes.is_empty()).then(|| StateBlock::take(&mut bytes)))
     }
 }
@@ -148,9 +148,9 @@ impl BlockSummary {
         {
             return None;
         }
-        let (mut gaps, mut parent) = (&block.parents[..], 0_usize);
+        let (mut deltas, mut parent) = (&block.parents[..], 0_usize);
         for state in self.states..self.states + block.states {
-            parent = parent.checked_add(try_number(&mut gaps)?)?;
+            parent = parent.checked_add(try_varint(&mut deltas)?)?;
             // An initial state is written with the parent 0.
             self.last_parent =
                 (self.last_parent..state.max(1)).contains(&parent).then_some(parent)?;

@@ -9,11 +9,11 @@ use crate::explore::packed::expand::ExpansionCounts;
 use crate::explore::packed::found_states::{FoundStates, in_any_width};
 use crate::explore::packed::key::Word;
 use crate::explore::packed::large::archive::Archive;
-use crate::explore::packed::large::block::{BLOCK, BlockSummary, StateBlock};
+use crate::explore::packed::large::block::{BLOCK_LEN, BlockSummary, StateBlock};
 use crate::explore::packed::large::encoding::{checksum, take_value, value_part};
-use crate::explore::packed::level::{Core, Halt, MEASURED_BY};
-use crate::explore::packed::trace::StepNumbers;
-use crate::explore::packed::values::{Values, bound_of, number_of};
+use crate::explore::packed::level::{Core, Halt, REMEASURE_DIVISOR};
+use crate::explore::packed::trace::PackedStep;
+use crate::explore::packed::values::{Values, bound_from_id, bound_id};
 use crate::explore::packed::visited::Visited;
 use crate::explore::threads::Threads;
 use crate::observer::{DiskUse, Observer};
@@ -25,13 +25,13 @@ use crate::scenario::invariant::Violation;
 const FIRST_LOG_BYTES: usize = 1 << 18;
 
 /// The number of blocks that are loaded between two calls of the observer.
-const BLOCKS_PER_LOOK: usize = 64;
+const BLOCKS_PER_POLL: usize = 64;
 
 /// The bytes per loaded state that the index reserves for new states.
 const SPARE_INDEX: usize = 3;
 
 /// No search counts that far, and sums of smaller counts do not overflow.
-const IMPOSSIBLE_COUNT: u64 = 1 << 56;
+const COUNT_LIMIT: u64 = 1 << 56;
 
 /// The counters of a search, or of one of its workers.
 #[derive(Serialize, Deserialize)]
@@ -51,7 +51,7 @@ pub(super) struct Checkpoint {
     unreduced: Vec<usize>,
     counts: SearchCounts,
     /// Each violated invariant, with the reason and the steps.
-    found: Vec<(String, String, Vec<StepNumbers>)>,
+    found: Vec<(String, String, Vec<PackedStep>)>,
     /// The digest of the tables.
     answers: u64,
 }
@@ -59,40 +59,40 @@ pub(super) struct Checkpoint {
 impl Checkpoint {
     /// Returns whether a search that has stored these blocks can have written it.
     pub(super) fn can_follow(&self, blocks: &BlockSummary) -> bool {
-        let ExpansionCounts { transitions, quiet, notes, .. } = &self.counts.counted;
-        let counts = [transitions, quiet].into_iter().chain(notes).copied();
+        let ExpansionCounts { transitions, quiet: quiescent, notes, .. } = &self.counts.counted;
+        let counts = [transitions, quiescent].into_iter().chain(notes).copied();
         let mut counts = counts.chain(self.unreduced.iter().map(|count| *count as u64));
         (blocks.last_parent + 1..=blocks.states).contains(&self.at)
             && self.levels.first() == Some(&0)
             && self.levels.iter().chain([&blocks.states]).is_sorted_by(|one, next| one < next)
             // Only the last two levels have states that are not expanded.
             && self.levels.iter().filter(|first| **first > self.at).count() <= 1
-            && counts.all(|count| count < IMPOSSIBLE_COUNT)
+            && counts.all(|count| count < COUNT_LIMIT)
     }
 }
 
 impl Core<'_> {
     pub(super) fn counts(&self) -> SearchCounts {
         SearchCounts {
-            counted: self.counted.clone(),
-            cut: self.findings.cut.iter().map(|bound| number_of(*bound)).collect(),
+            counted: self.counts.clone(),
+            cut: self.findings.cut.iter().map(|bound| bound_id(*bound)).collect(),
             goals: self.findings.goals.iter().map(|(_, depth)| *depth).collect(),
-            came_to_rest: self.checked_parts.came_to_rest,
+            came_to_rest: self.checked_parts.became_quiescent,
         }
     }
 
     pub(super) fn add_counts(&mut self, counts: &SearchCounts) {
-        self.counted.add(&counts.counted);
-        self.findings.cut.extend(counts.cut.iter().map(|bound| bound_of(*bound as usize)));
+        self.counts.add(&counts.counted);
+        self.findings.cut.extend(counts.cut.iter().map(|bound| bound_from_id(*bound as usize)));
         self.add_goals(&counts.goals);
-        self.checked_parts.came_to_rest |= counts.came_to_rest;
+        self.checked_parts.became_quiescent |= counts.came_to_rest;
     }
 
     /// Records each goal that has a depth in `depths` as reached.
     pub(super) fn add_goals(&mut self, depths: &[Option<u32>]) {
         for (goal, depth) in depths.iter().enumerate() {
             if let Some(depth) = depth {
-                self.reach(&[goal], *depth);
+                self.mark_reached(&[goal], *depth);
             }
         }
     }
@@ -103,8 +103,10 @@ impl Core<'_> {
         values: &Values<'_>,
         observer: &mut dyn Observer,
     ) -> bool {
-        let level_ended = self.findings.levels.last() == Some(&self.at);
-        values.miss_log.is_some() && self.at > self.saved && observer.wants_checkpoint(level_ended)
+        let level_ended = self.findings.levels.last() == Some(&self.cursor);
+        values.miss_log.is_some()
+            && self.cursor > self.saved
+            && observer.wants_checkpoint(level_ended)
     }
 
     /// Appends the states that the archive does not have yet.
@@ -112,12 +114,17 @@ impl Core<'_> {
         let mut first = self.archive().len();
         let mut parents = self.parents.starting_at(first);
         while first < visited.len() {
-            let (depth, waits) = (self.findings.depth_of(first), first >= self.at);
-            let end = self.level_end(first, visited.len()).min(first + BLOCK);
-            let end = if waits { end } else { end.min(self.at) };
+            let (depth, is_frontier) = (self.findings.depth_of(first), first >= self.cursor);
+            let end = self.level_end(first, visited.len()).min(first + BLOCK_LEN);
+            let end = if is_frontier { end } else { end.min(self.cursor) };
             let states: Vec<usize> = (first..end).collect();
             let parents: Vec<usize> = parents.by_ref().take(states.len()).collect();
-            let block = StateBlock::of(visited, &states, &parents, waits && !self.is_bottom(depth));
+            let block = StateBlock::from_visited(
+                visited,
+                &states,
+                &parents,
+                is_frontier && !self.is_max_depth(depth),
+            );
             self.archive.as_mut().expect("an archive").add(block, depth)?;
             first = end;
         }
@@ -131,22 +138,22 @@ impl Core<'_> {
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
     ) -> io::Result<()> {
-        let Some(miss_log) = values.miss_log.as_mut().filter(|_| self.at > self.saved) else {
+        let Some(miss_log) = values.miss_log.as_mut().filter(|_| self.cursor > self.saved) else {
             return Ok(());
         };
         let miss_log = std::mem::take(miss_log);
-        self.compare_with_others(values)?;
+        self.compare_with_peers(values)?;
         let found = self.findings.found.iter().cloned();
         let checkpoint = value_part(&Checkpoint {
-            at: self.at,
+            at: self.cursor,
             levels: self.findings.levels.clone(),
             unreduced: self.findings.unreduced.clone(),
             counts: self.counts(),
             found: found.map(|(it, steps)| (it.invariant, it.reason, steps)).collect(),
-            answers: values.answers_digest(&self.tables),
+            answers: values.tables_digest(&self.tables),
         });
         self.archive.as_mut().expect("an archive").add_checkpoint([&checkpoint, &miss_log])?;
-        self.saved = self.at;
+        self.saved = self.cursor;
         observer.stored(DiskUse::Saved, self.archive().len());
         Ok(())
     }
@@ -158,31 +165,35 @@ impl Core<'_> {
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
     ) -> Result<Option<String>, Halt> {
-        let Some(folder) = &self.limits.checkpoint else { return Ok(None) };
-        let (archive, blocks) = Archive::open(folder, &self.archive_name())?;
+        let Some(dir) = &self.limits.checkpoint else { return Ok(None) };
+        let (archive, blocks) = Archive::open(dir, &self.archive_name())?;
         let changed = || {
             Halt::Refused(format!(
                 "handlers behave differently than when the checkpoint in {} was written: do they \
                  read a file, a clock or the environment? To start again, name another folder",
-                folder.display()
+                dir.display()
             ))
         };
         let mut last: Option<Checkpoint> = None;
         // The bytes of the miss log replayed so far, and the count at which the limits are checked
         // next.
-        let (mut asked, mut due) = (0, FIRST_LOG_BYTES);
+        let (mut replayed, mut next_check) = (0, FIRST_LOG_BYTES);
         for record in archive.checkpoints() {
             let mut miss_log = &record?[..];
             last = Some(take_value(&mut miss_log));
             while !miss_log.is_empty() {
                 let before = miss_log.len();
-                if !values.replay_some_misses(&mut self.tables, &mut miss_log, due - asked) {
+                if !values.replay_some_misses(
+                    &mut self.tables,
+                    &mut miss_log,
+                    next_check - replayed,
+                ) {
                     return Err(changed());
                 }
-                asked += before - miss_log.len();
-                if asked >= due {
-                    due = asked + asked / MEASURED_BY;
-                    if let Some(why) = self.limit_on_tables(values, observer) {
+                replayed += before - miss_log.len();
+                if replayed >= next_check {
+                    next_check = replayed + replayed / REMEASURE_DIVISOR;
+                    if let Some(why) = self.check_table_limits(values, observer) {
                         return Ok(Some(why));
                     }
                 }
@@ -191,26 +202,27 @@ impl Core<'_> {
         values.miss_log = Some(Vec::new());
         self.archive = Some(archive);
         let Some(last) = last else { return Ok(None) };
-        if last.answers != values.answers_digest(&self.tables) {
+        if last.answers != values.tables_digest(&self.tables) {
             return Err(changed());
         }
-        self.make_room(values, blocks.states)?;
+        self.reserve(values, blocks.states)?;
         if !self.can_resume(&last, &blocks, values) || !self.has_known_bases(last.at, values)? {
             return Err(Halt::Refused(format!(
                 "the checkpoint in {} is damaged: it refers to states or steps that this search \
                  does not have; nothing was changed. Restore it from a copy, or name another \
                  folder",
-                folder.display()
+                dir.display()
             )));
         }
-        (self.at, self.saved, self.on_disk) = (last.at, last.at, true);
+        (self.cursor, self.saved, self.on_disk) = (last.at, last.at, true);
         (self.findings.levels, self.findings.unreduced) = (last.levels, last.unreduced);
         self.add_counts(&last.counts);
         let found = |(invariant, reason, steps)| (Violation { invariant, reason }, steps);
         self.findings.found = last.found.into_iter().map(found).collect();
         observer.stored(DiskUse::Resumed, self.len());
-        let stays = self.limits.spill.is_none() || self.len() <= self.states_that_fit(values);
-        if self.limits.peers.is_some() || !stays {
+        let fits_in_memory =
+            self.limits.spill.is_none() || self.len() <= self.state_capacity(values);
+        if self.limits.peers.is_some() || !fits_in_memory {
             return Ok(None);
         }
         let stop = self.load_all(values, observer)?;
@@ -222,31 +234,32 @@ impl Core<'_> {
 
     /// Returns whether the refilled tables have everything that `last` and the states refer to.
     fn can_resume(&self, last: &Checkpoint, blocks: &BlockSummary, values: &Values<'_>) -> bool {
-        let SearchCounts { counted, cut, goals, .. } = &last.counts;
-        let bounds = number_of(Bound::Timer(self.scenario.timers.len())) as usize;
-        let is_cut = |bound: usize| counted.cut[bound / 64] >> (bound % 64) & 1 == 1;
+        let SearchCounts { counted: counts, cut, goals, .. } = &last.counts;
+        let bounds = bound_id(Bound::Timer(self.scenario.timers.len())) as usize;
+        let is_cut = |bound: usize| counts.cut[bound / 64] >> (bound % 64) & 1 == 1;
         // A start outside the state constraint is not stored, but may violate an invariant.
-        let violating = self.findings.found.iter().filter_map(|(_, it)| it.first()?.as_begun());
-        let starts: Vec<usize> = self.first.iter().map(|(it, _)| *it).chain(violating).collect();
-        let is_known = |step: &StepNumbers| match step.as_begun() {
+        let violating = self.findings.found.iter().filter_map(|(_, it)| it.first()?.as_start());
+        let starts: Vec<usize> = self.initial.iter().map(|(it, _)| *it).chain(violating).collect();
+        let is_known = |step: &PackedStep| match step.as_start() {
             Some(start) => starts.contains(&start),
-            None => node::try_user_code(|| values.step_renamed(*step)).is_ok(),
+            None => node::try_user_code(|| values.renamed_step(*step)).is_ok(),
         };
         let ids: Vec<usize> = values.counts().collect();
         in_any_width!(&self.states, visited => blocks.fits(visited, &ids))
-            && last.levels.get(1).copied().unwrap_or(blocks.states) == self.first.len()
-            && last.unreduced.len() == self.tables.forms.as_ref().map_or(0, |_| last.levels.len())
+            && last.levels.get(1).copied().unwrap_or(blocks.states) == self.initial.len()
+            && last.unreduced.len()
+                == self.tables.symmetry.as_ref().map_or(0, |_| last.levels.len())
             && goals.len() == self.findings.goals.len()
-            && counted.notes.iter().skip(values.notes.len()).all(|count| *count == 0)
+            && counts.notes.iter().skip(values.notes.len()).all(|count| *count == 0)
             && cut.iter().all(|bound| (*bound as usize) < bounds)
-            && !(bounds..counted.cut.len() * 64).any(is_cut)
+            && !(bounds..counts.cut.len() * 64).any(is_cut)
             && last.found.iter().flat_map(|(.., steps)| steps).all(is_known)
     }
 
-    /// Returns whether the sleep sets of the states from `at` on refer only to slots that exist.
-    fn has_known_bases(&self, at: usize, values: &Values<'_>) -> io::Result<bool> {
+    /// Returns whether the sleep sets of the states from `index` on refer only to slots that exist.
+    fn has_known_bases(&self, index: usize, values: &Values<'_>) -> io::Result<bool> {
         let slots: Vec<usize> = values.counts().take(self.scenario.nodes).collect();
-        for block in self.archive().blocks(at..self.archive().len(), true) {
+        for block in self.archive().blocks(index..self.archive().len(), true) {
             let (_, block) = block?;
             if !in_any_width!(&self.states, visited => block.has_bases_below(visited, &slots)) {
                 return Ok(false);
@@ -256,18 +269,24 @@ impl Core<'_> {
     }
 
     /// Returns the limit that ends a search while it refills its tables, which cannot go to disk.
-    fn limit_on_tables(&self, values: &Values<'_>, observer: &mut dyn Observer) -> Option<String> {
-        let is_full = self.limits.bytes.is_some_and(|most| self.bytes() + values.bytes() > most);
-        is_full.then(|| self.out_of_memory()).or_else(|| self.show(observer, 0..self.len()))
+    fn check_table_limits(
+        &self,
+        values: &Values<'_>,
+        observer: &mut dyn Observer,
+    ) -> Option<String> {
+        let is_full = self.limits.bytes.is_some_and(|max| self.bytes() + values.bytes() > max);
+        is_full
+            .then(|| self.out_of_memory())
+            .or_else(|| self.report_progress(observer, 0..self.len()))
     }
 
     /// Returns the name of this search's archive. One exploration may run several searches, with
     /// and without each reduction, and each has its own archive.
     fn archive_name(&self) -> String {
-        let mail = if self.limits.full { "full-" } else { "" };
+        let prefix = if self.limits.full { "full-" } else { "" };
         match &self.limits.interchangeable[..] {
-            [] => format!("{mail}by-name"),
-            names => format!("{mail}symmetric-{:016x}", checksum(&value_part(&names))),
+            [] => format!("{prefix}by-name"),
+            names => format!("{prefix}symmetric-{:016x}", checksum(&value_part(&names))),
         }
     }
 
@@ -282,24 +301,24 @@ impl Core<'_> {
         self.states.clear();
         let tables = self.bytes() + values.bytes();
         // With a folder to spill to, the caller has checked that they fit.
-        let most = self.limits.bytes.filter(|_| self.limits.spill.is_none());
+        let max = self.limits.bytes.filter(|_| self.limits.spill.is_none());
         for (nth, block) in (1_usize..).zip(archive.blocks(all.clone(), true)) {
             let (first, block) = block?;
-            in_any_width!(&mut self.states, visited => block.load(first, &all, self.at, visited));
-            let children = block.parents().skip(self.first.len().saturating_sub(first));
+            in_any_width!(&mut self.states, visited => block.load(first, &all, self.cursor, visited));
+            let children = block.parents().skip(self.initial.len().saturating_sub(first));
             children.for_each(|parent| self.parents.add_child_of(parent));
             let states =
                 in_any_width!(&self.states, it => it.bytes_with(0) + it.len() * SPARE_INDEX);
-            if most.is_some_and(|most| states + tables > most) {
+            if max.is_some_and(|max| states + tables > max) {
                 return Ok(Some(self.out_of_memory()));
             }
-            if nth.is_multiple_of(BLOCKS_PER_LOOK)
-                && let Some(why) = self.show(observer, self.at..all.end)
+            if nth.is_multiple_of(BLOCKS_PER_POLL)
+                && let Some(reason) = self.report_progress(observer, self.cursor..all.end)
             {
-                return Ok(Some(why));
+                return Ok(Some(reason));
             }
         }
-        self.parents.go_to(self.at);
+        self.parents.advance_to(self.cursor);
         in_any_width!(&mut self.states, visited => visited.index_all(Threads::of(self.limits, visited.len()).count));
         self.on_disk = false;
         Ok(None)

@@ -14,37 +14,37 @@ use crate::explore::packed::key::{Layout, Word};
 
 /// Writes a number as a varint, with seven bits per byte.
 #[inline]
-pub(super) fn put_number(mut number: usize, to: &mut Vec<u8>) {
-    while number >= 0x80 {
-        to.push(number as u8 | 0x80);
-        number >>= 7;
+pub(super) fn put_varint(mut value: usize, out: &mut Vec<u8>) {
+    while value >= 0x80 {
+        out.push(value as u8 | 0x80);
+        value >>= 7;
     }
-    to.push(number as u8);
+    out.push(value as u8);
 }
 
 /// Reads the next number.
 #[inline]
-pub(super) fn try_number(bytes: &mut &[u8]) -> Option<usize> {
-    let mut number = 0;
+pub(super) fn try_varint(bytes: &mut &[u8]) -> Option<usize> {
+    let mut value = 0;
     for shift in (0..usize::BITS).step_by(7) {
         let byte = *bytes.split_off_first()?;
-        number |= usize::from(byte & 0x7F) << shift;
+        value |= usize::from(byte & 0x7F) << shift;
         if byte < 0x80 {
-            return Some(number);
+            return Some(value);
         }
     }
     None
 }
 
 /// Writes a part: a length, followed by the bytes.
-pub(super) fn put_part(part: &[u8], to: &mut Vec<u8>) {
-    put_number(part.len(), to);
-    to.extend_from_slice(part);
+pub(super) fn put_part(part: &[u8], out: &mut Vec<u8>) {
+    put_varint(part.len(), out);
+    out.extend_from_slice(part);
 }
 
 /// Reads the next part.
 pub(super) fn try_part<'b>(bytes: &mut &'b [u8]) -> Option<&'b [u8]> {
-    let len = try_number(bytes)?;
+    let len = try_varint(bytes)?;
     bytes.split_off(..len)
 }
 
@@ -83,9 +83,9 @@ pub(super) fn write_keys<W: Word>(layout: &Layout, keys: &[W]) -> Vec<u8> {
 pub(super) fn try_layout(bytes: &mut &[u8]) -> Option<Layout> {
     let widths = try_part(bytes)?.iter().map(|width| u32::from(*width));
     let bits = widths.clone().try_fold(0, |bits, width| {
-        Some(bits + width).filter(|bits| width <= u32::BITS && *bits <= FoundStates::WIDEST)
+        Some(bits + width).filter(|bits| width <= u32::BITS && *bits <= FoundStates::MAX_BITS)
     });
-    bits.map(|_| Layout::of(widths))
+    bits.map(|_| Layout::from_widths(widths))
 }
 
 /// Like [`try_layout`], for bytes that are known to be well-formed.
@@ -98,13 +98,13 @@ pub(super) fn read_keys<W: Word>(mut bytes: &[u8], layout: &Layout) -> Vec<W> {
     let old = take_layout(&mut bytes);
     let (stride, bits) = (old.stride(), old.bits());
     // A whole word is faster to read than part of one.
-    let key = |at: usize| match bytes.get(at..at + size_of::<W>()) {
-        Some(word) => W::got(word).joined(bits, W::default()),
-        None => W::got(&bytes[at..at + stride]),
+    let key = |offset: usize| match bytes.get(offset..offset + size_of::<W>()) {
+        Some(word) => W::from_bytes(word).splice(bits, W::default()),
+        None => W::from_bytes(&bytes[offset..offset + stride]),
     };
     let mut keys: Vec<W> = (0..bytes.len() / stride).map(|nth| key(nth * stride)).collect();
     if old != *layout {
-        keys.iter_mut().for_each(|key| *key = old.again(*key, layout));
+        keys.iter_mut().for_each(|key| *key = old.convert(*key, layout));
     }
     keys
 }

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 use crate::explore::Limits;
-use crate::explore::packed::large::archive::{archives_in, failed, open_or_create, verify};
+use crate::explore::packed::large::archive::{archives_in, io_context, open_or_create, verify};
 use crate::explore::packed::large::encoding::checksum;
 use crate::explore::peers::{Peers, gather};
 use crate::folder::{create_dir_synced, sync_dir};
@@ -21,9 +21,9 @@ use crate::system::untyped::AnyScenario;
 const FILE: &str = "search.txt";
 
 /// A search's lock on its checkpoint folder.
-pub(super) struct FolderLock(File);
+pub(super) struct DirLock(File);
 
-impl Drop for FolderLock {
+impl Drop for DirLock {
     /// Unlocks explicitly. Closing the file is not enough, because a child process that another
     /// thread is starting may have it open too.
     fn drop(&mut self) {
@@ -37,75 +37,75 @@ pub(super) struct Identity(String);
 impl Identity {
     pub(super) fn of(scenario: &AnyScenario, limits: &Limits) -> Result<Identity, String> {
         let or_none = |it: Option<String>| it.unwrap_or_else(|| "none".to_string());
-        let by_name = limits.by_name == Some(usize::MAX) || limits.states.is_some();
+        let no_symmetry = limits.by_name == Some(usize::MAX) || limits.states.is_some();
         let mut lines = vec![
             format!("version: {}", env!("CARGO_PKG_VERSION")),
             format!("scenario: {} {}", scenario.model, scenario.name),
             format!("bug: {}", or_none(scenario.bug.clone())),
         ];
-        lines.extend(scenario.parameters.iter().map(|(name, is)| format!("--{name}: {is}")));
+        lines.extend(scenario.parameters.iter().map(|(name, value)| format!("--{name}: {value}")));
         lines.extend([
             format!("--depth: {}", or_none(scenario.depth.map(|depth| depth.to_string()))),
             format!("--only: {}", or_none(limits.only.clone())),
             format!("--all-invariants: {}", limits.all_invariants),
             format!("--keep-obsolete: {}", limits.full),
-            format!("--no-symmetry, --states or --coverage: {}", by_name || limits.coverage),
+            format!("--no-symmetry, --states or --coverage: {}", no_symmetry || limits.coverage),
             format!("--symmetric: {:?}", limits.alike),
-            format!("build of the program: {:016x}", program()?),
+            format!("build of the program: {:016x}", executable_checksum()?),
         ]);
         let invariants = scenario.invariants.iter().map(|it| (it.name, it.predicate));
         let predicates = invariants.chain(scenario.goals.iter().map(|it| (it.name, it.predicate)));
         lines.extend(predicates.map(|(name, id)| format!("predicate of {name}: {id:?}")));
         lines.extend([
-            format!("settings of the scenario: {:016x}", settings(scenario)),
+            format!("settings of the scenario: {:016x}", settings_checksum(scenario)),
             format!("predicate of the constraint: {:?}", scenario.protocol.constraint_id()),
         ]);
         Ok(Identity(lines.join("\n") + "\n"))
     }
 
     /// Describes the first line in which `other` differs.
-    fn differs_from(&self, other: &[u8]) -> Option<String> {
+    fn first_difference(&self, other: &[u8]) -> Option<String> {
         let other = String::from_utf8_lossy(other);
         let mut lines = self.0.lines().zip(other.lines().chain(std::iter::repeat("")));
-        let (here, there) = lines.find(|(here, there)| here != there)?;
-        Some(format!("it has `{there}`, and this search has `{here}`"))
+        let (ours, theirs) = lines.find(|(ours, theirs)| ours != theirs)?;
+        Some(format!("it has `{theirs}`, and this search has `{ours}`"))
     }
 
     /// Locks a folder for the checkpoints of this search. Refuses, and leaves unchanged,
     /// checkpoints that are damaged or belong to another search.
-    pub(super) fn claim(&self, folder: &Path) -> Result<FolderLock, String> {
-        let cannot = |error: io::Error| failed("write to", folder, &error).to_string();
-        create_dir_synced(folder).map_err(cannot)?;
-        let lock = FolderLock(open_or_create(&folder.join(FILE)).map_err(cannot)?);
+    pub(super) fn claim(&self, dir: &Path) -> Result<DirLock, String> {
+        let write_error = |error: io::Error| io_context("write to", dir, &error).to_string();
+        create_dir_synced(dir).map_err(write_error)?;
+        let lock = DirLock(open_or_create(&dir.join(FILE)).map_err(write_error)?);
         let mut file = &lock.0;
         // Some network file systems have no locks.
         if let Err(TryLockError::WouldBlock) = file.try_lock() {
-            return Err(format!("another search is using {}", folder.display()));
+            return Err(format!("another search is using {}", dir.display()));
         }
         let mut theirs = Vec::new();
-        file.read_to_end(&mut theirs).map_err(cannot)?;
-        if !has_checkpoint(folder) && self.0.as_bytes().starts_with(&theirs) {
+        file.read_to_end(&mut theirs).map_err(write_error)?;
+        if !has_checkpoint(dir) && self.0.as_bytes().starts_with(&theirs) {
             let rest = &self.0.as_bytes()[theirs.len()..];
-            file.write_all(rest).and_then(|()| file.sync_all()).map_err(cannot)?;
-            sync_dir(folder).map_err(cannot)?;
-        } else if let Some(differs) = self.differs_from(&theirs) {
+            file.write_all(rest).and_then(|()| file.sync_all()).map_err(write_error)?;
+            sync_dir(dir).map_err(write_error)?;
+        } else if let Some(difference) = self.first_difference(&theirs) {
             return Err(format!(
-                "{} names another search: {differs}; use the same options and the same executable, \
+                "{} names another search: {difference}; use the same options and the same executable, \
                  or name another folder",
-                folder.join(FILE).display()
+                dir.join(FILE).display()
             ));
         }
-        verify(folder).map_err(|error| error.to_string())?;
+        verify(dir).map_err(|error| error.to_string())?;
         Ok(lock)
     }
 
     /// Checks that all workers run this search.
-    pub(super) fn agree(&self, peers: &dyn Peers) -> Result<(), String> {
+    pub(super) fn check_peers(&self, peers: &dyn Peers) -> Result<(), String> {
         let all = gather(peers, self.0.clone().into_bytes()).map_err(|error| error.to_string())?;
         for (worker, theirs) in all.iter().enumerate() {
-            if let Some(differs) = self.differs_from(theirs) {
+            if let Some(difference) = self.first_difference(theirs) {
                 return Err(format!(
-                    "process {worker} runs a different search: {differs}; start the same program \
+                    "process {worker} runs a different search: {difference}; start the same program \
                      with the same options everywhere"
                 ));
             }
@@ -114,14 +114,14 @@ impl Identity {
     }
 }
 
-/// Returns whether a search has started to keep checkpoints in `folder`. See
+/// Returns whether a search has started to keep checkpoints in `dir`. See
 /// [`Limits::checkpoint`].
-pub fn has_checkpoint(folder: &Path) -> bool {
-    !archives_in(folder).is_empty()
+pub fn has_checkpoint(dir: &Path) -> bool {
+    !archives_in(dir).is_empty()
 }
 
 /// Returns the checksum of this executable.
-fn program() -> Result<u64, String> {
+fn executable_checksum() -> Result<u64, String> {
     static SUM: OnceLock<io::Result<u64>> = OnceLock::new();
     let sum = SUM.get_or_init(|| {
         // The first path still works if the executable was rebuilt while running.
@@ -141,7 +141,7 @@ fn program() -> Result<u64, String> {
 
 /// Returns the checksum of a scenario's `Debug` output, with ids in place of function addresses,
 /// which differ between processes.
-fn settings(scenario: &AnyScenario) -> u64 {
+fn settings_checksum(scenario: &AnyScenario) -> u64 {
     let printed = format!("{scenario:?}");
     let parts = printed.split("0x");
     let parts = parts.map(|part| {
@@ -158,11 +158,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_is_free_again_though_a_child_process_still_has_its_file() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let claim = || Identity("a search\n".to_string()).claim(folder.path());
+    fn lock_is_released_despite_an_inherited_handle() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let claim = || Identity("a search\n".to_string()).claim(dir.path());
         let lock = claim().expect("nobody has it");
-        assert!(claim().is_err_and(|why| why.starts_with("another search is using")));
+        assert!(claim().is_err_and(|reason| reason.starts_with("another search is using")));
         let _inherited = lock.0.try_clone().expect("the same open file");
         drop(lock);
         assert_eq!(claim().err(), None);

@@ -8,7 +8,7 @@ use std::io;
 use crate::explore::packed::key::Word;
 use crate::explore::packed::large::encoding::{take_value, value_part};
 use crate::explore::packed::large::miss_log::{log_misses, try_misses};
-use crate::explore::packed::level::{BatchRoom, Core, Halt};
+use crate::explore::packed::level::{BatchScratch, Core, Halt};
 use crate::explore::packed::misses::Misses;
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
@@ -25,14 +25,14 @@ impl Core<'_> {
         values: &mut Values<'_>,
         peers: &dyn Peers,
     ) -> Result<Option<Result<(), String>>, Halt> {
-        let mut room = BatchRoom::new(None, Some(peers));
-        let fits = self.expand_batch(visited, values, visited.len(), &mut room)?;
-        Ok(fits.then(|| self.commit_batch(visited, values, &mut room)))
+        let mut scratch = BatchScratch::new(None, Some(peers));
+        let fits = self.expand_batch(visited, values, visited.len(), &mut scratch)?;
+        Ok(fits.then(|| self.commit_batch(visited, values, &mut scratch)))
     }
 }
 
 /// Broadcasts this worker's misses, and returns those of each worker.
-pub(crate) fn misses_of_all(
+pub(crate) fn gather_misses(
     peers: &dyn Peers,
     values: &Values<'_>,
     tables: &Tables,
@@ -41,29 +41,29 @@ pub(crate) fn misses_of_all(
     // Misses refer to ids, so they must come from tables of the same sizes.
     let mut sizes: Vec<usize> = values.counts().collect();
     sizes.extend([values.costs.len(), values.observations.len()]);
-    for (table, place) in tables.places.iter().zip(&values.places) {
-        sizes.extend([table.actions.len(), table.outcomes.len(), place.batches.len()]);
+    for (table, node_data) in tables.nodes.iter().zip(&values.nodes) {
+        sizes.extend([table.actions.len(), table.outcomes.len(), node_data.batches.len()]);
     }
-    let (nodes, mut message) = (tables.places.len(), value_part(&sizes));
+    let (nodes, mut message) = (tables.nodes.len(), value_part(&sizes));
     log_misses(own, nodes, &mut message);
     let mut all = Vec::new();
     for (worker, message) in gather(peers, message)?.iter().enumerate() {
         let mut message = &message[..];
         let is_same = take_value::<Vec<usize>>(&mut message) == sizes;
         let misses = try_misses(&mut message, nodes).filter(|_| is_same);
-        all.push(misses.ok_or_else(|| answers_differ(worker))?);
+        all.push(misses.ok_or_else(|| digest_mismatch(worker))?);
     }
     Ok(all)
 }
 
 /// Checks that the tables of all workers have the same digest.
-pub(super) fn compare_answers(peers: &dyn Peers, digest: u64) -> io::Result<()> {
+pub(super) fn compare_digests(peers: &dyn Peers, digest: u64) -> io::Result<()> {
     let all = gather(peers, digest.to_le_bytes().to_vec())?;
     let differs = all.iter().position(|other| other[..] != digest.to_le_bytes());
-    differs.map_or(Ok(()), |worker| Err(answers_differ(worker)))
+    differs.map_or(Ok(()), |worker| Err(digest_mismatch(worker)))
 }
 
-fn answers_differ(worker: usize) -> io::Error {
+fn digest_mismatch(worker: usize) -> io::Error {
     io::Error::other(format!(
         "handlers behave differently in process {worker}: do they read a file, a clock or the \
          environment?"

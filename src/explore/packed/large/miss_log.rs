@@ -8,7 +8,7 @@ use std::hash::{Hash, Hasher};
 use rustc_hash::FxHasher;
 
 use crate::explore::packed::interned::Interned;
-use crate::explore::packed::large::encoding::{put_number, put_part, try_number, try_part};
+use crate::explore::packed::large::encoding::{put_part, put_varint, try_part, try_varint};
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::values::Values;
@@ -16,57 +16,57 @@ use crate::explore::threads::Threads;
 use crate::protocol::node::try_user_code;
 
 /// Appends misses that are filled together to the log, without duplicates.
-pub(crate) fn log_misses(lists: &[&Misses], nodes: usize, to: &mut Vec<u8>) {
+pub(crate) fn log_misses(lists: &[&Misses], nodes: usize, out: &mut Vec<u8>) {
     let (mut logged, mut part) = (Interned::default(), Vec::new());
     for list in lists {
         for &miss in list.iter() {
-            let mut of_state: &[u32] = &[];
+            let mut state_slots: &[u32] = &[];
             let numbers: &[u32] = match miss {
-                Miss::Offer { node, input, slots } => {
-                    of_state = &list.slots[slots as usize..][..nodes];
+                Miss::InputGuard { node, input, slots } => {
+                    state_slots = &list.slots[slots as usize..][..nodes];
                     &[0, node.into(), input]
                 }
                 _ if !logged.add(miss).1 => continue,
-                Miss::Actions { node, slot, ledger } => &[1, node.into(), slot, ledger],
+                Miss::Actions { node, slot, usage } => &[1, node.into(), slot, usage],
                 Miss::Input { node, slot, input } => &[2, node.into(), slot, input],
                 Miss::Outcomes { node, slot, action } => &[3, node.into(), slot, action],
                 Miss::Target { node, slot, action, nth } => &[4, node.into(), slot, action, nth],
                 Miss::Arrival { node, slot, batch } => &[5, node.into(), slot, batch],
-                Miss::Renamed { node, slot, by } => &[6, node.into(), slot, by.into()],
-                Miss::Cost { ledger, cost } => &[7, ledger, cost],
-                Miss::Observed { watches, observed } => &[8, watches, observed],
-                Miss::Ledger { ledger } => &[9, ledger],
+                Miss::Renamed { node, slot, renaming } => &[6, node.into(), slot, renaming.into()],
+                Miss::Cost { usage, cost } => &[7, usage, cost],
+                Miss::Observed { monitors, observed } => &[8, monitors, observed],
+                Miss::Usage { usage } => &[9, usage],
                 Miss::Order { pattern } => &[10, pattern],
             };
-            numbers.iter().chain(of_state).for_each(|it| put_number(*it as usize, &mut part));
+            numbers.iter().chain(state_slots).for_each(|it| put_varint(*it as usize, &mut part));
         }
     }
-    put_part(&part, to);
+    put_part(&part, out);
 }
 
 /// Reads what one call of [`log_misses`] wrote. Returns `None` if it is malformed.
 pub(super) fn try_misses(log: &mut &[u8], nodes: usize) -> Option<Misses> {
     let (mut bytes, mut misses) = (try_part(log)?, Misses::default());
     while !bytes.is_empty() {
-        let mut next = || u32::try_from(try_number(&mut bytes)?).ok();
+        let mut next = || u32::try_from(try_varint(&mut bytes)?).ok();
         let kind = next()?;
         let node = if kind <= 6 { next().filter(|it| (*it as usize) < nodes)? as u8 } else { 0 };
         let miss = match kind {
             0 => {
                 let input = next()?;
                 let slots: Option<Vec<u32>> = (0..nodes).map(|_| next()).collect();
-                misses.push_offer(node, input, &slots?);
+                misses.push_input_guard(node, input, &slots?);
                 continue;
             }
-            1 => Miss::Actions { node, slot: next()?, ledger: next()? },
+            1 => Miss::Actions { node, slot: next()?, usage: next()? },
             2 => Miss::Input { node, slot: next()?, input: next()? },
             3 => Miss::Outcomes { node, slot: next()?, action: next()? },
             4 => Miss::Target { node, slot: next()?, action: next()?, nth: next()? },
             5 => Miss::Arrival { node, slot: next()?, batch: next()? },
-            6 => Miss::Renamed { node, slot: next()?, by: next()?.try_into().ok()? },
-            7 => Miss::Cost { ledger: next()?, cost: next()? },
-            8 => Miss::Observed { watches: next()?, observed: next()? },
-            9 => Miss::Ledger { ledger: next()? },
+            6 => Miss::Renamed { node, slot: next()?, renaming: next()?.try_into().ok()? },
+            7 => Miss::Cost { usage: next()?, cost: next()? },
+            8 => Miss::Observed { monitors: next()?, observed: next()? },
+            9 => Miss::Usage { usage: next()? },
             10 => Miss::Order { pattern: next()? },
             _ => return None,
         };
@@ -93,7 +93,7 @@ impl Values<'_> {
     ) -> bool {
         let rest = miss_log.len().saturating_sub(bytes);
         while miss_log.len() > rest {
-            let Some(misses) = try_misses(miss_log, self.places.len()) else { return false };
+            let Some(misses) = try_misses(miss_log, self.nodes.len()) else { return false };
             // If an earlier entry has changed, a miss may refer to an id that does not exist.
             if !matches!(try_user_code(|| self.fill(tables, &[&misses], Threads::ONE)), Ok(Ok(())))
             {
@@ -104,14 +104,15 @@ impl Values<'_> {
     }
 
     /// Returns a digest of the tables, which changes if any handler result does.
-    pub(super) fn answers_digest(&self, tables: &Tables) -> u64 {
+    pub(super) fn tables_digest(&self, tables: &Tables) -> u64 {
         let hasher = &mut FxHasher::with_seed(1);
-        (&tables.places, &tables.extras, &tables.posts, &tables.batches).hash(hasher);
-        (&tables.costs, &tables.observations, &tables.broken, &tables.guards).hash(hasher);
-        tables.offers.as_ref().map(|offers| &offers.said).hash(hasher);
+        (&tables.nodes, &tables.extras, &tables.posts, &tables.batches).hash(hasher);
+        (&tables.costs, &tables.observations, &tables.violated, &tables.guards).hash(hasher);
+        tables.input_guard.as_ref().map(|offers| &offers.results).hash(hasher);
         (self.observations.iter().as_slice(), self.notes.iter().as_slice()).hash(hasher);
-        for place in &self.places {
-            (place.locals.iter().as_slice(), place.letters.iter().as_slice()).hash(hasher);
+        for node_data in &self.nodes {
+            (node_data.locals.iter().as_slice(), node_data.envelopes.iter().as_slice())
+                .hash(hasher);
         }
         hasher.finish()
     }

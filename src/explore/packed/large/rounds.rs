@@ -11,15 +11,15 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use crate::explore::findings::{self, Ended, Search};
+use crate::explore::findings::{self, Search, SearchEnd};
 use crate::explore::packed::found_states::{FoundStates, in_any_width};
 use crate::explore::packed::large::block::StateBlock;
 use crate::explore::packed::large::checkpoint::SearchCounts;
 use crate::explore::packed::large::encoding::{take_part, take_value, value_part};
-use crate::explore::packed::large::lockstep::compare_answers;
+use crate::explore::packed::large::lockstep::compare_digests;
 use crate::explore::packed::large::owned::{ByOwner, OwnedStates};
-use crate::explore::packed::large::window::Untraced;
-use crate::explore::packed::level::{BATCH, Core, Halt};
+use crate::explore::packed::large::window::UntracedViolation;
+use crate::explore::packed::level::{BATCH_LEN, Core, Halt};
 use crate::explore::packed::search::Packed;
 use crate::explore::packed::values::Values;
 use crate::explore::peers::{Peers, others};
@@ -30,7 +30,7 @@ use crate::system::untyped::AnyScenario;
 use crate::verdict::{Evidence, Omission};
 
 /// The most states that a worker expands in a round.
-const SHARE: usize = 2 * BATCH;
+const MAX_SHARE: usize = 2 * BATCH_LEN;
 
 /// The number of states of a checkpoint that are sent to their owners at once.
 const STATES_PER_TRANSFER: usize = 1 << 20;
@@ -77,7 +77,7 @@ struct RoundReport {
     at: usize,
     unreduced: usize,
     counts: SearchCounts,
-    untraced: Vec<Untraced>,
+    untraced: Vec<UntracedViolation>,
     /// Why it cannot continue, if it cannot.
     stop: Option<String>,
 }
@@ -86,18 +86,18 @@ fn instruct(peers: &dyn Peers, to: usize, instruction: &Instruction, bytes: &[u8
     peers.send(to, [&value_part(instruction), bytes].concat());
 }
 
-fn instruct_all(peers: &dyn Peers, instruction: &Instruction, bytes: &[u8]) {
+fn broadcast(peers: &dyn Peers, instruction: &Instruction, bytes: &[u8]) {
     others(peers).for_each(|to| instruct(peers, to, instruction, bytes));
 }
 
 /// Sends the result of the exploration to the other workers.
-pub(super) fn dismiss(peers: &dyn Peers, explored: &Result<Exploration, String>) {
+pub(super) fn broadcast_result(peers: &dyn Peers, explored: &Result<Exploration, String>) {
     let end = explored.as_ref().map(|it| it.evidence.clone()).map_err(String::clone);
-    instruct_all(peers, &Instruction::End(end), &[]);
+    broadcast(peers, &Instruction::End(end), &[]);
 }
 
 /// Works for the leader until it ends the exploration, and returns its verdict.
-pub(super) fn follow(
+pub(super) fn run_follower(
     scenario: &AnyScenario,
     limits: &Limits,
     peers: &dyn Peers,
@@ -108,14 +108,14 @@ pub(super) fn follow(
         next = match next {
             Ok(Instruction::Begin { full, interchangeable }) => {
                 let limits = Limits { full, interchangeable, ..limits.clone() };
-                let way = findings::way::<Packed<'_>>(scenario, &limits, observer)??;
-                let Packed { mut core, mut values, .. } = Packed::begin(scenario, &limits, &way)?;
+                let path = findings::path::<Packed<'_>>(scenario, &limits, observer)??;
+                let Packed { mut core, mut values, .. } = Packed::begin(scenario, &limits, &path)?;
                 core.serve(&mut values, peers, observer)
             }
-            Ok(Instruction::End(evidence)) => return evidence.map(Exploration::of_evidence),
+            Ok(Instruction::End(evidence)) => return evidence.map(Exploration::from_evidence),
             Ok(_) => unreachable!("a search has begun before anything else is asked"),
             Err(error) => {
-                return Ok(Exploration::of_evidence(Evidence {
+                return Ok(Exploration::from_evidence(Evidence {
                     omitted: vec![Omission::Stopped(error.to_string())],
                     covered: "see the report of process 0".to_string(),
                     ..Evidence::default()
@@ -127,59 +127,59 @@ pub(super) fn follow(
 
 impl Core<'_> {
     /// Searches to the end, round by round.
-    pub(super) fn lead(
+    pub(super) fn run_leader(
         &mut self,
         values: &mut Values<'_>,
         peers: &dyn Peers,
         observer: &mut dyn Observer,
-    ) -> Result<Ended, Halt> {
+    ) -> Result<SearchEnd, Halt> {
         let Limits { full, interchangeable, .. } = self.limits.clone();
-        instruct_all(peers, &Instruction::Begin { full, interchangeable }, &[]);
+        broadcast(peers, &Instruction::Begin { full, interchangeable }, &[]);
         for checkpoint in self.archive().checkpoints() {
-            instruct_all(peers, &Instruction::Ask, &checkpoint?);
+            broadcast(peers, &Instruction::Ask, &checkpoint?);
         }
-        self.compare_with_others(values)?;
-        instruct_all(peers, &Instruction::Pack(self.len()), &[]);
-        self.make_room(values, self.len())?;
+        self.compare_with_peers(values)?;
+        broadcast(peers, &Instruction::Pack(self.len()), &[]);
+        self.reserve(values, self.len())?;
         let mut owned = OwnedStates::new(values.counts().count(), self.limits);
-        let mut stop = self.hand_out(values, peers, &mut owned)?;
+        let mut stop = self.distribute_states(values, peers, &mut owned)?;
         loop {
             if let Some(ended) = self.between_windows(values, observer, stop)? {
-                self.compare_with_others(values)?;
+                self.compare_with_peers(values)?;
                 return Ok(ended);
             }
-            stop = self.round(values, peers, &mut owned)?;
+            stop = self.run_round(values, peers, &mut owned)?;
         }
     }
 
     /// Checks that any other workers have the same tables as this one.
-    pub(super) fn compare_with_others(&self, values: &Values<'_>) -> io::Result<()> {
+    pub(super) fn compare_with_peers(&self, values: &Values<'_>) -> io::Result<()> {
         let Some(peers) = self.limits.peers.as_deref() else { return Ok(()) };
-        instruct_all(peers, &Instruction::Compare, &[]);
-        compare_answers(peers, values.answers_digest(&self.tables))
+        broadcast(peers, &Instruction::Compare, &[]);
+        compare_digests(peers, values.tables_digest(&self.tables))
     }
 
     /// Sends the states of the archive to their owners. Returns the reason to stop if one has no
     /// room.
-    fn hand_out(
+    fn distribute_states(
         &mut self,
         values: &Values<'_>,
         peers: &dyn Peers,
         owned: &mut OwnedStates,
     ) -> io::Result<Option<String>> {
-        let (mut at, mut stop) = (0, None);
-        while at < self.len() && stop.is_none() {
-            let divided = in_any_width!(&self.states, visited => {
+        let (mut cursor, mut stop) = (0, None);
+        while cursor < self.len() && stop.is_none() {
+            let partitions = in_any_width!(&self.states, visited => {
                 let mut keys = Vec::new();
-                while keys.len() < STATES_PER_TRANSFER && at + keys.len() < self.len() {
-                    keys.extend(self.keys_from(visited, at + keys.len())?);
+                while keys.len() < STATES_PER_TRANSFER && cursor + keys.len() < self.len() {
+                    keys.extend(self.keys_from(visited, cursor + keys.len())?);
                 }
-                at += keys.len();
-                ByOwner::divide(&visited.layout, &keys, peers.workers()).keys
+                cursor += keys.len();
+                ByOwner::partition(&visited.layout, &keys, peers.workers()).keys
             });
-            others(peers).for_each(|to| instruct(peers, to, &Instruction::Own, &divided[to]));
-            owned.admit(&self.states, &divided[..1]);
-            stop = self.owns_too_much(values, peers, owned);
+            others(peers).for_each(|to| instruct(peers, to, &Instruction::Own, &partitions[to]));
+            owned.insert_batch(&self.states, &partitions[..1]);
+            stop = self.check_owned_memory(values, peers, owned);
             for from in others(peers) {
                 stop = stop.or(take_value(&mut &peers.receive(from)?[..]));
             }
@@ -188,33 +188,33 @@ impl Core<'_> {
     }
 
     /// Runs one round. Returns the reason to stop if a worker cannot continue.
-    fn round(
+    fn run_round(
         &mut self,
         values: &mut Values<'_>,
         peers: &dyn Peers,
         owned: &mut OwnedStates,
     ) -> Result<Option<String>, Halt> {
-        let end = self.level_end(self.at, self.len());
-        let each = (end - self.at).div_ceil(peers.workers());
-        let each = each.min(self.limits.in_memory.unwrap_or(SHARE));
-        let first = |worker: usize| end.min(self.at + worker * each);
+        let end = self.level_end(self.cursor, self.len());
+        let per_worker = (end - self.cursor).div_ceil(peers.workers());
+        let per_worker = per_worker.min(self.limits.in_memory.unwrap_or(MAX_SHARE));
+        let first = |worker: usize| end.min(self.cursor + worker * per_worker);
         let shares = (0..peers.workers()).map(|it| self.share(first(it)..first(it + 1)));
         let mut shares = shares.collect::<io::Result<Vec<_>>>()?;
         let (own, own_blocks) = shares.remove(0);
         for (to, (share, blocks)) in others(peers).zip(shares) {
             instruct(peers, to, &Instruction::Expand(share), &blocks);
         }
-        let counted = std::mem::take(&mut self.counted);
-        let report = self.take_share(values, peers, owned, (own, &own_blocks), None);
-        self.counted = counted;
+        let counts = std::mem::take(&mut self.counts);
+        let report = self.run_share(values, peers, owned, (own, &own_blocks), None);
+        self.counts = counts;
         let mut reports = vec![report?];
         for from in others(peers) {
             reports.push(peers.receive(from)?);
         }
         let mut stop = None;
         for report in &reports {
-            if !self.findings.done(self.limits) {
-                stop = stop.or(self.enter(report)?);
+            if !self.findings.is_done(self.limits) {
+                stop = stop.or(self.commit_report(report)?);
             }
         }
         Ok(stop)
@@ -229,23 +229,23 @@ impl Core<'_> {
             block.put(&mut bytes);
         }
         let goals = self.findings.goals.iter().map(|(_, depth)| *depth).collect();
-        let broken = self.findings.found.iter().map(|(it, _)| it.invariant.clone()).collect();
+        let violated = self.findings.found.iter().map(|(it, _)| it.invariant.clone()).collect();
         let (depth, stored) = (self.depth, self.len());
-        Ok((RoundShare { states, blocks, depth, stored, goals, broken }, bytes))
+        Ok((RoundShare { states, blocks, depth, stored, goals, broken: violated }, bytes))
     }
 
     /// Commits a worker's report. Returns the reason to stop if the worker cannot continue.
-    fn enter(&mut self, mut bytes: &[u8]) -> Result<Option<String>, Halt> {
+    fn commit_report(&mut self, mut bytes: &[u8]) -> Result<Option<String>, Halt> {
         let report: RoundReport = take_value(&mut bytes);
         report.checked?;
-        self.trace_all(report.untraced)?;
+        self.rebuild_traces(report.untraced)?;
         let before = self.len();
-        for block in StateBlock::all(bytes) {
+        for block in StateBlock::read_all(bytes) {
             self.archive.as_mut().expect("an archive").add(block, self.depth + 1)?;
         }
         self.count_states(before..self.len(), report.unreduced);
         self.add_counts(&report.counts);
-        self.at = report.at;
+        self.cursor = report.at;
         Ok(report.stop)
     }
 
@@ -267,23 +267,23 @@ impl Core<'_> {
                     values.replay_misses(&mut self.tables, bytes);
                 }
                 Instruction::Compare => {
-                    compare_answers(peers, values.answers_digest(&self.tables))?;
+                    compare_digests(peers, values.tables_digest(&self.tables))?;
                 }
                 // If no key is wide enough, the leader detects that too.
-                Instruction::Pack(states) => self.make_room(values, states).unwrap_or_default(),
+                Instruction::Pack(states) => self.reserve(values, states).unwrap_or_default(),
                 Instruction::Own => {
-                    owned.admit(&self.states, &[bytes.to_vec()]);
-                    peers.send(0, value_part(&self.owns_too_much(values, peers, &mut owned)));
+                    owned.insert_batch(&self.states, &[bytes.to_vec()]);
+                    peers.send(0, value_part(&self.check_owned_memory(values, peers, &mut owned)));
                 }
                 Instruction::Expand(share) => {
                     self.catch_up(&share);
-                    let stop = self.show(observer, share.states.start..share.stored);
-                    let stop = stop.map(|why| format!("process {}: {why}", peers.me()));
-                    match self.take_share(values, peers, &mut owned, (share, bytes), stop) {
+                    let stop = self.report_progress(observer, share.states.start..share.stored);
+                    let stop = stop.map(|reason| format!("process {}: {reason}", peers.me()));
+                    match self.run_share(values, peers, &mut owned, (share, bytes), stop) {
                         Ok(report) => peers.send(0, report),
                         Err(Halt::Failed(error)) => return Err(error),
                         // All workers get this error together, and the leader decides what follows.
-                        Err(Halt::AnotherSearch(_) | Halt::Refused(_)) => {}
+                        Err(Halt::Fallback(_) | Halt::Refused(_)) => {}
                     }
                 }
             }
@@ -294,12 +294,12 @@ impl Core<'_> {
     fn catch_up(&mut self, share: &RoundShare) {
         self.depth = share.depth;
         self.add_goals(&share.goals);
-        let broken = |invariant| (Violation { invariant, reason: String::new() }, Vec::new());
-        self.findings.found = share.broken.iter().cloned().map(broken).collect();
+        let violated = |invariant| (Violation { invariant, reason: String::new() }, Vec::new());
+        self.findings.found = share.broken.iter().cloned().map(violated).collect();
     }
 
     /// Does this worker's share of a round, and returns its report.
-    fn take_share(
+    fn run_share(
         &mut self,
         values: &mut Values<'_>,
         peers: &dyn Peers,
@@ -308,33 +308,33 @@ impl Core<'_> {
         stop: Option<String>,
     ) -> Result<Vec<u8>, Halt> {
         let RoundShare { states, stored, .. } = share;
-        let mut blocks = share.blocks.into_iter().zip(StateBlock::all(blocks)).map(Ok);
+        let mut blocks = share.blocks.into_iter().zip(StateBlock::read_all(blocks)).map(Ok);
         self.open_window(states.clone(), &mut blocks)?;
-        let checked = self.in_widths(values, Some(stored), &mut |core, states, values| {
+        let checked = self.with_repacking(values, Some(stored), &mut |core, states, values| {
             in_any_width!(states, visited => core.fill_window_in_lockstep(visited, values, peers))
         })?;
-        let known = owned.known(peers, &self.states, states.len())?;
+        let known = owned.query_known(peers, &self.states, states.len())?;
         let (untraced, mut new) = (self.take_untraced(), Vec::new());
         let unreduced = self.close_window(&known, &mut |block| {
             block.put(&mut new);
             Ok(())
         })?;
-        let stop = stop.or(self.owns_too_much(values, peers, owned));
+        let stop = stop.or(self.check_owned_memory(values, peers, owned));
         // The position and the counters take effect when the leader commits the report.
-        let (at, counts) = (std::mem::replace(&mut self.at, states.start), self.counts());
-        self.counted.clear();
-        let report = RoundReport { checked, at, unreduced, counts, untraced, stop };
+        let (cursor, counts) = (std::mem::replace(&mut self.cursor, states.start), self.counts());
+        self.counts.clear();
+        let report = RoundReport { checked, at: cursor, unreduced, counts, untraced, stop };
         Ok([value_part(&report), new].concat())
     }
 
     /// Returns the reason to stop if this worker's memory is full.
-    fn owns_too_much(
+    fn check_owned_memory(
         &self,
         values: &Values<'_>,
         peers: &dyn Peers,
         owned: &mut OwnedStates,
     ) -> Option<String> {
-        let is_full = owned.exceed(self.limits.bytes, &|| self.bytes() + values.bytes());
+        let is_full = owned.exceeds(self.limits.bytes, &|| self.bytes() + values.bytes());
         is_full.then(|| format!("process {}: {}", peers.me(), self.out_of_memory()))
     }
 }

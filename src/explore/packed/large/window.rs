@@ -11,15 +11,15 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use crate::explore::findings::Ended;
+use crate::explore::findings::SearchEnd;
 use crate::explore::packed::found_states::{FoundStates, in_any_width};
 use crate::explore::packed::key::Word;
 use crate::explore::packed::large::archive::Archive;
-use crate::explore::packed::large::block::{BLOCK, StateBlock};
+use crate::explore::packed::large::block::{BLOCK_LEN, StateBlock};
 use crate::explore::packed::large::encoding::read_keys;
-use crate::explore::packed::level::{BATCH, BatchRoom, Core, Halt};
+use crate::explore::packed::level::{BATCH_LEN, BatchScratch, Core, Halt};
 use crate::explore::packed::parents::Parents;
-use crate::explore::packed::trace::StepNumbers;
+use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
 use crate::explore::threads::Threads;
@@ -30,24 +30,24 @@ use crate::scenario::invariant::Violation;
 pub(crate) struct OpenWindow {
     /// The numbers in the archive of the states that it started with.
     pub(crate) states: Range<usize>,
-    pub(crate) untraced: Vec<Untraced>,
+    pub(crate) untraced: Vec<UntracedViolation>,
     /// The successors in which the system became quiescent. They count only if they turn out to be
     /// new.
-    pub(crate) at_rest: Vec<usize>,
+    pub(crate) quiescent: Vec<usize>,
 }
 
 /// A violation whose trace is not rebuilt yet, except for its last step.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Untraced {
+pub(crate) struct UntracedViolation {
     pub(crate) invariant: String,
     pub(crate) reason: String,
     /// The number in the archive of the state before that step.
     pub(crate) from: usize,
-    pub(crate) step: StepNumbers,
+    pub(crate) step: PackedStep,
 }
 
 /// A window starts with one part in this many of the states that fit in memory.
-const PARTS: usize = 3;
+const WINDOW_DIVISOR: usize = 3;
 
 impl Core<'_> {
     /// Searches to the end, window by window.
@@ -55,26 +55,27 @@ impl Core<'_> {
         &mut self,
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
-    ) -> Result<Ended, Halt> {
+    ) -> Result<SearchEnd, Halt> {
         let mut stop = None;
         loop {
             if let Some(ended) = self.between_windows(values, observer, stop)? {
                 return Ok(ended);
             }
-            let fit = self.states_that_fit(values);
-            if fit == 0 {
-                return Ok(Ended::Stopped(self.out_of_memory(), self.at));
+            let capacity = self.state_capacity(values);
+            if capacity == 0 {
+                return Ok(SearchEnd::Stopped(self.out_of_memory(), self.cursor));
             }
-            let (before, first) = (self.len(), self.at);
-            let states = first..self.level_end(first, before).min(first + fit.div_ceil(PARTS));
+            let (before, first) = (self.len(), self.cursor);
+            let states =
+                first..self.level_end(first, before).min(first + capacity.div_ceil(WINDOW_DIVISOR));
             self.with_archive(|core, archive| {
                 core.open_window(states.clone(), &mut archive.blocks(states, true))
             })?;
-            stop = self.in_widths(values, Some(before), &mut |core, states, values| {
+            stop = self.with_repacking(values, Some(before), &mut |core, states, values| {
                 in_any_width!(states, visited => core.fill_window(visited, values, observer))
             })?;
             let untraced = self.take_untraced();
-            self.trace_all(untraced)?;
+            self.rebuild_traces(untraced)?;
             let known = in_any_width!(&self.states, visited => self.known_on_disk(visited))?;
             let depth = self.depth + 1;
             let unreduced = self.with_archive(|core, archive| {
@@ -90,17 +91,19 @@ impl Core<'_> {
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
         stop: Option<String>,
-    ) -> io::Result<Option<Ended>> {
-        if self.findings.done(self.limits) {
-            return Ok(Some(Ended::Found));
+    ) -> io::Result<Option<SearchEnd>> {
+        if self.findings.is_done(self.limits) {
+            return Ok(Some(SearchEnd::Found));
         }
-        if self.at == self.len() {
-            return Ok(Some(Ended::Exhausted));
+        if self.cursor == self.len() {
+            return Ok(Some(SearchEnd::Exhausted));
         }
-        self.depth = self.findings.depth_of(self.at);
-        let stop = stop.or_else(|| self.out_of_room(self.len()));
-        if let Some(why) = stop.or_else(|| self.show(observer, self.at..self.len())) {
-            return Ok(Some(Ended::Stopped(why, self.at)));
+        self.depth = self.findings.depth_of(self.cursor);
+        let stop = stop.or_else(|| self.check_state_limit(self.len()));
+        if let Some(reason) =
+            stop.or_else(|| self.report_progress(observer, self.cursor..self.len()))
+        {
+            return Ok(Some(SearchEnd::Stopped(reason, self.cursor)));
         }
         if self.checkpoint_is_due(values, observer) {
             self.save(values, observer)?;
@@ -111,9 +114,9 @@ impl Core<'_> {
     /// Runs `work` with the archive borrowed separately from the rest of the search.
     pub(super) fn with_archive<T>(&mut self, work: impl FnOnce(&mut Self, &mut Archive) -> T) -> T {
         let mut archive = self.archive.take().expect("an archive");
-        let done = work(self, &mut archive);
+        let result = work(self, &mut archive);
         self.archive = Some(archive);
-        done
+        result
     }
 
     /// Opens a window with these states, read from `blocks`.
@@ -128,13 +131,13 @@ impl Core<'_> {
             in_any_width!(&mut self.states, visited => block.load(first, &states, 0, visited));
         }
         in_any_width!(&mut self.states, visited => visited.index_all(Threads::of(self.limits, visited.len()).count));
-        (self.at, self.parents) = (0, Parents::of_search(states.len()));
-        self.window = Some(OpenWindow { states, untraced: Vec::new(), at_rest: Vec::new() });
+        (self.cursor, self.parents) = (0, Parents::new(states.len()));
+        self.window = Some(OpenWindow { states, untraced: Vec::new(), quiescent: Vec::new() });
         Ok(())
     }
 
     /// Returns the numbers in the archive of the states that the window started with.
-    pub(super) fn opened_with(&self) -> Range<usize> {
+    pub(super) fn window_range(&self) -> Range<usize> {
         self.window.as_ref().expect("a window is open").states.clone()
     }
 
@@ -146,19 +149,19 @@ impl Core<'_> {
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
     ) -> Result<Option<Option<String>>, Halt> {
-        let (opened, archived) = (self.opened_with(), self.len());
-        let most = self.limits.states.map(|most| most - archived + opened.len());
-        let mut room = BatchRoom::new(most, None);
+        let (range, archived) = (self.window_range(), self.len());
+        let max = self.limits.states.map(|max| max - archived + range.len());
+        let mut scratch = BatchScratch::new(max, None);
         loop {
-            let end = opened.len().min(self.at + BATCH);
-            if !self.take_batch(visited, values, end, &mut room)? {
+            let end = range.len().min(self.cursor + BATCH_LEN);
+            if !self.process_batch(visited, values, end, &mut scratch)? {
                 return Ok(None);
             }
-            let stop = self.show(observer, opened.start + self.at..archived);
+            let stop = self.report_progress(observer, range.start + self.cursor..archived);
             if stop.is_some()
-                || self.at == opened.len()
-                || self.findings.done(self.limits)
-                || most.is_some_and(|most| visited.len() >= most)
+                || self.cursor == range.len()
+                || self.findings.is_done(self.limits)
+                || max.is_some_and(|max| visited.len() >= max)
                 || self.is_full(visited, values)
                 || values.miss_log.is_some() && observer.wants_checkpoint(false)
             {
@@ -168,7 +171,7 @@ impl Core<'_> {
     }
 
     /// Takes the violations of the window out of the findings, until their traces are rebuilt.
-    pub(super) fn take_untraced(&mut self) -> Vec<Untraced> {
+    pub(super) fn take_untraced(&mut self) -> Vec<UntracedViolation> {
         let untraced = self.window.as_mut().map(|window| std::mem::take(&mut window.untraced));
         let untraced = untraced.unwrap_or_default();
         self.findings.found.truncate(self.findings.found.len() - untraced.len());
@@ -176,15 +179,15 @@ impl Core<'_> {
     }
 
     /// Rebuilds the traces of these violations, and records them.
-    pub(super) fn trace_all(&mut self, untraced: Vec<Untraced>) -> io::Result<()> {
-        for Untraced { invariant, reason, from, step } in untraced {
+    pub(super) fn rebuild_traces(&mut self, untraced: Vec<UntracedViolation>) -> io::Result<()> {
+        for UntracedViolation { invariant, reason, from, step } in untraced {
             let violation = Violation { invariant, reason };
             if self.findings.is_new(&violation) {
-                let (mut trace, by) = self.path_on_disk(from).map_err(|error| {
+                let (mut trace, renaming) = self.path_on_disk(from).map_err(|error| {
                     let Violation { invariant, reason } = &violation;
                     io::Error::other(format!("`{invariant}` is violated ({reason}), but {error}"))
                 })?;
-                trace.push(StepNumbers { by, ..step });
+                trace.push(PackedStep { by: renaming, ..step });
                 self.findings.found.push((violation, trace));
             }
         }
@@ -194,18 +197,19 @@ impl Core<'_> {
     /// Returns, for each successor in the window, whether the archive has it. This reads the whole
     /// archive.
     fn known_on_disk<W: Word>(&self, visited: &Visited<W>) -> io::Result<Vec<bool>> {
-        let successors = self.opened_with().len()..visited.len();
+        let successors = self.window_range().len()..visited.len();
         let mut known = vec![false; successors.len()];
         if known.is_empty() {
             return Ok(known);
         }
         let mut filter = BloomFilter::for_keys(successors.len());
-        successors.clone().for_each(|at| filter.add(visited.keys.get(at).hash()));
+        successors.clone().for_each(|index| filter.add(visited.keys.get(index).hash()));
         for block in self.archive().blocks(0..self.len(), false) {
             let keys: Vec<W> = read_keys(&block?.1.keys, &visited.layout);
             let hashes: Vec<u64> = keys.iter().map(|key| Word::hash(*key)).collect();
-            for at in filter.may_have(&hashes) {
-                if let Some(state) = visited.find(keys[at]).filter(|it| successors.contains(it)) {
+            for index in filter.possible_matches(&hashes) {
+                if let Some(state) = visited.find(keys[index]).filter(|it| successors.contains(it))
+                {
                     known[state - successors.start] = true;
                 }
             }
@@ -213,32 +217,32 @@ impl Core<'_> {
         Ok(known)
     }
 
-    /// Passes the successors that were not `known` to `hand_on`. With symmetry reduction, returns
+    /// Passes the successors that were not `known` to `sink`. With symmetry reduction, returns
     /// the number of states that they represent.
     pub(super) fn close_window(
         &mut self,
         known: &[bool],
-        hand_on: &mut dyn FnMut(StateBlock) -> io::Result<()>,
+        sink: &mut dyn FnMut(StateBlock) -> io::Result<()>,
     ) -> io::Result<usize> {
-        let opened = self.opened_with();
-        let is_new = |state: usize| !known[state - opened.len()];
+        let range = self.window_range();
+        let is_new = |state: usize| !known[state - range.len()];
         let all_parents = std::mem::take(&mut self.parents);
-        let successors = (opened.len()..).zip(all_parents.starting_at(opened.len()));
+        let successors = (range.len()..).zip(all_parents.starting_at(range.len()));
         let new = successors.filter(|(state, _)| is_new(*state));
-        let mut new = new.map(|(state, parent)| (state, opened.start + parent)).peekable();
-        let waits = !self.is_bottom(self.depth + 1);
+        let mut new = new.map(|(state, parent)| (state, range.start + parent)).peekable();
+        let is_frontier = !self.is_max_depth(self.depth + 1);
         while new.peek().is_some() {
-            let (states, parents): (Vec<usize>, Vec<usize>) = new.by_ref().take(BLOCK).unzip();
-            hand_on(
-                in_any_width!(&self.states, it => StateBlock::of(it, &states, &parents, waits)),
+            let (states, parents): (Vec<usize>, Vec<usize>) = new.by_ref().take(BLOCK_LEN).unzip();
+            sink(
+                in_any_width!(&self.states, it => StateBlock::from_visited(it, &states, &parents, is_frontier)),
             )?;
         }
         let window = self.window.take().expect("a window is open");
-        self.checked_parts.came_to_rest |= window.at_rest.into_iter().any(is_new);
-        self.at += opened.start;
+        self.checked_parts.became_quiescent |= window.quiescent.into_iter().any(is_new);
+        self.cursor += range.start;
         self.free_memory();
-        let stand_for = std::mem::take(&mut self.stand_for).into_iter().zip(known);
-        Ok(stand_for.filter(|(_, known)| !**known).map(|(many, _)| usize::from(many)).sum())
+        let orbit_sizes = std::mem::take(&mut self.orbit_sizes).into_iter().zip(known);
+        Ok(orbit_sizes.filter(|(_, known)| !**known).map(|(weight, _)| usize::from(weight)).sum())
     }
 }
 
@@ -265,9 +269,11 @@ impl BloomFilter {
     }
 
     /// Returns the indices of the hashes that may have been added.
-    fn may_have(&self, hashes: &[u64]) -> Vec<usize> {
+    fn possible_matches(&self, hashes: &[u64]) -> Vec<usize> {
         // Read all words first, so that the cache misses overlap.
         let words: Vec<u64> = hashes.iter().map(|hash| self.0[self.word(*hash)]).collect();
-        (0..hashes.len()).filter(|&at| BloomFilter::bits(hashes[at]) & !words[at] == 0).collect()
+        (0..hashes.len())
+            .filter(|&index| BloomFilter::bits(hashes[index]) & !words[index] == 0)
+            .collect()
     }
 }

@@ -30,16 +30,16 @@ use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, AnyWorld};
 use crate::words::pluralize;
 
 /// The most handler calls of the whole search.
-const CALLS: u32 = 100_000;
+const MAX_CALLS: u32 = 100_000;
 
 /// The most calls spent on shorter evidence once some is found.
 const CALLS_TO_SHORTEN: u32 = 5_000;
 
 /// The most steps of one run.
-const STEPS: usize = 100;
+const MAX_STEPS: usize = 100;
 
 /// The most mirror images of one run. A run that has more is given up.
-const MIRRORS: usize = 256;
+const MAX_MIRRORS: usize = 256;
 
 /// Why nodes that were declared symmetric could not be treated as such.
 pub(super) enum Asymmetry {
@@ -50,22 +50,22 @@ pub(super) enum Asymmetry {
 }
 
 impl Asymmetry {
-    /// Looks for a run that has no mirror image under one of `exchanges`.
-    pub(super) fn find(scenario: &AnyScenario, exchanges: &[Renaming]) -> Asymmetry {
+    /// Looks for a run that has no mirror image under one of `swaps`.
+    pub(super) fn find(scenario: &AnyScenario, swaps: &[Renaming]) -> Asymmetry {
         let mut search = MirrorSearch {
             scenario,
             out: scenario.outbox(),
-            random: stream(0, 0, Purpose::Run),
-            calls_left: CALLS,
+            rng: stream(0, 0, Purpose::Run),
+            calls_left: MAX_CALLS,
         };
         let Some(starts) = search.starts() else { return Asymmetry::Unproved };
-        let (mut found, mut most_steps) = (Asymmetry::Unproved, STEPS);
-        for exchange in exchanges.iter().cycle() {
-            if search.spend().is_none() {
+        let (mut found, mut max_steps) = (Asymmetry::Unproved, MAX_STEPS);
+        for swap in swaps.iter().cycle() {
+            if search.consume_call().is_none() {
                 break;
             }
-            if let Some((steps, evidence)) = search.follow(&starts, &exchange.nodes, most_steps) {
-                (found, most_steps) = (Asymmetry::Differs(evidence), steps - 1);
+            if let Some((steps, evidence)) = search.random_run(&starts, &swap.nodes, max_steps) {
+                (found, max_steps) = (Asymmetry::Differs(evidence), steps - 1);
                 search.calls_left = search.calls_left.min(CALLS_TO_SHORTEN);
             }
         }
@@ -81,16 +81,17 @@ enum VisibleEffect {
 }
 
 impl VisibleEffect {
-    fn renamed(&self, names: &[u8]) -> VisibleEffect {
+    fn renamed(&self, permutation: &[u8]) -> VisibleEffect {
         let VisibleEffect::Returns { receivers, events } = self else {
             return VisibleEffect::Panics;
         };
-        let mut receivers: Vec<_> = receivers.iter().map(|to| NodeId(names[to.index()])).collect();
+        let mut receivers: Vec<_> =
+            receivers.iter().map(|to| NodeId(permutation[to.index()])).collect();
         receivers.shared_sort();
         VisibleEffect::Returns { receivers, events: *events }
     }
 
-    fn in_words(&self) -> String {
+    fn describe(&self) -> String {
         let VisibleEffect::Returns { receivers, events } = self else {
             return "panics".to_string();
         };
@@ -109,20 +110,20 @@ type VisibleStep = (AnyStep, VisibleEffect, AnyWorld);
 struct MirrorSearch<'a> {
     scenario: &'a AnyScenario,
     out: AnyOutbox,
-    random: ChaCha8Rng,
+    rng: ChaCha8Rng,
     calls_left: u32,
 }
 
 impl MirrorSearch<'_> {
-    fn spend(&mut self) -> Option<()> {
+    fn consume_call(&mut self) -> Option<()> {
         poll();
         self.calls_left = self.calls_left.checked_sub(1)?;
         Some(())
     }
 
-    fn one_of<T>(&mut self, mut all: Vec<T>) -> Option<T> {
+    fn choose<T>(&mut self, mut all: Vec<T>) -> Option<T> {
         let count = Some(all.len() as u64).filter(|count| *count > 0)?;
-        Some(all.swap_remove(below(&mut self.random, count) as usize))
+        Some(all.swap_remove(below(&mut self.rng, count) as usize))
     }
 
     /// Calls a handler with every combination of choices. Returns `None` if that is not possible:
@@ -130,7 +131,7 @@ impl MirrorSearch<'_> {
     fn with_all_choices<T>(&mut self, mut call: impl FnMut(&mut AnyOutbox) -> T) -> Option<Vec<T>> {
         let (mut results, mut next) = (Vec::new(), Some(Vec::new()));
         while let Some(script) = next {
-            self.spend()?;
+            self.consume_call()?;
             self.out.choices.chooser = Chooser::Script(script);
             results.push(call(&mut self.out));
             if self.out.choices.recorded.iter().any(|choice| choice.of == 0) {
@@ -144,7 +145,7 @@ impl MirrorSearch<'_> {
     /// Returns all initial states, or `None` if they cannot be listed.
     fn starts(&mut self) -> Option<Vec<SearchState>> {
         let scenario = self.scenario;
-        has_at_most_starts(scenario, MIRRORS).then_some(())?;
+        has_at_most_starts(scenario, MAX_MIRRORS).then_some(())?;
         for me in scenario.node_ids() {
             let clock = scenario.initial_clock(me);
             self.with_all_choices(|out| Node::try_init(&scenario.protocol, me, clock, out))?;
@@ -171,41 +172,41 @@ impl MirrorSearch<'_> {
 
     /// Generates one random run within the scenario's bounds. If it loses all mirror images,
     /// returns its length and its description.
-    fn follow(
+    fn random_run(
         &mut self,
         starts: &[SearchState],
-        names: &[u8],
-        most_steps: usize,
+        permutation: &[u8],
+        max_steps: usize,
     ) -> Option<(usize, String)> {
         let scenario = self.scenario;
-        let mut here = self.one_of(starts.iter().collect())?.clone();
+        let mut state = self.choose(starts.iter().collect())?.clone();
         let mut mirrors: BTreeSet<AnyWorld> =
             collect_by_insert(starts.iter().map(|it| it.world.clone()));
         let mut run = Vec::new();
-        while run.len() < most_steps && mirrors.len() <= MIRRORS {
-            let mut steps = here.acts(scenario, &mut BTreeSet::new());
-            steps.retain(|step| can_be_mirrored(scenario, step, names));
-            let step = self.one_of(steps)?;
-            let results = self.results(&here.world, &step)?;
-            let (step, effect, world) = self.one_of(results)?;
-            let wanted = effect.renamed(names);
+        while run.len() < max_steps && mirrors.len() <= MAX_MIRRORS {
+            let mut steps = state.acts(scenario, &mut BTreeSet::new());
+            steps.retain(|step| can_be_mirrored(scenario, step, permutation));
+            let step = self.choose(steps)?;
+            let results = self.results(&state.world, &step)?;
+            let (step, effect, world) = self.choose(results)?;
+            let expected = effect.renamed(permutation);
             for mirror in std::mem::take(&mut mirrors) {
-                for image in images(scenario, &mirror, &step, names) {
+                for image in images(scenario, &mirror, &step, permutation) {
                     let results = self.results(&mirror, &image)?.into_iter();
-                    mirrors.extend(results.filter(|it| it.1 == wanted).map(|(.., world)| world));
+                    mirrors.extend(results.filter(|it| it.1 == expected).map(|(.., world)| world));
                 }
             }
-            if let Ok(Some(ledger)) = here.ledger.after(scenario, &step) {
-                here.ledger = Arc::new(ledger);
+            if let Ok(Some(usage)) = state.ledger.after(scenario, &step) {
+                state.ledger = Arc::new(usage);
             }
             run.push(step);
             if mirrors.is_empty() {
-                return Some((run.len(), evidence(&run, &effect, names)));
+                return Some((run.len(), evidence(&run, &effect, permutation)));
             }
             if effect == VisibleEffect::Panics || !scenario.includes(&world) {
                 break;
             }
-            here.world = world;
+            state.world = world;
         }
         None
     }
@@ -214,12 +215,12 @@ impl MirrorSearch<'_> {
 /// Returns whether a missing mirror image of the step would be due to the nodes. An input that
 /// names a node needs a counterpart in the workload. Lost and duplicated messages say nothing about
 /// nodes.
-fn can_be_mirrored(scenario: &AnyScenario, step: &AnyStep, names: &[u8]) -> bool {
+fn can_be_mirrored(scenario: &AnyScenario, step: &AnyStep, permutation: &[u8]) -> bool {
     match &step.act {
         AnyAct::Drop { .. } | AnyAct::Duplicate { .. } => false,
         AnyAct::Input { input, .. } => {
-            let renamed = renamed_text(input, names);
-            let mut inputs = scenario.lanes.iter().flat_map(|lane| &lane.inputs);
+            let renamed = renamed_text(input, permutation);
+            let mut inputs = scenario.lanes.iter().flat_map(|script| &script.inputs);
             inputs.any(|(_, other)| renamed_text(other, &[]) == renamed)
         }
         _ => true,
@@ -229,24 +230,30 @@ fn can_be_mirrored(scenario: &AnyScenario, step: &AnyStep, names: &[u8]) -> bool
 /// Returns every step in `mirror` that may correspond to `step`: any message from the renamed
 /// sender, any timer, or any input. Bounds and timing assumptions belong to the scenario, so they
 /// are ignored.
-fn images(scenario: &AnyScenario, mirror: &AnyWorld, step: &AnyStep, names: &[u8]) -> Vec<AnyStep> {
-    let me = NodeId(names[step.node.index()]);
+fn images(
+    scenario: &AnyScenario,
+    mirror: &AnyWorld,
+    step: &AnyStep,
+    permutation: &[u8],
+) -> Vec<AnyStep> {
+    let me = NodeId(permutation[step.node.index()]);
     let node = &mirror.nodes[me.index()];
     let acts: Vec<AnyAct> = match &step.act {
         AnyAct::Deliver { from, .. } => {
-            let from = NodeId(names[from.index()]);
-            let mail = mirror.mail[me.index()].deliverable(scenario.links);
-            mail.filter(|it| {
-                it.from == from && node.can_receive(&scenario.protocol, me, from, &it.message)
-            })
-            .map(|it| AnyAct::Deliver { from, message: it.message.clone() })
-            .collect()
+            let from = NodeId(permutation[from.index()]);
+            let mailbox = mirror.mail[me.index()].deliverable(scenario.links);
+            mailbox
+                .filter(|it| {
+                    it.from == from && node.can_receive(&scenario.protocol, me, from, &it.message)
+                })
+                .map(|it| AnyAct::Deliver { from, message: it.message.clone() })
+                .collect()
         }
         AnyAct::Timeout(_) => {
             node.timers.iter().map(|(it, _)| AnyAct::Timeout(it.clone())).collect()
         }
         AnyAct::Input { .. } => {
-            let inputs = scenario.lanes.iter().flat_map(|lane| &lane.inputs);
+            let inputs = scenario.lanes.iter().flat_map(|script| &script.inputs);
             inputs
                 .filter(|(_, input)| node.accepts(&scenario.protocol, me, input))
                 .map(|(_, input)| AnyAct::Input { client: ClientId(0), input: input.clone() })
@@ -257,8 +264,8 @@ fn images(scenario: &AnyScenario, mirror: &AnyWorld, step: &AnyStep, names: &[u8
     acts.into_iter().map(|act| AnyStep::new(me, act)).collect()
 }
 
-fn evidence(run: &[AnyStep], last: &VisibleEffect, names: &[u8]) -> String {
-    let exchanged = (0..).zip(names).filter(|(node, name)| node != *name);
+fn evidence(run: &[AnyStep], last: &VisibleEffect, permutation: &[u8]) -> String {
+    let exchanged = (0..).zip(permutation).filter(|(node, name)| node != *name);
     let exchanged: Vec<String> = exchanged.map(|(node, _)| NodeId(node).to_string()).collect();
     let steps: Vec<String> = run.iter().map(|step| format!("`{step}`")).collect();
     format!(
@@ -266,6 +273,6 @@ fn evidence(run: &[AnyStep], last: &VisibleEffect, names: &[u8]) -> String {
          same with the two exchanged",
         exchanged.join(" and "),
         steps.join(", "),
-        last.in_words()
+        last.describe()
     )
 }

@@ -9,22 +9,22 @@ use std::sync::Arc;
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::rows::Rows;
-use crate::explore::packed::sleep::Sleep;
-use crate::explore::packed::symmetry::MOST_NODES;
+use crate::explore::packed::sleep::SleepSet;
+use crate::explore::packed::symmetry::MAX_NODES;
 use crate::explore::packed::symmetry::group::Group;
 use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::UNKNOWN;
 
 /// The ids of a state: a slot for each node, the budget usage and the monitors.
-type Ids = [u32; MOST_NODES + 2];
+type Ids = [u32; MAX_NODES + 2];
 
 /// The images of slots, budget usage and monitors under renamings, filled in on demand.
 #[derive(Debug)]
 pub(crate) struct CanonicalForms {
     pub(crate) group: Arc<Group>,
-    pub(crate) nodes: Vec<SlotForms>,
-    pub(crate) ledgers: Orbits,
-    pub(crate) watches: Orbits,
+    pub(crate) nodes: Vec<SlotImages>,
+    pub(crate) usages: Orbits,
+    pub(crate) monitors: Orbits,
     /// `(0, ordering of the nodes' kinds) → index in orders`, which has the renamings that sort it.
     patterns: Rows,
     orders: Vec<Box<[u16]>>,
@@ -34,25 +34,25 @@ pub(crate) struct CanonicalForms {
 #[derive(Debug, Default)]
 // Different threads fill the tables of different nodes, which must not share a cache line.
 #[repr(align(128))]
-pub(crate) struct SlotForms {
+pub(crate) struct SlotImages {
     /// By slot.
     pub(super) kinds: Vec<u64>,
     /// `(slot, renaming) → slot`.
     images: Rows,
     /// `(mailbox, renaming) → mailbox`.
-    pub(super) mails: Rows,
+    pub(super) mailboxes: Rows,
 }
 
-impl SlotForms {
+impl SlotImages {
     /// Returns the image of a slot under a renaming, if it is known.
     #[inline]
-    fn image(&self, slot: u32, by: u16) -> Option<u32> {
-        if by == 0 { Some(slot) } else { self.images.get(slot, by.into()) }
+    fn image(&self, slot: u32, renaming: u16) -> Option<u32> {
+        if renaming == 0 { Some(slot) } else { self.images.get(slot, renaming.into()) }
     }
 
-    pub(super) fn set_image(&mut self, slot: u32, by: u16, image: u32) {
-        if self.image(slot, by).is_none() {
-            self.images.put(slot, by.into(), image);
+    pub(super) fn set_image(&mut self, slot: u32, renaming: u16, image: u32) {
+        if self.image(slot, renaming).is_none() {
+            self.images.put(slot, renaming.into(), image);
         }
     }
 }
@@ -61,18 +61,18 @@ impl SlotForms {
 pub(crate) struct CanonicalState<W> {
     pub(crate) key: W,
     /// The renaming that led to it.
-    pub(crate) by: u16,
+    pub(crate) renaming: u16,
     /// The number of states that it represents.
-    pub(crate) stands_for: u64,
+    pub(crate) orbit_size: u64,
 }
 
 impl CanonicalForms {
     pub(crate) fn new(group: Arc<Group>, nodes: usize) -> CanonicalForms {
         CanonicalForms {
             group,
-            nodes: (0..nodes).map(|_| SlotForms::default()).collect(),
-            ledgers: Orbits::of_all(),
-            watches: Orbits::of_all(),
+            nodes: (0..nodes).map(|_| SlotImages::default()).collect(),
+            usages: Orbits::global(),
+            monitors: Orbits::global(),
             patterns: Rows::default(),
             orders: Vec::new(),
         }
@@ -86,13 +86,16 @@ impl CanonicalForms {
         let nodes = self.nodes.len();
         let rank = |node: usize| pattern as usize / nodes.pow(node as u32) % nodes;
         let arranged = self.group.renamings().map(|renaming| {
-            let mut there = vec![0; nodes];
-            (0..nodes).for_each(|node| there[usize::from(renaming.nodes[node])] = rank(node));
-            there
+            let mut ranks = vec![0; nodes];
+            (0..nodes).for_each(|node| ranks[usize::from(renaming.nodes[node])] = rank(node));
+            ranks
         });
         let arranged: Vec<Vec<usize>> = arranged.collect();
-        let least = arranged.iter().min().expect("the group has the identity");
-        let order = (0..).zip(&arranged).filter(|(_, there)| *there == least).map(|(by, _)| by);
+        let min = arranged.iter().min().expect("the group has the identity");
+        let order = (0..)
+            .zip(&arranged)
+            .filter(|(_, ranks)| *ranks == min)
+            .map(|(renaming_id, _)| renaming_id);
         self.patterns.put(0, pattern, self.orders.len() as u32);
         self.orders.push(order.collect());
     }
@@ -101,11 +104,16 @@ impl CanonicalForms {
 
     /// Returns a renaming that makes a state canonical, and the number of renamings that do.
     #[inline]
-    fn least<W: Word>(&self, layout: &Layout, key: W, misses: &mut Misses) -> Option<(u16, usize)> {
+    fn min_renaming<W: Word>(
+        &self,
+        layout: &Layout,
+        key: W,
+        misses: &mut Misses,
+    ) -> Option<(u16, usize)> {
         let nodes = self.nodes.len();
-        let mut kinds = [0; MOST_NODES];
-        for (node, forms) in self.nodes.iter().enumerate() {
-            kinds[node] = forms.kinds[key.field(layout.field(node)) as usize];
+        let mut kinds = [0; MAX_NODES];
+        for (node, images) in self.nodes.iter().enumerate() {
+            kinds[node] = images.kinds[key.field(layout.field(node)) as usize];
         }
         let mut pattern = 0;
         for node in (0..nodes).rev() {
@@ -122,44 +130,50 @@ impl CanonicalForms {
         if let [only] = **order {
             return Some((only, 1));
         }
-        let (mut least, mut by, mut same) = ([UNKNOWN; MOST_NODES + 2], 0, 0);
+        let (mut min, mut best, mut ties) = ([UNKNOWN; MAX_NODES + 2], 0, 0);
         let mut complete = true;
         for &renaming in order {
             let Some(ids) = self.ids(layout, key, renaming, misses) else {
                 complete = false;
                 continue;
             };
-            if ids < least {
-                (least, by, same) = (ids, renaming, 0);
+            if ids < min {
+                (min, best, ties) = (ids, renaming, 0);
             }
-            same += usize::from(ids == least);
+            ties += usize::from(ids == min);
         }
-        complete.then_some((by, same))
+        complete.then_some((best, ties))
     }
 
     /// Returns the ids of a state's image under a renaming.
     #[inline]
-    fn ids<W: Word>(&self, layout: &Layout, key: W, by: u16, misses: &mut Misses) -> Option<Ids> {
-        let (nodes, mut ids) = (self.nodes.len(), [0; MOST_NODES + 2]);
+    fn ids<W: Word>(
+        &self,
+        layout: &Layout,
+        key: W,
+        renaming: u16,
+        misses: &mut Misses,
+    ) -> Option<Ids> {
+        let (nodes, mut ids) = (self.nodes.len(), [0; MAX_NODES + 2]);
         let mut complete = true;
         for node in 0..nodes {
             let slot = key.field(layout.field(node));
-            match self.nodes[node].image(slot, by) {
-                Some(image) => ids[self.group.node(by, node)] = image,
+            match self.nodes[node].image(slot, renaming) {
+                Some(image) => ids[self.group.node(renaming, node)] = image,
                 None => {
-                    misses.push(Miss::Renamed { node: node as u8, slot, by });
+                    misses.push(Miss::Renamed { node: node as u8, slot, renaming });
                     complete = false;
                 }
             }
         }
-        let ledger = key.field(layout.field(nodes));
-        if !self.ledgers.knows(0, ledger) {
-            misses.push(Miss::Ledger { ledger });
+        let usage = key.field(layout.field(nodes));
+        if !self.usages.contains(0, usage) {
+            misses.push(Miss::Usage { usage });
             return None;
         }
-        ids[nodes] = self.ledgers.image(&self.group, 0, ledger, by);
-        let watches = key.field(layout.field(nodes + 1));
-        ids[nodes + 1] = self.watches.image(&self.group, 0, watches, by);
+        ids[nodes] = self.usages.image(&self.group, 0, usage, renaming);
+        let monitors = key.field(layout.field(nodes + 1));
+        ids[nodes + 1] = self.monitors.image(&self.group, 0, monitors, renaming);
         complete.then_some(ids)
     }
 
@@ -170,26 +184,26 @@ impl CanonicalForms {
         mut key: W,
         misses: &mut Misses,
     ) -> Option<CanonicalState<W>> {
-        let (by, same) = self.least(layout, key, misses)?;
-        if by != 0 {
-            let ids = self.ids(layout, key, by, misses)?;
+        let (renaming, ties) = self.min_renaming(layout, key, misses)?;
+        if renaming != 0 {
+            let ids = self.ids(layout, key, renaming, misses)?;
             key = W::default();
-            for (at, &field) in layout.fields().iter().enumerate() {
-                key = key.flipped(field, ids[at]);
+            for (index, &field) in layout.fields().iter().enumerate() {
+                key = key.xor_field(field, ids[index]);
             }
         }
-        Some(CanonicalState { key, by, stands_for: (self.group.len() / same) as u64 })
+        Some(CanonicalState { key, renaming, orbit_size: (self.group.len() / ties) as u64 })
     }
 
     /// Returns the number of states that a stored state represents.
-    pub(crate) fn stands_for<W: Word>(
+    pub(crate) fn orbit_size<W: Word>(
         &self,
         layout: &Layout,
         key: W,
         misses: &mut Misses,
     ) -> Option<u64> {
-        let (_, same) = self.least(layout, key, misses)?;
-        Some((self.group.len() / same) as u64)
+        let (_, ties) = self.min_renaming(layout, key, misses)?;
+        Some((self.group.len() / ties) as u64)
     }
 
     /// Returns the image of a sleep set under a renaming. A node wakes up if the image of its base
@@ -197,19 +211,20 @@ impl CanonicalForms {
     pub(crate) fn renamed_sleep<W: Word>(
         &self,
         layout: &Layout,
-        sleep: &Sleep<W>,
-        by: u16,
-    ) -> Sleep<W> {
-        match by {
+        sleep: &SleepSet<W>,
+        renaming: u16,
+    ) -> SleepSet<W> {
+        match renaming {
             0 => *sleep,
-            _ => sleep.renamed(layout, &self.group.renaming(by).nodes, |node, slot| {
-                self.nodes[node].image(slot, by)
+            _ => sleep.renamed(layout, &self.group.renaming(renaming).nodes, |node, slot| {
+                self.nodes[node].image(slot, renaming)
             }),
         }
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        let bytes = |it: &SlotForms| it.kinds.capacity() * 8 + it.images.bytes() + it.mails.bytes();
-        self.nodes.iter().map(bytes).sum::<usize>() + self.ledgers.bytes() + self.watches.bytes()
+        let bytes =
+            |it: &SlotImages| it.kinds.capacity() * 8 + it.images.bytes() + it.mailboxes.bytes();
+        self.nodes.iter().map(bytes).sum::<usize>() + self.usages.bytes() + self.monitors.bytes()
     }
 }

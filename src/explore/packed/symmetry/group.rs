@@ -1,7 +1,7 @@
 //! The symmetry group: the permutations of nodes and clients, called **renamings**.
 
 use crate::explore::packed::interned::Interned;
-use crate::explore::packed::symmetry::MOST_RENAMINGS;
+use crate::explore::packed::symmetry::MAX_RENAMINGS;
 use crate::lists::distinct;
 use crate::protocol::NodeId;
 use crate::scenario::To;
@@ -14,16 +14,17 @@ pub(crate) struct Renaming {
     /// By node: its new name.
     pub(crate) nodes: Vec<u8>,
     /// By client: its new index.
-    pub(crate) lanes: Vec<u8>,
+    pub(crate) clients: Vec<u8>,
 }
 
 impl Renaming {
     /// Returns the composition that applies `other` first, and then this one.
-    fn after(&self, other: &Renaming) -> Renaming {
-        let through = |by: &[u8], first: &[u8]| first.iter().map(|&at| by[at as usize]).collect();
+    fn compose(&self, other: &Renaming) -> Renaming {
+        let apply =
+            |outer: &[u8], first: &[u8]| first.iter().map(|&index| outer[index as usize]).collect();
         Renaming {
-            nodes: through(&self.nodes, &other.nodes),
-            lanes: through(&self.lanes, &other.lanes),
+            nodes: apply(&self.nodes, &other.nodes),
+            clients: apply(&self.clients, &other.clients),
         }
     }
 }
@@ -38,26 +39,26 @@ pub(crate) struct Group {
 }
 
 impl Group {
-    /// Returns the group that `exchanges` generate, or `None` if it exceeds [`MOST_RENAMINGS`].
-    pub(crate) fn of(exchanges: &[Renaming], scenario: &AnyScenario) -> Option<Group> {
-        let (nodes, lanes) = (scenario.nodes as u8, scenario.lanes.len() as u8);
+    /// Returns the group that `swaps` generate, or `None` if it exceeds [`MAX_RENAMINGS`].
+    pub(crate) fn generate(swaps: &[Renaming], scenario: &AnyScenario) -> Option<Group> {
+        let (nodes, scripts) = (scenario.nodes as u8, scenario.lanes.len() as u8);
         let mut renamings = Interned::default();
-        renamings.add(Renaming { nodes: (0..nodes).collect(), lanes: (0..lanes).collect() });
+        renamings.add(Renaming { nodes: (0..nodes).collect(), clients: (0..scripts).collect() });
         let mut next = 0;
         while next < renamings.len() as u32 {
-            for exchange in exchanges {
-                let renaming = exchange.after(&renamings[next]);
+            for swap in swaps {
+                let renaming = swap.compose(&renamings[next]);
                 renamings.add(renaming);
             }
             next += 1;
-            if renamings.len() > MOST_RENAMINGS {
+            if renamings.len() > MAX_RENAMINGS {
                 return None;
             }
         }
-        let place = |it: &Renaming| renamings.find(it).expect("it is one of them") as u16;
+        let index_of = |it: &Renaming| renamings.find(it).expect("it is one of them") as u16;
         let pairs =
             renamings.iter().flat_map(|one| renamings.iter().map(move |other| (one, other)));
-        let products: Vec<u16> = pairs.map(|(one, other)| place(&one.after(other))).collect();
+        let products: Vec<u16> = pairs.map(|(one, other)| index_of(&one.compose(other))).collect();
         let rows = products.chunks(renamings.len());
         let inverse = |row: &[u16]| row.iter().position(|&product| product == 0);
         let inverses =
@@ -66,7 +67,7 @@ impl Group {
     }
 
     /// Returns whether the group contains a renaming.
-    pub(crate) fn has(&self, renaming: &Renaming) -> bool {
+    pub(crate) fn contains(&self, renaming: &Renaming) -> bool {
         self.renamings.find(renaming).is_some()
     }
 
@@ -74,8 +75,8 @@ impl Group {
         self.renamings.len()
     }
 
-    pub(crate) fn renaming(&self, number: u16) -> &Renaming {
-        &self.renamings[u32::from(number)]
+    pub(crate) fn renaming(&self, id: u16) -> &Renaming {
+        &self.renamings[u32::from(id)]
     }
 
     pub(crate) fn renamings(&self) -> impl ExactSizeIterator<Item = &Renaming> + Clone {
@@ -83,20 +84,22 @@ impl Group {
     }
 
     /// Returns the sets of symmetric nodes.
-    pub(crate) fn interchangeable_nodes(&self) -> Vec<Vec<usize>> {
-        together(self.renamings().map(|it| &it.nodes[..]))
+    pub(crate) fn symmetric_nodes(&self) -> Vec<Vec<usize>> {
+        nontrivial_orbits(self.renamings().map(|it| &it.nodes[..]))
     }
 
     /// Returns the sets of clients that are symmetric even if no node is renamed.
-    pub(crate) fn interchangeable_clients(&self) -> Vec<Vec<usize>> {
-        let own = &self.renaming(0).nodes;
-        together(self.renamings().filter(|it| it.nodes == *own).map(|it| &it.lanes[..]))
+    pub(crate) fn symmetric_clients(&self) -> Vec<Vec<usize>> {
+        let identity = &self.renaming(0).nodes;
+        nontrivial_orbits(
+            self.renamings().filter(|it| it.nodes == *identity).map(|it| &it.clients[..]),
+        )
     }
 
     /// Returns the new name of a node under a renaming.
     #[inline]
-    pub(crate) fn node(&self, number: u16, node: usize) -> usize {
-        self.renaming(number).nodes[node].into()
+    pub(crate) fn node(&self, id: u16, node: usize) -> usize {
+        self.renaming(id).nodes[node].into()
     }
 
     /// Returns the composition that applies `first`, and then `then`.
@@ -105,69 +108,71 @@ impl Group {
         self.products[usize::from(then) * self.len() + usize::from(first)]
     }
 
-    pub(crate) fn inverse(&self, of: u16) -> u16 {
-        self.inverses[usize::from(of)]
+    pub(crate) fn inverse(&self, id: u16) -> u16 {
+        self.inverses[usize::from(id)]
     }
 }
 
 /// Returns the orbits with more than one element, each once, ordered by their first elements.
-fn together<'a>(renamings: impl Iterator<Item = &'a [u8]> + Clone) -> Vec<Vec<usize>> {
+fn nontrivial_orbits<'a>(renamings: impl Iterator<Item = &'a [u8]> + Clone) -> Vec<Vec<usize>> {
     let count = renamings.clone().next().map_or(0, <[u8]>::len);
-    let taken = |one: usize| distinct(renamings.clone().map(|renaming| usize::from(renaming[one])));
-    let all = (0..count).map(taken).enumerate();
-    let orbits = all.filter(|(one, taken)| taken.len() > 1 && taken.first() == Some(one));
-    orbits.map(|(_, taken)| taken).collect()
+    let orbit = |one: usize| distinct(renamings.clone().map(|renaming| usize::from(renaming[one])));
+    let all = (0..count).map(orbit).enumerate();
+    let orbits = all.filter(|(one, orbit)| orbit.len() > 1 && orbit.first() == Some(one));
+    orbits.map(|(_, orbit)| orbit).collect()
 }
 
 /// Returns a renaming for every pair of nodes, and every pair of clients, that the scenario treats
 /// the same.
-pub(crate) fn exchanges(scenario: &AnyScenario) -> Vec<Renaming> {
+pub(crate) fn swaps(scenario: &AnyScenario) -> Vec<Renaming> {
     let exchanged = |count: usize, one: usize, other: usize| {
-        let mut places: Vec<u8> = (0..count as u8).collect();
-        places.swap(one, other);
-        places
+        let mut permutation: Vec<u8> = (0..count as u8).collect();
+        permutation.swap(one, other);
+        permutation
     };
     let pairs = |count: usize| {
         (0..count).flat_map(move |one| (one + 1..count).map(move |other| (one, other)))
     };
     let nodes = pairs(scenario.nodes).filter_map(|(one, other)| {
         let nodes = exchanged(scenario.nodes, one, other);
-        let lanes = lanes_renamed(scenario, &nodes).filter(|_| fits(scenario, &nodes))?;
-        Some(Renaming { nodes, lanes })
+        let scripts = client_permutation(scenario, &nodes)
+            .filter(|_| preserves_scenario(scenario, &nodes))?;
+        Some(Renaming { nodes, clients: scripts })
     });
     let clients = pairs(scenario.lanes.len()).filter_map(|(one, other)| {
-        let (nodes, lanes) = ((0..scenario.nodes as u8).collect(), &scenario.lanes);
-        let asked = |lane: usize| lanes[lane].inputs.iter().map(|(to, _)| to);
-        let lanes = exchanged(lanes.len(), one, other);
-        asked(one).eq(asked(other)).then_some(Renaming { nodes, lanes })
+        let (nodes, scripts) = ((0..scenario.nodes as u8).collect(), &scenario.lanes);
+        let targets = |client: usize| scripts[client].inputs.iter().map(|(to, _)| to);
+        let scripts = exchanged(scripts.len(), one, other);
+        targets(one).eq(targets(other)).then_some(Renaming { nodes, clients: scripts })
     });
     nodes.chain(clients).collect()
 }
 
 /// Returns whether a renaming preserves which nodes may crash, which have clocks, and the turns of
 /// timers.
-fn fits(scenario: &AnyScenario, names: &[u8]) -> bool {
-    let keeps =
-        |nodes: &Vec<NodeId>| nodes.iter().all(|node| nodes.contains(&NodeId(names[node.index()])));
-    let stay = |nodes: &[NodeId]| nodes.iter().all(|node| names[node.index()] == node.0);
+fn preserves_scenario(scenario: &AnyScenario, permutation: &[u8]) -> bool {
+    let preserves = |nodes: &Vec<NodeId>| {
+        nodes.iter().all(|node| nodes.contains(&NodeId(permutation[node.index()])))
+    };
+    let fixes = |nodes: &[NodeId]| nodes.iter().all(|node| permutation[node.index()] == node.0);
     let may_crash = scenario.may_crash.as_ref().filter(|_| scenario.faults.crashes > 0);
-    may_crash.is_none_or(keeps)
-        && keeps(&scenario.clocks.of)
+    may_crash.is_none_or(preserves)
+        && preserves(&scenario.clocks.of)
         && scenario.timers.iter().all(|rule| match &rule.firing {
-            TimerBound::Turns(turns) => stay(turns),
+            TimerBound::Turns(turns) => fixes(turns),
             TimerBound::Any | TimerBound::Times(_) => true,
         })
 }
 
 /// Maps each client to one with the same renamed requests or, failing that, with the same renamed
 /// receivers. Their requests are then assumed to correspond, and the search proves it.
-fn lanes_renamed(scenario: &AnyScenario, names: &[u8]) -> Option<Vec<u8>> {
-    let lanes = &scenario.lanes;
-    let renamed = |node: NodeId| names.get(node.index()).map_or(node, |name| NodeId(*name));
-    let asks_the_same = |one: usize, other: usize, input_too: bool| {
-        let (one, other) = (&lanes[one].inputs, &lanes[other].inputs);
+fn client_permutation(scenario: &AnyScenario, permutation: &[u8]) -> Option<Vec<u8>> {
+    let scripts = &scenario.lanes;
+    let renamed = |node: NodeId| permutation.get(node.index()).map_or(node, |name| NodeId(*name));
+    let scripts_match = |one: usize, other: usize, match_inputs: bool| {
+        let (one, other) = (&scripts[one].inputs, &scripts[other].inputs);
         let pairs = one.iter().zip(other);
-        let alike = |((to, input), (other_to, other)): (&(To, Value), &(To, Value))| {
+        let corresponds = |((to, input), (other_to, other)): (&(To, Value), &(To, Value))| {
             let to = match to {
                 To::Node(node) => To::Node(renamed(*node)),
                 To::Any => To::Any,
@@ -176,22 +181,23 @@ fn lanes_renamed(scenario: &AnyScenario, names: &[u8]) -> Option<Vec<u8>> {
                 (Some(one), Some(other)) => renamed(one) == other,
                 _ => input == other,
             };
-            to == *other_to && (!input_too || is_input())
+            to == *other_to && (!match_inputs || is_input())
         };
-        one.len() == other.len() && pairs.into_iter().all(alike)
+        one.len() == other.len() && pairs.into_iter().all(corresponds)
     };
-    let mut taken: Vec<Option<usize>> = vec![None; lanes.len()];
-    for input_too in [true, false] {
-        for lane in 0..lanes.len() {
-            let is_open = |other: &usize| taken[*other].is_none();
-            let open = is_open(&lane).then(|| (lane..lanes.len()).filter(is_open));
-            let other = open.and_then(|mut it| it.find(|it| asks_the_same(lane, *it, input_too)));
+    let mut partner: Vec<Option<usize>> = vec![None; scripts.len()];
+    for match_inputs in [true, false] {
+        for client in 0..scripts.len() {
+            let is_open = |other: &usize| partner[*other].is_none();
+            let open = is_open(&client).then(|| (client..scripts.len()).filter(is_open));
+            let other =
+                open.and_then(|mut it| it.find(|it| scripts_match(client, *it, match_inputs)));
             if let Some(other) = other {
-                (taken[lane], taken[other]) = (Some(other), Some(lane));
+                (partner[client], partner[other]) = (Some(other), Some(client));
             }
         }
     }
-    taken.into_iter().map(|lane| lane.map(|lane| lane as u8)).collect()
+    partner.into_iter().map(|client| client.map(|client| client as u8)).collect()
 }
 
 #[cfg(test)]
@@ -201,6 +207,6 @@ mod tests {
     #[test]
     fn exchanged_indices_share_an_orbit() {
         let renamings: [&[u8]; 3] = [&[0, 1, 2, 3], &[2, 1, 0, 3], &[0, 3, 2, 1]];
-        assert_eq!(together(renamings.into_iter()), [[0, 2], [1, 3]]);
+        assert_eq!(nontrivial_orbits(renamings.into_iter()), [[0, 2], [1, 3]]);
     }
 }

@@ -9,12 +9,12 @@ use std::sync::OnceLock;
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::explore::packed::key::folded;
+use crate::explore::packed::key::folded_multiply;
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::node_values::NodeValues;
-use crate::explore::packed::symmetry::canonical::SlotForms;
-use crate::explore::packed::symmetry::proof::{ValueImages, only_one};
-use crate::explore::packed::tables::{PlaceTable, Tables};
+use crate::explore::packed::symmetry::canonical::SlotImages;
+use crate::explore::packed::symmetry::proof::{ValueImages, describe_asymmetry};
+use crate::explore::packed::tables::{NodeTable, Tables};
 use crate::explore::packed::values::Values;
 use crate::explore::threads::Threads;
 use crate::parallel;
@@ -23,7 +23,7 @@ use crate::protocol::mailbox::Mailbox;
 use crate::system::untyped::AnyScenario;
 
 /// The smallest number of slots that is worth several threads.
-const PARALLEL_FROM: usize = 64;
+const PARALLEL_THRESHOLD: usize = 64;
 
 /// The number of turns in which a node does a task, so that threads can share it.
 const TURNS: usize = 4;
@@ -31,13 +31,13 @@ const TURNS: usize = 4;
 /// The image of a slot under a renaming.
 struct SlotImage {
     slot: u32,
-    by: u16,
+    renaming: u16,
     kind: u64,
     /// The node that it belongs to, and its local state there.
     to: usize,
     local: u32,
     /// The id of its mailbox, or the mailbox if no id is known for it.
-    mail: Result<u32, Mailbox<u32>>,
+    mailbox: Result<u32, Mailbox<u32>>,
     /// The ids of its mailbox and of itself. It stays empty if the node discards a message of it.
     ids: OnceLock<(u32, u32)>,
 }
@@ -46,11 +46,11 @@ struct SlotImage {
 #[repr(align(128))]
 struct NodeImages<'a> {
     scenario: &'a AnyScenario,
-    names: &'a ValueImages,
-    at: usize,
-    place: &'a mut NodeValues,
-    table: &'a mut PlaceTable,
-    forms: &'a mut SlotForms,
+    value_images: &'a ValueImages,
+    node: usize,
+    values: &'a mut NodeValues,
+    table: &'a mut NodeTable,
+    slot_images: &'a mut SlotImages,
     /// The missing images of its slots, and their slots and renamings.
     images: Vec<SlotImage>,
     described: IndexSet<(u32, u16), FxBuildHasher>,
@@ -68,14 +68,25 @@ impl Values<'_> {
         lists: &[&Misses],
         threads: Threads,
     ) -> Result<(), String> {
-        let (Some(names), Some(forms)) = (&self.names, &mut tables.forms) else { return Ok(()) };
+        let (Some(value_images), Some(slot_images)) = (&self.images, &mut tables.symmetry) else {
+            return Ok(());
+        };
         let (scenario, mut nodes) = (self.scenario, Vec::new());
-        let parts = self.places.iter_mut().zip(&mut tables.places).zip(&mut forms.nodes);
-        for (at, ((place, table), forms)) in parts.enumerate() {
+        let parts = self.nodes.iter_mut().zip(&mut tables.nodes).zip(&mut slot_images.nodes);
+        for (node_index, ((values, table), slot_images)) in parts.enumerate() {
             let (images, described) = (Vec::new(), IndexSet::default());
-            nodes.push(NodeImages { scenario, names, at, place, table, forms, images, described });
+            nodes.push(NodeImages {
+                scenario,
+                value_images,
+                node: node_index,
+                values,
+                table,
+                slot_images,
+                images,
+                described,
+            });
         }
-        let threads_for = |slots: usize| threads.for_items(slots, PARALLEL_FROM);
+        let threads_for = |slots: usize| threads.for_items(slots, PARALLEL_THRESHOLD);
         let threads = threads_for(lists.iter().map(|list| list.len()).sum());
         // The new slots get their kinds in the first turns.
         parallel::round_robin("images", threads, &mut nodes, TURNS + lists.len(), &|turn, node| {
@@ -90,13 +101,17 @@ impl Values<'_> {
         parallel::round_robin("images", threads, &mut nodes, parts.len(), &|part, node| {
             node.intern_images(parts[part]);
         });
-        for (at, images) in images.iter().enumerate() {
+        for (node_index, images) in images.iter().enumerate() {
             if let Some(image) = images.iter().find(|image| image.ids.get().is_none()) {
-                return Err(only_one("ignores a message (Protocol::ignores)", at, image.to));
+                return Err(describe_asymmetry(
+                    "ignores a message (Protocol::ignores)",
+                    node_index,
+                    image.to,
+                ));
             }
         }
         parallel::round_robin("images", threads, &mut nodes, TURNS, &|turn, node| {
-            let own = &images[node.at];
+            let own = &images[node.node];
             node.record_images(&own[turn * own.len() / TURNS..(turn + 1) * own.len() / TURNS]);
         });
         Ok(())
@@ -110,76 +125,94 @@ impl NodeImages<'_> {
     /// keep the order of the nodes, so few slots need images. The rest is a hash of the least image.
     /// A collision only makes a state's canonical form take longer to find.
     fn add_kinds(&mut self, parts: usize) {
-        let (ValueImages { group, locals, letters, .. }, at) = (self.names, self.at);
-        let first = self.forms.kinds.len();
-        for slot in first..first + (self.place.slots.len() - first) / parts {
-            let (local, mail) = self.place.parts(slot as u32);
-            let mail = self.place.mail(mail).envelopes();
-            let mut least = ((usize::MAX, 0), 0);
-            for by in 0..group.len() as u16 {
-                let node = (group.node(by, at), locals.image(group, at, local, by));
-                if node <= least.0 {
+        let (ValueImages { group, locals, envelopes, .. }, node_index) =
+            (self.value_images, self.node);
+        let first = self.slot_images.kinds.len();
+        for slot in first..first + (self.values.slots.len() - first) / parts {
+            let (local, mailbox) = self.values.parts(slot as u32);
+            let mailbox = self.values.mailbox(mailbox).envelopes();
+            let mut min = ((usize::MAX, 0), 0);
+            for renaming in 0..group.len() as u16 {
+                let node = (
+                    group.node(renaming, node_index),
+                    locals.image(group, node_index, local, renaming),
+                );
+                if node <= min.0 {
                     let mut hash = 0_u64;
-                    for letter in mail {
-                        let image = u64::from(letters.image(group, at, letter.message, by));
-                        hash = hash.wrapping_add(folded(image + 1, 0xD6E8_FEB8_6659_FD93));
+                    for envelope in mailbox {
+                        let image = u64::from(envelopes.image(
+                            group,
+                            node_index,
+                            envelope.message,
+                            renaming,
+                        ));
+                        hash = hash.wrapping_add(folded_multiply(image + 1, 0xD6E8_FEB8_6659_FD93));
                     }
-                    least = least.min((node, folded(hash, 0xA076_1D64_78BD_642F) >> 40));
+                    min = min.min((node, folded_multiply(hash, 0xA076_1D64_78BD_642F) >> 40));
                 }
             }
-            let (orbit, messages) = (locals.orbit(at, local), mail.len().min(0xFF) as u64);
-            self.forms.kinds.push(u64::from(orbit) << 32 | messages << 24 | least.1);
+            let (orbit, messages) =
+                (locals.orbit(node_index, local), mailbox.len().min(0xFF) as u64);
+            self.slot_images.kinds.push(u64::from(orbit) << 32 | messages << 24 | min.1);
         }
     }
 
     /// Describes the missing images of this node's slots.
     fn describe_images(&mut self, misses: &Misses) {
-        let (ValueImages { group, locals, letters, .. }, at) = (self.names, self.at);
-        for &miss in misses.of_node(at) {
-            let Miss::Renamed { slot, by, .. } = miss else { continue };
-            if !self.described.insert((slot, by)) {
+        let (ValueImages { group, locals, envelopes, .. }, node) = (self.value_images, self.node);
+        for &miss in misses.of_node(node) {
+            let Miss::Renamed { slot, renaming, .. } = miss else { continue };
+            if !self.described.insert((slot, renaming)) {
                 continue;
             }
-            let (local, mail) = self.place.parts(slot);
-            let mail = self.forms.mails.get(mail, by.into()).ok_or_else(|| {
-                let mut renamed = Mailbox::default();
-                for letter in self.place.mail(mail).envelopes() {
-                    let from = NodeId::at(group.node(by, letter.from.index()));
-                    let letter = letters.image(group, at, letter.message, by);
-                    renamed.insert(self.scenario.links, from, letter);
-                }
-                renamed
-            });
-            let (to, local) = (group.node(by, at), locals.image(group, at, local, by));
-            let (kind, ids) = (self.forms.kinds[slot as usize], OnceLock::new());
-            self.images.push(SlotImage { slot, by, kind, to, local, mail, ids });
+            let (local, mailbox) = self.values.parts(slot);
+            let mailbox =
+                self.slot_images.mailboxes.get(mailbox, renaming.into()).ok_or_else(|| {
+                    let mut renamed = Mailbox::default();
+                    for envelope in self.values.mailbox(mailbox).envelopes() {
+                        let from = NodeId::at(group.node(renaming, envelope.from.index()));
+                        let envelope = envelopes.image(group, node, envelope.message, renaming);
+                        renamed.insert(self.scenario.links, from, envelope);
+                    }
+                    renamed
+                });
+            let (to, local) =
+                (group.node(renaming, node), locals.image(group, node, local, renaming));
+            let (kind, ids) = (self.slot_images.kinds[slot as usize], OnceLock::new());
+            self.images.push(SlotImage { slot, renaming, kind, to, local, mailbox, ids });
         }
     }
 
     /// Interns the images that belong to this node.
     fn intern_images(&mut self, images: &[SlotImage]) {
-        let at = self.at;
-        for image in images.iter().filter(|image| image.to == at) {
-            let mail = match &image.mail {
-                Ok(mail) => *mail,
-                Err(mail) => self.place.intern_mailbox(self.scenario, mail.clone()),
+        let node = self.node;
+        for image in images.iter().filter(|image| image.to == node) {
+            let mailbox = match &image.mailbox {
+                Ok(mailbox) => *mailbox,
+                Err(mailbox) => self.values.intern_mailbox(self.scenario, mailbox.clone()),
             };
-            let slot = self.place.slot_of(self.scenario, self.table, image.local, mail);
-            self.forms.kinds.resize(self.place.slots.len(), image.kind);
-            if self.place.parts(slot) == (image.local, mail) {
-                self.forms.set_image(slot, self.names.group.inverse(image.by), image.slot);
-                image.ids.get_or_init(|| (mail, slot));
+            let slot = self.values.intern_slot(self.scenario, self.table, image.local, mailbox);
+            self.slot_images.kinds.resize(self.values.slots.len(), image.kind);
+            if self.values.parts(slot) == (image.local, mailbox) {
+                self.slot_images.set_image(
+                    slot,
+                    self.value_images.group.inverse(image.renaming),
+                    image.slot,
+                );
+                image.ids.get_or_init(|| (mailbox, slot));
             }
         }
     }
 
     /// Records the ids of the images of this node's slots.
     fn record_images(&mut self, images: &[SlotImage]) {
-        for SlotImage { slot, by, mail, ids, .. } in images {
-            let (&(mail_image, image), own_mail) = (ids.wait(), self.place.parts(*slot).1);
-            self.forms.set_image(*slot, *by, image);
-            if mail.is_err() && self.forms.mails.get(own_mail, (*by).into()).is_none() {
-                self.forms.mails.put(own_mail, (*by).into(), mail_image);
+        for SlotImage { slot, renaming, mailbox, ids, .. } in images {
+            let (&(mailbox_image, image), own_mailbox) = (ids.wait(), self.values.parts(*slot).1);
+            self.slot_images.set_image(*slot, *renaming, image);
+            if mailbox.is_err()
+                && self.slot_images.mailboxes.get(own_mailbox, (*renaming).into()).is_none()
+            {
+                self.slot_images.mailboxes.put(own_mailbox, (*renaming).into(), mailbox_image);
             }
         }
     }

@@ -8,39 +8,39 @@
 use std::fmt::Debug;
 
 use crate::explore::packed::symmetry::group::Group;
-use crate::explore::packed::values::{HandlerAnswer, Values};
+use crate::explore::packed::values::{HandlerResult, Values};
 use crate::lists::{SharedSort, distinct};
 use crate::protocol::NodeId;
 use crate::system::untyped::{AnyNode, AnyScenario, Value};
 
 /// Returns the `Debug` output of a value with its nodes renamed. Entries in braces are sorted,
-/// because renaming changes the order of sets and maps. Nodes beyond `names` keep their names.
-pub(super) fn renamed_text(value: &dyn Debug, names: &[u8]) -> String {
-    let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
+/// because renaming changes the order of sets and maps. Nodes beyond `permutation` keep their names.
+pub(super) fn renamed_text(value: &dyn Debug, permutation: &[u8]) -> String {
+    let is_word_char = |c: char| c.is_alphanumeric() || c == '_';
     // For each open bracket: the text up to it, and the entries after it.
     let mut open: Vec<(String, Vec<String>)> = Vec::new();
     let mut text = String::new();
-    for piece in format!("{value:?}").split_inclusive(|letter| !is_letter(letter)) {
-        let word = piece.trim_end_matches(|letter| !is_letter(letter));
-        match NodeId::parse_exact(word).and_then(|node| names.get(node.index())) {
+    for piece in format!("{value:?}").split_inclusive(|c| !is_word_char(c)) {
+        let word = piece.trim_end_matches(|c| !is_word_char(c));
+        match NodeId::parse_exact(word).and_then(|node| permutation.get(node.index())) {
             Some(name) => text += &NodeId(*name).to_string(),
             None => text += word,
         }
         match (&piece[word.len()..], open.last_mut()) {
             (" ", _) => {}
-            (sign @ ("(" | "[" | "{"), _) => {
-                open.push((std::mem::take(&mut text) + sign, Vec::new()));
+            (delimiter @ ("(" | "[" | "{"), _) => {
+                open.push((std::mem::take(&mut text) + delimiter, Vec::new()));
             }
             (",", Some((_, entries))) => entries.push(std::mem::take(&mut text)),
-            (sign @ (")" | "]" | "}"), Some((before, entries))) => {
+            (delimiter @ (")" | "]" | "}"), Some((before, entries))) => {
                 entries.push(text);
-                if sign == "}" {
+                if delimiter == "}" {
                     entries.shared_sort();
                 }
-                text = format!("{before}{}{sign}", entries.join(","));
+                text = format!("{before}{}{delimiter}", entries.join(","));
                 open.pop();
             }
-            (sign, _) => text += sign,
+            (delimiter, _) => text += delimiter,
         }
     }
     open.into_iter().map(|(before, entries)| before + &entries.join(",")).collect::<String>()
@@ -48,19 +48,19 @@ pub(super) fn renamed_text(value: &dyn Debug, names: &[u8]) -> String {
 }
 
 /// Returns whether the `Debug` output of a value names a node.
-pub(super) fn names_a_node(value: &dyn Debug) -> bool {
+pub(super) fn mentions_node(value: &dyn Debug) -> bool {
     let text = format!("{value:?}");
-    let mut words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    let mut words = text.split(|c: char| !c.is_alphanumeric() && c != '_');
     words.any(|word| NodeId::parse_exact(word).is_some())
 }
 
-/// Returns the position among the timers of `other` of what `timer` becomes under `names`.
-pub(super) fn timer_image(timer: &Value, names: &[u8], other: &AnyNode) -> Option<usize> {
+/// Returns the position among the timers of `other` of what `timer` becomes under `permutation`.
+pub(super) fn timer_image(timer: &Value, permutation: &[u8], other: &AnyNode) -> Option<usize> {
     let mut timers = other.timers.iter().map(|(timer, _)| timer);
-    if !names_a_node(timer) {
+    if !mentions_node(timer) {
         return timers.position(|it| it == timer);
     }
-    let renamed = renamed_text(timer, names);
+    let renamed = renamed_text(timer, permutation);
     timers.position(|it| renamed_text(it, &[]) == renamed)
 }
 
@@ -69,14 +69,14 @@ pub(super) fn timer_image(timer: &Value, names: &[u8], other: &AnyNode) -> Optio
 pub(super) fn timers_match(
     scenario: &AnyScenario,
     one: &AnyNode,
-    names: &[u8],
+    permutation: &[u8],
     other: &AnyNode,
 ) -> bool {
     let mut unmatched = vec![true; other.timers.len()];
     let matches = |(timer, delay): &(Value, _)| {
-        let Some(at) = timer_image(timer, names, other) else { return false };
-        let (image, image_delay) = &other.timers[at];
-        std::mem::take(&mut unmatched[at])
+        let Some(index) = timer_image(timer, permutation, other) else { return false };
+        let (image, image_delay) = &other.timers[index];
+        std::mem::take(&mut unmatched[index])
             && delay == image_delay
             && scenario.timers.iter().all(|rule| rule.of.include(timer) == rule.of.include(image))
             && (0..scenario.patience.len()).all(|rule| {
@@ -91,7 +91,7 @@ pub(super) fn timers_match(
 fn pair_equal<K: Ord>(keys: &[K], others: &[K]) -> Option<Vec<u32>> {
     let order = |keys: &[K]| {
         let mut order: Vec<usize> = (0..keys.len()).collect();
-        order.shared_sort_by_key(|at| &keys[*at]);
+        order.shared_sort_by_key(|index| &keys[*index]);
         order
     };
     let mut positions = vec![0; keys.len()];
@@ -111,51 +111,57 @@ impl Values<'_> {
     /// results. Returns, by renaming, the position of the partner of each result of the first call.
     /// Results are paired by their text, or else by the receivers of their messages, or else in
     /// order.
-    pub(super) fn pair_answers(
+    pub(super) fn pair_results(
         &self,
         group: &Group,
         calls: &[(usize, u32)],
         count: u32,
     ) -> Vec<Vec<u32>> {
-        let back = |by: usize| &group.renaming(group.inverse(by as u16)).nodes;
-        let answers = |by: usize| {
-            let (at, first) = calls[by];
-            self.calls[at].answers[first as usize..][..count as usize].iter()
+        let inverse = |renaming: usize| &group.renaming(group.inverse(renaming as u16)).nodes;
+        let results = |renaming: usize| {
+            let (index, first) = calls[renaming];
+            self.calls[index].results[first as usize..][..count as usize].iter()
         };
-        let sent_to = |by| answers(by).map(|it| receivers(it, back(by))).collect::<Vec<_>>();
-        let texts = |by: usize| -> Vec<String> {
-            answers(by).map(|it| self.answer_text(calls[by].0, it, back(by))).collect()
+        let sent_to = |renaming| {
+            results(renaming).map(|it| receivers(it, inverse(renaming))).collect::<Vec<_>>()
+        };
+        let texts = |renaming: usize| -> Vec<String> {
+            results(renaming)
+                .map(|it| self.result_text(calls[renaming].0, it, inverse(renaming)))
+                .collect()
         };
         let own_receivers = sent_to(0);
         // Formatting is slow, and needless if the receivers alone decide.
         let all_differ = distinct(&own_receivers).len() == own_receivers.len();
         let own_texts = (!all_differ).then(|| texts(0));
-        let pair = |by: usize| {
-            (own_texts.as_ref().filter(|_| by > 0))
-                .and_then(|own| pair_equal(own, &texts(by)))
-                .or_else(|| pair_equal(&own_receivers, &sent_to(by)))
+        let pair = |renaming: usize| {
+            (own_texts.as_ref().filter(|_| renaming > 0))
+                .and_then(|own| pair_equal(own, &texts(renaming)))
+                .or_else(|| pair_equal(&own_receivers, &sent_to(renaming)))
                 .unwrap_or_else(|| (0..count).collect())
         };
         (0..calls.len()).map(pair).collect()
     }
 
     /// Describes the state, timers, messages and events of a result, with its nodes renamed.
-    fn answer_text(&self, at: usize, answer: &HandlerAnswer, names: &[u8]) -> String {
-        let node = self.places[at].local(answer.local);
-        let mut parts: Vec<String> = node.timers.iter().map(|it| renamed_text(it, names)).collect();
-        for &(to, letter) in &answer.sent {
-            let message = &self.places[to as usize].letter(letter).message;
-            parts.push(renamed_text(&(NodeId::at(to as usize), message), names));
+    fn result_text(&self, index: usize, result: &HandlerResult, permutation: &[u8]) -> String {
+        let node = self.nodes[index].local(result.local);
+        let mut parts: Vec<String> =
+            node.timers.iter().map(|it| renamed_text(it, permutation)).collect();
+        for &(to, id) in &result.sent {
+            let message = &self.nodes[to as usize].envelope(id).message;
+            parts.push(renamed_text(&(NodeId::at(to as usize), message), permutation));
         }
         parts.shared_sort();
-        let events = &self.observations[answer.observed].events;
-        renamed_text(&(&node.state, events), names) + &parts.join(";")
+        let events = &self.observations[result.observed].events;
+        renamed_text(&(&node.state, events), permutation) + &parts.join(";")
     }
 }
 
 /// Returns the renamed receivers of a result's messages, sorted.
-fn receivers(answer: &HandlerAnswer, names: &[u8]) -> Vec<u8> {
-    let mut receivers: Vec<u8> = answer.sent.iter().map(|(to, _)| names[*to as usize]).collect();
+fn receivers(result: &HandlerResult, permutation: &[u8]) -> Vec<u8> {
+    let mut receivers: Vec<u8> =
+        result.sent.iter().map(|(to, _)| permutation[*to as usize]).collect();
     receivers.shared_sort();
     receivers
 }

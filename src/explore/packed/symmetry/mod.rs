@@ -18,13 +18,13 @@ pub(super) mod orbits;
 pub(super) mod proof;
 mod recovery_proof;
 
-use crate::explore::findings::by_waypoints;
+use crate::explore::findings::explore_via_waypoints;
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::level::Core;
 use crate::explore::packed::misses::Misses;
 use crate::explore::packed::search::Packed;
 use crate::explore::packed::symmetry::asymmetry::Asymmetry;
-use crate::explore::packed::symmetry::group::{Group, Renaming, exchanges};
+use crate::explore::packed::symmetry::group::{Group, Renaming, swaps};
 use crate::explore::packed::values::Values;
 use crate::explore::threads::Threads;
 use crate::explore::{Exploration, Limits, Symmetry};
@@ -34,61 +34,70 @@ use crate::scenario::invariant::{InvariantKind, Violation};
 use crate::system::untyped::AnyScenario;
 
 /// The largest cluster for which symmetry reduction is used.
-pub(super) const MOST_NODES: usize = 8;
+pub(super) const MAX_NODES: usize = 8;
 
 /// The largest symmetry group: twice that of five nodes. The size must fit in a byte.
-pub(super) const MOST_RENAMINGS: usize = 240;
+pub(super) const MAX_RENAMINGS: usize = 240;
 
 /// A search of fewer states ends before symmetry reduction would pay off.
-const SMALL: usize = 30_000;
+const MIN_STATES: usize = 30_000;
 
 /// The number of states from which a single exchange pays off. It at most halves the states.
-const PAIR: usize = 300_000;
+const MIN_STATES_FOR_PAIR: usize = 300_000;
 
 /// A violation that is found among fewer states is searched for again without the reduction.
-const AGAIN: usize = 10_000_000;
+const MAX_RERUN_STATES: usize = 10_000_000;
 
 /// The number of states searched to test whether two nodes are symmetric: at first, and after a
 /// proof has failed.
-const PROBES: [usize; 2] = [2_000, 50_000];
+const PROBE_STATES: [usize; 2] = [2_000, 50_000];
 
 /// Explores a scenario, and uses its symmetry if it is large and has one.
-pub(super) fn explored(
+pub(super) fn explore_detected_symmetry(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    let by_name =
-        |observer: &mut dyn Observer| by_waypoints::<Packed<'_>>(scenario, limits, observer);
-    let from = limits.by_name.unwrap_or(SMALL);
-    if limits.states.is_some() || from == usize::MAX {
-        return by_name(observer);
+    let unreduced = |observer: &mut dyn Observer| {
+        explore_via_waypoints::<Packed<'_>>(scenario, limits, observer)
+    };
+    let threshold = limits.by_name.unwrap_or(MIN_STATES);
+    if limits.states.is_some() || threshold == usize::MAX {
+        return unreduced(observer);
     }
-    if let Some(why) = symmetry_obstacle(scenario, limits) {
-        let explored = by_name(observer)?;
-        return Ok(if explored.states < from { explored } else { without_symmetry(explored, why) });
+    if let Some(reason) = symmetry_obstacle(scenario, limits) {
+        let explored = unreduced(observer)?;
+        return Ok(if explored.states < threshold {
+            explored
+        } else {
+            without_symmetry(explored, reason)
+        });
     }
-    let mut asks = SymmetryProbe { scenario, limits, from, observer, found: None };
-    let explored = by_name(&mut asks)?;
-    let exchanges = match asks.found {
+    let mut probe = SymmetryProbe { scenario, limits, threshold, observer, found: None };
+    let explored = unreduced(&mut probe)?;
+    let swaps = match probe.found {
         None => return Ok(explored),
-        Some(Err(why)) => return Ok(without_symmetry(explored, &why)),
-        Some(Ok(exchanges)) => exchanges,
+        Some(Err(reason)) => return Ok(without_symmetry(explored, &reason)),
+        Some(Ok(swaps)) => swaps,
     };
     let found =
-        explored_with(scenario, limits, observer, &exchanges).or_else(|why| match interchangeable(
-            scenario, limits, PROBES[1],
+        explore_with(scenario, limits, observer, &swaps).or_else(|reason| match detect_symmetries(
+            scenario,
+            limits,
+            PROBE_STATES[1],
         ) {
-            Ok(fewer) if fewer != exchanges => explored_with(scenario, limits, observer, &fewer),
-            Ok(_) | Err(_) => Err(why),
+            Ok(fewer) if fewer != swaps => explore_with(scenario, limits, observer, &fewer),
+            Ok(_) | Err(_) => Err(reason),
         });
     match found {
-        Err(why) => Ok(without_symmetry(by_name(observer)?, &why)),
+        Err(reason) => Ok(without_symmetry(unreduced(observer)?, &reason)),
         // Prefer the trace and the counts of the unreduced search, if it finds a violation within
         // the limits.
-        Ok(found) if from > 0 && !found.found.is_empty() && found.states < AGAIN => {
-            let again = by_name(observer).ok().filter(|again| !again.found.is_empty());
-            Ok(again.unwrap_or(found))
+        Ok(found)
+            if threshold > 0 && !found.found.is_empty() && found.states < MAX_RERUN_STATES =>
+        {
+            let rerun = unreduced(observer).ok().filter(|rerun| !rerun.found.is_empty());
+            Ok(rerun.unwrap_or(found))
         }
         found => found,
     }
@@ -103,22 +112,29 @@ pub(super) fn explore_declared_symmetry(
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
     let named = scenario.nodes_named(&limits.alike)?;
-    let stays = |it: &Renaming, node: NodeId| usize::from(it.nodes[node.index()]) == node.index();
-    let among_them = |it: &Renaming| named.iter().filter(|node| !stays(it, **node)).count() == 2;
-    let exchanges: Vec<Renaming> = exchanges(scenario).into_iter().filter(among_them).collect();
+    let is_fixed =
+        |it: &Renaming, node: NodeId| usize::from(it.nodes[node.index()]) == node.index();
+    let is_declared =
+        |it: &Renaming| named.iter().filter(|node| !is_fixed(it, **node)).count() == 2;
+    let exchanges: Vec<Renaming> = swaps(scenario).into_iter().filter(is_declared).collect();
     let why = match symmetry_obstacle(scenario, limits) {
         Some(why) => Some(why),
         None if exchanges.len() < named.len() * (named.len() - 1) / 2 => {
             Some("the scenario does not treat these nodes symmetrically")
         }
-        None if Group::of(&exchanges, scenario).is_none() => Some("there are too many of them"),
+        None if Group::generate(&exchanges, scenario).is_none() => {
+            Some("there are too many of them")
+        }
         None => None,
     };
     if let Some(why) = why {
-        return Ok(without_symmetry(by_waypoints::<Packed<'_>>(scenario, limits, observer)?, why));
+        return Ok(without_symmetry(
+            explore_via_waypoints::<Packed<'_>>(scenario, limits, observer)?,
+            why,
+        ));
     }
-    explored_with(scenario, limits, observer, &exchanges).or_else(|reason| {
-        let explored = by_waypoints::<Packed<'_>>(scenario, limits, observer)?;
+    explore_with(scenario, limits, observer, &exchanges).or_else(|reason| {
+        let explored = explore_via_waypoints::<Packed<'_>>(scenario, limits, observer)?;
         let mut explored = without_symmetry(explored, &reason);
         if explored.found.is_empty()
             && let Asymmetry::Differs(evidence) = Asymmetry::find(scenario, &exchanges)
@@ -132,8 +148,8 @@ pub(super) fn explore_declared_symmetry(
     })
 }
 
-fn without_symmetry(mut explored: Exploration, why: &str) -> Exploration {
-    explored.searched.symmetry = Symmetry::None { why: why.to_string() };
+fn without_symmetry(mut explored: Exploration, reason: &str) -> Exploration {
+    explored.searched.symmetry = Symmetry::None { why: reason.to_string() };
     explored
 }
 
@@ -143,7 +159,7 @@ struct SymmetryProbe<'a> {
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     /// The number of states at which to test.
-    from: usize,
+    threshold: usize,
     observer: &'a mut dyn Observer,
     /// After the test: the exchanges that passed, or why there are none.
     found: Option<Result<Vec<Renaming>, String>>,
@@ -152,13 +168,15 @@ struct SymmetryProbe<'a> {
 impl Observer for SymmetryProbe<'_> {
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
         if let Progress::Exploring { states, .. } = progress
-            && *states >= self.from
+            && *states >= self.threshold
             && self.found.is_none()
         {
-            let found = interchangeable(self.scenario, self.limits, PROBES[0]);
+            let found = detect_symmetries(self.scenario, self.limits, PROBE_STATES[0]);
             match &found {
-                Ok(exchanges) if exchanges.len() == 1 && (1..PAIR).contains(&self.from) => {
-                    self.from = PAIR;
+                Ok(swaps)
+                    if swaps.len() == 1 && (1..MIN_STATES_FOR_PAIR).contains(&self.threshold) =>
+                {
+                    self.threshold = MIN_STATES_FOR_PAIR;
                 }
                 _ => self.found = Some(found),
             }
@@ -177,19 +195,19 @@ impl Observer for SymmetryProbe<'_> {
         self.observer.wants_checkpoint(level_ended)
     }
 
-    fn stored(&mut self, how: DiskUse, states: usize) {
-        self.observer.stored(how, states);
+    fn stored(&mut self, disk_use: DiskUse, states: usize) {
+        self.observer.stored(disk_use, states);
     }
 }
 
 /// Returns why symmetry reduction cannot be used for this scenario, whatever the protocol does.
 fn symmetry_obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<&'static str> {
-    let looks = scenario.offered.is_some() || !scenario.patience.is_empty();
+    let has_guards = scenario.offered.is_some() || !scenario.patience.is_empty();
     let reasons = [
-        (scenario.nodes > MOST_NODES, "there are more than 8 nodes"),
+        (scenario.nodes > MAX_NODES, "there are more than 8 nodes"),
         (!scenario.waypoints.is_empty(), "the search uses waypoints"),
         (
-            looks && scenario.has_invariant(InvariantKind::Recovers),
+            has_guards && scenario.has_invariant(InvariantKind::Recovers),
             "a recovery invariant is combined with conditional inputs or timing assumptions",
         ),
         (scenario.protocol.learns().is_some(), "the protocol merges states"),
@@ -197,7 +215,7 @@ fn symmetry_obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<&'static
         (limits.coverage, "coverage is reported for each node"),
         (limits.fingerprint.is_some(), "only fingerprints are kept"),
     ];
-    reasons.into_iter().find_map(|(counts, why)| counts.then_some(why))
+    reasons.into_iter().find_map(|(applies, reason)| applies.then_some(reason))
 }
 
 /// Returns the exchanges of nodes and of clients that are symmetries within the first `probe`
@@ -205,58 +223,57 @@ fn symmetry_obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<&'static
 ///
 /// # Errors
 /// Returns the reason why there are none.
-fn interchangeable(
+fn detect_symmetries(
     scenario: &AnyScenario,
     limits: &Limits,
     probe: usize,
 ) -> Result<Vec<Renaming>, String> {
-    let mut why = match scenario.nodes {
+    let mut reason = match scenario.nodes {
         1 => "there is one node".to_string(),
         _ => "the scenario treats each node differently".to_string(),
     };
-    let few = Limits { states: Some(probe), spill: None, ..limits.for_a_side_search() };
-    let (mut found, mut known) = (Vec::new(), Group::of(&[], scenario));
-    for exchange in exchanges(scenario) {
-        if known.as_ref().is_some_and(|known| known.has(&exchange)) {
+    let probe_limits = Limits { states: Some(probe), spill: None, ..limits.for_auxiliary_search() };
+    let (mut found, mut known) = (Vec::new(), Group::generate(&[], scenario));
+    for swap in swaps(scenario) {
+        if known.as_ref().is_some_and(|known| known.contains(&swap)) {
             continue;
         }
-        let more = [&found[..], std::slice::from_ref(&exchange)].concat();
-        let Some(larger) = Group::of(&more, scenario) else { continue };
-        match explored_with(scenario, &few, &mut NoObserver, &[exchange]) {
-            Ok(_) => (found, known) = (more, Some(larger)),
-            Err(differ) => why = differ,
+        let extended = [&found[..], std::slice::from_ref(&swap)].concat();
+        let Some(larger) = Group::generate(&extended, scenario) else { continue };
+        match explore_with(scenario, &probe_limits, &mut NoObserver, &[swap]) {
+            Ok(_) => (found, known) = (extended, Some(larger)),
+            Err(error) => reason = error,
         }
     }
-    if found.is_empty() { Err(why) } else { Ok(found) }
+    if found.is_empty() { Err(reason) } else { Ok(found) }
 }
 
 /// Explores a scenario, assuming that these exchanges are symmetries.
 ///
 /// # Errors
 /// Describes where the proof fails.
-fn explored_with(
+fn explore_with(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
-    exchanges: &[Renaming],
+    swaps: &[Renaming],
 ) -> Result<Exploration, String> {
-    let exchanges = exchanges.iter().map(|it| [it.nodes.clone(), it.lanes.clone()]).collect();
-    let limits = Limits { interchangeable: exchanges, ..limits.clone() };
-    by_waypoints::<Packed<'_>>(scenario, &limits, observer)
-        .map_err(|why| scenario.with_node_names(&why))
+    let swaps = swaps.iter().map(|it| [it.nodes.clone(), it.clients.clone()]).collect();
+    let limits = Limits { interchangeable: swaps, ..limits.clone() };
+    explore_via_waypoints::<Packed<'_>>(scenario, &limits, observer)
+        .map_err(|reason| scenario.with_node_names(&reason))
 }
 
 /// Returns the group that [`Limits::interchangeable`] generates, unless it is trivial.
-pub(super) fn asked_for(scenario: &AnyScenario, limits: &Limits) -> Option<Group> {
-    let exchanges = limits.interchangeable.iter().cloned();
-    let exchanges: Vec<Renaming> =
-        exchanges.map(|[nodes, lanes]| Renaming { nodes, lanes }).collect();
-    Group::of(&exchanges, scenario).filter(|group| group.len() > 1)
+pub(super) fn configured_group(scenario: &AnyScenario, limits: &Limits) -> Option<Group> {
+    let swaps = limits.interchangeable.iter().cloned();
+    let swaps: Vec<Renaming> = swaps.map(|[nodes, clients]| Renaming { nodes, clients }).collect();
+    Group::generate(&swaps, scenario).filter(|group| group.len() > 1)
 }
 
 impl Core<'_> {
     /// Returns the number of states that a stored state represents.
-    pub(super) fn stands_for<W: Word>(
+    pub(super) fn orbit_size<W: Word>(
         &mut self,
         layout: &Layout,
         values: &mut Values<'_>,
@@ -264,8 +281,8 @@ impl Core<'_> {
     ) -> Result<u64, String> {
         loop {
             let mut misses = Misses::default();
-            match self.tables.stands_for(layout, key, &mut misses) {
-                Some(many) => return Ok(many),
+            match self.tables.orbit_size(layout, key, &mut misses) {
+                Some(weight) => return Ok(weight),
                 None => values.fill(&mut self.tables, &[&misses], Threads::ONE)?,
             }
         }

@@ -9,7 +9,7 @@ use crate::explore::packed::tables::UNKNOWN;
 pub(crate) struct Orbits {
     /// By node and id: the orbit, and the renaming that takes the root to this id. Ids that belong
     /// to no node are stored under node 0.
-    of: Vec<Vec<(u32, u16)>>,
+    entries: Vec<Vec<(u32, u16)>>,
     /// By orbit and renaming: the image of the root.
     images: Vec<u32>,
     /// Whether ids belong to nodes.
@@ -18,31 +18,31 @@ pub(crate) struct Orbits {
 
 impl Orbits {
     /// Creates it for ids that each belong to one of `nodes` nodes.
-    pub(crate) fn of_nodes(nodes: usize) -> Orbits {
-        Orbits { of: vec![Vec::new(); nodes], images: Vec::new(), by_node: true }
+    pub(crate) fn per_node(nodes: usize) -> Orbits {
+        Orbits { entries: vec![Vec::new(); nodes], images: Vec::new(), by_node: true }
     }
 
     /// Creates it for ids that belong to no node.
-    pub(crate) fn of_all() -> Orbits {
-        Orbits { by_node: false, ..Orbits::of_nodes(1) }
+    pub(crate) fn global() -> Orbits {
+        Orbits { by_node: false, ..Orbits::per_node(1) }
     }
 
     /// Returns whether the images of an id are known.
     #[inline]
-    pub(crate) fn knows(&self, node: usize, number: u32) -> bool {
-        self.of[node].get(number as usize).is_some_and(|(orbit, _)| *orbit != UNKNOWN)
+    pub(crate) fn contains(&self, node: usize, id: u32) -> bool {
+        self.entries[node].get(id as usize).is_some_and(|(orbit, _)| *orbit != UNKNOWN)
     }
 
     /// Returns the orbit of an id whose images are known.
-    pub(crate) fn orbit(&self, node: usize, number: u32) -> u32 {
-        self.of[node][number as usize].0
+    pub(crate) fn orbit(&self, node: usize, id: u32) -> u32 {
+        self.entries[node][id as usize].0
     }
 
     /// Returns the image of an id under a renaming.
     #[inline]
-    pub(crate) fn image(&self, group: &Group, node: usize, number: u32, by: u16) -> u32 {
-        let (orbit, from_root) = self.of[node][number as usize];
-        self.images[orbit as usize * group.len() + usize::from(group.product(by, from_root))]
+    pub(crate) fn image(&self, group: &Group, node: usize, id: u32, renaming: u16) -> u32 {
+        let (orbit, from_root) = self.entries[node][id as usize];
+        self.images[orbit as usize * group.len() + usize::from(group.product(renaming, from_root))]
     }
 
     /// Records the image of an id under each renaming, or checks the images if they are known.
@@ -51,36 +51,40 @@ impl Orbits {
     /// Returns a renaming under which the image contradicts what is known.
     pub(crate) fn learn(&mut self, group: &Group, node: usize, images: &[u32]) -> Result<(), u16> {
         let all = 0..group.len() as u16;
-        if self.knows(node, images[0]) {
-            let differs =
-                |by: &u16| self.image(group, node, images[0], *by) != images[usize::from(*by)];
+        if self.contains(node, images[0]) {
+            let differs = |renaming: &u16| {
+                self.image(group, node, images[0], *renaming) != images[usize::from(*renaming)]
+            };
             return all.into_iter().find(differs).map_or(Ok(()), Err);
         }
         let orbit = (self.images.len() / group.len()) as u32;
         self.images.extend_from_slice(images);
-        for by in all.clone() {
-            let place = if self.by_node { group.node(by, node) } else { 0 };
-            let (known, number) = (&mut self.of[place], images[usize::from(by)] as usize);
-            if known.len() <= number {
-                known.resize(number + 1, (UNKNOWN, 0));
+        for renaming in all.clone() {
+            let target = if self.by_node { group.node(renaming, node) } else { 0 };
+            let (known, id) = (&mut self.entries[target], images[usize::from(renaming)] as usize);
+            if known.len() <= id {
+                known.resize(id + 1, (UNKNOWN, 0));
             }
-            match known[number] {
-                (UNKNOWN, _) => known[number] = (orbit, by),
+            match known[id] {
+                (UNKNOWN, _) => known[id] = (orbit, renaming),
                 // Two renamings give the same image, so they must agree after every further
                 // renaming.
                 (same, first) if same == orbit => {
-                    let then = |then: u16, by: u16| images[usize::from(group.product(then, by))];
-                    if all.clone().any(|next| then(next, by) != then(next, first)) {
-                        return Err(by);
+                    let then = |then: u16, renaming: u16| {
+                        images[usize::from(group.product(then, renaming))]
+                    };
+                    if all.clone().any(|next| then(next, renaming) != then(next, first)) {
+                        return Err(renaming);
                     }
                 }
-                _ => return Err(by),
+                _ => return Err(renaming),
             }
         }
         Ok(())
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.images.capacity() * 4 + self.of.iter().map(|of| of.capacity() * 8).sum::<usize>()
+        self.images.capacity() * 4
+            + self.entries.iter().map(|entries| entries.capacity() * 8).sum::<usize>()
     }
 }

@@ -15,12 +15,12 @@ use std::sync::Arc;
 use crate::explore::packed::calls::Call;
 use crate::explore::packed::symmetry::canonical::CanonicalForms;
 use crate::explore::packed::symmetry::group::{Group, Renaming};
-use crate::explore::packed::symmetry::matching::{names_a_node, timer_image, timers_match};
+use crate::explore::packed::symmetry::matching::{mentions_node, timer_image, timers_match};
 use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::templates::ActionKind;
-use crate::explore::packed::trace::{StepNumbers, UNCHOSEN};
-use crate::explore::packed::values::{Cause, HandlerAnswer, Values};
+use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
+use crate::explore::packed::values::{Cause, HandlerResult, Values};
 use crate::explore::threads::Threads;
 use crate::lists::{SharedSort, collect_by_insert};
 use crate::protocol::cluster::InFlightRef;
@@ -34,27 +34,29 @@ use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 pub(crate) struct ValueImages {
     pub(crate) group: Arc<Group>,
     pub(crate) locals: Orbits,
-    pub(crate) letters: Orbits,
+    pub(crate) envelopes: Orbits,
     observations: Orbits,
 }
 
 impl ValueImages {
     pub(crate) fn bytes(&self) -> usize {
-        self.locals.bytes() + self.letters.bytes() + self.observations.bytes()
+        self.locals.bytes() + self.envelopes.bytes() + self.observations.bytes()
     }
 }
 
 impl Values<'_> {
-    fn names(&self) -> &ValueImages {
-        self.names.as_ref().expect("symmetry reduction is in use")
+    fn value_images(&self) -> &ValueImages {
+        self.images.as_ref().expect("symmetry reduction is in use")
     }
 
     /// Returns the image of a node and its local state under each renaming but the identity, with
     /// that renaming.
-    fn renamed(&self, at: usize, local: u32) -> impl Iterator<Item = (usize, u32, u16)> {
-        let ValueImages { group, locals, .. } = self.names();
-        let by = 1..group.len() as u16;
-        by.map(move |by| (group.node(by, at), locals.image(group, at, local, by), by))
+    fn renamed(&self, node: usize, local: u32) -> impl Iterator<Item = (usize, u32, u16)> {
+        let ValueImages { group, locals, .. } = self.value_images();
+        let renaming = 1..group.len() as u16;
+        renaming.map(move |renaming| {
+            (group.node(renaming, node), locals.image(group, node, local, renaming), renaming)
+        })
     }
 
     /// Starts the proof in the initial state, where the image of each node's local state is that of
@@ -65,65 +67,71 @@ impl Values<'_> {
         group: Group,
         ids: &[u32],
     ) -> Result<(), String> {
-        let (group, nodes) = (Arc::new(group), self.places.len());
+        let (group, nodes) = (Arc::new(group), self.nodes.len());
         let mut forms = CanonicalForms::new(Arc::clone(&group), nodes);
-        let mut names = ValueImages {
+        let mut value_images = ValueImages {
             group: Arc::clone(&group),
-            locals: Orbits::of_nodes(nodes),
-            letters: Orbits::of_nodes(nodes),
-            observations: Orbits::of_all(),
+            locals: Orbits::per_node(nodes),
+            envelopes: Orbits::per_node(nodes),
+            observations: Orbits::global(),
         };
         // The empty observation and the initial monitors are their own images.
         let same = |id: u32| vec![id; group.len()];
-        let fits = names.observations.learn(&group, 0, &same(0)).is_ok()
-            && forms.watches.learn(&group, 0, &same(ids[nodes + 1])).is_ok();
-        assert!(fits, "the first images contradict nothing");
+        let consistent = value_images.observations.learn(&group, 0, &same(0)).is_ok()
+            && forms.monitors.learn(&group, 0, &same(ids[nodes + 1])).is_ok();
+        assert!(consistent, "the first images contradict nothing");
         for node in 0..nodes {
             let local = |renaming: &Renaming| {
                 let to = usize::from(renaming.nodes[node]);
-                self.places[to].parts(ids[to]).0
+                self.nodes[to].parts(ids[to]).0
             };
             let images: Vec<u32> = group.renamings().map(local).collect();
-            if let Err(by) = names.locals.learn(&group, node, &images) {
-                let other = group.node(by, node);
+            if let Err(renaming_id) = value_images.locals.learn(&group, node, &images) {
+                let other = group.node(renaming_id, node);
                 return Err(format!("n{node} and n{other} start differently"));
             }
             // Of the messages sent at startup, the n-th on a link corresponds to the n-th on the
             // renamed link.
-            let letters = |node: usize| {
-                let mail = self.places[node].mail(self.places[node].parts(ids[node]).1).envelopes();
-                mail.iter().map(|letter| (letter.from.0, letter.message)).collect::<Vec<_>>()
+            let envelopes = |node: usize| {
+                let mailbox =
+                    self.nodes[node].mailbox(self.nodes[node].parts(ids[node]).1).envelopes();
+                mailbox
+                    .iter()
+                    .map(|envelope| (envelope.from.0, envelope.message))
+                    .collect::<Vec<_>>()
             };
-            let here = letters(node);
-            for (place, &(from, _)) in here.iter().enumerate() {
-                let before = here[..place].iter().filter(|(other, _)| *other == from).count();
+            let original = envelopes(node);
+            for (position, &(from, _)) in original.iter().enumerate() {
+                let before =
+                    original[..position].iter().filter(|(other, _)| *other == from).count();
                 let image = |renaming: &Renaming| {
                     let (to, from) = (renaming.nodes[node], renaming.nodes[usize::from(from)]);
-                    let there = letters(to.into());
-                    let there = there.into_iter().filter(|(other, _)| *other == from);
-                    there.map(|(_, letter)| letter).nth(before)
+                    let renamed = envelopes(to.into());
+                    let renamed = renamed.into_iter().filter(|(other, _)| *other == from);
+                    renamed.map(|(_, envelope)| envelope).nth(before)
                 };
                 let images: Option<Vec<u32>> = group.renamings().map(image).collect();
-                let fits = images.is_some_and(|it| names.letters.learn(&group, node, &it).is_ok());
-                if !fits {
+                let consistent = images
+                    .is_some_and(|it| value_images.envelopes.learn(&group, node, &it).is_ok());
+                if !consistent {
                     return Err(format!("the initial messages to n{node} are not symmetric"));
                 }
             }
         }
-        self.names = Some(names);
-        tables.forms = Some(forms);
+        self.images = Some(value_images);
+        tables.symmetry = Some(forms);
         for (node, &slot) in ids[..nodes].iter().enumerate() {
-            self.check_local_symmetric(node, self.places[node].parts(slot).0)?;
-            let letters = self.places[node].mail(self.places[node].parts(slot).1).envelopes();
-            letters
+            self.check_local_symmetric(node, self.nodes[node].parts(slot).0)?;
+            let envelopes = self.nodes[node].mailbox(self.nodes[node].parts(slot).1).envelopes();
+            envelopes
                 .iter()
-                .try_for_each(|letter| self.check_waits_symmetric(node, letter.message))?;
+                .try_for_each(|envelope| self.check_waits_symmetric(node, envelope.message))?;
         }
-        let ledger = ids[nodes];
-        self.find_ledgers(tables, ledger)?;
+        let usage = ids[nodes];
+        self.fill_usage_images(tables, usage)?;
         self.fill_images(tables, &[], Threads::ONE)?;
-        let ledgers = &forms_of(tables).ledgers;
-        let is_same = |by: u16| ledgers.image(&group, 0, ledger, by) == ledger;
+        let usages = &forms_of(tables).usages;
+        let is_same = |renaming_id: u16| usages.image(&group, 0, usage, renaming_id) == usage;
         match (0..group.len() as u16).all(is_same) {
             true => Ok(()),
             false => Err("the clients have already sent different requests".to_string()),
@@ -132,45 +140,56 @@ impl Values<'_> {
 
     /// Checks that the timers, clock, liveness and state constraint of a local state are the same
     /// under every renaming.
-    fn check_local_symmetric(&self, at: usize, local: u32) -> Result<(), String> {
-        let one = self.places[at].local(local);
-        let has_names = one.timers.iter().any(|(timer, _)| names_a_node(timer));
-        for (to, local, by) in self.renamed(at, local) {
-            let other = self.places[to].local(local);
+    fn check_local_symmetric(&self, node_index: usize, local: u32) -> Result<(), String> {
+        let one = self.nodes[node_index].local(local);
+        let has_names = one.timers.iter().any(|(timer, _)| mentions_node(timer));
+        for (to, local, renaming) in self.renamed(node_index, local) {
+            let other = self.nodes[to].local(local);
             let same_timers = match has_names {
-                true => {
-                    timers_match(self.scenario, one, &self.names().group.renaming(by).nodes, other)
-                }
+                true => timers_match(
+                    self.scenario,
+                    one,
+                    &self.value_images().group.renaming(renaming).nodes,
+                    other,
+                ),
                 false => one.timers == other.timers,
             };
             if (one.up, one.clock) != (other.up, other.clock) || !same_timers {
-                return Err(format!("n{at} sets {:?}, and n{to} {:?}", one.timers, other.timers));
+                return Err(format!(
+                    "n{node_index} sets {:?}, and n{to} {:?}",
+                    one.timers, other.timers
+                ));
             }
-            let includes = |at, node| self.scenario.includes_node(NodeId::at(at), node);
-            if includes(at, one) != includes(to, other) {
-                return Err(only_one("is outside the state constraint", at, to));
+            let includes =
+                |node_index, node| self.scenario.includes_node(NodeId::at(node_index), node);
+            if includes(node_index, one) != includes(to, other) {
+                return Err(describe_asymmetry("is outside the state constraint", node_index, to));
             }
         }
         Ok(())
     }
 
     /// Checks that a message holds back the same timers under every renaming.
-    fn check_waits_symmetric(&self, at: usize, letter: u32) -> Result<(), String> {
-        let ValueImages { group, letters, .. } = self.names();
-        let awaits = |rule: usize, me: usize, to: usize, letter: u32| {
-            let Envelope { from, message } = self.places[to].letter(letter);
+    fn check_waits_symmetric(&self, node: usize, envelope: u32) -> Result<(), String> {
+        let ValueImages { group, envelopes, .. } = self.value_images();
+        let awaits = |rule: usize, me: usize, to: usize, envelope: u32| {
+            let Envelope { from, message } = self.nodes[to].envelope(envelope);
             let flight = InFlightRef { from: *from, to: NodeId::at(to), message };
             self.scenario.awaits(rule, NodeId::at(me), &flight)
         };
-        let nodes = self.places.len();
+        let nodes = self.nodes.len();
         let rules = 0..self.scenario.patience.len();
         for (rule, me) in rules.flat_map(|rule| (0..nodes).map(move |me| (rule, me))) {
-            let here = awaits(rule, me, at, letter);
-            for by in 1..group.len() as u16 {
-                let other = group.node(by, me);
-                let image = letters.image(group, at, letter, by);
-                if awaits(rule, other, group.node(by, at), image) != here {
-                    return Err(only_one("sets a timer that waits for a message", me, other));
+            let original = awaits(rule, me, node, envelope);
+            for renaming in 1..group.len() as u16 {
+                let other = group.node(renaming, me);
+                let image = envelopes.image(group, node, envelope, renaming);
+                if awaits(rule, other, group.node(renaming, node), image) != original {
+                    return Err(describe_asymmetry(
+                        "sets a timer that waits for a message",
+                        me,
+                        other,
+                    ));
                 }
             }
         }
@@ -178,19 +197,21 @@ impl Values<'_> {
     }
 
     /// Returns what a cause in a local state becomes under a renaming.
-    fn cause_renamed(&self, at: usize, local: u32, cause: &Cause, by: u16) -> Cause {
-        let ValueImages { group, locals, letters, .. } = self.names();
+    fn renamed_cause(&self, node: usize, local: u32, cause: &Cause, renaming: u16) -> Cause {
+        let ValueImages { group, locals, envelopes, .. } = self.value_images();
         match cause {
-            Cause::Letter(letter) => Cause::Letter(letters.image(group, at, *letter, by)),
-            Cause::Input(input) => {
-                Cause::Input(input_renamed(self.scenario, group.renaming(by), *input))
+            Cause::Message(envelope) => {
+                Cause::Message(envelopes.image(group, node, *envelope, renaming))
             }
-            Cause::Timer(timer) if by > 0 => {
-                let there =
-                    self.places[group.node(by, at)].local(locals.image(group, at, local, by));
-                let image = timer_image(timer, &group.renaming(by).nodes, there);
+            Cause::Input(input) => {
+                Cause::Input(renamed_input(self.scenario, group.renaming(renaming), *input))
+            }
+            Cause::Timer(timer) if renaming > 0 => {
+                let renamed = self.nodes[group.node(renaming, node)]
+                    .local(locals.image(group, node, local, renaming));
+                let image = timer_image(timer, &group.renaming(renaming).nodes, renamed);
                 Cause::Timer(
-                    there.timers[image.expect("`check_local_symmetric` matched the timers")]
+                    renamed.timers[image.expect("`check_local_symmetric` matched the timers")]
                         .0
                         .clone(),
                 )
@@ -200,56 +221,71 @@ impl Values<'_> {
     }
 
     /// Returns the image of a handler call under each renaming, or none without symmetry reduction.
-    pub(crate) fn calls_under_renamings(&mut self, (at, local, cause): Call) -> Vec<Call> {
+    pub(crate) fn calls_under_renamings(&mut self, (node, local, cause): Call) -> Vec<Call> {
         let mut calls = Vec::new();
-        for by in 0..self.names.as_ref().map_or(0, |names| names.group.len() as u16) {
-            let ValueImages { group, locals, .. } = self.names();
-            let (to, there) = (group.node(by, at), locals.image(group, at, local, by));
-            let renamed = self.cause_renamed(at, local, &self.calls[at].causes[cause], by);
-            calls.push((to, there, self.calls[to].causes.number_of(renamed)));
+        for renaming in
+            0..self.images.as_ref().map_or(0, |value_images| value_images.group.len() as u16)
+        {
+            let ValueImages { group, locals, .. } = self.value_images();
+            let (to, image) =
+                (group.node(renaming, node), locals.image(group, node, local, renaming));
+            let renamed =
+                self.renamed_cause(node, local, &self.calls[node].causes[cause], renaming);
+            calls.push((to, image, self.calls[to].causes.intern(renamed)));
         }
         calls
     }
 
     /// Learns the images of a handler's results from its cached calls under each renaming.
     pub(crate) fn learn_from_calls(&mut self, calls: &[Call]) -> Result<(), String> {
-        let (group, (at, local, cause)) = (Arc::clone(&self.names().group), calls[0]);
+        let (group, (node, local, cause)) = (Arc::clone(&self.value_images().group), calls[0]);
         // By renaming: the node called, and the index of its first result.
-        let mut asked = Vec::with_capacity(group.len());
-        let (_, count) = self.calls[at].results(local, cause);
-        for &(to, there, renamed) in calls {
-            let (first, other_count) = self.calls[to].results(there, renamed);
+        let mut first_results = Vec::with_capacity(group.len());
+        let (_, count) = self.calls[node].result_range(local, cause);
+        for &(to, image, renamed) in calls {
+            let (first, other_count) = self.calls[to].result_range(image, renamed);
             if other_count != count {
-                return Err(self.differs_there(at, local, cause, to, "it has other choices"));
+                return Err(self.describe_mismatch(node, local, cause, to, "it has other choices"));
             }
-            asked.push((to, first));
+            first_results.push((to, first));
         }
-        let partners = (count > 1).then(|| self.pair_answers(&group, &asked, count));
+        let partners = (count > 1).then(|| self.pair_results(&group, &first_results, count));
         for nth in 0..count {
-            let partner = |by: usize| partners.as_ref().map_or(nth, |it| it[by][nth as usize]);
-            let answers = asked.iter().enumerate();
-            let answers: Vec<_> =
-                answers.map(|(by, (to, first))| (*to, first + partner(by))).collect();
-            let learned = self.learn_from(&group, at, &answers);
-            learned.map_err(|(by, how)| {
-                self.differs_there(at, local, cause, group.node(by, at), how)
+            let partner =
+                |renaming: usize| partners.as_ref().map_or(nth, |it| it[renaming][nth as usize]);
+            let results = first_results.iter().enumerate();
+            let results: Vec<_> =
+                results.map(|(renaming, (to, first))| (*to, first + partner(renaming))).collect();
+            let learned = self.learn_from(&group, node, &results);
+            learned.map_err(|(renaming, difference)| {
+                self.describe_mismatch(node, local, cause, group.node(renaming, node), difference)
             })?;
-            let HandlerAnswer { local, sent, .. } = &self.calls[at].answers[answers[0].1 as usize];
-            self.check_local_symmetric(at, *local)?;
-            sent.iter()
-                .try_for_each(|(to, letter)| self.check_waits_symmetric(*to as usize, *letter))?;
+            let HandlerResult { local, sent, .. } =
+                &self.calls[node].results[results[0].1 as usize];
+            self.check_local_symmetric(node, *local)?;
+            sent.iter().try_for_each(|(to, envelope)| {
+                self.check_waits_symmetric(*to as usize, *envelope)
+            })?;
         }
         Ok(())
     }
 
     /// Describes a handler call whose renamed call at node `other` has a different result.
-    fn differs_there(&self, at: usize, local: u32, cause: u32, other: usize, how: &str) -> String {
-        let (step, before) = (self.seen_step(NodeId::at(at), cause), self.places[at].local(local));
-        let who = match other == at {
-            true => format!("n{at} behaves differently if other nodes are exchanged,"),
-            false => format!("n{other} does not behave like n{at}"),
+    fn describe_mismatch(
+        &self,
+        node: usize,
+        local: u32,
+        cause: u32,
+        other: usize,
+        difference: &str,
+    ) -> String {
+        let (step, before) =
+            (self.step_for(NodeId::at(node), cause), self.nodes[node].local(local));
+        let subject = match other == node {
+            true => format!("n{node} behaves differently if other nodes are exchanged,"),
+            false => format!("n{other} does not behave like n{node}"),
         };
-        format!("{who} after `{step}` in {:?}: {how}", before.state)
+        format!("{subject} after `{step}` in {:?}: {difference}", before.state)
     }
 
     /// Learns images from one result under every renaming. The error has the renaming that
@@ -257,42 +293,47 @@ impl Values<'_> {
     fn learn_from(
         &mut self,
         group: &Group,
-        at: usize,
-        answers: &[(usize, u32)],
+        node: usize,
+        results: &[(usize, u32)],
     ) -> Result<(), (u16, &'static str)> {
-        let answer = |(to, number): &(usize, u32)| &self.calls[*to].answers[*number as usize];
-        let answers: Vec<&HandlerAnswer> = answers.iter().map(answer).collect();
-        for (by, other) in (0..).zip(&answers) {
-            if other.note != answers[0].note || other.panicked() != answers[0].panicked() {
-                return Err((by, "it reaches other goals, or panics"));
+        let result = |(to, id): &(usize, u32)| &self.calls[*to].results[*id as usize];
+        let results: Vec<&HandlerResult> = results.iter().map(result).collect();
+        for (renaming, other) in (0..).zip(&results) {
+            if other.note != results[0].note || other.panicked() != results[0].panicked() {
+                return Err((renaming, "it reaches other goals, or panics"));
             }
         }
-        let locals: Vec<u32> = answers.iter().map(|answer| answer.local).collect();
-        let observed: Vec<u32> = answers.iter().map(|answer| answer.observed).collect();
+        let locals: Vec<u32> = results.iter().map(|result| result.local).collect();
+        let observed: Vec<u32> = results.iter().map(|result| result.observed).collect();
         // For each message, by receiver and in the order sent: its image under every renaming.
-        let mut letters: Vec<(usize, Vec<u32>)> = Vec::new();
-        for to in 0..self.places.len() {
-            let sent = |by: usize| {
-                let to = group.node(by as u16, to) as u32;
-                let sent = answers[by].sent.iter();
-                sent.filter(move |(other, _)| *other == to).map(|(_, letter)| *letter)
+        let mut envelopes: Vec<(usize, Vec<u32>)> = Vec::new();
+        for to in 0..self.nodes.len() {
+            let sent = |renaming: usize| {
+                let to = group.node(renaming as u16, to) as u32;
+                let sent = results[renaming].sent.iter();
+                sent.filter(move |(other, _)| *other == to).map(|(_, envelope)| *envelope)
             };
             let count = sent(0).count();
-            if let Some(by) = (0..group.len()).find(|by| sent(*by).count() != count) {
-                return Err((by as u16, "it sends to other nodes"));
+            if let Some(renaming) =
+                (0..group.len()).find(|renaming| sent(*renaming).count() != count)
+            {
+                return Err((renaming as u16, "it sends to other nodes"));
             }
-            let all: Vec<Vec<u32>> = (0..group.len()).map(|by| sent(by).collect()).collect();
-            letters.extend((0..count).map(|place| (to, all.iter().map(|it| it[place]).collect())));
+            let all: Vec<Vec<u32>> =
+                (0..group.len()).map(|renaming| sent(renaming).collect()).collect();
+            envelopes.extend(
+                (0..count).map(|position| (to, all.iter().map(|it| it[position]).collect())),
+            );
         }
-        let names = self.names.as_mut().expect("symmetry reduction is in use");
-        let fits = names.locals.learn(group, at, &locals);
-        fits.map_err(|by| (by, "it reaches another state"))?;
-        for (to, images) in &letters {
-            let fits = names.letters.learn(group, *to, images);
-            fits.map_err(|by| (by, "it sends other messages"))?;
+        let value_images = self.images.as_mut().expect("symmetry reduction is in use");
+        let consistent = value_images.locals.learn(group, node, &locals);
+        consistent.map_err(|renaming| (renaming, "it reaches another state"))?;
+        for (to, images) in &envelopes {
+            let consistent = value_images.envelopes.learn(group, *to, images);
+            consistent.map_err(|renaming| (renaming, "it sends other messages"))?;
         }
-        let fits = names.observations.learn(group, 0, &observed);
-        fits.map_err(|by| (by, "monitors observe something else"))
+        let consistent = value_images.observations.learn(group, 0, &observed);
+        consistent.map_err(|renaming| (renaming, "monitors observe something else"))
     }
 
     /// Returns the image of a pair of monitors and an observation under each renaming, or none
@@ -300,13 +341,20 @@ impl Values<'_> {
     pub(crate) fn observations_under_renamings(
         &self,
         tables: &Tables,
-        (watches, observed): (u32, u32),
+        (monitors, observed): (u32, u32),
     ) -> Vec<(u32, u32)> {
-        let (Some(names), Some(forms)) = (&self.names, &tables.forms) else { return Vec::new() };
-        let image = |orbits: &Orbits, id, by| orbits.image(&names.group, 0, id, by);
-        let pair =
-            |by| (image(&forms.watches, watches, by), image(&names.observations, observed, by));
-        (0..names.group.len() as u16).map(pair).collect()
+        let (Some(value_images), Some(forms)) = (&self.images, &tables.symmetry) else {
+            return Vec::new();
+        };
+        let image =
+            |orbits: &Orbits, id, renaming| orbits.image(&value_images.group, 0, id, renaming);
+        let pair = |renaming| {
+            (
+                image(&forms.monitors, monitors, renaming),
+                image(&value_images.observations, observed, renaming),
+            )
+        };
+        (0..value_images.group.len() as u16).map(pair).collect()
     }
 
     /// Learns the images of monitors from the cached results of an observation under each renaming.
@@ -315,57 +363,60 @@ impl Values<'_> {
         tables: &mut Tables,
         pairs: &[(u32, u32)],
     ) -> Result<(), String> {
-        let group = &self.names().group;
+        let group = &self.value_images().group;
         let after = |pair: &(u32, u32)| tables.observations.get(pair.0, pair.1);
         let images: Vec<u32> = pairs.iter().map(|it| after(it).expect("it is cached")).collect();
-        let breaks = |image: u32| tables.broken[image as usize];
-        let other = images.iter().position(|image| breaks(*image) != breaks(images[0]));
-        let learned = forms_of(tables).watches.learn(group, 0, &images);
+        let is_violated = |image: u32| tables.violated[image as usize];
+        let other = images.iter().position(|image| is_violated(*image) != is_violated(images[0]));
+        let learned = forms_of(tables).monitors.learn(group, 0, &images);
         match other.or(learned.err().map(usize::from)) {
             None => Ok(()),
             Some(other) => Err(format!(
                 "the monitors are {:?}, but {:?} if nodes are exchanged",
-                self.watches[images[0]], self.watches[images[other]]
+                self.monitors[images[0]], self.monitors[images[other]]
             )),
         }
     }
 
     /// Computes the images of a budget usage under all renamings, which permute the clients.
-    pub(crate) fn find_ledgers(&mut self, tables: &mut Tables, ledger: u32) -> Result<(), String> {
-        if forms_of(tables).ledgers.knows(0, ledger) {
+    pub(crate) fn fill_usage_images(
+        &mut self,
+        tables: &mut Tables,
+        usage: u32,
+    ) -> Result<(), String> {
+        if forms_of(tables).usages.contains(0, usage) {
             return Ok(());
         }
-        let group = Arc::clone(&self.names().group);
+        let group = Arc::clone(&self.value_images().group);
         let mut images = Vec::with_capacity(group.len());
         for renaming in group.renamings() {
-            let (spent, panicked) = self.ledgers[ledger].clone();
+            let (spent, panicked) = self.usages[usage].clone();
             let mut renamed = (*spent).clone();
-            for (&to, given) in renaming.lanes.iter().zip(&spent.lanes) {
-                renamed.lanes[usize::from(to)] = *given;
+            for (&to, sent) in renaming.clients.iter().zip(&spent.lanes) {
+                renamed.lanes[usize::from(to)] = *sent;
             }
-            let who = |node: NodeId| NodeId(renaming.nodes[node.index()]);
-            let panicked = panicked.map(|(node, why)| (who(node), why));
-            images.push(self.ledger(tables, Arc::new(renamed), panicked));
+            let rename = |node: NodeId| NodeId(renaming.nodes[node.index()]);
+            let panicked = panicked.map(|(node, reason)| (rename(node), reason));
+            images.push(self.intern_usage(tables, Arc::new(renamed), panicked));
         }
-        let learned = forms_of(tables).ledgers.learn(&group, 0, &images);
+        let learned = forms_of(tables).usages.learn(&group, 0, &images);
         learned.map_err(|_| "the clients are not symmetric".to_string())
     }
 
     /// Checks that `accepts` gives the same result under every renaming.
     pub(crate) fn check_accepts_symmetric(
         &self,
-        at: usize,
+        node_index: usize,
         local: u32,
         input: u32,
         accepts: bool,
     ) -> Result<(), String> {
-        let Some(ValueImages { group, .. }) = &self.names else { return Ok(()) };
-        for (to, local, by) in self.renamed(at, local) {
-            let input = input_renamed(self.scenario, group.renaming(by), input);
-            let (node, (_, _, asked)) =
-                (self.places[to].local(local), &self.inputs[input as usize]);
-            if node.accepts(&self.scenario.protocol, NodeId::at(to), asked) != accepts {
-                return Err(only_one(&format!("accepts {asked:?}"), at, to));
+        let Some(ValueImages { group, .. }) = &self.images else { return Ok(()) };
+        for (to, local, renaming) in self.renamed(node_index, local) {
+            let input = renamed_input(self.scenario, group.renaming(renaming), input);
+            let (node, (_, _, value)) = (self.nodes[to].local(local), &self.inputs[input as usize]);
+            if node.accepts(&self.scenario.protocol, NodeId::at(to), value) != accepts {
+                return Err(describe_asymmetry(&format!("accepts {value:?}"), node_index, to));
             }
         }
         Ok(())
@@ -374,17 +425,17 @@ impl Values<'_> {
     /// Checks that `defers` gives the same result under every renaming.
     pub(crate) fn check_defers_symmetric(
         &self,
-        at: usize,
+        node: usize,
         local: u32,
-        letter: u32,
-        takes: bool,
+        envelope: u32,
+        accepts: bool,
     ) -> Result<(), String> {
-        let Some(ValueImages { group, letters, .. }) = &self.names else { return Ok(()) };
-        for (to, local, by) in self.renamed(at, local) {
-            let letter = letters.image(group, at, letter, by);
-            let place = &self.places[to];
-            if place.takes(self.scenario, place.local(local), letter) != takes {
-                return Err(only_one("defers a message (Protocol::defers)", at, to));
+        let Some(ValueImages { group, envelopes, .. }) = &self.images else { return Ok(()) };
+        for (to, local, renaming) in self.renamed(node, local) {
+            let envelope = envelopes.image(group, node, envelope, renaming);
+            let node_data = &self.nodes[to];
+            if node_data.takes(self.scenario, node_data.local(local), envelope) != accepts {
+                return Err(describe_asymmetry("defers a message (Protocol::defers)", node, to));
             }
         }
         Ok(())
@@ -395,32 +446,40 @@ impl Values<'_> {
     /// [`obsolete_messages`](crate::explore::packed::obsolete_messages) proves the claim at every
     /// node.
     pub(crate) fn check_ignores_symmetric(&mut self) -> Result<(), String> {
-        let Some(ValueImages { group, letters, .. }) = &self.names else { return Ok(()) };
-        let ignores = |at: usize, local: u32, letter: u32| {
-            let (place, protocol) = (&self.places[at], &self.scenario.protocol);
-            let letter = place.letter(letter);
-            let state = &place.local(local).state;
-            protocol.ignores(NodeId::at(at), state, letter.from, &letter.message)
+        let Some(ValueImages { group, envelopes, .. }) = &self.images else { return Ok(()) };
+        let ignores = |node: usize, local: u32, envelope: u32| {
+            let (node_data, protocol) = (&self.nodes[node], &self.scenario.protocol);
+            let envelope = node_data.envelope(envelope);
+            let state = &node_data.local(local).state;
+            protocol.ignores(NodeId::at(node), state, envelope.from, &envelope.message)
         };
         let mut discarded = Vec::new();
-        for (at, place) in self.places.iter().enumerate() {
+        for (node, node_data) in self.nodes.iter().enumerate() {
             // A message that was already obsolete in the initial state has no images.
-            for &letter in place.discarded.iter().filter(|it| letters.knows(at, **it)) {
-                let image = |by: u16| letters.image(group, at, letter, by);
-                for local in 0..place.locals.len() as u32 {
-                    let here = ignores(at, local, letter);
-                    let mut others = self.renamed(at, local);
-                    if let Some((to, ..)) =
-                        others.find(|&(to, local, by)| ignores(to, local, image(by)) != here)
-                    {
-                        return Err(only_one("ignores a message (Protocol::ignores)", at, to));
+            for &envelope in node_data.discarded.iter().filter(|it| envelopes.contains(node, **it))
+            {
+                let image = |renaming: u16| envelopes.image(group, node, envelope, renaming);
+                for local in 0..node_data.locals.len() as u32 {
+                    let original = ignores(node, local, envelope);
+                    let mut others = self.renamed(node, local);
+                    if let Some((to, ..)) = others.find(|&(to, local, renaming)| {
+                        ignores(to, local, image(renaming)) != original
+                    }) {
+                        return Err(describe_asymmetry(
+                            "ignores a message (Protocol::ignores)",
+                            node,
+                            to,
+                        ));
                     }
                 }
-                discarded.extend((1..group.len() as u16).map(|by| (group.node(by, at), image(by))));
+                discarded.extend(
+                    (1..group.len() as u16)
+                        .map(|renaming| (group.node(renaming, node), image(renaming))),
+                );
             }
         }
-        for (to, letter) in discarded {
-            self.places[to].discarded.number_of(letter);
+        for (to, envelope) in discarded {
+            self.nodes[to].discarded.intern(envelope);
         }
         Ok(())
     }
@@ -432,23 +491,23 @@ impl Values<'_> {
         ids: &[u32],
         node: usize,
         goals: &[usize],
-        (broken, reached): &(Vec<Violation>, Vec<usize>),
+        (violated, reached): &(Vec<Violation>, Vec<usize>),
     ) -> Result<(), String> {
-        let Some(ValueImages { group, .. }) = &self.names else { return Ok(()) };
-        for by in 1..group.len() as u16 {
-            let there = self.situation_renamed(ids, by);
-            let (others, also) = self.judge(&there, group.node(by, node), goals);
+        let Some(ValueImages { group, .. }) = &self.images else { return Ok(()) };
+        for renaming in 1..group.len() as u16 {
+            let image = self.renamed_state(ids, renaming);
+            let (others, other_reached) = self.evaluate(&image, group.node(renaming, node), goals);
             let names = |found: &[Violation]| {
                 collect_by_insert(found.iter().map(|it| it.invariant.clone()))
             };
             let (one, other): (BTreeSet<String>, BTreeSet<String>) =
-                (names(broken), names(&others));
+                (names(violated), names(&others));
             if let Some(invariant) = one.symmetric_difference(&other).next() {
                 return Err(format!(
                     "`{invariant}` is not symmetric: its result changes if nodes are exchanged"
                 ));
             }
-            if also != *reached {
+            if other_reached != *reached {
                 return Err("a goal is not symmetric: its result changes if nodes are exchanged"
                     .to_string());
             }
@@ -457,136 +516,148 @@ impl Values<'_> {
     }
 
     /// Returns a state with its nodes and messages renamed. The monitors are unchanged.
-    fn situation_renamed(&self, ids: &[u32], by: u16) -> SearchState {
-        let world = self.world_renamed(&ids[..self.places.len()], by, self.judges_mail);
-        SearchState { world, ..self.situation(ids, false) }
+    fn renamed_state(&self, ids: &[u32], renaming: u16) -> SearchState {
+        let world = self.renamed_world(&ids[..self.nodes.len()], renaming, self.reads_messages);
+        SearchState { world, ..self.unpack(ids, false) }
     }
 
     /// Returns the renamed nodes of these slots, and their messages in flight if `with_messages` is
     /// set.
-    fn world_renamed(&self, slots: &[u32], by: u16, with_messages: bool) -> AnyWorld {
-        let (ValueImages { group, locals, letters, .. }, links) =
-            (self.names(), self.scenario.links);
-        let from = |to: usize| group.node(group.inverse(by), to);
-        let parts = |to: usize| self.places[from(to)].parts(slots[from(to)]);
+    fn renamed_world(&self, slots: &[u32], renaming: u16, with_messages: bool) -> AnyWorld {
+        let (ValueImages { group, locals, envelopes, .. }, links) =
+            (self.value_images(), self.scenario.links);
+        let from = |to: usize| group.node(group.inverse(renaming), to);
+        let parts = |to: usize| self.nodes[from(to)].parts(slots[from(to)]);
         let node = |to: usize| {
-            let local = locals.image(group, from(to), parts(to).0, by);
-            self.places[to].local(local).clone()
+            let local = locals.image(group, from(to), parts(to).0, renaming);
+            self.nodes[to].local(local).clone()
         };
-        let mail = |to: usize| {
+        let mailbox = |to: usize| {
             let mut renamed = Mailbox::default();
-            for letter in self.places[from(to)].mail(parts(to).1).envelopes() {
-                let letter = letters.image(group, from(to), letter.message, by);
-                let Envelope { from, message } = self.places[to].letter(letter);
+            for envelope in self.nodes[from(to)].mailbox(parts(to).1).envelopes() {
+                let envelope = envelopes.image(group, from(to), envelope.message, renaming);
+                let Envelope { from, message } = self.nodes[to].envelope(envelope);
                 renamed.insert(links, *from, message.clone());
             }
             Arc::new(renamed)
         };
         let all = 0..slots.len();
-        let mail = if with_messages { all.clone().map(mail).collect() } else { Vec::new() };
-        AnyWorld { nodes: all.map(node).collect(), mail }
+        let mailbox = if with_messages { all.clone().map(mailbox).collect() } else { Vec::new() };
+        AnyWorld { nodes: all.map(node).collect(), mail: mailbox }
     }
 
     /// Evaluates a predicate on a global state, and on its image under every renaming. The
     /// predicate also receives the renaming.
     ///
     /// # Errors
-    /// Fails if the results differ. The message names the predicate as `looks`.
+    /// Fails if the results differ. The message names the predicate as `name`.
     pub(crate) fn evaluate_under_renamings(
         &self,
-        looks: &str,
+        name: &str,
         world: &AnyWorld,
         slots: &[u32],
         with_messages: bool,
-        is_so: impl Fn(Option<&Renaming>, &AnyWorld) -> bool,
+        predicate: impl Fn(Option<&Renaming>, &AnyWorld) -> bool,
     ) -> Result<bool, String> {
-        let here = is_so(None, world);
-        let Some(ValueImages { group, .. }) = &self.names else { return Ok(here) };
-        for by in 1..group.len() as u16 {
-            let other = self.world_renamed(slots, by, with_messages);
-            if is_so(Some(group.renaming(by)), &other) != here {
-                return Err(format!("{looks} depends on the names of nodes"));
+        let original = predicate(None, world);
+        let Some(ValueImages { group, .. }) = &self.images else { return Ok(original) };
+        for renaming in 1..group.len() as u16 {
+            let other = self.renamed_world(slots, renaming, with_messages);
+            if predicate(Some(group.renaming(renaming)), &other) != original {
+                return Err(format!("{name} depends on the names of nodes"));
             }
         }
-        Ok(here)
+        Ok(original)
     }
 
     /// Converts a step from ids to values, with the node names that it has in the trace.
-    pub(crate) fn step_renamed(&self, step: StepNumbers) -> AnyStep {
-        let whole = self.step(step);
-        let Some(ValueImages { group, letters, .. }) = self.names.as_ref().filter(|_| step.by > 0)
+    pub(crate) fn renamed_step(&self, step: PackedStep) -> AnyStep {
+        let original = self.step(step);
+        let Some(ValueImages { group, envelopes, .. }) =
+            self.images.as_ref().filter(|_| step.by > 0)
         else {
-            return whole;
+            return original;
         };
-        let (at, to) = (step.node, group.node(step.by, step.node));
-        let kind = ActionKind::of(step.action);
-        if let ActionKind::Letter(fate, letter) = kind
+        let (node, to) = (step.node, group.node(step.by, step.node));
+        let kind = ActionKind::from_code(step.action);
+        if let ActionKind::Message(fate, envelope) = kind
             && kind.is_link_fault()
         {
-            let letter = self.places[to].letter(letters.image(group, at, letter, step.by));
-            return AnyStep::new(NodeId::at(to), fate.to_act(letter.from, letter.message.clone()));
+            let envelope = self.nodes[to].envelope(envelopes.image(group, node, envelope, step.by));
+            return AnyStep::new(
+                NodeId::at(to),
+                fate.to_act(envelope.from, envelope.message.clone()),
+            );
         }
-        let cause = self.cause_of(at, kind).expect("it calls a handler");
-        let (local, _) = self.places[at].parts(step.slot);
-        let renamed = self.cause_renamed(at, local, &cause, step.by);
-        let number =
-            self.calls[to].causes.find(&renamed).expect("it was called under every renaming");
-        let mut there = self.seen_step(NodeId::at(to), number);
-        if step.nth != UNCHOSEN {
+        let cause = self.cause_of(node, kind).expect("it calls a handler");
+        let (local, _) = self.nodes[node].parts(step.slot);
+        let renamed = self.renamed_cause(node, local, &cause, step.by);
+        let id = self.calls[to].causes.find(&renamed).expect("it was called under every renaming");
+        let mut there = self.step_for(NodeId::at(to), id);
+        if step.nth != NO_OUTCOME {
             // The corresponding result may have other choices under the renaming.
-            let answer = &self.known_answers(at, local, &cause)[step.nth as usize];
-            let local = self.names().locals.image(group, at, local, step.by);
-            let others = self.known_answers(to, local, &renamed);
+            let result = &self.cached_results(node, local, &cause)[step.nth as usize];
+            let local = self.value_images().locals.image(group, node, local, step.by);
+            let others = self.cached_results(to, local, &renamed);
             let mut others = [&others[step.nth as usize]].into_iter().chain(others);
-            let image = others.find(|other| self.is_image(at, answer, step.by, other));
+            let image = others.find(|other| self.is_image(node, result, step.by, other));
             there.choices = image.expect("the proof paired the answers").choices.to_vec();
         }
         there
     }
 
     /// Returns the results of a cached handler call.
-    fn known_answers(&self, at: usize, local: u32, cause: &Cause) -> &[HandlerAnswer] {
-        let calls = &self.calls[at];
-        let known = calls.causes.find(cause).and_then(|cause| calls.known.get(local, cause));
+    fn cached_results(&self, node: usize, local: u32, cause: &Cause) -> &[HandlerResult] {
+        let calls = &self.calls[node];
+        let known = calls.causes.find(cause).and_then(|cause| calls.cache.get(local, cause));
         let (first, count) =
             calls.ranges[known.expect("it was called under every renaming") as usize];
-        &calls.answers[first as usize..][..count as usize]
+        &calls.results[first as usize..][..count as usize]
     }
 
-    /// Returns whether `other` is the image of a result of the node `at` under a renaming.
-    fn is_image(&self, at: usize, answer: &HandlerAnswer, by: u16, other: &HandlerAnswer) -> bool {
-        let ValueImages { group, locals, letters, observations, .. } = self.names();
-        let image = |&(to, letter): &(u32, u32)| {
-            (group.node(by, to as usize) as u32, letters.image(group, to as usize, letter, by))
+    /// Returns whether `other` is the image of a result of the node `node` under a renaming.
+    fn is_image(
+        &self,
+        node: usize,
+        result: &HandlerResult,
+        renaming: u16,
+        other: &HandlerResult,
+    ) -> bool {
+        let ValueImages { group, locals, envelopes, observations, .. } = self.value_images();
+        let image = |&(to, envelope): &(u32, u32)| {
+            (
+                group.node(renaming, to as usize) as u32,
+                envelopes.image(group, to as usize, envelope, renaming),
+            )
         };
-        let mut sent: [Vec<_>; 2] = [answer.sent.iter().map(image).collect(), other.sent.to_vec()];
+        let mut sent: [Vec<_>; 2] = [result.sent.iter().map(image).collect(), other.sent.to_vec()];
         sent.iter_mut().for_each(|sent| sent.shared_sort_by_key(|(to, _)| *to));
-        locals.image(group, at, answer.local, by) == other.local
-            && observations.image(group, 0, answer.observed, by) == other.observed
-            && (answer.note, answer.panicked()) == (other.note, other.panicked())
+        locals.image(group, node, result.local, renaming) == other.local
+            && observations.image(group, 0, result.observed, renaming) == other.observed
+            && (result.note, result.panicked()) == (other.note, other.panicked())
             && sent[0] == sent[1]
     }
 }
 
 fn forms_of(tables: &mut Tables) -> &mut CanonicalForms {
-    tables.forms.as_mut().expect("symmetry reduction is in use")
+    tables.symmetry.as_mut().expect("symmetry reduction is in use")
 }
 
 /// Returns the corresponding input of the renamed client.
-pub(crate) fn input_renamed(scenario: &AnyScenario, renaming: &Renaming, input: u32) -> u32 {
-    let first = |lane: usize| -> u32 {
-        scenario.lanes[..lane].iter().map(|lane| lane.inputs.len() as u32).sum()
+pub(crate) fn renamed_input(scenario: &AnyScenario, renaming: &Renaming, input: u32) -> u32 {
+    let first = |script: usize| -> u32 {
+        scenario.lanes[..script].iter().map(|script| script.inputs.len() as u32).sum()
     };
-    let lane = (0..scenario.lanes.len()).rev().find(|lane| first(*lane) <= input);
-    let lane = lane.expect("an input of some client");
-    first(renaming.lanes[lane].into()) + input - first(lane)
+    let script = (0..scenario.lanes.len()).rev().find(|script| first(*script) <= input);
+    let script = script.expect("an input of some client");
+    first(renaming.clients[script].into()) + input - first(script)
 }
 
 /// Describes something that only one of two nodes does, or that one node does only until others are
 /// renamed.
-pub(super) fn only_one(does: &str, one: usize, other: usize) -> String {
+pub(super) fn describe_asymmetry(behaviour: &str, one: usize, other: usize) -> String {
     match one == other {
-        true => format!("n{one} {does}, but not if other nodes are exchanged"),
-        false => format!("of n{one} and n{other} only one {does}"),
+        true => format!("n{one} {behaviour}, but not if other nodes are exchanged"),
+        false => format!("of n{one} and n{other} only one {behaviour}"),
     }
 }

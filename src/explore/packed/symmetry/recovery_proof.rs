@@ -20,7 +20,7 @@ use crate::recovery::terms::{PartId, TermChange};
 #[derive(Clone)]
 enum RecoveryQuery {
     Handler(u32, RecoveryAction),
-    OtherTerms(PartId, Arc<TermChange>),
+    TermShift(PartId, Arc<TermChange>),
 }
 
 /// The images of the recovery search's local states and messages, by their ids in that search.
@@ -28,7 +28,7 @@ struct RecoveryImages<'p, 'a> {
     group: &'p Group,
     parts: &'p mut InternedParts<'a>,
     nodes: Orbits,
-    letters: Orbits,
+    envelopes: Orbits,
 }
 
 impl Values<'_> {
@@ -40,26 +40,26 @@ impl Values<'_> {
         &self,
         recovery: &mut Recovery<'_>,
     ) -> Result<(), String> {
-        let Some(names) = &self.names else { return Ok(()) };
-        let group = &*names.group;
-        let (nodes, letters) = (Orbits::of_all(), Orbits::of_all());
-        let mut alike = RecoveryImages { group, parts: recovery.parts(), nodes, letters };
-        self.copy_images(&mut alike)?;
-        alike.ask_all()?;
-        let nodes = alike.nodes;
+        let Some(value_images) = &self.images else { return Ok(()) };
+        let group = &*value_images.group;
+        let (nodes, envelopes) = (Orbits::global(), Orbits::global());
+        let mut proof = RecoveryImages { group, parts: recovery.parts(), nodes, envelopes };
+        self.copy_images(&mut proof)?;
+        proof.check_queries()?;
+        let nodes = proof.nodes;
         let mut known = Interned::default();
-        for (there, status) in recovery.statuses() {
-            let renamed = |by: u16| {
-                let mut renamed = vec![0; there.len()];
-                for (at, &node) in there.iter().enumerate() {
-                    renamed[group.node(by, at)] = nodes.image(group, 0, node, by);
+        for (tuple, status) in recovery.statuses() {
+            let renamed = |renaming: u16| {
+                let mut renamed = vec![0; tuple.len()];
+                for (index, &node) in tuple.iter().enumerate() {
+                    renamed[group.node(renaming, index)] = nodes.image(group, 0, node, renaming);
                 }
                 renamed
             };
             let all: Vec<Vec<u32>> = (0..group.len() as u16).map(renamed).collect();
             let (_, is_new) =
                 known.add(all.iter().min().expect("the group has the identity").clone());
-            if is_new && all.iter().any(|there| recovery.status(there) != status) {
+            if is_new && all.iter().any(|tuple| recovery.status(tuple) != status) {
                 return Err("the recovery invariant depends on the names of nodes".to_string());
             }
         }
@@ -67,26 +67,33 @@ impl Values<'_> {
     }
 
     /// Copies the images of local states and messages from the main search.
-    fn copy_images(&self, alike: &mut RecoveryImages<'_, '_>) -> Result<(), String> {
-        let names = self.names.as_ref().expect("symmetry reduction is in use");
-        let group = &*names.group;
-        for (at, place) in self.places.iter().enumerate() {
-            for local in (0..place.locals.len() as u32).filter(|it| names.locals.knows(at, *it)) {
-                let images = alike.by_all(|it, by| {
-                    let (to, local) =
-                        (group.node(by, at), names.locals.image(group, at, local, by));
-                    it.parts.intern_node(NodeId::at(to), self.places[to].local(local))
-                });
-                alike.learn_nodes(&images)?;
-            }
-            for letter in (0..place.letters.len() as u32).filter(|it| names.letters.knows(at, *it))
+    fn copy_images(&self, proof: &mut RecoveryImages<'_, '_>) -> Result<(), String> {
+        let value_images = self.images.as_ref().expect("symmetry reduction is in use");
+        let group = &*value_images.group;
+        for (index, node_data) in self.nodes.iter().enumerate() {
+            for local in (0..node_data.locals.len() as u32)
+                .filter(|it| value_images.locals.contains(index, *it))
             {
-                let images = alike.by_all(|it, by| {
-                    let (to, letter) =
-                        (group.node(by, at), names.letters.image(group, at, letter, by));
-                    it.parts.intern_message(NodeId::at(to), self.places[to].letter(letter))
+                let images = proof.map_renamings(|it, renaming| {
+                    let (to, local) = (
+                        group.node(renaming, index),
+                        value_images.locals.image(group, index, local, renaming),
+                    );
+                    it.parts.intern_node(NodeId::at(to), self.nodes[to].local(local))
                 });
-                alike.learn_letters(&images)?;
+                proof.learn_nodes(&images)?;
+            }
+            for envelope in (0..node_data.envelopes.len() as u32)
+                .filter(|it| value_images.envelopes.contains(index, *it))
+            {
+                let images = proof.map_renamings(|it, renaming| {
+                    let (to, envelope) = (
+                        group.node(renaming, index),
+                        value_images.envelopes.image(group, index, envelope, renaming),
+                    );
+                    it.parts.intern_message(NodeId::at(to), self.nodes[to].envelope(envelope))
+                });
+                proof.learn_envelopes(&images)?;
             }
         }
         Ok(())
@@ -95,32 +102,32 @@ impl Values<'_> {
 
 impl RecoveryImages<'_, '_> {
     /// Evaluates a function for each renaming.
-    fn by_all<T>(&mut self, mut of: impl FnMut(&mut Self, u16) -> T) -> Vec<T> {
-        (0..self.group.len() as u16).map(|by| of(self, by)).collect()
+    fn map_renamings<T>(&mut self, mut f: impl FnMut(&mut Self, u16) -> T) -> Vec<T> {
+        (0..self.group.len() as u16).map(|renaming| f(self, renaming)).collect()
     }
 
-    fn knows(&self, part: PartId) -> bool {
+    fn has_images(&self, part: PartId) -> bool {
         match part {
-            PartId::Node(node) => self.nodes.knows(0, node),
-            PartId::Message(letter) => self.letters.knows(0, letter),
+            PartId::Node(node) => self.nodes.contains(0, node),
+            PartId::Message(envelope) => self.envelopes.contains(0, envelope),
         }
     }
 
-    fn node(&self, node: u32, by: u16) -> u32 {
-        self.nodes.image(self.group, 0, node, by)
+    fn node(&self, node: u32, renaming: u16) -> u32 {
+        self.nodes.image(self.group, 0, node, renaming)
     }
 
-    fn letter(&self, letter: u32, by: u16) -> u32 {
-        self.letters.image(self.group, 0, letter, by)
+    fn envelope(&self, envelope: u32, renaming: u16) -> u32 {
+        self.envelopes.image(self.group, 0, envelope, renaming)
     }
 
     /// Records the images of a local state, or checks them if they are known.
     fn learn_nodes(&mut self, images: &[u32]) -> Result<(), String> {
-        let seen = |number: u32| {
-            let (_, node) = self.parts.node_of(number);
+        let signature = |id: u32| {
+            let (_, node) = self.parts.node_of(id);
             (node.up, &node.timers)
         };
-        if images.iter().any(|number| seen(*number) != seen(images[0])) {
+        if images.iter().any(|id| signature(*id) != signature(images[0])) {
             return Err("nodes set different timers after faults stop".to_string());
         }
         let learned = self.nodes.learn(self.group, 0, images);
@@ -128,66 +135,69 @@ impl RecoveryImages<'_, '_> {
     }
 
     /// Records the images of a message, or checks them if they are known.
-    fn learn_letters(&mut self, images: &[u32]) -> Result<(), String> {
-        let learned = self.letters.learn(self.group, 0, images);
+    fn learn_envelopes(&mut self, images: &[u32]) -> Result<(), String> {
+        let learned = self.envelopes.learn(self.group, 0, images);
         learned.map_err(|_| "nodes send different messages after faults stop".to_string())
     }
 
     /// Repeats every computation under every renaming. This takes several passes, because some need
     /// images that others provide.
-    fn ask_all(&mut self) -> Result<(), String> {
+    fn check_queries(&mut self) -> Result<(), String> {
         let calls = self.parts.calls().into_iter();
-        let calls = calls.map(|(node, what)| RecoveryQuery::Handler(node, what));
+        let calls = calls.map(|(node, action)| RecoveryQuery::Handler(node, action));
         let changes = self.parts.terms.changes().into_iter();
-        let changes = changes.map(|(part, change)| RecoveryQuery::OtherTerms(part, change));
-        let mut left: Vec<RecoveryQuery> = calls.chain(changes).collect();
-        while !left.is_empty() {
-            let count = left.len();
-            let mut later = Vec::new();
-            for asked in left {
-                let is_known = match &asked {
-                    RecoveryQuery::Handler(node, what) => {
-                        let letter = what.message().map(PartId::Message);
-                        self.knows(PartId::Node(*node))
-                            && letter.is_none_or(|letter| self.knows(letter))
+        let changes = changes.map(|(part, change)| RecoveryQuery::TermShift(part, change));
+        let mut pending: Vec<RecoveryQuery> = calls.chain(changes).collect();
+        while !pending.is_empty() {
+            let count = pending.len();
+            let mut deferred = Vec::new();
+            for query in pending {
+                let is_known = match &query {
+                    RecoveryQuery::Handler(node, action) => {
+                        let envelope = action.message().map(PartId::Message);
+                        self.has_images(PartId::Node(*node))
+                            && envelope.is_none_or(|envelope| self.has_images(envelope))
                     }
-                    RecoveryQuery::OtherTerms(part, _) => self.knows(*part),
+                    RecoveryQuery::TermShift(part, _) => self.has_images(*part),
                 };
-                match asked {
-                    _ if !is_known => later.push(asked),
-                    RecoveryQuery::Handler(node, what) => self.call(node, what)?,
-                    RecoveryQuery::OtherTerms(PartId::Node(node), change) => {
-                        let images = self.by_all(|it, by| {
-                            it.parts.shifted(PartId::Node(it.node(node, by)), &change)
+                match query {
+                    _ if !is_known => deferred.push(query),
+                    RecoveryQuery::Handler(node, action) => self.call(node, action)?,
+                    RecoveryQuery::TermShift(PartId::Node(node), change) => {
+                        let images = self.map_renamings(|it, renaming| {
+                            it.parts.shifted(PartId::Node(it.node(node, renaming)), &change)
                         });
                         self.learn_nodes(&images)?;
                     }
-                    RecoveryQuery::OtherTerms(PartId::Message(letter), change) => {
-                        let images = self.by_all(|it, by| {
-                            it.parts.shifted(PartId::Message(it.letter(letter, by)), &change)
+                    RecoveryQuery::TermShift(PartId::Message(envelope), change) => {
+                        let images = self.map_renamings(|it, renaming| {
+                            it.parts
+                                .shifted(PartId::Message(it.envelope(envelope, renaming)), &change)
                         });
-                        self.learn_letters(&images)?;
+                        self.learn_envelopes(&images)?;
                     }
                 }
             }
-            if later.len() == count {
+            if deferred.len() == count {
                 return Err(
                     "the symmetry of some steps after faults stop could not be derived".to_string()
                 );
             }
-            left = later;
+            pending = deferred;
         }
-        for (node, letter) in self.parts.waiting() {
-            let defers =
-                |it: &mut Self, by| it.parts.defers(it.node(node, by), it.letter(letter, by));
-            if self.by_all(defers).contains(&false) {
+        for (node, envelope) in self.parts.waiting() {
+            let defers = |it: &mut Self, renaming| {
+                it.parts.defers(it.node(node, renaming), it.envelope(envelope, renaming))
+            };
+            if self.map_renamings(defers).contains(&false) {
                 return Err("only one node defers a message after faults stop".to_string());
             }
         }
-        for (node, letter) in self.parts.flushed() {
-            let ignores =
-                |it: &mut Self, by| it.parts.is_flushed(it.node(node, by), it.letter(letter, by));
-            if self.by_all(ignores).contains(&false) {
+        for (node, envelope) in self.parts.flushed() {
+            let ignores = |it: &mut Self, renaming| {
+                it.parts.is_flushed(it.node(node, renaming), it.envelope(envelope, renaming))
+            };
+            if self.map_renamings(ignores).contains(&false) {
                 return Err("only one node ignores a message after faults stop".to_string());
             }
         }
@@ -195,51 +205,53 @@ impl RecoveryImages<'_, '_> {
             None if self.parts.terms.merged_wrongly() => {
                 Err("only one node increments the term 0".to_string())
             }
-            Some(why) => Err(format!(
-                "the protocol does more with terms than compare and increment them: {why}"
+            Some(reason) => Err(format!(
+                "the protocol does more with terms than compare and increment them: {reason}"
             )),
             None => Ok(()),
         }
     }
 
     /// Calls a handler under every renaming, and learns the images of its results.
-    fn call(&mut self, node: u32, what: RecoveryAction) -> Result<(), String> {
-        let mut answers: Vec<Arc<[RecoveryOutcome]>> = Vec::new();
-        for by in 0..self.group.len() as u16 {
-            let (node, what) =
-                (self.node(node, by), what.with_message(|letter| self.letter(letter, by)));
-            if what.message().is_some_and(|letter| self.parts.defers(node, letter)) {
+    fn call(&mut self, node: u32, action: RecoveryAction) -> Result<(), String> {
+        let mut results: Vec<Arc<[RecoveryOutcome]>> = Vec::new();
+        for renaming in 0..self.group.len() as u16 {
+            let (node, action) = (
+                self.node(node, renaming),
+                action.with_message(|envelope| self.envelope(envelope, renaming)),
+            );
+            if action.message().is_some_and(|envelope| self.parts.defers(node, envelope)) {
                 return Err("only one node defers a message after faults stop".to_string());
             }
-            answers.push(self.parts.outcomes(node, what));
+            results.push(self.parts.outcomes(node, action));
         }
-        let first = Arc::clone(&answers[0]);
-        for other in &answers {
-            let alike = |(one, other): (&RecoveryOutcome, &RecoveryOutcome)| {
+        let first = Arc::clone(&results[0]);
+        for other in &results {
+            let corresponds = |(one, other): (&RecoveryOutcome, &RecoveryOutcome)| {
                 (&one.choices, &one.kept) == (&other.choices, &other.kept)
                     && one.panicked.is_some() == other.panicked.is_some()
                     && one.messages.len() == other.messages.len()
             };
-            if other.len() != first.len() || !first.iter().zip(&**other).all(alike) {
+            if other.len() != first.len() || !first.iter().zip(&**other).all(corresponds) {
                 return Err("nodes behave differently after faults stop".to_string());
             }
         }
         for (nth, outcome) in first.iter().enumerate() {
-            let nodes: Vec<u32> = answers.iter().map(|answer| answer[nth].node).collect();
+            let nodes: Vec<u32> = results.iter().map(|result| result[nth].node).collect();
             self.learn_nodes(&nodes)?;
             // The n-th message to a receiver corresponds to the n-th message to the renamed
             // receiver.
             let receivers: Vec<NodeId> =
-                outcome.messages.iter().map(|letter| self.parts.receiver(*letter)).collect();
-            for (place, to) in receivers.iter().enumerate() {
-                let before = receivers[..place].iter().filter(|other| *other == to).count();
-                let sent = self.by_all(|it, by| {
-                    let to = NodeId::at(it.group.node(by, to.index()));
-                    let letters = answers[usize::from(by)][nth].messages.iter().copied();
-                    letters.filter(|letter| it.parts.receiver(*letter) == to).nth(before)
+                outcome.messages.iter().map(|envelope| self.parts.receiver(*envelope)).collect();
+            for (position, to) in receivers.iter().enumerate() {
+                let before = receivers[..position].iter().filter(|other| *other == to).count();
+                let sent = self.map_renamings(|it, renaming| {
+                    let to = NodeId::at(it.group.node(renaming, to.index()));
+                    let envelopes = results[usize::from(renaming)][nth].messages.iter().copied();
+                    envelopes.filter(|envelope| it.parts.receiver(*envelope) == to).nth(before)
                 });
                 let sent: Option<Vec<u32>> = sent.into_iter().collect();
-                self.learn_letters(
+                self.learn_envelopes(
                     &sent.ok_or("nodes send to different receivers after faults stop")?,
                 )?;
             }

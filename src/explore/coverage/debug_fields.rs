@@ -4,7 +4,7 @@ use crate::lists::SharedSort;
 use crate::shape::Shape;
 
 /// A list of values is shown only if it has fewer characters than this.
-const LONGEST_LIST: usize = 40;
+const MAX_LIST_CHARS: usize = 40;
 
 /// The name of the part that holds a value's variant. It contains a space, so no field has this
 /// name.
@@ -32,12 +32,12 @@ pub(crate) fn parts(value: &Shape) -> Vec<(String, String)> {
     let mut inner = value;
     // `Server(Server { … })` has a variant, and the fields of the inner struct.
     let mut name = String::new();
-    while let Some((outer, only)) = wrapped(inner) {
+    while let Some((outer, content)) = as_newtype(inner) {
         name = if name.is_empty() { outer.to_string() } else { name };
-        inner = only;
+        inner = content;
     }
-    let own = name_of(inner).unwrap_or_default();
-    let name = if name.is_empty() { own.to_string() } else { name };
+    let inner_name = name_of(inner).unwrap_or_default();
+    let name = if name.is_empty() { inner_name.to_string() } else { name };
     if !name.is_empty() {
         parts.push((VARIANT.to_string(), name));
     }
@@ -48,8 +48,8 @@ pub(crate) fn parts(value: &Shape) -> Vec<(String, String)> {
             }
         }
         Shape::Tuple { items, .. } => {
-            for (place, value) in items.iter().enumerate() {
-                field_parts(&format!("field {place}"), value, &mut parts);
+            for (index, value) in items.iter().enumerate() {
+                field_parts(&format!("field {index}"), value, &mut parts);
             }
         }
         Shape::Atom(text) if kind(text) == *text && !text.is_empty() => {
@@ -68,20 +68,20 @@ pub(crate) fn parts(value: &Shape) -> Vec<(String, String)> {
 
 /// Appends the parts of a field: its value, or its variant and its own fields.
 fn field_parts(field: &str, value: &Shape, parts: &mut Vec<(String, String)>) {
-    let inner = wrapped(value).map_or(value, |(_, only)| only);
+    let inner = as_newtype(value).map_or(value, |(_, content)| content);
     match (value, inner) {
         (Shape::Struct { name, .. } | Shape::Tuple { name, .. }, Shape::Struct { fields, .. }) => {
             parts.push((field.to_string(), name.clone()));
-            let deeper = fields.iter().filter(|(inner, _)| inner != "..");
+            let nested = fields.iter().filter(|(inner, _)| inner != "..");
             parts
-                .extend(deeper.map(|(inner, text)| (format!("{field}.{inner}"), text.to_string())));
+                .extend(nested.map(|(inner, text)| (format!("{field}.{inner}"), text.to_string())));
         }
         _ => parts.push((field.to_string(), value.to_string())),
     }
 }
 
 /// Splits a newtype or a one-field tuple variant into its name and its content.
-fn wrapped(value: &Shape) -> Option<(&str, &Shape)> {
+fn as_newtype(value: &Shape) -> Option<(&str, &Shape)> {
     match value {
         Shape::Tuple { name, items } if items.len() == 1 && !name.is_empty() => {
             Some((name.as_str(), &items[0]))
@@ -107,16 +107,16 @@ pub(crate) fn variant(text: &str) -> Option<String> {
 }
 
 /// Summarises values as a range, a maximum length or a short list, if possible.
-pub(super) fn in_words<'a>(
+pub(super) fn summarise<'a>(
     values: impl Iterator<Item = &'a str> + Clone,
     absent: bool,
 ) -> Option<String> {
     let numbers: Option<Vec<i128>> = values.clone().map(number).collect();
     if let Some(numbers) = numbers {
-        let (least, most) = (numbers.iter().min()?, numbers.iter().max()?);
+        let (min, max) = (numbers.iter().min()?, numbers.iter().max()?);
         return Some(match absent {
-            true => format!("{least} to {most} or none"),
-            false => format!("{least} to {most}"),
+            true => format!("{min} to {max} or none"),
+            false => format!("{min} to {max}"),
         });
     }
     let lengths: Option<Vec<usize>> = values.clone().map(length).collect();
@@ -126,17 +126,17 @@ pub(super) fn in_words<'a>(
     let mut text: Vec<&str> = values.collect();
     text.shared_sort();
     let text = text.join(", ");
-    (text.chars().count() < LONGEST_LIST).then_some(text)
+    (text.chars().count() < MAX_LIST_CHARS).then_some(text)
 }
 
 /// Parses a number, ignoring newtypes around it.
 fn number(text: &str) -> Option<i128> {
     let mut value = &Shape::parse(text);
-    while let Some((name, only)) = wrapped(value) {
+    while let Some((name, content)) = as_newtype(value) {
         if name == "Some" {
             return None;
         }
-        value = only;
+        value = content;
     }
     match value {
         Shape::Atom(text) => text.parse().ok(),
@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_kind_is_the_name_a_value_begins_with() {
+    fn kind_is_the_leading_identifier() {
         for (text, expected) in [
             ("RequestVote { term: 2 }", "RequestVote"),
             ("Put(3)", "Put"),
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_taken_apart_by_variant_and_field() {
+    fn values_are_split_by_variant_and_field() {
         for (text, expected) in [
             ("State { term: 1, role: Follower }", "its variant=State term=1 role=Follower"),
             (
@@ -213,7 +213,7 @@ mod tests {
             (vec!["true", "false"], false, Some("false, true")),
             (vec!["Aaaaaaaaaaaaaaaaaaaa", "Bbbbbbbbbbbbbbbbbbbb"], false, None),
         ] {
-            let text = in_words(values.iter().copied(), absent);
+            let text = summarise(values.iter().copied(), absent);
             assert_eq!(text.as_deref(), expected, "{values:?}");
         }
     }

@@ -9,10 +9,10 @@ use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
 use crate::explore::packed::candidates::{Candidates, SuccessorOrigin};
+use crate::explore::packed::commit::NewStates;
 use crate::explore::packed::expand::{Expander, ExpansionResult};
 use crate::explore::packed::key::{Layout, Word};
-use crate::explore::packed::merge::NewStates;
-use crate::explore::packed::sleep::Sleep;
+use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::symmetry::canonical::CanonicalState;
 use crate::explore::packed::tables::Tables;
 use crate::explore::packed::visited::Visited;
@@ -28,19 +28,19 @@ pub(super) struct Worker<W> {
     /// By state: the range of its successors.
     pub(super) spans: Vec<(u32, u32)>,
     /// The states that wait for table entries, or later the successors that wait for their images.
-    waiting: Vec<u32>,
+    pending: Vec<u32>,
     /// Whether a state was expanded after a later one.
     unordered: bool,
     /// Scratch space for ordering the successors.
     ordered: Candidates<W>,
     /// Whether a state at the depth bound has an enabled step.
-    pub(super) acts: bool,
+    pub(super) has_enabled_step: bool,
     /// The states in which a nondeterministic handler ran.
     pub(super) impure: Vec<usize>,
     /// By successor: whether it is outside the state constraint. It may be empty if none is.
     pub(super) outside: Vec<bool>,
     /// A cache of successors that are outside a constraint on global states.
-    pub(super) outsiders: IndexSet<W, FxBuildHasher>,
+    pub(super) outside_cache: IndexSet<W, FxBuildHasher>,
     /// Why the constraint is not symmetric, if it is not.
     pub(super) asymmetry: Option<String>,
     pub(super) new: NewStates,
@@ -57,13 +57,13 @@ impl<W: Word> Worker<W> {
                 false => Candidates::without_recent_duplicates(),
             },
             spans: Vec::new(),
-            waiting: Vec::new(),
+            pending: Vec::new(),
             unordered: false,
             ordered: Candidates::new(),
-            acts: false,
+            has_enabled_step: false,
             impure: Vec::new(),
             outside: Vec::new(),
-            outsiders: IndexSet::default(),
+            outside_cache: IndexSet::default(),
             asymmetry: None,
             new: NewStates::default(),
         }
@@ -74,51 +74,56 @@ impl<W: Word> Worker<W> {
         self.candidates.clear();
         self.spans.clear();
         self.spans.resize(states.len(), (0, 0));
-        self.waiting.clear();
-        self.waiting.extend(0..states.len() as u32);
+        self.pending.clear();
+        self.pending.extend(0..states.len() as u32);
         self.impure.clear();
         self.outside.clear();
         self.expander.take_counts();
-        (self.states, self.unordered, self.acts) = (states, false, false);
-        self.expander.outsiders = false;
+        (self.states, self.unordered, self.has_enabled_step) = (states, false, false);
+        self.expander.emitted_outside = false;
     }
 
     /// Returns the number of states or successors that are not finished.
     pub(super) fn unfinished(&self) -> usize {
-        self.waiting.len() + self.candidates.holes.len()
+        self.pending.len() + self.candidates.holes.len()
     }
 
     /// Expands as many states as the tables allow, and records the entries that are missing. At the
-    /// depth bound, which `bottom` indicates, it only looks for enabled steps.
-    pub(super) fn expand(&mut self, tables: &Tables, visited: &Visited<W>, bottom: bool) {
-        let Worker { expander, candidates, waiting, .. } = self;
+    /// depth bound, which `at_max_depth` indicates, it only looks for enabled steps.
+    pub(super) fn expand(&mut self, tables: &Tables, visited: &Visited<W>, at_max_depth: bool) {
+        let Worker { expander, candidates, pending, .. } = self;
         let layout = &visited.layout;
         expander.misses.clear();
         candidates.patch(tables, layout);
-        let (mut still_waiting, mut asleep) = (0, visited.asleep.reader());
-        for nth in 0..waiting.len() {
-            let (state, first) = (waiting[nth], candidates.keys.len());
-            let at = self.states.start + state as usize;
-            let sleep = if bottom { Sleep::none() } else { asleep.of(at) };
-            candidates.state = at as u32;
-            match expander.expand(tables, layout, (visited.keys.get(at), sleep), bottom, candidates)
-            {
-                ExpansionResult::Whole { acts, impure } => {
+        let (mut still_pending, mut sleep_sets) = (0, visited.sleep_sets.reader());
+        for nth in 0..pending.len() {
+            let (state, first) = (pending[nth], candidates.keys.len());
+            let index = self.states.start + state as usize;
+            let sleep = if at_max_depth { SleepSet::none() } else { sleep_sets.get(index) };
+            candidates.state = index as u32;
+            match expander.expand(
+                tables,
+                layout,
+                (visited.keys.get(index), sleep),
+                at_max_depth,
+                candidates,
+            ) {
+                ExpansionResult::Complete { enabled: has_enabled_step, impure } => {
                     self.spans[state as usize] = (first as u32, candidates.keys.len() as u32);
-                    self.acts |= acts;
+                    self.has_enabled_step |= has_enabled_step;
                     if impure {
-                        self.impure.push(at);
+                        self.impure.push(index);
                     }
                 }
-                ExpansionResult::Short => {
-                    candidates.take_back(first);
-                    waiting[still_waiting] = state;
-                    still_waiting += 1;
+                ExpansionResult::Incomplete => {
+                    candidates.truncate(first);
+                    pending[still_pending] = state;
+                    still_pending += 1;
                 }
             }
         }
-        waiting.truncate(still_waiting);
-        self.unordered |= still_waiting > 0;
+        pending.truncate(still_pending);
+        self.unordered |= still_pending > 0;
         if self.unfinished() == 0 && std::mem::take(&mut self.unordered) {
             self.order_successors();
         }
@@ -130,9 +135,9 @@ impl<W: Word> Worker<W> {
         ordered.clear();
         for span in &mut self.spans {
             let first = ordered.keys.len() as u32;
-            for at in span.0 as usize..span.1 as usize {
-                ordered.keys.push(candidates.keys[at]);
-                ordered.origins.push(candidates.origins[at]);
+            for index in span.0 as usize..span.1 as usize {
+                ordered.keys.push(candidates.keys[index]);
+                ordered.origins.push(candidates.origins[index]);
             }
             *span = (first, ordered.keys.len() as u32);
         }
@@ -142,25 +147,26 @@ impl<W: Word> Worker<W> {
 
     /// Starts to replace the successors with their canonical forms.
     pub(super) fn begin_renaming(&mut self) {
-        self.waiting.extend(0..self.candidates.keys.len() as u32);
+        self.pending.extend(0..self.candidates.keys.len() as u32);
     }
 
     /// Renames as many successors as the tables allow, and records the entries that are missing.
     pub(super) fn rename(&mut self, tables: &Tables, layout: &Layout) {
-        let forms = tables.forms.as_ref().expect("symmetry reduction is in use");
+        let symmetry = tables.symmetry.as_ref().expect("symmetry reduction is in use");
         let (Candidates { keys, origins, .. }, misses) =
             (&mut self.candidates, &mut self.expander.misses);
         misses.clear();
-        self.waiting.retain(|&at| {
-            let Some(CanonicalState { key, by, stands_for }) =
-                forms.canonical_form(layout, keys[at as usize], misses)
+        self.pending.retain(|&index| {
+            let Some(CanonicalState { key, renaming, orbit_size }) =
+                symmetry.canonical_form(layout, keys[index as usize], misses)
             else {
                 return true;
             };
-            let SuccessorOrigin { sleep, node, .. } = origins[at as usize];
-            let (node, stands_for) = (forms.group.node(by, node.into()) as u8, stands_for as u8);
-            (keys[at as usize], origins[at as usize]) =
-                (key, SuccessorOrigin { sleep, node, stands_for, by });
+            let SuccessorOrigin { sleep, node, .. } = origins[index as usize];
+            let (node, orbit_size) =
+                (symmetry.group.node(renaming, node.into()) as u8, orbit_size as u8);
+            (keys[index as usize], origins[index as usize]) =
+                (key, SuccessorOrigin { sleep, node, orbit_size, renaming });
             false
         });
     }
