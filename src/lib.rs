@@ -176,6 +176,7 @@ mod names;
 mod observer;
 mod parallel;
 mod random;
+mod reason_format;
 mod shape;
 #[doc(hidden)]
 pub mod shell;

@@ -11,12 +11,12 @@ use crate::conformance::{
     GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped,
     untyped_log_of,
 };
+use crate::counterexample::minimize::{Minimized, minimize_run, minimize_trace};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
 use crate::explain::{RenderedTrace, render};
 use crate::explore::Limits;
 use crate::observer::{NoObserver, Observer};
 use crate::play::Play;
-use crate::report::shrinking::{Minimized, minimize_run, minimize_trace};
 use crate::report::{
     CounterexampleReport, ExploreReport, FailureReport, Recheck, ReplayReport, ShrinkReport,
     SimulateReport, SystemReport,

@@ -6,18 +6,20 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use crate::counterexample::{
-    Counterexample, FileError, FoundBy, Header, cluster, parse_at, what_has_changed,
+    Counterexample, FileError, FoundBy, Header, ViolationKind, parse_at, what_has_changed,
 };
 use crate::exact;
 use crate::protocol::mailbox::Links;
+use crate::protocol::step::Step;
+use crate::protocol::{Protocol, Saved};
 use crate::shrink::Minimality;
 use crate::simulate::Rerun;
 use crate::system::untyped::{AnyAct, AnyStep, Files, SavedValue, Value, ValueRole};
 
-/// The fields of a file. Values of the protocol's own types are still raw JSON.
+/// The fields of a file. `C` is the protocol's configuration, and `S` a step.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Fields {
+struct Fields<C, S> {
     format: String,
     version: u32,
     model: String,
@@ -27,14 +29,55 @@ struct Fields {
     #[serde(deserialize_with = "cluster")]
     nodes: usize,
     links: Links,
-    protocol: Box<RawValue>,
+    protocol: C,
     invariant: String,
+    violation: Option<ViolationKind>,
     reason: String,
     found_by: FoundBy,
     minimality: Minimality,
     #[serde(default)]
     run: Option<Rerun>,
-    steps: Vec<AnyStep>,
+    steps: Vec<S>,
+}
+
+impl<C, P: Protocol> Fields<C, Step<P>> {
+    fn into_counterexample(self, protocol: P) -> Counterexample<P> {
+        Counterexample {
+            format: self.format,
+            version: self.version,
+            model: self.model,
+            scenario: self.scenario,
+            bug: self.bug,
+            parameters: self.parameters,
+            nodes: self.nodes,
+            links: self.links,
+            protocol,
+            invariant: self.invariant,
+            // Only in a file without `violation` does the reason decide the kind.
+            reason: self.violation.map(|kind| kind.mark(&self.reason)).unwrap_or(self.reason),
+            found_by: self.found_by,
+            minimality: self.minimality,
+            run: self.run,
+            steps: self.steps,
+        }
+    }
+}
+
+impl<'de, P: Saved> Deserialize<'de> for Counterexample<P> {
+    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let fields = Fields::<P, Step<P>>::deserialize(from)?;
+        let protocol = fields.protocol.clone();
+        Ok(fields.into_counterexample(protocol))
+    }
+}
+
+/// Deserializes and validates a cluster size.
+fn cluster<'de, D: serde::Deserializer<'de>>(from: D) -> Result<usize, D::Error> {
+    let nodes = usize::deserialize(from)?;
+    match nodes {
+        1..=255 => Ok(nodes),
+        _ => Err(serde::de::Error::custom(format!("a cluster has 1 to 255 nodes, not {nodes}"))),
+    }
 }
 
 /// Parses a counterexample, decoding the protocol's values with `files`. `file_name` names the file in
@@ -50,13 +93,12 @@ pub(crate) fn parse(
     files: &dyn Files,
 ) -> Result<Counterexample, FileError> {
     Header::parse(text, file_name)?;
-    let fields: Fields = parse_at(text, file_name)?;
+    let mut fields: Fields<Box<RawValue>, AnyStep> = parse_at(text, file_name)?;
     let to_error =
         |path: &[&str], error: &serde_json::Error| malformed(text, file_name, path, error);
     let protocol = files.read_protocol(fields.protocol.get());
     let protocol = protocol.map_err(|error| to_error(&["protocol"], &error))?;
-    let mut steps = fields.steps;
-    for (index, step) in steps.iter_mut().enumerate() {
+    for (index, step) in fields.steps.iter_mut().enumerate() {
         let Some((path, role, value)) = payload(&mut step.act) else { continue };
         let SavedValue(json) = value.as_typed();
         let parsed = files.read(role, json).map_err(|error| {
@@ -66,29 +108,11 @@ pub(crate) fn parse(
         });
         *value = parsed?;
     }
-    if fields.run.is_some() && !steps.is_empty() {
+    if fields.run.is_some() && !fields.steps.is_empty() {
         let why = "it has both `run` and `steps`; leave `steps` empty, or remove `run`";
         return Err(FileError::Unknown { place: file_name.to_string(), why: why.to_string() });
     }
-    let Fields { format, version, model, scenario, bug, parameters, nodes, links, .. } = fields;
-    let Fields { invariant, reason, found_by, minimality, run, .. } = fields;
-    let file = Counterexample {
-        format,
-        version,
-        model,
-        scenario,
-        bug,
-        parameters,
-        nodes,
-        links,
-        protocol,
-        invariant,
-        reason,
-        found_by,
-        minimality,
-        run,
-        steps,
-    };
+    let file = fields.into_counterexample(protocol);
     file.check_steps(file_name, |step| file.check_step(step))?;
     Ok(file)
 }
@@ -174,6 +198,7 @@ impl Counterexample {
             ("found_by", found_by(&self.found_by)),
             ("minimality", json(&self.minimality)),
         ];
+        fields.extend(self.kind().map(|kind| ("violation", json(&kind))));
         let pretty = |run| serde_json::to_string_pretty(run).expect("a plan is JSON");
         let run = self.run.as_ref().map(|run| ("run", pretty(run).replace('\n', "\n  ")));
         fields.extend(run);

@@ -3,6 +3,7 @@
 
 mod files;
 mod format;
+pub(crate) mod minimize;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -17,10 +18,9 @@ use crate::explain::{RenderedTrace, render, render_run, run_to_itf, to_itf, unre
 use crate::protocol::mailbox::Links;
 use crate::protocol::step::{Act, Step};
 use crate::protocol::{ClientId, Embeds, NodeId, Protocol, Saved};
-use crate::recovery::WITHOUT_LOSS;
+use crate::reason_format::matches_recorded;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{DETERMINISTIC, Invariant, InvariantKind, Scope, Violation};
-use crate::scenario::states::DEADLOCK;
 use crate::shape::simplified_debug;
 use crate::shrink::Minimality;
 use crate::simulate::{Rerun, RunId};
@@ -29,6 +29,7 @@ use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyProtocol, Of, typed_steps, untyped_steps};
 use crate::words::pluralize;
 
+pub use crate::reason_format::ViolationKind;
 pub use files::{decoded, read, try_to_write, write_atomically, write_to_first_free, write_whole};
 pub(crate) use format::parse;
 
@@ -42,8 +43,8 @@ pub const VERSION: u32 = 1;
 pub const SCHEMA: &str = include_str!("../../docs/counterexample.schema.json");
 
 /// A trace, its scenario, and the invariant that it violates.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(bound(serialize = "P: Saved", deserialize = "P: Saved"), deny_unknown_fields)]
+#[derive(Clone, PartialEq, Debug, Serialize)]
+#[serde(bound = "P: Saved")]
 pub struct Counterexample<P: Protocol = AnyProtocol> {
     /// Always [`FORMAT`].
     pub format: String,
@@ -58,7 +59,6 @@ pub struct Counterexample<P: Protocol = AnyProtocol> {
     /// The scenario's parameters.
     pub parameters: BTreeMap<String, u64>,
     /// How many nodes there are: 1 to 255.
-    #[serde(deserialize_with = "cluster")]
     pub nodes: usize,
     /// The delivery guarantees of the links.
     pub links: Links,
@@ -75,7 +75,7 @@ pub struct Counterexample<P: Protocol = AnyProtocol> {
     pub minimality: Minimality,
     /// The simulated run, if the failure is a lack of progress. Steps do not record time, so such a
     /// failure is replayed by repeating the run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub run: Option<Rerun>,
     /// The steps. Empty if `run` is set.
     pub steps: Vec<Step<P>>,
@@ -412,13 +412,13 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns the scenario with the message loss that a recovery counterexample was found under.
     ///
-    /// Like a `Drop` step, that loss replays whatever the scenario allows. Files whose reason
-    /// starts with "once calm" were written by releases that always assumed it.
+    /// Like a `Drop` step, that loss replays whatever the scenario allows. Files of no kind were
+    /// written by releases that always assumed it.
     fn with_recorded_loss<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
         let mut scenario = Cow::Borrowed(scenario);
         let is_own =
             |it: &Invariant<P>| it.name == self.invariant && it.kind() == InvariantKind::Recovers;
-        if !self.reason.starts_with(WITHOUT_LOSS)
+        if self.kind() != Some(ViolationKind::Recovery { loss: false })
             && let Some(index) = scenario.invariants.iter().position(is_own)
             && let Scope::Recovers(rules, _) = &mut scenario.to_mut().invariants[index].scope
         {
@@ -438,6 +438,11 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns whether this is a saved trace without a violation.
     pub fn breaks_nothing(&self) -> bool {
         self.invariant.is_empty()
+    }
+
+    /// Returns the kind of the violation, if it concerns recovery or the fairness of a specification.
+    pub fn kind(&self) -> Option<ViolationKind> {
+        ViolationKind::of(&self.reason)
     }
 
     /// Returns the invariant to check, or `None` to check all.
@@ -530,10 +535,8 @@ impl<P: Protocol> Counterexample<P> {
         // A nondeterministic handler gives a different reason each time.
         let is_impure = |invariant: &str| invariant == DETERMINISTIC;
         steps == self.length()
-            && (violation.reason == self.reason
-                || is_impure(&self.invariant) && is_impure(&violation.invariant)
-                || is_legacy_reason(&self.reason, &violation.reason)
-                || is_legacy_deadlock(&self.reason, &violation.reason))
+            && (matches_recorded(&violation.reason, &self.reason)
+                || is_impure(&self.invariant) && is_impure(&violation.invariant))
     }
 
     /// Renders the trace. For a run, only the end is shown in full.
@@ -596,15 +599,6 @@ impl<P: Saved> Counterexample<P> {
     }
 }
 
-/// Deserializes and validates a cluster size.
-fn cluster<'de, D: serde::Deserializer<'de>>(from: D) -> Result<usize, D::Error> {
-    let nodes = usize::deserialize(from)?;
-    match nodes {
-        1..=255 => Ok(nodes),
-        _ => Err(serde::de::Error::custom(format!("a cluster has 1 to 255 nodes, not {nodes}"))),
-    }
-}
-
 impl Counterexample {
     pub(crate) fn typed<P: Protocol>(self) -> Counterexample<P> {
         let protocol = Embeds::<P>::inner(&self.protocol).clone();
@@ -621,29 +615,6 @@ impl<P: Saved> Counterexample<P> {
             untyped_steps(&self.steps),
         )
     }
-}
-
-/// Returns whether two reasons describe the same state, when the file was recorded with
-/// [`Invariant::converges`] or [`Invariant::quiescent`] and the model now uses
-/// [`Invariant::recovers`].
-///
-/// [`Invariant::converges`]: crate::Invariant::converges
-/// [`Invariant::quiescent`]: crate::Invariant::quiescent
-/// [`Invariant::recovers`]: crate::Invariant::recovers
-fn is_legacy_reason(recorded: &str, reason: &str) -> bool {
-    fn world<'t>(text: &'t str, before: &str) -> Option<&'t str> {
-        Some(text.strip_prefix(before)?.split_once(": ")?.1)
-    }
-    let converged = world(recorded, "without further faults, not within ");
-    let Some(state) = world(reason, "after faults stop") else { return false };
-    // Earlier releases chose another run after the same steps, and worded it differently.
-    recorded.starts_with("once calm, ") || state == converged.unwrap_or(recorded)
-}
-
-/// Returns whether a deadlock was recorded in the same state, in the wording of earlier releases.
-fn is_legacy_deadlock(recorded: &str, reason: &str) -> bool {
-    let state = reason.strip_prefix(DEADLOCK);
-    state.is_some() && state == recorded.strip_prefix("it is not so in ")
 }
 
 /// Returns the counterexample with its protocol and steps replaced by those of another type.

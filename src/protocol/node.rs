@@ -9,6 +9,7 @@ use splitbrain_invariants::interrupt;
 
 use crate::protocol::time::Delay;
 use crate::protocol::{NodeId, Outbox, Protocol};
+use crate::reason_format::{GOAL_PANIC, is_goal_panic};
 
 /// A node as invariants and goals see it: its state, timers, clock, and whether it is up.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -57,11 +58,9 @@ pub enum Occurrence<P: Protocol> {
 pub struct Panicked(pub String);
 
 impl Panicked {
-    const GOAL_PREFIX: &str = "the goal `";
-
     /// Attributes a panic to `goal`.
     pub(crate) fn of_goal(goal: &str, Panicked(message): &Panicked) -> Panicked {
-        Panicked(format!("{}{goal}` panicked: {message}", Panicked::GOAL_PREFIX))
+        Panicked(format!("{GOAL_PANIC}{goal}` panicked: {message}"))
     }
 
     /// Returns the reason of the violation, for a panic at `node`.
@@ -75,7 +74,7 @@ impl Panicked {
 
     /// Whether a handler panicked, as opposed to a goal.
     pub(crate) fn is_from_handler(&self) -> bool {
-        !self.0.starts_with(Panicked::GOAL_PREFIX)
+        !is_goal_panic(&self.0)
     }
 }
 

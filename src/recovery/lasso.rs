@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::lists::collect_by_insert;
+use crate::reason_format::recovery_prefix;
 use crate::recovery::fairness::{Cycles, LoopFairness};
 use crate::recovery::graph::Graph;
 use crate::recovery::interned::{Key, RecoveryAction, WorldStep};
@@ -14,9 +15,6 @@ use crate::words::pluralize;
 
 /// How many states of each kind of loop are tried as the start of a loop, the nearest first.
 const MAX_LOOP_STARTS: usize = 60;
-
-/// The start of the violation reason if no message is lost when faults stop.
-pub(crate) const WITHOUT_LOSS: &str = "after faults stop, ";
 
 const STARVES_TIMER: &str = "messages can flow for ever while a timer stays set, and timers fire \
                              only when no message is in flight";
@@ -54,10 +52,8 @@ impl FailingRun {
 
 impl fmt::Display for FailingRun {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.dropped {
-            0 => f.write_str(WITHOUT_LOSS)?,
-            lost => write!(f, "after faults stop with {} lost, ", pluralize(lost, "message"))?,
-        }
+        let lost = (self.dropped > 0).then(|| pluralize(self.dropped, "message"));
+        f.write_str(&recovery_prefix(lost.as_deref()))?;
         let reason = &self.reason;
         let Some(loop_start) = self.loop_start else { return write!(f, "a run ends: {reason}") };
         let cycle = pluralize(self.steps.len() - loop_start, "step");

@@ -48,7 +48,7 @@ use crate::system::search_state::SearchState;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, AnyWorld};
 use crate::words::pluralize;
 
-pub(crate) use lasso::{FailingRun, WITHOUT_LOSS};
+pub(crate) use lasso::FailingRun;
 pub(crate) use lookahead::Batching;
 
 /// The state limit of a search that has a single origin.

@@ -3,7 +3,6 @@
 pub(crate) mod limitations;
 pub(crate) mod recheck;
 mod replayed_file;
-pub(crate) mod shrinking;
 // Shared by the command line and `check-raft`.
 #[doc(hidden)]
 pub mod wording;
@@ -15,6 +14,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use crate::counterexample::minimize::{from_failure, from_violation};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::{Ending, RenderedTrace};
 use crate::explore::coverage::Coverage;
@@ -22,7 +22,6 @@ use crate::explore::{Exploration, Found, SearchStats};
 use crate::lists::collect_by_insert;
 use crate::observer::{GRACE, NoObserver, Observer};
 use crate::protocol::{Protocol, Saved};
-use crate::report::shrinking::{from_failure, from_violation};
 use crate::scenario::Scenario;
 use crate::shrink::{Effort, Minimality, Stage};
 use crate::simulate::{

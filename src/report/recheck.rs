@@ -3,7 +3,7 @@
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
-use crate::counterexample::{Counterexample, FoundBy};
+use crate::counterexample::{Counterexample, FoundBy, ViolationKind};
 use crate::explore::{Exploration, Found, Limits, explore};
 use crate::observer::{Observer, ProgressOnly};
 use crate::protocol::Protocol;
@@ -14,7 +14,7 @@ use crate::shrink::fix_status::{
     bounded_by, contains, has_cause, may_depend_on_samples, walk_near,
 };
 use crate::simulate::{Campaign, Rerun, RunId, simulate};
-use crate::system::behaviour::{LivenessViolation, UNFAIR_TO_SPEC};
+use crate::system::behaviour::LivenessViolation;
 use crate::system::replay::{Replay, replay};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -341,7 +341,7 @@ impl<'a> Rechecker<'a> {
         let Rechecker { file, declared, .. } = *self;
         declared.find_invariant(&file.invariant).is_some_and(|it| {
             it.kind() == InvariantKind::Temporal
-                || it.refinement().is_some() && file.reason.starts_with(UNFAIR_TO_SPEC)
+                || it.refinement().is_some() && file.kind() == Some(ViolationKind::Fairness)
         })
     }
 

@@ -6,12 +6,10 @@ use splitbrain_invariants::{InvariantResult, violated};
 
 use crate::protocol::cluster::Nodes;
 use crate::protocol::transitions::Transitions;
+use crate::reason_format::DEADLOCK;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{Goal, GoalCondition, Invariant, Scope};
 use crate::scenario::simulation::FaultKinds;
-
-/// The reason of a deadlock, before the state.
-pub(crate) const DEADLOCK: &str = "no action is enabled in ";
 
 impl<T: Transitions> Scenario<T> {
     /// Creates a scenario of a transition system. Its simulated runs have no faults: each step is a

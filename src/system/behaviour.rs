@@ -9,6 +9,7 @@ use crate::protocol::Protocol;
 use crate::protocol::node::{Panicked, try_user_code};
 use crate::protocol::transitions::fair_actions::FairAction;
 use crate::protocol::transitions::stored_states::StoredStates;
+use crate::reason_format::FAIRNESS;
 use crate::scenario::invariant::{Violation, panic_as_violation};
 use crate::scenario::temporal::ClaimKind;
 use crate::system::labels::{ClaimLabels, LabelRows, Labeller, LoopLabels, has_bit};
@@ -17,9 +18,6 @@ use crate::system::search_state::SearchState;
 use crate::system::starts::{Start, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::verdict::Omission;
-
-/// How the reason begins if a lasso violates the fairness of a specification.
-pub(crate) const UNFAIR_TO_SPEC: &str = "the specification's";
 
 /// The violation of a liveness property by a trace.
 pub(crate) struct LivenessViolation {
@@ -182,12 +180,10 @@ fn describe_failure(claim: &ClaimLabels, since: Option<usize>) -> String {
         ClaimKind::AlwaysEventually => "the condition eventually stays false".to_string(),
         ClaimKind::EventuallyAlways => "the condition is false infinitely often".to_string(),
         ClaimKind::WeaklyFair => {
-            return format!("{UNFAIR_TO_SPEC} {label} stays enabled, but is not taken");
+            return format!("{FAIRNESS} {label} stays enabled, but is not taken");
         }
         ClaimKind::StronglyFair => {
-            return format!(
-                "{UNFAIR_TO_SPEC} {label} is enabled infinitely often, but is not taken"
-            );
+            return format!("{FAIRNESS} {label} is enabled infinitely often, but is not taken");
         }
     };
     if label.is_empty() { failure } else { format!("for {label}, {failure}") }

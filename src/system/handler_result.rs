@@ -5,6 +5,7 @@ use crate::changes::changes;
 use crate::protocol::NodeId;
 use crate::protocol::node::Panicked;
 use crate::protocol::time::Delay;
+use crate::reason_format::NONDETERMINISM;
 use crate::scenario::invariant::{DETERMINISTIC, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyState, AnyStep, Value};
 
@@ -39,21 +40,11 @@ impl Answer {
     }
 }
 
-/// The text that precedes the step in the reason of a nondeterminism violation.
-const HANDLER_PREFIX: &str = "the handler of `";
-
 impl Violation {
     /// Returns the violation for a handler whose second result `diff` from its first.
     pub(crate) fn nondeterminism(step: &AnyStep, diff: &str) -> Violation {
         let reason =
-            format!("{HANDLER_PREFIX}{step}` answered differently the second time: {diff}");
+            format!("{NONDETERMINISM}{step}` answered differently the second time: {diff}");
         Violation { invariant: DETERMINISTIC.to_string(), reason }
     }
-}
-
-/// Replaces the part of `reason` that describes a nondeterministic handler with `cause`. Returns
-/// `None` if the reason has no such part.
-pub(crate) fn replace_cause(reason: &str, cause: &str) -> Option<String> {
-    let (before, _) = reason.split_once(HANDLER_PREFIX)?;
-    Some(format!("{before}{cause}"))
 }

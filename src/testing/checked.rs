@@ -5,11 +5,11 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use crate::counterexample::Counterexample;
+use crate::counterexample::minimize::{from_failure, from_violation};
 use crate::explain::RenderedTrace;
 use crate::explore::{Limits, explore};
 use crate::protocol::{Protocol, Saved};
 use crate::report::limitations::{blocked_timers, explored_notes, simulated_notes, stall_note};
-use crate::report::shrinking::{from_failure, from_violation};
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
 use crate::shrink::Effort;

@@ -205,6 +205,24 @@ fn a_file_replays_with_the_loss_under_which_it_was_found() {
     assert!(matches!(without_loss.replay(&reliable), Replay::RanToEnd));
 }
 
+#[test]
+fn the_saved_loss_assumption_decides_the_replay_whatever_the_reason_says() {
+    let lossy = proposers(3, 1, false).invariant(chosen_despite_loss());
+    let file = lossy.explore().assert_violates("chosen").clone();
+    let reliable = proposers(3, 1, false).invariant(chosen());
+    let mut json: serde_json::Value = serde_json::from_str(&file.to_json()).unwrap();
+    assert_eq!(json["violation"], serde_json::json!({ "kind": "recovery", "loss": true }));
+    for reason in [&file.reason, "reworded", "after faults stop, reworded"] {
+        for loss in [false, true] {
+            json["reason"] = reason.into();
+            json["violation"]["loss"] = loss.into();
+            let edited = Counterexample::<Duel>::parse(&json.to_string(), "edited").unwrap();
+            assert_eq!(matches!(edited.replay(&reliable), Replay::Breaks { .. }), loss, "{reason}");
+            assert_eq!(edited, serde_json::from_str(&json.to_string()).unwrap());
+        }
+    }
+}
+
 /// Two nodes pass a growing number back and forth forever. A third stays at term 0.
 #[data(Saved)]
 struct PingPong {

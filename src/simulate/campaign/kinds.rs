@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::exact;
 use crate::protocol::NodeId;
-use crate::recovery::WITHOUT_LOSS;
+use crate::reason_format::without_recovery_prefix;
 use crate::scenario::invariant::Violation;
 use crate::system::untyped::AnyScenario;
 
@@ -94,10 +94,7 @@ pub(crate) fn kind_of(reason: &str, scenario: &AnyScenario) -> String {
         |word: &str| NodeId::parse_exact(word).is_some() || names.iter().any(|it| it == word);
     let (mut kind, mut depth) = (String::new(), 0_u32);
     // Whether a run that does not recover starts by losing messages is incidental.
-    let lossy = reason.strip_prefix("after faults stop with ").and_then(|it| it.split_once(", "));
-    let reason =
-        lossy.map(|(_, rest)| rest).or(reason.strip_prefix(WITHOUT_LOSS)).unwrap_or(reason);
-    for part in reason.split_inclusive(is_separator) {
+    for part in without_recovery_prefix(reason).split_inclusive(is_separator) {
         let word = part.trim_end_matches(is_separator);
         if depth == 0 {
             let word = if !word.is_empty() && is_node(word) { "#" } else { word };

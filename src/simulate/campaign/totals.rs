@@ -265,6 +265,7 @@ impl CampaignTotals {
                  program has changed; name another file"
             )
         };
+        let mut failures = results.kept.clone();
         let compared = interrupt.run(|| {
             if results.runs > 0 && self.stamped(repeat(campaign.first).digest) != self.first_digest
             {
@@ -279,15 +280,15 @@ impl CampaignTotals {
                     None => changed(campaign.first),
                 });
             }
-            for kept in results.kept.iter().filter(|kept| kept.invariant != DETERMINISTIC) {
-                if repeat(kept.run).violation != Some(kept.violation()) {
-                    return Err(changed(kept.run));
-                }
+            for kept in failures.iter_mut().filter(|kept| kept.invariant != DETERMINISTIC) {
+                let same = repeat(kept.run).violation.filter(|it| it.invariant == kept.invariant);
+                // The reason may have been reworded, and later failures are grouped by it.
+                kept.reason = same.ok_or_else(|| changed(kept.run))?.reason;
             }
             Ok(())
         });
         self.results.goals.clone_from(&results.goals);
-        kinds.resume(&results.kept);
+        kinds.resume(&failures);
         match compared {
             Ok(unchanged) => unchanged.map(|()| None),
             Err(why) => Ok(Some(why)),

@@ -3,11 +3,11 @@
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found};
 use crate::observer::{GRACE, Observer};
+use crate::reason_format::replace_cause;
 use crate::scenario::invariant::Violation;
 use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink, shrink_run};
 use crate::simulate::{Failure, Rerun, RunId, StallKind};
 use crate::system::behaviour::LivenessViolation;
-use crate::system::handler_result::replace_cause;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// Returns the counterexample of a violation found by exploration. A breadth-first search from the

@@ -1,0 +1,102 @@
+//! The frozen prefixes of a violation's reason. They are part of the file formats: never reword them.
+//!
+//! `Violation`, `Counterexample` and `Panicked` are exhaustive public types that hold only text, so
+//! in memory a prefix marks their kind. Only this module reads one, and the rest of a reason is free.
+
+use serde::{Deserialize, Serialize};
+
+const RECOVERY: &str = "after faults stop, ";
+const LOSSY_RECOVERY: &str = "after faults stop with ";
+pub(crate) const FAIRNESS: &str = "the specification's";
+pub(crate) const DEADLOCK: &str = "no action is enabled in ";
+pub(crate) const GOAL_PANIC: &str = "the goal `";
+pub(crate) const NONDETERMINISM: &str = "the handler of `";
+
+// Only earlier releases wrote these.
+const LEGACY_RECOVERY: &str = "once calm, ";
+const LEGACY_CONVERGENCE: &str = "without further faults, not within ";
+const LEGACY_DEADLOCK: &str = "it is not so in ";
+
+/// A kind of violation that the steps and the invariant's name do not determine. It decides how a
+/// counterexample is replayed, and is saved as the field `violation`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case", deny_unknown_fields)]
+#[non_exhaustive]
+pub enum ViolationKind {
+    /// The system does not recover after faults stop.
+    Recovery {
+        /// Whether the messages in flight may be lost when faults stop, whatever the scenario allows.
+        loss: bool,
+    },
+    /// The steps form a lasso that violates the fairness of a specification.
+    Fairness,
+}
+
+impl ViolationKind {
+    /// Returns the kind that `reason` is marked with.
+    pub(crate) fn of(reason: &str) -> Option<ViolationKind> {
+        let kinds = [
+            (RECOVERY, ViolationKind::Recovery { loss: false }),
+            (LOSSY_RECOVERY, ViolationKind::Recovery { loss: true }),
+            (LEGACY_RECOVERY, ViolationKind::Recovery { loss: true }),
+            (FAIRNESS, ViolationKind::Fairness),
+        ];
+        kinds.iter().find(|(prefix, _)| reason.starts_with(prefix)).map(|(_, kind)| *kind)
+    }
+
+    /// Returns `reason` marked with this kind.
+    pub(crate) fn mark(self, reason: &str) -> String {
+        match self {
+            _ if ViolationKind::of(reason) == Some(self) => reason.to_string(),
+            ViolationKind::Recovery { loss } => {
+                recovery_prefix(loss.then_some("messages")) + without_recovery_prefix(reason)
+            }
+            ViolationKind::Fairness => format!("{FAIRNESS} fairness is violated: {reason}"),
+        }
+    }
+}
+
+/// Returns the prefix for a run that does not recover. `lost` describes the messages that it loses.
+pub(crate) fn recovery_prefix(lost: Option<&str>) -> String {
+    lost.map_or(RECOVERY.to_string(), |lost| format!("{LOSSY_RECOVERY}{lost} lost, "))
+}
+
+/// Removes a [`recovery_prefix`], if there is one.
+pub(crate) fn without_recovery_prefix(reason: &str) -> &str {
+    after(reason, LOSSY_RECOVERY, ", ").or(reason.strip_prefix(RECOVERY)).unwrap_or(reason)
+}
+
+/// Returns whether a panic message is marked as that of a goal.
+pub(crate) fn is_goal_panic(message: &str) -> bool {
+    message.starts_with(GOAL_PANIC)
+}
+
+/// Replaces the part of `reason` that describes a nondeterministic handler with `cause`. Returns
+/// `None` if the reason has no such part.
+pub(crate) fn replace_cause(reason: &str, cause: &str) -> Option<String> {
+    let (before, _) = reason.split_once(NONDETERMINISM)?;
+    Some(format!("{before}{cause}"))
+}
+
+/// Returns whether `reason` is the one that a file recorded, perhaps with an earlier release.
+pub(crate) fn matches_recorded(reason: &str, recorded: &str) -> bool {
+    if reason == recorded {
+        true
+    } else if let Some(state) = reason.strip_prefix(DEADLOCK) {
+        recorded.strip_prefix(LEGACY_DEADLOCK) == Some(state)
+    } else if let Some(state) =
+        after(reason, RECOVERY, ": ").or(after(reason, LOSSY_RECOVERY, ": "))
+    {
+        // Earlier releases chose another run after the same steps. Before that, the model may have
+        // used `Invariant::converges` or `Invariant::quiescent`.
+        recorded.starts_with(LEGACY_RECOVERY)
+            || state == after(recorded, LEGACY_CONVERGENCE, ": ").unwrap_or(recorded)
+    } else {
+        false
+    }
+}
+
+/// Returns what follows the first `separator` in a text that starts with `prefix`.
+fn after<'a>(text: &'a str, prefix: &str, separator: &str) -> Option<&'a str> {
+    Some(text.strip_prefix(prefix)?.split_once(separator)?.1)
+}
