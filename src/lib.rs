@@ -277,6 +277,8 @@ pub mod engine {
     pub use crate::protocol::disk::Written;
     pub use crate::protocol::mailbox::{Envelope, Mailbox};
     pub use crate::protocol::node::{Occurrence, Panicked, panicked_at};
+    #[doc(hidden)]
+    pub use crate::protocol::runtime::RuntimeHooks;
     pub use crate::protocol::shared::Shared;
     pub use crate::protocol::{Choice, Choices, Data, Embeds, Saved};
     pub use crate::scenario::budget::BudgetUsage;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use splitbrain::engine::RuntimeHooks;
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
 use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, violated};
@@ -341,16 +342,12 @@ impl<S: Service> Protocol for Async<S> {
         !process.accepts_messages()
     }
 
-    fn describe_choices(&self, process: &Process<S>) -> Option<String> {
-        process.deviations.as_deref().map(deviations::describe)
-    }
-
     fn is_work(&self, Ends(id): &Ends) -> bool {
         id & WORK != 0
     }
 
-    fn needs_one_thread(&self) -> bool {
-        true
+    fn runtime(&self) -> &dyn RuntimeHooks<Self> {
+        self
     }
 
     fn leaves_out(&self) -> Option<String> {
@@ -363,6 +360,16 @@ impl<S: Service> Protocol for Async<S> {
     fn assumes(&self) -> Option<String> {
         let no_preemption = "; and that no task is preempted at an await that is ready";
         Some(ASSUMPTIONS.to_string() + if self.preempt_ready_awaits { "" } else { no_preemption })
+    }
+
+    fn action_at(&self, process: &Process<S>, Ends(id): &Ends) -> Option<String> {
+        process.describe(*id)
+    }
+}
+
+impl<S: Service> RuntimeHooks<Self> for Async<S> {
+    fn describe_choices(&self, process: &Process<S>) -> Option<String> {
+        process.deviations.as_deref().map(deviations::describe)
     }
 
     fn scheduled_like(&self, saved: &Self) -> Option<Self> {
@@ -379,7 +386,7 @@ impl<S: Service> Protocol for Async<S> {
         self.alike.refine()
     }
 
-    fn action_at(&self, process: &Process<S>, Ends(id): &Ends) -> Option<String> {
-        process.describe(*id)
+    fn needs_one_thread(&self) -> bool {
+        true
     }
 }

@@ -150,7 +150,7 @@ fn described_choices(
 ) -> Option<String> {
     let mut parts = out.choices.descriptions.take().unwrap_or_default();
     if parts.is_empty() {
-        return after.and_then(|node| scenario.protocol.describe_choices(&node.state));
+        return after.and_then(|node| scenario.protocol.runtime().describe_choices(&node.state));
     }
     parts.retain(|part| !part.is_empty());
     Some(parts.join(", and "))

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::cluster::{Nodes, Rules};
 use crate::protocol::node::{Node, Occurrence, dispatch};
+use crate::protocol::runtime::{RuntimeHooks, Wrapper};
 use crate::protocol::shared::Shared;
 use crate::protocol::time::Delay;
 use crate::protocol::transitions::Steps;
@@ -210,14 +211,6 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
         node
     }
 
-    fn handles_crashes(&self) -> bool {
-        self.honest.handles_crashes()
-    }
-
-    fn on_crash(&self, node: &mut Self::State, out: &mut Outbox<Self>) {
-        self.handle(node, Occurrence::Crash, out);
-    }
-
     fn accepts(&self, me: NodeId, node: &Self::State, input: &P::Input) -> bool {
         node.honest().is_some_and(|state| self.honest.accepts(me, state, input))
     }
@@ -247,15 +240,6 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
         }
     }
 
-    fn describe_choices(&self, node: &Self::State) -> Option<String> {
-        self.honest.describe_choices(node.honest()?)
-    }
-
-    fn optional_timers(&self, node: &Self::State) -> Vec<Self::Timer> {
-        let timers = node.honest().map(|node| self.honest.optional_timers(node));
-        timers.into_iter().flatten().map(TimerOrForgery::Own).collect()
-    }
-
     fn action(&self, timer: &Self::Timer) -> Option<String> {
         self.honest.action(&Self::timer_in(timer)?)
     }
@@ -268,10 +252,6 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
         Self::timer_in(timer).is_some_and(|timer| self.honest.is_work(&timer))
     }
 
-    fn needs_one_thread(&self) -> bool {
-        self.honest.needs_one_thread()
-    }
-
     fn leaves_out(&self) -> Option<String> {
         self.honest.leaves_out()
     }
@@ -280,17 +260,8 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
         self.honest.assumes()
     }
 
-    fn affordable_states(&self) -> Option<usize> {
-        self.honest.affordable_states()
-    }
-
-    fn scheduled_like(&self, saved: &Self) -> Option<Self> {
-        let honest = self.honest.scheduled_like(&saved.honest)?;
-        Some(WithByzantine { honest, liars: self.liars.clone() })
-    }
-
-    fn learns(&self) -> Option<bool> {
-        self.honest.learns()
+    fn runtime(&self) -> &dyn RuntimeHooks<Self> {
+        self
     }
 
     fn liars(&self) -> Option<&dyn ByzantineNodes<Self>> {
@@ -304,6 +275,23 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
 
     fn rules(&self) -> Option<&dyn Rules<Self>> {
         None
+    }
+}
+
+impl<P: Protocol> Wrapper for WithByzantine<P> {
+    type Inner = P;
+    type Outer = Self;
+
+    fn wrapped(&self) -> &P {
+        &self.honest
+    }
+
+    fn rewrap(&self, honest: P) -> Self {
+        WithByzantine { honest, liars: self.liars.clone() }
+    }
+
+    fn crash(&self, node: &mut ByzantineState<P::State>, out: &mut Outbox<Self>) {
+        self.handle(node, Occurrence::Crash, out);
     }
 }
 

@@ -6,6 +6,7 @@
 //! - `mailbox`, `cluster`: the messages in flight and the global state.
 //! - `step`: the steps of a trace.
 //! - `byzantine`: Byzantine nodes.
+//! - `runtime`: hooks for async services and processes.
 //! - `transitions`: plain transition systems as protocols.
 //! - `adapters`: wrappers for the types of other crates.
 
@@ -17,6 +18,7 @@ pub(crate) mod disk;
 pub(crate) mod mailbox;
 pub(crate) mod node;
 pub(crate) mod raw;
+pub(crate) mod runtime;
 pub(crate) mod shared;
 pub(crate) mod step;
 pub(crate) mod time;
@@ -35,6 +37,7 @@ pub use crate::protocol::choices::{Choice, Choices};
 use crate::protocol::cluster::{ConstraintPredicate, Rules};
 use crate::protocol::disk::{Disk, LostWrites};
 use crate::protocol::node::Node;
+use crate::protocol::runtime::{NoRuntime, RuntimeHooks};
 use crate::protocol::shared::Shared;
 use crate::protocol::time::{Delay, Span};
 use crate::protocol::transitions::Steps;
@@ -294,19 +297,6 @@ pub trait Protocol: Data {
         self.start(out)
     }
 
-    /// Returns whether a crash calls [`on_crash`](Protocol::on_crash).
-    #[doc(hidden)]
-    fn handles_crashes(&self) -> bool {
-        false
-    }
-
-    /// Models what the node's operating system does at a crash, such as closing connections.
-    /// Messages are sent as usual, and timers are cancelled afterwards.
-    #[doc(hidden)]
-    fn on_crash(&self, state: &mut Self::State, out: &mut Outbox<Self>) {
-        let _ = (state, out);
-    }
-
     /// Returns a name for the step in which `timer` fires, such as `fill the big jug`, if timers
     /// stand for actions. Traces then show the action instead of a timeout.
     fn action(&self, timer: &Self::Timer) -> Option<String> {
@@ -318,25 +308,6 @@ pub trait Protocol: Data {
     fn action_at(&self, state: &Self::State, timer: &Self::Timer) -> Option<String> {
         let _ = state;
         self.action(timer)
-    }
-
-    /// Describes the choices of the step that led to `state`, as the words after "choosing". An
-    /// empty text hides them. With `None`, a trace shows their numbers.
-    #[doc(hidden)]
-    fn describe_choices(&self, state: &Self::State) -> Option<String> {
-        let _ = state;
-        None
-    }
-
-    /// Returns the timers that are not set in `state`, but that a real system may fire there. Only
-    /// trace validation tries them: exploration and simulation do not.
-    ///
-    /// Their handler must make a [choice](Outbox::choose). That distinguishes the step, in a trace,
-    /// from the timeout of a timer that is set.
-    #[doc(hidden)]
-    fn optional_timers(&self, state: &Self::State) -> Vec<Self::Timer> {
-        let _ = state;
-        Vec::new()
     }
 
     /// Returns whether `timer` continues work that its node has begun, as opposed to a timeout.
@@ -360,34 +331,10 @@ pub trait Protocol: Data {
         None
     }
 
-    /// Returns the number of states that a search covers in reasonable time, if steps cost much
-    /// more than a function call. It limits searches whose size the user has not chosen.
+    /// Returns the hooks of a protocol that stands for a real program.
     #[doc(hidden)]
-    fn affordable_states(&self) -> Option<usize> {
-        None
-    }
-
-    /// Returns this protocol with the scheduler and the search bounds of `saved`, which give the
-    /// choices in a trace of `saved` their meaning. Returns `None` if the protocol has no
-    /// scheduler.
-    #[doc(hidden)]
-    fn scheduled_like(&self, saved: &Self) -> Option<Self> {
-        let _ = saved;
-        None
-    }
-
-    /// Returns whether the protocol has discovered, since the last call, that it merged distinct
-    /// states. The search then restarts. Returns `None` if it never merges distinct states.
-    #[doc(hidden)]
-    fn learns(&self) -> Option<bool> {
-        None
-    }
-
-    /// Returns whether a search must call all handlers on one thread, because they keep running
-    /// processes there, or depend on the order of the calls.
-    #[doc(hidden)]
-    fn needs_one_thread(&self) -> bool {
-        false
+    fn runtime(&self) -> &dyn RuntimeHooks<Self> {
+        &NoRuntime
     }
 
     /// Returns the protocol as a transition system, if it is one.

@@ -140,8 +140,8 @@ impl<P: Protocol> Node<P> {
                 *clock += 1;
             }),
             Occurrence::Crash => self.with_outbox(me, out, |node, out| {
-                if protocol.handles_crashes() {
-                    in_user_code(|| protocol.on_crash(&mut node.state, out));
+                if protocol.runtime().handles_crashes() {
+                    in_user_code(|| protocol.runtime().on_crash(&mut node.state, out));
                     out.timers.clear();
                 }
                 node.up = false;
@@ -269,7 +269,7 @@ pub(crate) fn dispatch<P: Protocol>(
         Occurrence::Timeout(timer) => protocol.on_timeout(state, timer, out),
         Occurrence::Input(input) => protocol.on_input(state, input, out),
         Occurrence::Restart => *state = protocol.restart(state, out),
-        Occurrence::Crash => protocol.on_crash(state, out),
+        Occurrence::Crash => protocol.runtime().on_crash(state, out),
         Occurrence::Tick | Occurrence::Wiped => {
             unreachable!("no handler of a node that exists is called for these")
         }

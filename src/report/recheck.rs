@@ -174,7 +174,7 @@ pub(crate) fn recheck(
 
 /// Returns the scenario with the scheduler and the search bounds of the file, if those differ.
 fn with_scheduler_of(file: &Counterexample, scenario: &AnyScenario) -> Option<AnyScenario> {
-    let protocol = scenario.protocol.scheduled_like(&file.protocol)?;
+    let protocol = scenario.protocol.runtime().scheduled_like(&file.protocol)?;
     (protocol != scenario.protocol).then(|| Scenario { protocol, ..scenario.clone() })
 }
 
@@ -372,7 +372,7 @@ impl<'a> Rechecker<'a> {
 
     /// Explores a scenario for the file's invariant, up to the limit on states.
     fn explore(&mut self, scenario: &AnyScenario) -> Result<Exploration, String> {
-        let states = self.effort.states.or(scenario.protocol.affordable_states());
+        let states = self.effort.states.or(scenario.protocol.runtime().affordable_states());
         let states = Some(states.unwrap_or(DEFAULT_STATES));
         let only = Some(self.file.invariant.clone());
         let limits = Limits { states, only, threads: self.observer.threads(), ..Limits::default() };

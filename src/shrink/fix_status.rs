@@ -88,7 +88,7 @@ pub(crate) fn may_depend_on_samples(scenario: &AnyScenario, trace: &[AnyStep]) -
     let Some(last) = trace.iter().rposition(deviates) else { return false };
     let mut out = scenario.outbox();
     let mut state = Start::of_trace(scenario, trace).state;
-    let mut samples = scenario.protocol.scheduled_like(&scenario.protocol).is_some();
+    let mut samples = scenario.protocol.runtime().scheduled_like(&scenario.protocol).is_some();
     let starts = initial_step_count(trace);
     for (at, step) in trace[..=last].iter().enumerate() {
         let replays = if at < starts {

@@ -76,7 +76,7 @@ impl<P: Protocol> World<P> {
             Act::Timeout(timer) => {
                 let is_optional = || {
                     !step.choices.is_empty()
-                        && scenario.protocol.optional_timers(&node.state).contains(timer)
+                        && scenario.protocol.runtime().optional_timers(&node.state).contains(timer)
                 };
                 ensure(node.up && (node.has_set(timer) || is_optional()), || {
                     // If the timer's meaning depends on the state, its name alone is not

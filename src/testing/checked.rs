@@ -200,7 +200,7 @@ fn run_simulation(
     let mut observer = TestObserver::with_time_limit(&scenario.name, time);
     let simulated = simulate_with(scenario, &campaign, sampler, &mut observer)
         .map_err(|why| scenario.invalid(&why))?;
-    let states = scenario.protocol.affordable_states().unwrap_or(50_000);
+    let states = scenario.protocol.runtime().affordable_states().unwrap_or(50_000);
     let effort = Some(Effort { states, ..Effort::default() });
     let failure = simulated.failure.as_ref();
     let found = failure.and_then(|failure| from_failure(scenario, failure, effort, &mut observer));

@@ -1,7 +1,7 @@
 //! Checks of protocols that must not pass without having done their work.
 
 use splitbrain::conformance::{Handlers, Log, Suite};
-use splitbrain::engine::{NoObserver, SearchState};
+use splitbrain::engine::{NoObserver, RuntimeHooks, SearchState};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::settings::TimerBound;
 use splitbrain::{
@@ -47,6 +47,12 @@ impl Protocol for Counters {
         summary.field("left", self.to - count);
     }
 
+    fn runtime(&self) -> &dyn RuntimeHooks<Self> {
+        self
+    }
+}
+
+impl RuntimeHooks<Self> for Counters {
     fn describe_choices(&self, count: &u16) -> Option<String> {
         Some(format!("after {count}"))
     }
@@ -168,5 +174,5 @@ fn honest_nodes_keep_their_summaries_and_descriptions_among_byzantine_ones() {
     let log = Log::new("log", r#"{"node":1,"receive":1,"from":0,"state":{"left":2}}"#);
     scenario.check_log(&log.always("receive")).assert_conforms();
     let honest = &SearchState::first(&scenario).world.nodes[1].state;
-    assert_eq!(scenario.protocol.describe_choices(honest).as_deref(), Some("after 0"));
+    assert_eq!(scenario.protocol.runtime().describe_choices(honest).as_deref(), Some("after 0"));
 }

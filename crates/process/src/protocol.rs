@@ -2,7 +2,7 @@
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::{Data, Written};
+use splitbrain::engine::{Data, RuntimeHooks, Written};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, data};
 
@@ -241,19 +241,6 @@ impl<P: Program> Protocol for Process<P> {
         machine
     }
 
-    fn handles_crashes(&self) -> bool {
-        true
-    }
-
-    fn on_crash(&self, machine: &mut Machine, out: &mut Outbox<Self>) {
-        let (crash, text) = match out.lost_power() {
-            true => (Crash::PowerFailure, "a power failure"),
-            false => (Crash::Kill, "a kill"),
-        };
-        out.choices().describe(|| text.to_string());
-        self.handle(machine, out, |it, _| it.crash(crash));
-    }
-
     fn on_message(
         &self,
         machine: &mut Machine,
@@ -305,8 +292,8 @@ impl<P: Program> Protocol for Process<P> {
         Some(action.to_string())
     }
 
-    fn needs_one_thread(&self) -> bool {
-        true
+    fn runtime(&self) -> &dyn RuntimeHooks<Self> {
+        self
     }
 
     fn leaves_out(&self) -> Option<String> {
@@ -326,8 +313,27 @@ impl<P: Program> Protocol for Process<P> {
         let (topics, bytes) = (ASSUMPTIONS.join(". "), self.settings.buffer);
         Some(format!("{topics}; buffers of {bytes} bytes despite `SO_SNDBUF` and `SO_RCVBUF`"))
     }
+}
+
+impl<P: Program> RuntimeHooks<Self> for Process<P> {
+    fn handles_crashes(&self) -> bool {
+        true
+    }
+
+    fn on_crash(&self, machine: &mut Machine, out: &mut Outbox<Self>) {
+        let (crash, text) = match out.lost_power() {
+            true => (Crash::PowerFailure, "a power failure"),
+            false => (Crash::Kill, "a kill"),
+        };
+        out.choices().describe(|| text.to_string());
+        self.handle(machine, out, |it, _| it.crash(crash));
+    }
 
     fn affordable_states(&self) -> Option<usize> {
         Some(DEFAULT_STATE_LIMIT)
+    }
+
+    fn needs_one_thread(&self) -> bool {
+        true
     }
 }

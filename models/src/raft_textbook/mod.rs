@@ -37,6 +37,7 @@ mod scenarios;
 
 use std::collections::BTreeSet;
 
+use splitbrain::engine::RuntimeHooks;
 use splitbrain::{NodeId, Outbox, Protocol, Summary, Units, data};
 
 use crate::parts::segments::Segments;
@@ -232,8 +233,8 @@ impl Protocol for RaftTextbook {
         out.broadcast(Message::RequestVote { term: server.term, last_index, last_term });
     }
 
-    fn optional_timers(&self, server: &Server) -> Vec<Timer> {
-        if server.leads() { vec![Timer::Election] } else { Vec::new() }
+    fn runtime(&self) -> &dyn RuntimeHooks<Self> {
+        self
     }
 
     fn accepts(&self, _: NodeId, server: &Server, _: &Input) -> bool {
@@ -294,6 +295,12 @@ impl Protocol for RaftTextbook {
         summary.field("last_index", last_index);
         summary.field("last_term", last_term);
         summary.field("commit", server.commit);
+    }
+}
+
+impl RuntimeHooks<Self> for RaftTextbook {
+    fn optional_timers(&self, server: &Server) -> Vec<Timer> {
+        if server.leads() { vec![Timer::Election] } else { Vec::new() }
     }
 }
 

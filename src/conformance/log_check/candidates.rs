@@ -58,7 +58,7 @@ impl LogChecker<'_> {
         for from in self.scenario.node_ids() {
             causes.extend(self.unlogged_arrivals(run, (from, me), 0));
         }
-        let optional = self.scenario.protocol.optional_timers(&node.state);
+        let optional = self.scenario.protocol.runtime().optional_timers(&node.state);
         for timer in node.timers.iter().map(|(it, _)| it).chain(&optional) {
             if !(has_lines && self.is_logged_timer(timer)) {
                 causes.push(StepCause::new(Act::Timeout(timer.clone())));
@@ -250,7 +250,7 @@ impl LogChecker<'_> {
             (Some(Verb::Timeout), _) => {
                 let node = &run.cursor(me).node;
                 let set: Vec<&Value> = node.timers.iter().map(|(it, _)| it).collect();
-                let optional = self.scenario.protocol.optional_timers(&node.state);
+                let optional = self.scenario.protocol.runtime().optional_timers(&node.state);
                 let mut matching = set.clone();
                 matching.extend(optional.iter().filter(|_| node.up));
                 matching.retain(|it| {

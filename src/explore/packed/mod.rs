@@ -80,7 +80,7 @@ pub(super) fn explore(
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
     // This call also resets the record of what the protocol has learned.
-    if scenario.protocol.learns().is_none() {
+    if scenario.protocol.runtime().learns().is_none() {
         return explore_once(scenario, limits, observer);
     }
     loop {
@@ -91,7 +91,7 @@ pub(super) fn explore(
         }
         // Nothing can be learned from nondeterministic handlers.
         let is_impure = explored.found.iter().any(|found| found.invariant == DETERMINISTIC);
-        if is_impure || scenario.protocol.learns() != Some(true) {
+        if is_impure || scenario.protocol.runtime().learns() != Some(true) {
             return Ok(explored);
         }
     }

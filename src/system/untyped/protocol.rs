@@ -9,6 +9,7 @@ use std::sync::Arc;
 use crate::protocol::byzantine::ByzantineNodes;
 use crate::protocol::cluster::Rules;
 use crate::protocol::node::{Node, Occurrence};
+use crate::protocol::runtime::RuntimeHooks;
 use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
 use crate::protocol::{ClientId, Embeds, NodeId, Outbox, Protocol, Summary, Terms};
@@ -25,7 +26,9 @@ use crate::system::untyped::numbered_cluster::ClusterFactory;
 pub struct AnyProtocol(pub(super) Arc<dyn ErasedProtocol>);
 
 /// The object-safe interface to a protocol and to the functions of its scenario.
-pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
+pub(crate) trait ErasedProtocol:
+    Rules<AnyProtocol> + RuntimeHooks<AnyProtocol> + Debug + Send + Sync
+{
     /// Returns the protocol's configuration.
     fn protocol(&self) -> &dyn Any;
     fn dyn_cmp(&self, other: &AnyProtocol) -> Ordering;
@@ -50,16 +53,9 @@ pub(crate) trait ErasedProtocol: Rules<AnyProtocol> + Debug + Send + Sync {
     fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)>;
     fn action(&self, timer: &Value) -> Option<String>;
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String>;
-    fn describe_choices(&self, node: &AnyState) -> Option<String>;
-    fn optional_timers(&self, node: &AnyState) -> Vec<Value>;
     fn is_work(&self, timer: &Value) -> bool;
-    fn learns(&self) -> Option<bool>;
-    fn needs_one_thread(&self) -> bool;
     fn leaves_out(&self) -> Option<String>;
     fn assumes(&self) -> Option<String>;
-    fn handles_crashes(&self) -> bool;
-    fn affordable_states(&self) -> Option<usize>;
-    fn scheduled_like(&self, saved: &AnyProtocol) -> Option<AnyProtocol>;
     fn as_transitions(&self) -> Option<&dyn Steps<AnyProtocol>>;
     fn byzantine_nodes(&self) -> Option<&dyn ByzantineNodes<AnyProtocol>>;
 
@@ -141,14 +137,6 @@ impl Protocol for AnyProtocol {
         self.0.handle(node, Occurrence::Input(input), out);
     }
 
-    fn handles_crashes(&self) -> bool {
-        self.0.handles_crashes()
-    }
-
-    fn on_crash(&self, node: &mut AnyState, out: &mut Outbox<Self>) {
-        self.0.handle(node, Occurrence::Crash, out);
-    }
-
     fn accepts(&self, me: NodeId, node: &AnyState, input: &Value) -> bool {
         self.0.accepts(me, node, input)
     }
@@ -181,24 +169,12 @@ impl Protocol for AnyProtocol {
         self.0.action_at(node, timer)
     }
 
-    fn describe_choices(&self, node: &AnyState) -> Option<String> {
-        self.0.describe_choices(node)
-    }
-
-    fn optional_timers(&self, node: &AnyState) -> Vec<Value> {
-        self.0.optional_timers(node)
-    }
-
     fn is_work(&self, timer: &Value) -> bool {
         self.0.is_work(timer)
     }
 
-    fn learns(&self) -> Option<bool> {
-        self.0.learns()
-    }
-
-    fn needs_one_thread(&self) -> bool {
-        self.0.needs_one_thread()
+    fn runtime(&self) -> &dyn RuntimeHooks<Self> {
+        &*self.0
     }
 
     fn leaves_out(&self) -> Option<String> {
@@ -207,14 +183,6 @@ impl Protocol for AnyProtocol {
 
     fn assumes(&self) -> Option<String> {
         self.0.assumes()
-    }
-
-    fn affordable_states(&self) -> Option<usize> {
-        self.0.affordable_states()
-    }
-
-    fn scheduled_like(&self, saved: &Self) -> Option<Self> {
-        self.0.scheduled_like(saved)
     }
 
     fn as_transitions(&self) -> Option<&dyn Steps<Self>> {

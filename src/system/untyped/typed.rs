@@ -10,6 +10,7 @@ use crate::protocol::byzantine::ByzantineNodes;
 use crate::protocol::cluster::{InFlightRef, Rules, World};
 use crate::protocol::mailbox::Mailbox;
 use crate::protocol::node::{Node, Occurrence};
+use crate::protocol::runtime::Wrapper;
 use crate::protocol::shared::Shared;
 use crate::protocol::transitions::Steps;
 use crate::protocol::transitions::state_expander::StateExpander;
@@ -194,25 +195,8 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.scenario.protocol.action_at(state, timer.as_typed())
     }
 
-    fn describe_choices(&self, node: &AnyState) -> Option<String> {
-        self.scenario.protocol.describe_choices(&node.as_typed::<P>().state)
-    }
-
-    fn optional_timers(&self, node: &AnyState) -> Vec<Value> {
-        let timers = self.scenario.protocol.optional_timers(&node.as_typed::<P>().state);
-        map_vec(&timers, |timer| Value::of(timer.clone()))
-    }
-
     fn is_work(&self, timer: &Value) -> bool {
         self.scenario.protocol.is_work(timer.as_typed())
-    }
-
-    fn learns(&self) -> Option<bool> {
-        self.scenario.protocol.learns()
-    }
-
-    fn needs_one_thread(&self) -> bool {
-        self.scenario.protocol.needs_one_thread()
     }
 
     fn leaves_out(&self) -> Option<String> {
@@ -221,19 +205,6 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
 
     fn assumes(&self) -> Option<String> {
         self.scenario.protocol.assumes()
-    }
-
-    fn handles_crashes(&self) -> bool {
-        self.scenario.protocol.handles_crashes()
-    }
-
-    fn affordable_states(&self) -> Option<usize> {
-        self.scenario.protocol.affordable_states()
-    }
-
-    fn scheduled_like(&self, saved: &AnyProtocol) -> Option<AnyProtocol> {
-        let protocol = self.scenario.protocol.scheduled_like(Embeds::<P>::inner(saved))?;
-        Some(self.with(protocol))
     }
 
     fn as_transitions(&self) -> Option<&dyn Steps<AnyProtocol>> {
@@ -267,14 +238,26 @@ impl<P: Protocol> Typed<P> {
         out.embed_with(out.cluster(), constrained, |out, event| out.emit(Value::of(event)))
     }
 
-    /// Returns a copy that wraps another configuration of the protocol.
-    fn with(&self, protocol: P) -> AnyProtocol {
+    fn transitions(&self) -> &dyn Steps<P> {
+        self.scenario.protocol.as_transitions().expect("only transition systems are asked")
+    }
+}
+
+impl<P: Protocol> Wrapper for Typed<P> {
+    type Inner = P;
+    type Outer = AnyProtocol;
+
+    fn wrapped(&self) -> &P {
+        &self.scenario.protocol
+    }
+
+    fn rewrap(&self, protocol: P) -> AnyProtocol {
         let scenario = (self.with_protocol)(&self.scenario, protocol);
         AnyProtocol(Arc::new(Typed { scenario, codec: self.codec.clone(), ..*self }))
     }
 
-    fn transitions(&self) -> &dyn Steps<P> {
-        self.scenario.protocol.as_transitions().expect("only transition systems are asked")
+    fn crash(&self, node: &mut AnyState, out: &mut AnyOutbox) {
+        self.handle(node, Occurrence::Crash, out);
     }
 }
 
@@ -309,7 +292,7 @@ impl<P: Protocol> ByzantineNodes<AnyProtocol> for Typed<P> {
 
 impl<P: Protocol> Rules<AnyProtocol> for Typed<P> {
     fn configured(&self, like: &AnyProtocol) -> AnyProtocol {
-        self.with(Embeds::<P>::inner(like).clone())
+        self.rewrap(Embeds::<P>::inner(like).clone())
     }
 
     fn is_held_back(&self, assumption: usize, timer: &Value) -> bool {

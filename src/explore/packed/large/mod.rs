@@ -52,7 +52,10 @@ pub(crate) fn explore(
         (limits.plain, "the reference search (--reference) keeps whole states"),
         (limits.fingerprint.is_some(), "--fingerprint keeps only fingerprints"),
         (transition_search::supports(scenario, limits), "a transition system keeps whole states"),
-        (scenario.protocol.learns().is_some(), "this protocol learns which states it can merge"),
+        (
+            scenario.protocol.runtime().learns().is_some(),
+            "this protocol learns which states it can merge",
+        ),
     ];
     if let Some((_, reason)) = obstacles.iter().find(|(applies, _)| *applies) {
         return Err(unsupported_error(reason));

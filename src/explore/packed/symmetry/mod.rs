@@ -210,7 +210,7 @@ fn symmetry_obstacle(scenario: &AnyScenario, limits: &Limits) -> Option<&'static
             has_guards && scenario.has_invariant(InvariantKind::Recovers),
             "a recovery invariant is combined with conditional inputs or timing assumptions",
         ),
-        (scenario.protocol.learns().is_some(), "the protocol merges states"),
+        (scenario.protocol.runtime().learns().is_some(), "the protocol merges states"),
         (scenario.maps_states(), "a refinement mapping must see every step"),
         (limits.coverage, "coverage is reported for each node"),
         (limits.fingerprint.is_some(), "only fingerprints are kept"),

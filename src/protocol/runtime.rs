@@ -1,0 +1,110 @@
+//! The hooks for protocols that stand for real programs, such as async services and processes.
+
+use crate::lists::map_vec;
+use crate::protocol::{Embeds, Outbox, Protocol};
+
+/// What the engines need to know about the runtime of a protocol; see [`Protocol::runtime`].
+pub trait RuntimeHooks<P: Protocol> {
+    /// Returns whether a crash calls [`on_crash`](Self::on_crash).
+    fn handles_crashes(&self) -> bool {
+        false
+    }
+
+    /// Models what the node's operating system does at a crash, such as closing connections.
+    /// Messages are sent as usual, and timers are cancelled afterwards.
+    fn on_crash(&self, _state: &mut P::State, _out: &mut Outbox<P>) {}
+
+    /// Describes the choices of the step that led to `state`, as the words after "choosing". An
+    /// empty text hides them. With `None`, a trace shows their numbers.
+    fn describe_choices(&self, _state: &P::State) -> Option<String> {
+        None
+    }
+
+    /// Returns the timers that are not set in `state`, but that a real system may fire there. Only
+    /// trace validation tries them: exploration and simulation do not.
+    ///
+    /// Their handler must make a [choice](Outbox::choose). That distinguishes the step, in a trace,
+    /// from the timeout of a timer that is set.
+    fn optional_timers(&self, _state: &P::State) -> Vec<P::Timer> {
+        Vec::new()
+    }
+
+    /// Returns the number of states that a search covers in reasonable time, if steps cost much
+    /// more than a function call. It limits searches whose size the user has not chosen.
+    fn affordable_states(&self) -> Option<usize> {
+        None
+    }
+
+    /// Returns this protocol with the scheduler and the search bounds of `saved`, which give the
+    /// choices in a trace of `saved` their meaning. Returns `None` if the protocol has no
+    /// scheduler.
+    fn scheduled_like(&self, _saved: &P) -> Option<P> {
+        None
+    }
+
+    /// Returns whether the protocol has discovered, since the last call, that it merged distinct
+    /// states. The search then restarts. Returns `None` if it never merges distinct states.
+    fn learns(&self) -> Option<bool> {
+        None
+    }
+
+    /// Returns whether a search must call all handlers on one thread, because they keep running
+    /// processes there, or depend on the order of the calls.
+    fn needs_one_thread(&self) -> bool {
+        false
+    }
+}
+
+/// The hooks of a plain state machine.
+pub(super) struct NoRuntime;
+
+impl<P: Protocol> RuntimeHooks<P> for NoRuntime {}
+
+/// Runs the protocol `Inner` as the protocol `Outer`, and inherits all of its [`RuntimeHooks`].
+pub trait Wrapper {
+    type Inner: Protocol;
+    type Outer: Embeds<Self::Inner>;
+
+    fn wrapped(&self) -> &Self::Inner;
+    /// Returns the outer protocol for another configuration of the inner one.
+    fn rewrap(&self, inner: Self::Inner) -> Self::Outer;
+    /// Passes a crash to the inner node.
+    fn crash(&self, state: &mut <Self::Outer as Protocol>::State, out: &mut Outbox<Self::Outer>);
+}
+
+#[warn(clippy::missing_trait_methods, reason = "a wrapper must forward every method")]
+impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
+    fn handles_crashes(&self) -> bool {
+        self.wrapped().runtime().handles_crashes()
+    }
+
+    fn on_crash(&self, state: &mut P::State, out: &mut Outbox<P>) {
+        self.crash(state, out);
+    }
+
+    fn describe_choices(&self, state: &P::State) -> Option<String> {
+        self.wrapped().runtime().describe_choices(P::state_in(state)?)
+    }
+
+    fn optional_timers(&self, state: &P::State) -> Vec<P::Timer> {
+        let Some(state) = P::state_in(state) else { return Vec::new() };
+        let timers = self.wrapped().runtime().optional_timers(state);
+        map_vec(&timers, |timer| P::timer_of(timer.clone()))
+    }
+
+    fn affordable_states(&self) -> Option<usize> {
+        self.wrapped().runtime().affordable_states()
+    }
+
+    fn scheduled_like(&self, saved: &P) -> Option<P> {
+        Some(self.rewrap(self.wrapped().runtime().scheduled_like(saved.inner())?))
+    }
+
+    fn learns(&self) -> Option<bool> {
+        self.wrapped().runtime().learns()
+    }
+
+    fn needs_one_thread(&self) -> bool {
+        self.wrapped().runtime().needs_one_thread()
+    }
+}
