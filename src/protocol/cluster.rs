@@ -54,9 +54,9 @@ impl<P: Protocol> ConstraintPredicate<P> {
     }
 }
 
-/// Evaluates the functions of a typed scenario for its type-erased counterpart. A scenario stores
-/// function pointers, which cannot be wrapped in closures. Assumptions and waypoints are identified
-/// by index.
+/// Evaluates the timing assumptions, the input guard and the waypoints of a scenario. They are
+/// function pointers, so type erasure cannot wrap them. Assumptions and waypoints are identified by
+/// index.
 #[doc(hidden)]
 pub trait Rules<P: Protocol> {
     /// Returns this protocol with the configuration of `like`.
@@ -66,15 +66,11 @@ pub trait Rules<P: Protocol> {
     /// Whether a timing assumption makes the timers of node `me` wait for `flight`.
     fn awaits(&self, assumption: usize, me: NodeId, flight: &InFlightRef<'_, P>) -> bool;
     /// Returns the node that `input` is about, if the input guard reads a single node.
-    fn about(&self, input: &P::Input) -> Option<NodeId>;
+    fn input_subject(&self, input: &P::Input) -> Option<NodeId>;
     /// Whether the guard allows `input`, given the node that it is about.
-    fn offers_about(&self, input: &P::Input, node: &Node<P>) -> bool;
+    fn guard_allows_about(&self, input: &P::Input, node: &Node<P>) -> bool;
     /// Whether the guard allows sending `input` to node `me`.
-    fn offers(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool;
-    /// Whether `node` satisfies the per-node constraint.
-    fn includes_node(&self, me: NodeId, node: &Node<P>) -> bool;
-    /// Whether `world` satisfies the state constraint.
-    fn includes(&self, world: &World<P>) -> bool;
+    fn guard_allows(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool;
     /// Whether `nodes` have reached the waypoint.
     fn is_at(&self, waypoint: usize, nodes: &Nodes<P>) -> bool;
 }

@@ -291,8 +291,9 @@ impl<'a> InternedParts<'a> {
             for (to, input) in &script.inputs {
                 let subject =
                     scenario.input_subject(input).and_then(|node| world.nodes.get(node.index()));
-                if subject.is_some_and(|node| !node.up && scenario.guard_allows_about(input, node))
-                {
+                if subject.is_some_and(|node| {
+                    !node.up && scenario.rules().guard_allows_about(input, node)
+                }) {
                     let report = |_| InFlightPayload::Report {
                         client: ClientId(client),
                         input: input.clone(),
@@ -485,8 +486,10 @@ impl<'a> InternedParts<'a> {
             InFlightPayload::Message { .. } => true,
             InFlightPayload::Report { input, .. } => {
                 let subject = self.scenario.input_subject(input).expect("a report is about a node");
-                let is_true =
-                    self.scenario.guard_allows_about(input, self.node(key, subject.index()));
+                let is_true = self
+                    .scenario
+                    .rules()
+                    .guard_allows_about(input, self.node(key, subject.index()));
                 if is_true && !node.accepts(protocol, *to, input) {
                     // The report stays pending.
                     return None;
@@ -535,13 +538,14 @@ impl<'a> InternedParts<'a> {
     /// Whether a timing assumption makes a timer wait for a message that is deferred.
     fn is_held_back(&self, key: &[u32], index: usize, timer: &Value) -> bool {
         let scenario = self.scenario;
-        let mut rules = (0..scenario.patience.len()).filter(|&it| scenario.is_held_back(it, timer));
+        let mut rules =
+            (0..scenario.patience.len()).filter(|&it| scenario.rules().is_held_back(it, timer));
         rules.any(|rule| {
             self.in_flight(key).iter().any(|&message_id| {
                 match &self.messages[message_id as usize] {
                     InFlight { to, payload: InFlightPayload::Message { from, message } } => {
                         let flight = InFlightRef::<AnyProtocol> { from: *from, to: *to, message };
-                        scenario.awaits(rule, NodeId::at(index), &flight)
+                        scenario.rules().awaits(rule, NodeId::at(index), &flight)
                     }
                     InFlight { payload: InFlightPayload::Report { .. }, .. } => false,
                 }

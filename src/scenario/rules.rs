@@ -4,7 +4,7 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 pub use crate::protocol::cluster::ConstraintPredicate;
-use crate::protocol::cluster::{InFlightRef, Nodes, World};
+use crate::protocol::cluster::{InFlightRef, Nodes, Rules, World};
 use crate::protocol::node::Node;
 use crate::protocol::time::{Span, Units};
 use crate::protocol::{NodeId, Protocol};
@@ -167,74 +167,68 @@ pub struct Waypoint<P: Protocol> {
     pub reached: fn(&P, &Nodes<P>) -> bool,
 }
 
-/// Evaluates the scenario's functions, directly or, in a type-erased scenario, through `Rules`.
-impl<P: Protocol> Scenario<P> {
-    /// Returns the scenario with the protocol configuration of `like`.
-    pub(crate) fn configured(mut self, like: &P) -> Self {
-        self.protocol = match self.protocol.rules() {
-            Some(rules) => rules.configured(like),
-            None => like.clone(),
+impl<P: Protocol> Rules<P> for Scenario<P> {
+    fn configured(&self, like: &P) -> P {
+        like.clone()
+    }
+
+    fn is_held_back(&self, assumption: usize, timer: &P::Timer) -> bool {
+        let is_timeout = self.forgery_in(timer).is_none() && !self.protocol.is_work(timer);
+        is_timeout && (self.patience[assumption].of)(timer)
+    }
+
+    fn awaits(&self, assumption: usize, me: NodeId, flight: &InFlightRef<'_, P>) -> bool {
+        (self.patience[assumption].awaits)(me, flight)
+    }
+
+    fn input_subject(&self, input: &P::Input) -> Option<NodeId> {
+        let Some(InputGuard::About(subject, _)) = self.offered else { return None };
+        Some(subject(input))
+    }
+
+    fn guard_allows_about(&self, input: &P::Input, node: &Node<P>) -> bool {
+        let Some(InputGuard::About(_, guard)) = self.offered else {
+            unreachable!("the input guard is not about one node")
         };
-        self
+        guard(input, node)
     }
 
-    /// Whether a timing assumption applies to `timer`.
-    pub(crate) fn is_held_back(&self, assumption: usize, timer: &P::Timer) -> bool {
-        match self.protocol.rules() {
-            Some(rules) => rules.is_held_back(assumption, timer),
-            None => {
-                let is_timeout = self.forgery_in(timer).is_none() && !self.protocol.is_work(timer);
-                is_timeout && (self.patience[assumption].of)(timer)
+    fn guard_allows(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool {
+        match self.offered {
+            None => true,
+            Some(InputGuard::About(subject, guard)) => {
+                world.nodes.get(subject(input).index()).is_some_and(|node| guard(input, node))
             }
+            Some(InputGuard::Nodes(guard)) => guard(&world.nodes, me, input),
+            Some(InputGuard::World(guard)) => guard(world, me, input),
         }
     }
 
-    /// Whether a timing assumption makes the timers of node `me` wait for `flight`.
-    pub(crate) fn awaits(
-        &self,
-        assumption: usize,
-        me: NodeId,
-        flight: &InFlightRef<'_, P>,
-    ) -> bool {
-        match self.protocol.rules() {
-            Some(rules) => rules.awaits(assumption, me, flight),
-            None => (self.patience[assumption].awaits)(me, flight),
-        }
+    fn is_at(&self, waypoint: usize, nodes: &Nodes<P>) -> bool {
+        (self.waypoints[waypoint].reached)(&self.protocol, nodes)
+    }
+}
+
+impl<P: Protocol> Scenario<P> {
+    /// Returns the rules. A type-erased scenario uses those of its typed original.
+    #[inline]
+    pub(crate) fn rules(&self) -> &dyn Rules<P> {
+        self.protocol.rules().unwrap_or(self)
     }
 
-    /// Returns the node that `input` is about, if the input guard reads a single node.
+    /// Returns the scenario with the protocol configuration of `like`.
+    pub(crate) fn configured(self, like: &P) -> Self {
+        Scenario { protocol: self.rules().configured(like), ..self }
+    }
+
+    /// Like [`Rules::input_subject`], unless an engine has removed the guard.
     pub(crate) fn input_subject(&self, input: &P::Input) -> Option<NodeId> {
-        match (&self.offered, self.protocol.rules()) {
-            (Some(InputGuard::About(..)), Some(rules)) => rules.about(input),
-            (Some(InputGuard::About(subject, _)), None) => Some(subject(input)),
-            (Some(InputGuard::Nodes(_) | InputGuard::World(_)) | None, _) => None,
-        }
+        self.offered.as_ref().and_then(|_| self.rules().input_subject(input))
     }
 
-    /// Whether the guard allows `input`, given the node that it is about.
-    pub(crate) fn guard_allows_about(&self, input: &P::Input, node: &Node<P>) -> bool {
-        match (self.protocol.rules(), &self.offered) {
-            (Some(rules), _) => rules.offers_about(input, node),
-            (None, Some(InputGuard::About(_, guard))) => guard(input, node),
-            (None, Some(InputGuard::Nodes(_) | InputGuard::World(_)) | None) => {
-                unreachable!("the input guard is not about one node")
-            }
-        }
-    }
-
-    /// Whether the guard allows sending `input` to node `me`.
+    /// Like [`Rules::guard_allows`], unless an engine has removed the guard.
     pub(crate) fn guard_allows(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool {
-        match (&self.offered, self.protocol.rules()) {
-            (None, _) => true,
-            (Some(InputGuard::About(..)), _) => {
-                let about =
-                    self.input_subject(input).and_then(|node| world.nodes.get(node.index()));
-                about.is_some_and(|node| self.guard_allows_about(input, node))
-            }
-            (Some(_), Some(rules)) => rules.offers(world, me, input),
-            (Some(InputGuard::Nodes(guard)), None) => guard(&world.nodes, me, input),
-            (Some(InputGuard::World(guard)), None) => guard(world, me, input),
-        }
+        self.offered.is_none() || self.rules().guard_allows(world, me, input)
     }
 
     /// Returns the predicate of the state constraint, if there is one.
@@ -244,33 +238,15 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether `node` satisfies the per-node constraint, if there is one.
     pub(crate) fn includes_node(&self, me: NodeId, node: &Node<P>) -> bool {
-        match (self.boundary.as_ref().map(|constraint| &constraint.within), self.protocol.rules()) {
-            (Some(ConstraintPredicate::Nodes(_)), Some(rules)) => rules.includes_node(me, node),
-            (Some(ConstraintPredicate::Nodes(predicate)), None) => {
-                predicate(&self.protocol, me, node)
-            }
-            (Some(ConstraintPredicate::World(_)) | None, _) => true,
+        match self.constraint_predicate() {
+            Some(ConstraintPredicate::Nodes(predicate)) => predicate(&self.protocol, me, node),
+            Some(ConstraintPredicate::World(_)) | None => true,
         }
     }
 
     /// Whether `world` satisfies the state constraint.
     pub(crate) fn includes(&self, world: &World<P>) -> bool {
-        match (self.boundary.as_ref().map(|constraint| &constraint.within), self.protocol.rules()) {
-            (Some(ConstraintPredicate::World(_)), Some(rules)) => rules.includes(world),
-            (Some(ConstraintPredicate::World(predicate)), None) => predicate(&self.protocol, world),
-            (None, _) => true,
-            (Some(ConstraintPredicate::Nodes(_)), _) => {
-                self.node_ids().zip(&world.nodes).all(|(me, node)| self.includes_node(me, node))
-            }
-        }
-    }
-
-    /// Whether `nodes` have reached the waypoint with this index.
-    pub(crate) fn is_at(&self, waypoint: usize, nodes: &Nodes<P>) -> bool {
-        match self.protocol.rules() {
-            Some(rules) => rules.is_at(waypoint, nodes),
-            None => (self.waypoints[waypoint].reached)(&self.protocol, nodes),
-        }
+        self.boundary.as_ref().is_none_or(|constraint| constraint.includes(&self.protocol, world))
     }
 }
 

@@ -365,6 +365,22 @@ impl<P: Protocol> Scenario<P> {
         self.storm.named || self.storm.kinds != FaultKinds::ALL
     }
 
+    /// Returns the requests that a simulated client may send as its request `number`.
+    pub(crate) fn requests(&self, client: ClientId, number: u32) -> Vec<(To, P::Input)> {
+        let mut requests = Vec::new();
+        if let Some(Operations { names, keys, request }) = self.storm.operations {
+            for key in 0..keys {
+                for operation in names {
+                    let sampled = SampledOperation { client, number, operation, key };
+                    requests.extend(request(&self.protocol, &sampled));
+                }
+            }
+        } else if let Some(request) = self.storm.request {
+            requests.extend(request(&self.protocol, client, number));
+        }
+        requests
+    }
+
     /// Whether simulated clients repeat their scripts.
     pub(crate) fn repeats(&self) -> bool {
         let config = &self.storm;

@@ -31,14 +31,13 @@ impl Targets {
                 missing.push((*client, input));
             }
         }
-        if missing.is_empty() || scenario.storm.request.is_none() {
-            return Targets(known);
-        }
-        let clusters = scenario.protocol.clusters(scenario);
+        let Some(request) = scenario.storm.request else { return Targets(known) };
         for inputs in distinct(missing).chunk_by(|one, other| one.0 == other.0) {
             let (client, mut left) = (inputs[0].0, inputs.len());
             let numbers = 0..(trace.len() + MARGIN) as u32;
-            for (to, input) in numbers.map_while(|number| clusters.request(client, number)) {
+            for (to, input) in
+                numbers.map_while(|number| request(&scenario.protocol, client, number))
+            {
                 if inputs.binary_search(&(client, &input)).is_ok()
                     && let Entry::Vacant(entry) = known.entry((client, input))
                 {

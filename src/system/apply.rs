@@ -128,7 +128,8 @@ impl<P: Protocol> World<P> {
         me: NodeId,
         timer: &P::Timer,
     ) -> Option<&'static str> {
-        let rules = (0..scenario.patience.len()).filter(|&rule| scenario.is_held_back(rule, timer));
+        let rules =
+            (0..scenario.patience.len()).filter(|&rule| scenario.rules().is_held_back(rule, timer));
         rules
             .into_iter()
             .find(|&rule| {
@@ -137,7 +138,7 @@ impl<P: Protocol> World<P> {
                         let to = NodeId::at(to);
                         let flight =
                             InFlightRef { from: envelope.from, to, message: &envelope.message };
-                        scenario.awaits(rule, me, &flight)
+                        scenario.rules().awaits(rule, me, &flight)
                     })
                 })
             })

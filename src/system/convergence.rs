@@ -193,9 +193,9 @@ impl<'a> Continuation<'a> {
         for (to, input) in self.scenario.lanes.iter().flat_map(|script| &script.inputs) {
             let subject =
                 self.scenario.input_subject(input).and_then(|node| self.nodes.get(node.index()));
-            if !subject
-                .is_some_and(|node| !node.up && self.scenario.guard_allows_about(input, node))
-            {
+            if !subject.is_some_and(|node| {
+                !node.up && self.scenario.rules().guard_allows_about(input, node)
+            }) {
                 continue;
             }
             for me in (0..self.nodes.len()).map(NodeId::at).filter(|me| to.admits(*me)) {

@@ -341,7 +341,7 @@ impl LogChecker<'_> {
         let scripts = scenario.lanes.iter().filter(|script| script.inputs.len() > 1);
         let clients = (0..scenario.storm.clients).map(ClientId);
         let simulated = clients.flat_map(|client| {
-            (0..requests).flat_map(move |number| scenario.protocol.requests(client, number))
+            (0..requests).flat_map(move |number| scenario.requests(client, number))
         });
         let mut inputs = scripts.flat_map(|script| script.inputs.clone()).chain(simulated);
         inputs.any(|(_, input)| !(all_log && self.view(Verb::Input, &input).logged))
@@ -376,7 +376,7 @@ impl LogChecker<'_> {
                     true => number as usize % script.len(),
                     false => number as usize,
                 };
-                let mut requests = scenario.protocol.requests(ClientId(client as u8), number);
+                let mut requests = scenario.requests(ClientId(client as u8), number);
                 requests.extend(script.get(index).cloned());
                 let admitted = requests.into_iter().filter(|(to, _)| to.admits(me));
                 inputs.extend(admitted.map(|(_, input)| ClientInput {

@@ -244,7 +244,7 @@ impl<'a> LateWalk<'a> {
         for client in (0..clients).map(ClientId) {
             let number = self.request_counts.get(&client).copied().unwrap_or(0);
             let requests = match self.is_simulated {
-                true => scenario.protocol.requests(client, number),
+                true => scenario.requests(client, number),
                 false => Vec::from_iter(
                     scenario.lanes[usize::from(client.0)].inputs.get(number as usize).cloned(),
                 ),

@@ -325,7 +325,7 @@ impl Values<'_> {
     /// Returns whether the state with these ids is at a waypoint.
     pub(super) fn is_at(&self, waypoint: usize, ids: &[u32]) -> bool {
         let state = self.unpack(ids, false);
-        state.panicked.is_none() && self.scenario.is_at(waypoint, &state.world.nodes)
+        state.panicked.is_none() && self.scenario.rules().is_at(waypoint, &state.world.nodes)
     }
 
     /// Returns the violation for a nondeterministic handler.

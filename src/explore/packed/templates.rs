@@ -388,8 +388,8 @@ impl Values<'_> {
         for (_, to, input) in &self.inputs {
             // An input that has just become available was not explored earlier.
             if subject(input).index() == node_index
-                && self.scenario.guard_allows_about(input, after)
-                && !self.scenario.guard_allows_about(input, before)
+                && self.scenario.rules().guard_allows_about(input, after)
+                && !self.scenario.rules().guard_allows_about(input, before)
             {
                 let to = self.scenario.node_ids().filter(|node| to.admits(*node));
                 wakes |= to
@@ -429,7 +429,7 @@ impl Values<'_> {
     pub(super) fn timer_guard(&mut self, tables: &mut Tables, me: NodeId, timer: &Value) -> u32 {
         let mut guard = vec![0; tables.timer_words];
         for rule in 0..self.scenario.patience.len() {
-            if self.scenario.is_held_back(rule, timer) {
+            if self.scenario.rules().is_held_back(rule, timer) {
                 let (word, bit) = timer_bit(rule, me, self.scenario.nodes);
                 guard[word] |= bit;
             }

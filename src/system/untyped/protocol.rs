@@ -15,8 +15,9 @@ use crate::protocol::transitions::Steps;
 use crate::protocol::{ClientId, Embeds, NodeId, Outbox, Protocol, Summary, Terms};
 use crate::scenario::To;
 use crate::scenario::function_id::FunctionId;
+use crate::scenario::simulation::SampledOperation;
 use crate::system::untyped::{
-    AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, Files, Value, typed,
+    AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyWorld, Files, Value, typed,
 };
 
 use crate::system::untyped::numbered_cluster::ClusterFactory;
@@ -49,8 +50,10 @@ pub(crate) trait ErasedProtocol:
     fn terms_in_state(&self, node: &mut AnyState, terms: &mut Terms<'_>);
     fn terms_in_message(&self, message: &mut Value, terms: &mut Terms<'_>);
     fn summarize(&self, node: &AnyState, summary: &mut Summary);
-    /// Returns the requests that a simulated client may send as its request `number`.
-    fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)>;
+    fn includes_node(&self, me: NodeId, node: &AnyNode) -> bool;
+    fn includes(&self, world: &AnyWorld) -> bool;
+    fn request(&self, client: ClientId, number: u32) -> Option<(To, Value)>;
+    fn operation(&self, sampled: &SampledOperation) -> Option<(To, Value)>;
     fn action(&self, timer: &Value) -> Option<String>;
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String>;
     fn is_work(&self, timer: &Value) -> bool;
@@ -86,11 +89,6 @@ impl AnyProtocol {
     /// copy.
     pub(crate) fn update(&self, node: &mut AnyNode) {
         self.0.update(node);
-    }
-
-    /// Returns the requests that a simulated client may send as its request `number`.
-    pub(crate) fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)> {
-        self.0.requests(client, number)
     }
 
     /// Returns whether its values can be saved in files.

@@ -10,7 +10,7 @@ use crate::protocol::cluster::{Nodes, World};
 use crate::protocol::node::Node;
 use crate::protocol::shared::Shared;
 use crate::protocol::step::Step;
-use crate::protocol::{Data, Protocol, Saved};
+use crate::protocol::{Data, NodeId, Protocol, Saved};
 use crate::scenario::invariant::{NodesFn, lift_check};
 use crate::scenario::simulation::{Answered, ClientRequest, Count, Operations, SimulationConfig};
 use crate::scenario::{
@@ -33,7 +33,7 @@ impl<P: Protocol> Scenario<P> {
 }
 
 impl<P: Saved> Scenario<P> {
-    /// Like [`system`](Self::system), but the result can also read and write its values.
+    /// Like [`erased`](Self::erased), but the result can also read and write its values.
     pub(crate) fn erased_saved(&self) -> Cow<'_, AnyScenario> {
         let scenario: &dyn Any = self;
         match scenario.downcast_ref() {
@@ -48,11 +48,18 @@ impl<P: Saved> Scenario<P> {
     }
 }
 
-/// The body of a placeholder function. The real one is called through `Rules`.
-macro_rules! via_rules {
-    () => {
-        unreachable!("the typed function is called through `Rules`")
-    };
+/// The body of a function pointer whose arguments do not identify its typed original. Searches call
+/// the original through [`Scenario::rules`], and simulations through their typed cluster.
+fn via_rules() -> ! {
+    unreachable!("only the typed function is called")
+}
+
+fn includes(protocol: &AnyProtocol, world: &AnyWorld) -> bool {
+    protocol.0.includes(world)
+}
+
+fn includes_node(protocol: &AnyProtocol, me: NodeId, node: &AnyNode) -> bool {
+    protocol.0.includes_node(me, node)
 }
 
 /// Erases the types of a scenario. This may be compiled without optimisation, so everything that the
@@ -86,17 +93,17 @@ fn untyped<P: Protocol>(
         timers: map_vec(&scenario.timers, adapter.timer_rule),
         patience: map_vec(&scenario.patience, |assumption| TimingAssumption {
             sentence: assumption.sentence,
-            of: |_| via_rules!(),
-            awaits: |_, _| via_rules!(),
+            of: |_| via_rules(),
+            awaits: |_, _| via_rules(),
         }),
         lanes: map_vec(&scenario.lanes, |script| ClientScript {
             inputs: map_vec(&script.inputs, |(to, it)| (*to, input(it))),
         }),
         asked_once: scenario.asked_once,
         offered: scenario.offered.as_ref().map(|offered| match offered {
-            InputGuard::Nodes(_) => InputGuard::Nodes(|_, _, _| via_rules!()),
-            InputGuard::About(..) => InputGuard::About(|_| via_rules!(), |_, _| via_rules!()),
-            InputGuard::World(_) => InputGuard::World(|_, _, _| via_rules!()),
+            InputGuard::Nodes(_) => InputGuard::Nodes(|_, _, _| via_rules()),
+            InputGuard::About(..) => InputGuard::About(|_| via_rules(), |_, _| via_rules()),
+            InputGuard::World(_) => InputGuard::World(|_, _, _| via_rules()),
         }),
         faults: scenario.faults,
         may_crash: scenario.may_crash.clone(),
@@ -108,14 +115,14 @@ fn untyped<P: Protocol>(
         boundary: scenario.boundary.as_ref().map(|constraint| StateConstraint {
             sentence: constraint.sentence,
             within: match constraint.within {
-                ConstraintPredicate::World(_) => ConstraintPredicate::World(|_, _| via_rules!()),
-                ConstraintPredicate::Nodes(_) => ConstraintPredicate::Nodes(|_, _, _| via_rules!()),
+                ConstraintPredicate::World(_) => ConstraintPredicate::World(includes),
+                ConstraintPredicate::Nodes(_) => ConstraintPredicate::Nodes(includes_node),
             },
         }),
         prefix: scenario.prefix.as_ref().map(|(name, steps)| (*name, map_vec(steps, step))),
         waypoints: map_vec(&scenario.waypoints, |waypoint| Waypoint {
             sentence: waypoint.sentence,
-            reached: |_, _| via_rules!(),
+            reached: |_, _| via_rules(),
         }),
         storm: untyped_config(&scenario.storm, adapter),
     }
@@ -167,7 +174,7 @@ fn untyped_config<P: Protocol>(
     let operations = config.operations.as_ref().map(|operations| Operations {
         names: operations.names,
         keys: operations.keys,
-        request: |_, _| via_rules!(),
+        request: |protocol: &AnyProtocol, sampled| protocol.0.operation(sampled),
     });
     SimulationConfig {
         stormy: config.stormy,
@@ -178,12 +185,14 @@ fn untyped_config<P: Protocol>(
         keeps: config.keeps,
         clients: config.clients,
         repeats: config.repeats,
-        request: config.request.map(|_| -> ClientRequest<AnyProtocol> { |_, _, _| via_rules!() }),
+        request: config.request.map(|_| -> ClientRequest<AnyProtocol> {
+            |protocol, client, number| protocol.0.request(client, number)
+        }),
         operations,
-        answered: config.answered.map(|_| -> Answered<AnyProtocol> { |_| via_rules!() }),
+        answered: config.answered.map(|_| -> Answered<AnyProtocol> { |_| via_rules() }),
         progress: config.progress.as_ref().map(adapter.goal),
         counts: map_vec(&config.counts, |(name, _)| -> Count<AnyProtocol> {
-            (*name, |_| via_rules!())
+            (*name, |_| via_rules())
         }),
     }
 }

@@ -17,7 +17,7 @@ use crate::protocol::transitions::state_expander::StateExpander;
 use crate::protocol::{ClientId, Embeds, NodeId, Outbox, Protocol, Summary, Terms};
 use crate::scenario::function_id::FunctionId;
 use crate::scenario::simulation::SampledOperation;
-use crate::scenario::{ConstraintPredicate, Scenario, To};
+use crate::scenario::{ConstraintPredicate, InputGuard, Scenario, To};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::saved_values::Files;
 use crate::system::untyped::typed_cluster::{TypedClusterFactory, typed};
@@ -164,26 +164,23 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.scenario.protocol.summarize(&node.as_typed::<P>().state, summary);
     }
 
-    fn requests(&self, client: ClientId, number: u32) -> Vec<(To, Value)> {
-        let Scenario { protocol, storm: config, .. } = &self.scenario;
-        let mut requests = Vec::new();
-        let mut add = |request: Option<(To, P::Input)>| {
-            requests.extend(request.map(|(to, input)| (to, Value::of(input))));
-        };
-        match &config.operations {
-            Some(operations) => {
-                for index in 0..operations.names.len() * operations.keys as usize {
-                    let (operation, key) = (
-                        operations.names[index % operations.names.len()],
-                        index / operations.names.len(),
-                    );
-                    let sampled = SampledOperation { client, number, operation, key: key as u32 };
-                    add((operations.request)(protocol, &sampled));
-                }
-            }
-            None => add(config.request.and_then(|request| request(protocol, client, number))),
-        }
-        requests
+    fn includes_node(&self, me: NodeId, outer: &AnyNode) -> bool {
+        self.scenario.includes_node(me, &node(outer))
+    }
+
+    fn includes(&self, outer: &AnyWorld) -> bool {
+        self.scenario.includes(&world(outer))
+    }
+
+    fn request(&self, client: ClientId, number: u32) -> Option<(To, Value)> {
+        let (to, input) = self.scenario.storm.request?(&self.scenario.protocol, client, number)?;
+        Some((to, Value::of(input)))
+    }
+
+    fn operation(&self, sampled: &SampledOperation) -> Option<(To, Value)> {
+        let request = self.scenario.storm.operations.as_ref()?.request;
+        let (to, input) = request(&self.scenario.protocol, sampled)?;
+        Some((to, Value::of(input)))
     }
 
     fn action(&self, timer: &Value) -> Option<String> {
@@ -304,29 +301,27 @@ impl<P: Protocol> Rules<AnyProtocol> for Typed<P> {
         self.scenario.awaits(assumption, me, &InFlightRef { from, to, message: message.as_typed() })
     }
 
-    fn about(&self, input: &Value) -> Option<NodeId> {
+    fn input_subject(&self, input: &Value) -> Option<NodeId> {
         self.scenario.input_subject(input.as_typed())
     }
 
-    fn offers_about(&self, input: &Value, about: &AnyNode) -> bool {
+    fn guard_allows_about(&self, input: &Value, about: &AnyNode) -> bool {
         self.scenario.guard_allows_about(input.as_typed(), &node(about))
     }
 
-    fn offers(&self, outer: &AnyWorld, me: NodeId, input: &Value) -> bool {
-        // Copy the messages only if the function reads them.
-        let inner = match self.scenario.guard_reads_messages() {
-            true => world(outer),
-            false => World { nodes: nodes(&outer.nodes), mail: Vec::new() },
+    fn guard_allows(&self, outer: &AnyWorld, me: NodeId, input: &Value) -> bool {
+        // Convert only what the guard reads.
+        let inner = match self.scenario.offered {
+            Some(InputGuard::About(subject, _)) => {
+                let about = outer.nodes.get(subject(input.as_typed()).index());
+                return about.is_some_and(|about| self.guard_allows_about(input, about));
+            }
+            Some(InputGuard::World(_)) => world(outer),
+            Some(InputGuard::Nodes(_)) | None => {
+                World { nodes: nodes(&outer.nodes), mail: Vec::new() }
+            }
         };
         self.scenario.guard_allows(&inner, me, input.as_typed())
-    }
-
-    fn includes_node(&self, me: NodeId, outer: &AnyNode) -> bool {
-        self.scenario.includes_node(me, &node(outer))
-    }
-
-    fn includes(&self, outer: &AnyWorld) -> bool {
-        self.scenario.includes(&world(outer))
     }
 
     fn is_at(&self, waypoint: usize, outer: &AnyNodes) -> bool {
