@@ -632,6 +632,9 @@ impl<P: Protocol> Scenario<P> {
         if let Some(node) = self.clocks.of.iter().find(|node| out_of_range(node)) {
             return Err(format!("{node} is given a clock, but the cluster ends at {last}"));
         }
+        if let Some(node) = self.may_crash.iter().flatten().find(|node| out_of_range(node)) {
+            return Err(format!("`may_crash` names {node}, but the cluster ends at {last}"));
+        }
         if self.clocks.of.len() > 1 && self.clocks.apart == 0 {
             return Err("clocks tick one at a time, so they cannot advance with a skew of 0: let \
                         them be at least 1 apart"

@@ -489,6 +489,12 @@ fn a_nondeterministic_handler_is_reported_with_both_results() {
 }
 
 #[test]
+fn a_node_that_may_crash_must_be_in_the_cluster() {
+    assert_eq!(puppets(2, &[]).may_crash([A, B]).validate(), Ok(()));
+    assert!(puppets(1, &[]).may_crash([A, B]).validate().is_err());
+}
+
+#[test]
 fn an_invalid_scenario_is_refused_with_advice() {
     let twice = || Invariant::node("same", "It holds.", |_: &Puppet, _, _| Ok(()));
     let clocks = |of: Vec<NodeId>, skew| splitbrain::settings::Clocks {
