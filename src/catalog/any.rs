@@ -14,7 +14,7 @@ use crate::play::Highlights;
 use crate::report::{ExploreReport, ReplayReport, ShrinkReport, SimulateReport, SystemReport};
 use crate::shrink::Effort;
 use crate::simulate::{Campaign, Entry, EntryError, PacedRuns, Plan, PlanError, Plans, Sampler};
-use crate::system::untyped::{AnyScenario, Files, Of};
+use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
 
 /// A request for one scenario of a model. Anything that is not given has its default.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -92,7 +92,7 @@ pub trait AnyModel: Send + Sync {
     }
     /// Returns the serializer of the protocol's values.
     #[doc(hidden)]
-    fn files(&self) -> Box<dyn Files> {
+    fn codec(&self) -> Box<dyn Codec> {
         unreachable!("only an implementation of `Model` can be built")
     }
 
@@ -332,8 +332,8 @@ impl<M: Model> AnyModel for M {
     fn system(&self, request: &ScenarioRequest<'_>) -> Result<AnyScenario, String> {
         Ok(self.build(request)?.erased_saved_via(self.adapter()))
     }
-    fn files(&self) -> Box<dyn Files> {
-        Box::new(Of(self.adapter()))
+    fn codec(&self) -> Box<dyn Codec> {
+        Box::new(TypedCodec(self.adapter()))
     }
     fn as_it_stood(
         &self,

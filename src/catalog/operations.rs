@@ -385,7 +385,7 @@ pub(super) fn reserialize(
     text: &str,
     file_name: &str,
 ) -> Result<String, Error> {
-    Ok(parse(text, file_name, &*model.files())?.text()?)
+    Ok(parse(text, file_name, &*model.codec())?.text()?)
 }
 
 #[inline]
@@ -473,7 +473,7 @@ fn restore(
     text: &str,
     file_name: &str,
 ) -> Result<(Counterexample, AnyScenario), FileError> {
-    let file = parse(text, file_name, &*model.files())?;
+    let file = parse(text, file_name, &*model.codec())?;
     let built = rebuild(model, &file, file_name, file.bug.as_deref())?;
     if !file.breaks_nothing() {
         built

@@ -14,7 +14,7 @@ use crate::protocol::step::Step;
 use crate::protocol::{Protocol, Saved};
 use crate::shrink::Minimality;
 use crate::simulate::Rerun;
-use crate::system::untyped::{AnyAct, AnyStep, Files, SavedValue, Value, ValueRole};
+use crate::system::untyped::{AnyAct, AnyStep, Codec, SavedValue, Value, ValueRole};
 
 /// The fields of a file. `C` is the protocol's configuration, and `S` a step.
 #[derive(Deserialize)]
@@ -90,18 +90,18 @@ fn cluster<'de, D: serde::Deserializer<'de>>(from: D) -> Result<usize, D::Error>
 pub(crate) fn parse(
     text: &str,
     file_name: &str,
-    files: &dyn Files,
+    codec: &dyn Codec,
 ) -> Result<Counterexample, FileError> {
     Header::parse(text, file_name)?;
     let mut fields: Fields<Box<RawValue>, AnyStep> = parse_at(text, file_name)?;
     let to_error =
         |path: &[&str], error: &serde_json::Error| malformed(text, file_name, path, error);
-    let protocol = files.read_protocol(fields.protocol.get());
+    let protocol = codec.read_protocol(fields.protocol.get());
     let protocol = protocol.map_err(|error| to_error(&["protocol"], &error))?;
     for (index, step) in fields.steps.iter_mut().enumerate() {
         let Some((path, role, value)) = payload(&mut step.act) else { continue };
         let SavedValue(json) = value.as_typed();
-        let parsed = files.read(role, json).map_err(|error| {
+        let parsed = codec.read(role, json).map_err(|error| {
             let index = index.to_string();
             let path = [&["steps", &index, "act"], path].concat();
             to_error(&path, &error)
@@ -170,14 +170,14 @@ impl Counterexample {
     /// # Errors
     /// A value of the protocol cannot be written so that it reads back.
     pub(crate) fn text(&self) -> Result<String, FileError> {
-        let files = self.protocol.codec();
+        let codec = self.protocol.codec();
         let to_error = |error: serde_json::Error| FileError::Unknown {
             place: format!("the trace of `{}`", self.scenario),
             why: error.to_string(),
         };
         let serialize = |mut step: AnyStep| {
             if let Some((_, role, value)) = payload(&mut step.act) {
-                *value = Value::of(SavedValue(files.save(role, value).map_err(to_error)?));
+                *value = Value::of(SavedValue(codec.save(role, value).map_err(to_error)?));
             }
             Ok(format!("\n    {}", json(&step)))
         };
@@ -192,7 +192,7 @@ impl Counterexample {
             ("parameters", json(&self.parameters)),
             ("nodes", json(&self.nodes)),
             ("links", json(&self.links)),
-            ("protocol", files.write_protocol(&self.protocol).map_err(to_error)?),
+            ("protocol", codec.write_protocol(&self.protocol).map_err(to_error)?),
             ("invariant", json(&self.invariant)),
             ("reason", json(&self.reason)),
             ("found_by", found_by(&self.found_by)),

@@ -26,7 +26,7 @@ use crate::shrink::Minimality;
 use crate::simulate::{Rerun, RunId};
 use crate::system::replay::{Replay, replay, replay_all};
 use crate::system::starts::initial_step_count;
-use crate::system::untyped::{AnyProtocol, Of, typed_steps, untyped_steps};
+use crate::system::untyped::{AnyProtocol, TypedCodec, typed_steps, untyped_steps};
 use crate::words::pluralize;
 
 pub use crate::reason_format::ViolationKind;
@@ -577,7 +577,7 @@ impl<P: Saved> Counterexample<P> {
     ///
     /// The text is not a valid counterexample of this protocol.
     pub fn parse(text: &str, file_name: &str) -> Result<Counterexample<P>, FileError> {
-        Ok(parse(text, file_name, &Of::<P>::new())?.typed())
+        Ok(parse(text, file_name, &TypedCodec::<P>::new())?.typed())
     }
 
     /// Returns the JSON text, with one line per field and per step.

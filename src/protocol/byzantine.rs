@@ -1,4 +1,4 @@
-//! Runs a protocol in a cluster with Byzantine nodes ("liars").
+//! Runs a protocol in a cluster with Byzantine nodes.
 //!
 //! A Byzantine node may send any message of its list at any time. Sending it just before delivery
 //! is therefore no restriction, and it never needs to be in flight. Each such message is modelled
@@ -101,7 +101,7 @@ pub trait ByzantineNodes<P: Protocol> {
     /// Returns the messages that `node` may send.
     fn messages_of(&self, node: NodeId) -> Vec<P::Message>;
     /// Returns the sender and the message if `timer` stands for a Byzantine message.
-    fn lie_in(&self, timer: &P::Timer) -> Option<(NodeId, P::Message)>;
+    fn forgery_in(&self, timer: &P::Timer) -> Option<(NodeId, P::Message)>;
 }
 
 impl<P: Protocol> ByzantineNodes<WithByzantine<P>> for WithByzantine<P> {
@@ -113,7 +113,10 @@ impl<P: Protocol> ByzantineNodes<WithByzantine<P>> for WithByzantine<P> {
         self.liars.get(&node).cloned().unwrap_or_default()
     }
 
-    fn lie_in(&self, timer: &TimerOrForgery<P::Timer, P::Message>) -> Option<(NodeId, P::Message)> {
+    fn forgery_in(
+        &self,
+        timer: &TimerOrForgery<P::Timer, P::Message>,
+    ) -> Option<(NodeId, P::Message)> {
         match timer {
             TimerOrForgery::Own(_) => None,
             TimerOrForgery::Lie { from, message } => Some((*from, message.clone())),
@@ -264,7 +267,7 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
         self
     }
 
-    fn liars(&self) -> Option<&dyn ByzantineNodes<Self>> {
+    fn byzantine_nodes(&self) -> Option<&dyn ByzantineNodes<Self>> {
         (!self.liars.is_empty()).then_some(self)
     }
 

@@ -345,7 +345,7 @@ pub trait Protocol: Data {
 
     /// Returns the Byzantine nodes, if there are any.
     #[doc(hidden)]
-    fn liars(&self) -> Option<&dyn ByzantineNodes<Self>> {
+    fn byzantine_nodes(&self) -> Option<&dyn ByzantineNodes<Self>> {
         None
     }
 

@@ -171,8 +171,8 @@ impl<'a> InternedParts<'a> {
     /// that represent their messages are removed.
     pub(crate) fn intern_node(&mut self, me: NodeId, node: &Shared<AnyNode>) -> u32 {
         let mut node = node.clone();
-        if let Some(byzantine) = self.scenario.protocol.liars() {
-            node.make_mut().timers.retain(|(timer, _)| byzantine.lie_in(timer).is_none());
+        if let Some(byzantine) = self.scenario.protocol.byzantine_nodes() {
+            node.make_mut().timers.retain(|(timer, _)| byzantine.forgery_in(timer).is_none());
         }
         self.nodes.insert_full((me, node)).0 as u32
     }

@@ -16,7 +16,7 @@ use crate::scenario::{ClientScript, Scenario, TimerRule, Timers, To};
 use crate::shape::simplified_debug;
 
 impl<P: Protocol> Scenario<P> {
-    /// Makes these nodes Byzantine ("liars"), each with the list of messages that it may send.
+    /// Makes these nodes Byzantine, each with the list of messages that it may send.
     ///
     /// A Byzantine node may send any of its messages to any node, at any time and any number of
     /// times, or stay silent. It cannot forge the sender. It runs no handlers, takes no inputs and
@@ -36,7 +36,7 @@ impl<P: Protocol> Scenario<P> {
         byzantine: impl IntoIterator<Item = (NodeId, Vec<P::Message>)>,
     ) -> Scenario<WithByzantine<P>> {
         assert!(
-            self.protocol.liars().is_none(),
+            self.protocol.byzantine_nodes().is_none(),
             "name all Byzantine nodes in one call of `with_liars`"
         );
         if let Some(call) = self.unconvertible_setting() {
@@ -97,12 +97,12 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether `node` is Byzantine.
     pub(crate) fn is_byzantine_node(&self, node: NodeId) -> bool {
-        self.protocol.liars().is_some_and(|byzantine| byzantine.include(node))
+        self.protocol.byzantine_nodes().is_some_and(|byzantine| byzantine.include(node))
     }
 
     /// Returns the sender and the message if `timer` stands for a Byzantine message.
     pub(crate) fn forgery_in(&self, timer: &P::Timer) -> Option<(NodeId, P::Message)> {
-        self.protocol.liars()?.lie_in(timer)
+        self.protocol.byzantine_nodes()?.forgery_in(timer)
     }
 
     /// Returns the timers that `node` set itself, without those for Byzantine messages.
@@ -115,8 +115,10 @@ impl<P: Protocol> Scenario<P> {
     pub(super) fn countable_timers(&self, of: fn(&P::Timer) -> bool) -> Timers<P> {
         let protocol = self.protocol.clone();
         Timers::Seen(Arc::new(move |timer| {
-            let is_forgery =
-                protocol.liars().and_then(|byzantine| byzantine.lie_in(timer)).is_some();
+            let is_forgery = protocol
+                .byzantine_nodes()
+                .and_then(|byzantine| byzantine.forgery_in(timer))
+                .is_some();
             !is_forgery && !protocol.is_work(timer) && of(timer)
         }))
     }
@@ -137,7 +139,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Describes each Byzantine node and its messages, one per line.
     pub(super) fn describe_byzantine(&self) -> Vec<String> {
-        let Some(byzantine) = self.protocol.liars() else { return Vec::new() };
+        let Some(byzantine) = self.protocol.byzantine_nodes() else { return Vec::new() };
         let describe = |id: NodeId| match &map_vec(&byzantine.messages_of(id), simplified_debug)[..]
         {
             [] => format!("{} says nothing", self.node_name(id)),

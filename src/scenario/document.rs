@@ -124,7 +124,7 @@ type EditMessage<D> = Keyed<Edited<<D as Document>::Edit, <D as Document>::Chang
 
 /// An event at a replica.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Happens<E, S> {
+pub enum DocumentEvent<E, S> {
     /// A local edit.
     Edit(E),
     /// An edit arrives from another replica.
@@ -141,32 +141,32 @@ pub struct Seen<V> {
 }
 
 /// A replica and the edits that it has applied.
-pub struct Copied<D> {
+pub struct DocumentReplica<D> {
     me: NodeId,
     document: D,
     applied: BTreeSet<(NodeId, u32)>,
 }
 
-impl<D: Document> Machine for Copied<D> {
+impl<D: Document> Machine for DocumentReplica<D> {
     type Start = NodeId;
-    type Event = Happens<D::Edit, EditMessage<D>>;
+    type Event = DocumentEvent<D::Edit, EditMessage<D>>;
     type Answer = Option<EditMessage<D>>;
     type View = Seen<D::View>;
 
     fn start(&me: &NodeId) -> Self {
-        Copied { me, document: D::open(me), applied: BTreeSet::new() }
+        DocumentReplica { me, document: D::open(me), applied: BTreeSet::new() }
     }
 
     fn step(&mut self, event: &Self::Event) -> Option<EditMessage<D>> {
         match event {
-            Happens::Edit(edit) => {
+            DocumentEvent::Edit(edit) => {
                 let change = self.document.edit(edit)?;
                 let own = self.applied.iter().filter(|(author, _)| *author == self.me).count();
                 let by = (self.me, own as u32 + 1);
                 self.applied.insert(by);
                 Some(Keyed::new(Edited { by, edit: edit.clone(), change }))
             }
-            Happens::Receive(edited) => {
+            DocumentEvent::Receive(edited) => {
                 self.document.receive(&edited.change);
                 self.applied.insert(edited.by);
                 None
@@ -180,7 +180,7 @@ impl<D: Document> Machine for Copied<D> {
 }
 
 impl<D: Document> Protocol for Documents<D> {
-    type State = Replayed<Copied<D>>;
+    type State = Replayed<DocumentReplica<D>>;
     type Message = EditMessage<D>;
     type Timer = Nothing;
     type Input = D::Edit;
@@ -191,7 +191,7 @@ impl<D: Document> Protocol for Documents<D> {
     }
 
     fn on_input(&self, replica: &mut Self::State, edit: D::Edit, out: &mut Outbox<Self>) {
-        if let Some(message) = replica.step(Happens::Edit(edit)) {
+        if let Some(message) = replica.step(DocumentEvent::Edit(edit)) {
             out.broadcast(message);
         }
     }
@@ -203,6 +203,6 @@ impl<D: Document> Protocol for Documents<D> {
         message: EditMessage<D>,
         _: &mut Outbox<Self>,
     ) {
-        replica.step(Happens::Receive(message));
+        replica.step(DocumentEvent::Receive(message));
     }
 }

@@ -10,7 +10,7 @@ use crate::report::recheck::{Recheck, recheck};
 use crate::scenario::Scenario;
 use crate::shrink::FixStatus;
 use crate::system::replay::Replay;
-use crate::system::untyped::{AnyScenario, Files, Of};
+use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
 use crate::testing::watch::TestObserver;
 use crate::verdict::Verdict;
 
@@ -23,16 +23,16 @@ use crate::verdict::Verdict;
 /// has no `*.json` files.
 #[track_caller]
 pub fn assert_reproduces<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>]) {
-    check_reproduces(folder.as_ref(), &systems(scenarios), &Of::<P>::new());
+    check_reproduces(folder.as_ref(), &systems(scenarios), &TypedCodec::<P>::new());
 }
 
 #[track_caller]
 #[inline]
-fn check_reproduces(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files) {
+fn check_reproduces(folder: &Path, scenarios: &[AnyScenario], codec: &dyn Codec) {
     for_each_file(
         folder,
         scenarios,
-        files,
+        codec,
         &|file_name, file, scenario| match file.replay(scenario) {
             Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation) => {}
             Replay::Breaks { steps, violation } => panic!(
@@ -92,13 +92,13 @@ pub fn assert_fixed_with<P: Saved>(
     scenarios: &[Scenario<P>],
     effort: Recheck,
 ) {
-    check_fixed(folder.as_ref(), &systems(scenarios), &Of::<P>::new(), &effort);
+    check_fixed(folder.as_ref(), &systems(scenarios), &TypedCodec::<P>::new(), &effort);
 }
 
 #[track_caller]
 #[inline]
-fn check_fixed(folder: &Path, scenarios: &[AnyScenario], files: &dyn Files, effort: &Recheck) {
-    for_each_file(folder, scenarios, files, &|file_name, file, restored| {
+fn check_fixed(folder: &Path, scenarios: &[AnyScenario], codec: &dyn Codec, effort: &Recheck) {
+    for_each_file(folder, scenarios, codec, &|file_name, file, restored| {
         let declared = scenarios.iter().find(|own| own.name == restored.name).unwrap_or(restored);
         // The file's cluster and links, and the protocol as it is now.
         let fixed = &Scenario { protocol: declared.protocol.clone(), ..restored.clone() };
@@ -140,7 +140,7 @@ fn systems<P: Saved>(scenarios: &[Scenario<P>]) -> Vec<AnyScenario> {
 fn for_each_file(
     folder: &Path,
     scenarios: &[AnyScenario],
-    files: &dyn Files,
+    codec: &dyn Codec,
     check: &dyn Fn(&str, &Counterexample, &AnyScenario),
 ) {
     let paths = std::fs::read_dir(folder)
@@ -150,7 +150,7 @@ fn for_each_file(
     for path in paths {
         let file_name = path.display().to_string();
         let file = read(&path)
-            .and_then(|text| parse(&text, &file_name, files))
+            .and_then(|text| parse(&text, &file_name, codec))
             .unwrap_or_else(|error| panic!("{error}"));
         let scenario = scenarios.iter().find(|scenario| scenario.name == file.scenario);
         let scenario = scenario.unwrap_or_else(|| {

@@ -55,7 +55,7 @@ pub struct Disk {
 
 /// An input to the crate's node.
 #[data]
-pub enum Happens {
+pub enum Trigger {
     Timeout,
     Message(Keyed<Message>),
     Command,
@@ -66,7 +66,7 @@ pub struct Server(RawNode<MemStorage>);
 
 impl Machine for Server {
     type Start = (u64, Keyed<Disk>);
-    type Event = Happens;
+    type Event = Trigger;
     type Answer = Vec<Message>;
     type View = Replica;
 
@@ -77,13 +77,13 @@ impl Machine for Server {
         storage.wl().set_hardstate(disk.state.clone());
         Server(node_on(*id, storage))
     }
-    fn step(&mut self, event: &Happens) -> Vec<Message> {
+    fn step(&mut self, event: &Trigger) -> Vec<Message> {
         let Server(node) = self;
         match event {
-            Happens::Timeout => time_out(node),
+            Trigger::Timeout => time_out(node),
             // The node rejects stale messages, and commands while it knows no leader.
-            Happens::Message(message) => drop(node.step(Message::clone(message))),
-            Happens::Command => drop(node.propose(vec![], vec![1])),
+            Trigger::Message(message) => drop(node.step(Message::clone(message))),
+            Trigger::Command => drop(node.propose(vec![], vec![1])),
         }
         self.write()
     }
@@ -136,10 +136,10 @@ impl Server {
 pub struct Raft;
 
 impl Raft {
-    fn call(self, server: &mut Replayed<Server>, event: Happens, out: &mut Outbox<Self>) {
+    fn call(self, server: &mut Replayed<Server>, event: Trigger, out: &mut Outbox<Self>) {
         use MessageType::{MsgAppend, MsgHeartbeat, MsgRequestVoteResponse};
         let before = server.replica();
-        let mut resets_timer = matches!(&event, Happens::Message(message)
+        let mut resets_timer = matches!(&event, Trigger::Message(message)
             if matches!(message.get_msg_type(), MsgAppend | MsgHeartbeat));
         for message in server.step(event) {
             resets_timer |= message.get_msg_type() == MsgRequestVoteResponse && !message.reject;
@@ -174,14 +174,14 @@ impl Protocol for Raft {
         message: Keyed<Message>,
         out: &mut Outbox<Self>,
     ) {
-        self.call(server, Happens::Message(message), out);
+        self.call(server, Trigger::Message(message), out);
     }
     fn on_timeout(&self, server: &mut Replayed<Server>, (): (), out: &mut Outbox<Self>) {
         reset_election_timer(out);
-        self.call(server, Happens::Timeout, out);
+        self.call(server, Trigger::Timeout, out);
     }
     fn on_input(&self, server: &mut Replayed<Server>, (): (), out: &mut Outbox<Self>) {
-        self.call(server, Happens::Command, out);
+        self.call(server, Trigger::Command, out);
     }
 }
 

@@ -34,7 +34,7 @@ pub enum Input {
 
 /// An input to the crate's node.
 #[data]
-pub enum Happens {
+pub enum Trigger {
     Tick,
     Message(Keyed<Message>),
     Asked(Input),
@@ -58,7 +58,7 @@ pub struct Server(RaftNode);
 
 impl Machine for Server {
     type Start = (u64, u8, Keyed<MemoryLog>);
-    type Event = Happens;
+    type Event = Trigger;
     type Answer = Vec<Action>;
     type View = View;
 
@@ -68,13 +68,13 @@ impl Machine for Server {
         let config = config.with_election_timeout(1, 1).with_heartbeat_interval(1);
         Server(RaftNode::with_log(config, MemoryLog::clone(log)))
     }
-    fn step(&mut self, event: &Happens) -> Vec<Action> {
+    fn step(&mut self, event: &Trigger) -> Vec<Action> {
         let answer = self.0.step(match event {
-            Happens::Tick => Event::Tick,
-            Happens::Message(message) => Event::Message(Message::clone(message)),
-            Happens::Asked(Input::Propose) => Event::Propose(vec![1]),
-            Happens::Asked(Input::Add(node)) => Event::AddServer(u64::from(*node)),
-            Happens::Asked(Input::Remove(node)) => Event::RemoveServer(u64::from(*node)),
+            Trigger::Tick => Event::Tick,
+            Trigger::Message(message) => Event::Message(Message::clone(message)),
+            Trigger::Asked(Input::Propose) => Event::Propose(vec![1]),
+            Trigger::Asked(Input::Add(node)) => Event::AddServer(u64::from(*node)),
+            Trigger::Asked(Input::Remove(node)) => Event::RemoveServer(u64::from(*node)),
         });
         answer.unwrap_or_default() // a change is in progress, or the node is not the leader
     }
@@ -89,10 +89,10 @@ impl Machine for Server {
 }
 
 impl RaftIo {
-    fn call(self, server: &mut Replayed<Server>, event: Happens, out: &mut Outbox<Self>) {
+    fn call(self, server: &mut Replayed<Server>, event: Trigger, out: &mut Outbox<Self>) {
         let before = server.replica();
         let mut resets_timer =
-            matches!(&event, Happens::Message(m) if matches!(**m, Message::AppendEntries(_)));
+            matches!(&event, Trigger::Message(m) if matches!(**m, Message::AppendEntries(_)));
         for action in server.step(event) {
             if let Action::Send { to, message } = action {
                 resets_timer |=
@@ -129,14 +129,14 @@ impl Protocol for RaftIo {
         message: Keyed<Message>,
         out: &mut Outbox<Self>,
     ) {
-        self.call(server, Happens::Message(message), out);
+        self.call(server, Trigger::Message(message), out);
     }
     fn on_timeout(&self, server: &mut Replayed<Server>, (): (), out: &mut Outbox<Self>) {
         reset_election_timer(out);
-        self.call(server, Happens::Tick, out);
+        self.call(server, Trigger::Tick, out);
     }
     fn on_input(&self, server: &mut Replayed<Server>, input: Input, out: &mut Outbox<Self>) {
-        self.call(server, Happens::Asked(input), out);
+        self.call(server, Trigger::Asked(input), out);
     }
     fn accepts(&self, _: NodeId, server: &Replayed<Server>, input: &Input) -> bool {
         let View { replica, members } = server.view();

@@ -33,7 +33,7 @@ impl foca::Identity for Name {
 
 /// An input to the crate's node.
 #[data]
-enum Happens {
+enum Trigger {
     Join(Name),
     Packet(Vec<u8>),
     Timer(String),
@@ -43,7 +43,7 @@ struct Member(Foca<Name, PostcardCodec, SmallRng, NoCustomBroadcast>);
 
 impl Machine for Member {
     type Start = (Name, u32); // the node's name and a seed
-    type Event = Happens; // your own `#[data]` enum of inputs to the node
+    type Event = Trigger; // your own `#[data]` enum of inputs to the node
     type Answer = AccumulatingRuntime<Name>; // the actions that the crate requests
     type View = (Name, Vec<Name>); // for invariants and traces: its name and its peers
 
@@ -51,13 +51,13 @@ impl Machine for Member {
         let random = SmallRng::seed_from_u64(seed.into());
         Member(Foca::new(name, Config::simple(), random, PostcardCodec))
     }
-    fn step(&mut self, event: &Happens) -> AccumulatingRuntime<Name> {
+    fn step(&mut self, event: &Trigger) -> AccumulatingRuntime<Name> {
         let Member(node) = self;
         let mut runtime = AccumulatingRuntime::new();
         let result = match event {
-            Happens::Join(other) => node.announce(*other, &mut runtime),
-            Happens::Packet(bytes) => node.handle_data(bytes, &mut runtime),
-            Happens::Timer(text) => {
+            Trigger::Join(other) => node.announce(*other, &mut runtime),
+            Trigger::Packet(bytes) => node.handle_data(bytes, &mut runtime),
+            Trigger::Timer(text) => {
                 node.handle_timer(serde_json::from_str(text).unwrap(), &mut runtime)
             }
         };
@@ -93,7 +93,7 @@ fn set(mut timers: Vec<(u64, String)>, out: &mut Outbox<Swim>) {
 }
 
 /// Calls the crate and performs the actions that it requests.
-fn call(member: &mut Replayed<Member>, input: Happens, out: &mut Outbox<Swim>) {
+fn call(member: &mut Replayed<Member>, input: Trigger, out: &mut Outbox<Swim>) {
     let mut runtime = member.step(input);
     while let Some((to, bytes)) = runtime.to_send() {
         out.send(NodeId(to.0), Packet(bytes.to_vec()));
@@ -122,7 +122,7 @@ impl Protocol for Swim {
     fn start(&self, out: &mut Outbox<Self>) -> Replayed<Member> {
         let mut member = Replayed::new((Name(out.me().0), out.choose(3)));
         if out.me() != NodeId(0) {
-            call(&mut member, Happens::Join(Name(0)), out);
+            call(&mut member, Trigger::Join(Name(0)), out);
         }
         member
     }
@@ -133,7 +133,7 @@ impl Protocol for Swim {
         Packet(bytes): Packet,
         out: &mut Outbox<Self>,
     ) {
-        call(member, Happens::Packet(bytes), out);
+        call(member, Trigger::Packet(bytes), out);
     }
     fn on_timeout(
         &self,
@@ -144,7 +144,7 @@ impl Protocol for Swim {
         let (elapsed, first) = timers.remove(0);
         timers.iter_mut().for_each(|(after, _)| *after -= elapsed);
         set(timers, out);
-        call(member, Happens::Timer(first), out);
+        call(member, Trigger::Timer(first), out);
     }
 }
 

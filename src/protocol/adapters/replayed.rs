@@ -27,7 +27,7 @@ use crate::protocol::Data;
 ///
 /// /// The events that it handles.
 /// #[splitbrain::data]
-/// enum Happens {
+/// enum Trigger {
 ///     Withdraw(u64),
 /// }
 ///
@@ -35,16 +35,16 @@ use crate::protocol::Data;
 ///
 /// impl Machine for Bank {
 ///     type Start = u64;
-///     type Event = Happens;
+///     type Event = Trigger;
 ///     type Answer = Result<(), String>;
 ///     type View = u64;
 ///
 ///     fn start(balance: &u64) -> Bank {
 ///         Bank(Account { balance: *balance })
 ///     }
-///     fn step(&mut self, event: &Happens) -> Result<(), String> {
+///     fn step(&mut self, event: &Trigger) -> Result<(), String> {
 ///         match event {
-///             Happens::Withdraw(sum) => self.0.withdraw(*sum),
+///             Trigger::Withdraw(sum) => self.0.withdraw(*sum),
 ///         }
 ///     }
 ///     fn view(&self) -> u64 {
@@ -55,7 +55,7 @@ use crate::protocol::Data;
 /// // A protocol has `Replayed<Bank>` as its state.
 /// let mut state = Replayed::<Bank>::new(5);
 /// let before = state.clone();
-/// assert!(state.step(Happens::Withdraw(3)).is_ok());
+/// assert!(state.step(Trigger::Withdraw(3)).is_ok());
 /// assert_eq!((before.view(), state.view()), (&5, &2));
 /// ```
 pub trait Machine: Sized + Send + 'static {

@@ -26,8 +26,8 @@ pub trait StateExpander {
     fn expand(&mut self, stored: &StoredStates, state: usize) -> Option<usize>;
     /// Returns a note if a search of this many states checks purity in only some of them.
     fn purity_note(&self, states: usize) -> Option<String>;
-    /// Returns the place of a successor, if it is stored.
-    fn place_of(&self, stored: &StoredStates, successor: usize) -> Option<u32>;
+    /// Returns the offset of a successor, if it is stored.
+    fn offset_of(&self, stored: &StoredStates, successor: usize) -> Option<u32>;
     /// Returns the [`Transitions::State`] that was expanded last.
     fn expanded(&self) -> &dyn Any;
     /// Whether a successor differs from that state.
@@ -139,7 +139,7 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
         })
     }
 
-    fn place_of(&self, stored: &StoredStates, successor: usize) -> Option<u32> {
+    fn offset_of(&self, stored: &StoredStates, successor: usize) -> Option<u32> {
         let (_, draft) = self.successors[successor];
         stored.find(draft.hash, |offset| self.drafts.is_at(draft, stored.list(), offset))
     }

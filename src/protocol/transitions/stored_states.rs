@@ -61,7 +61,7 @@ impl StoredStates {
         successor: usize,
         from: usize,
     ) -> bool {
-        let found = expander.place_of(self, successor);
+        let found = expander.offset_of(self, successor);
         found.is_some_and(|offset| self.offsets.get(from).is_some_and(|min| offset >= *min))
     }
 
@@ -72,7 +72,7 @@ impl StoredStates {
         successor: usize,
     ) -> Option<usize> {
         let numbers = self.numbers.as_ref().expect("the states are numbered");
-        expander.place_of(self, successor).map(|offset| numbers.get(offset))
+        expander.offset_of(self, successor).map(|offset| numbers.get(offset))
     }
 
     /// Stores a successor that is new.

@@ -13,7 +13,7 @@ impl Run<'_> {
     /// Samples the probability of forged messages. Without Byzantine nodes, it consumes no
     /// randomness.
     pub(in crate::simulate) fn sample_forgery_rate(&mut self) {
-        if self.scenario.protocol.liars().is_some() {
+        if self.scenario.protocol.byzantine_nodes().is_some() {
             let sixteenths =
                 FORGERY_RATES[below(&mut self.stream, FORGERY_RATES.len() as u64) as usize];
             self.forgery_rate = Some(sixteenths * (1_000_000 / 16));

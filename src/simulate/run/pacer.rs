@@ -84,7 +84,7 @@ impl Run<'_> {
         } else if self.outcome.tally.steps >= pacer.pace.steps.min(self.step_limit / 2) {
             self.pacer = None;
             // The delays of forged messages are sampled from the planned length.
-            if self.scenario.protocol.liars().is_none() {
+            if self.scenario.protocol.byzantine_nodes().is_none() {
                 self.end_fault_phase(at + Span::micros(1));
             }
         } else {

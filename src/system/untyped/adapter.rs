@@ -7,7 +7,7 @@ use crate::protocol::Protocol;
 use crate::scenario::incremental::CheckFactory;
 use crate::scenario::invariant::{Goal, Invariant};
 use crate::scenario::{Scenario, TimerRule, Timers};
-use crate::system::untyped::saved_values::Files;
+use crate::system::untyped::saved_values::Codec;
 use crate::system::untyped::typed::{Typed, world};
 use crate::system::untyped::value::Value;
 use crate::system::untyped::{AnyInvariant, AnyProtocol, AnyTimerRule};
@@ -57,7 +57,7 @@ impl<P: Protocol> Adapter<P> {
     }
 
     /// Erases the type of a scenario's protocol.
-    pub(super) fn wrap(&self, scenario: Scenario<P>, codec: Option<Arc<dyn Files>>) -> AnyProtocol {
+    pub(super) fn wrap(&self, scenario: Scenario<P>, codec: Option<Arc<dyn Codec>>) -> AnyProtocol {
         let with_protocol = |old: &Scenario<P>, protocol| Scenario { protocol, ..old.clone() };
         (self.protocol)(Typed { scenario, codec, with_protocol })
     }

@@ -24,7 +24,7 @@ mod value;
 
 pub use adapter::Adapter;
 pub(crate) use protocol::{AnyProtocol, ErasedProtocol};
-pub(crate) use saved_values::{EXPLICIT, Files, Of, ValueRole, decode};
+pub(crate) use saved_values::{Codec, EXPLICIT, TypedCodec, ValueRole, decode};
 pub(crate) use scenario::{
     ConvertSteps, typed_steps, untyped_nodes, untyped_predicate, untyped_steps,
 };

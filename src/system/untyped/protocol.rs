@@ -17,7 +17,7 @@ use crate::scenario::To;
 use crate::scenario::function_id::FunctionId;
 use crate::scenario::simulation::SampledOperation;
 use crate::system::untyped::{
-    AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyWorld, Files, Value, typed,
+    AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyWorld, Codec, Value, typed,
 };
 
 use crate::system::untyped::numbered_cluster::ClusterFactory;
@@ -66,7 +66,7 @@ pub(crate) trait ErasedProtocol:
     fn clusters(&self, scenario: &AnyScenario) -> Box<dyn ClusterFactory>;
 
     /// Returns the serializer of its values, if the protocol can be saved in files.
-    fn codec(&self) -> Option<&dyn Files>;
+    fn codec(&self) -> Option<&dyn Codec>;
 }
 
 impl AnyProtocol {
@@ -100,7 +100,7 @@ impl AnyProtocol {
     ///
     /// # Panics
     /// Panics if they cannot be saved in files.
-    pub(crate) fn codec(&self) -> &dyn Files {
+    pub(crate) fn codec(&self) -> &dyn Codec {
         self.0.codec().expect("a protocol that is saved in files")
     }
 }
@@ -187,7 +187,7 @@ impl Protocol for AnyProtocol {
         self.0.as_transitions()
     }
 
-    fn liars(&self) -> Option<&dyn ByzantineNodes<Self>> {
+    fn byzantine_nodes(&self) -> Option<&dyn ByzantineNodes<Self>> {
         self.0.byzantine_nodes()
     }
 

@@ -32,7 +32,7 @@ pub enum ValueRole {
 }
 
 /// Reads and writes the values of a protocol.
-pub trait Files: Send + Sync {
+pub trait Codec: Send + Sync {
     fn read(&self, role: ValueRole, json: &str) -> Result<Value>;
     /// Returns plain JSON, as a real system would log it.
     fn write(&self, role: ValueRole, value: &Value) -> Result<String>;
@@ -43,17 +43,17 @@ pub trait Files: Send + Sync {
     fn write_protocol(&self, protocol: &AnyProtocol) -> Result<String>;
 }
 
-/// The implementation of [`Files`] for the protocol `P`.
-pub struct Of<P: Protocol>(pub(crate) Adapter<P>);
+/// The implementation of [`Codec`] for the protocol `P`.
+pub struct TypedCodec<P: Protocol>(pub(crate) Adapter<P>);
 
-impl<P: Saved> Of<P> {
-    pub(crate) fn new() -> Of<P> {
-        Of(Adapter::new())
+impl<P: Saved> TypedCodec<P> {
+    pub(crate) fn new() -> TypedCodec<P> {
+        TypedCodec(Adapter::new())
     }
 
     /// Wraps a protocol that has no scenario, such as one read from a file.
     fn wrap(&self, protocol: P) -> AnyProtocol {
-        self.0.wrap(Scenario::new("", protocol, 1), Some(Arc::new(Of(self.0))))
+        self.0.wrap(Scenario::new("", protocol, 1), Some(Arc::new(TypedCodec(self.0))))
     }
 }
 
@@ -99,7 +99,7 @@ fn encode<T: Serialize + DeserializeOwned + Data>(value: &T, is_exact: bool) -> 
     })
 }
 
-impl<P: Saved> Files for Of<P> {
+impl<P: Saved> Codec for TypedCodec<P> {
     fn read(&self, role: ValueRole, json: &str) -> Result<Value> {
         match role {
             ValueRole::Message => decode(json).map(self.0.message),
@@ -137,6 +137,6 @@ impl<P: Saved> Files for Of<P> {
 impl AnyProtocol {
     /// Wraps a protocol that has no scenario, such as one read from a file.
     pub(crate) fn standalone<P: Saved>(protocol: P) -> AnyProtocol {
-        Of::new().wrap(protocol)
+        TypedCodec::new().wrap(protocol)
     }
 }

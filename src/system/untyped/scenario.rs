@@ -17,7 +17,7 @@ use crate::scenario::{
     ClientScript, ConstraintPredicate, InputGuard, Scenario, StateConstraint, TimingAssumption,
     Waypoint,
 };
-use crate::system::untyped::saved_values::{Files, Of};
+use crate::system::untyped::saved_values::{Codec, TypedCodec};
 use crate::system::untyped::value::{AnyState, Value};
 use crate::system::untyped::{Adapter, AnyNode, AnyProtocol, AnyScenario, AnyStep, AnyWorld};
 
@@ -44,7 +44,7 @@ impl<P: Saved> Scenario<P> {
 
     /// Like [`erased_saved`](Self::erased_saved), with an adapter that another crate has compiled.
     pub(crate) fn erased_saved_via(&self, adapter: Adapter<P>) -> AnyScenario {
-        untyped(self, adapter, Some(Arc::new(Of(adapter))))
+        untyped(self, adapter, Some(Arc::new(TypedCodec(adapter))))
     }
 }
 
@@ -67,7 +67,7 @@ fn includes_node(protocol: &AnyProtocol, me: NodeId, node: &AnyNode) -> bool {
 fn untyped<P: Protocol>(
     scenario: &Scenario<P>,
     adapter: Adapter<P>,
-    codec: Option<Arc<dyn Files>>,
+    codec: Option<Arc<dyn Codec>>,
 ) -> AnyScenario {
     let input = |input: &P::Input| (adapter.input)(input.clone());
     let step = |step: &Step<P>| Step {

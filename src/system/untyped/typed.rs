@@ -19,7 +19,7 @@ use crate::scenario::function_id::FunctionId;
 use crate::scenario::simulation::SampledOperation;
 use crate::scenario::{ConstraintPredicate, InputGuard, Scenario, To};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
-use crate::system::untyped::saved_values::Files;
+use crate::system::untyped::saved_values::Codec;
 use crate::system::untyped::typed_cluster::{TypedClusterFactory, typed};
 use crate::system::untyped::value::{AnyState, Value, digest};
 use crate::system::untyped::{
@@ -29,7 +29,7 @@ use crate::system::untyped::{
 /// A protocol with its scenario, as wrapped by [`AnyProtocol`].
 pub(super) struct Typed<P: Protocol> {
     pub(super) scenario: Scenario<P>,
-    pub(super) codec: Option<Arc<dyn Files>>,
+    pub(super) codec: Option<Arc<dyn Codec>>,
     /// Copies a scenario with another protocol. It is a pointer so that this large and rarely used
     /// function is not compiled with the [`Adapter`](super::Adapter).
     pub(super) with_protocol: fn(&Scenario<P>, P) -> Scenario<P>,
@@ -209,14 +209,14 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
     }
 
     fn byzantine_nodes(&self) -> Option<&dyn ByzantineNodes<AnyProtocol>> {
-        self.scenario.protocol.liars().map(|_| self as &dyn ByzantineNodes<AnyProtocol>)
+        self.scenario.protocol.byzantine_nodes().map(|_| self as &dyn ByzantineNodes<AnyProtocol>)
     }
 
     fn clusters(&self, scenario: &AnyScenario) -> Box<dyn ClusterFactory> {
         Box::new(TypedClusterFactory(typed(&self.scenario, scenario)))
     }
 
-    fn codec(&self) -> Option<&dyn Files> {
+    fn codec(&self) -> Option<&dyn Codec> {
         self.codec.as_deref()
     }
 }
@@ -277,12 +277,13 @@ impl<P: Protocol> ByzantineNodes<AnyProtocol> for Typed<P> {
     }
 
     fn messages_of(&self, node: NodeId) -> Vec<Value> {
-        let Some(byzantine) = self.scenario.protocol.liars() else { return Vec::new() };
+        let Some(byzantine) = self.scenario.protocol.byzantine_nodes() else { return Vec::new() };
         map_vec(&byzantine.messages_of(node), |message| Value::of(message.clone()))
     }
 
-    fn lie_in(&self, timer: &Value) -> Option<(NodeId, Value)> {
-        let (from, message) = self.scenario.protocol.liars()?.lie_in(timer.as_typed())?;
+    fn forgery_in(&self, timer: &Value) -> Option<(NodeId, Value)> {
+        let (from, message) =
+            self.scenario.protocol.byzantine_nodes()?.forgery_in(timer.as_typed())?;
         Some((from, Value::of(message)))
     }
 }

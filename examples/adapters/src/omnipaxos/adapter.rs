@@ -116,7 +116,7 @@ impl Storage<Command> for File {
 
 /// An input to the crate's node.
 #[data]
-pub enum Happens {
+pub enum Trigger {
     Tick,
     Message(Keyed<Message>),
     Command(Command),
@@ -127,7 +127,7 @@ pub struct Server(Node, File);
 
 impl Machine for Server {
     type Start = (u64, Keyed<Disk>);
-    type Event = Happens;
+    type Event = Trigger;
     type Answer = Vec<Message>;
     type View = Replica;
 
@@ -146,12 +146,12 @@ impl Machine for Server {
         };
         Server(config.build(file.clone()).expect("a valid configuration"), file)
     }
-    fn step(&mut self, event: &Happens) -> Vec<Message> {
+    fn step(&mut self, event: &Trigger) -> Vec<Message> {
         let Server(node, _) = self;
         match event {
-            Happens::Tick => node.tick(),
-            Happens::Message(message) => node.handle_incoming(Message::clone(message)),
-            Happens::Command(command) => drop(node.append(*command)),
+            Trigger::Tick => node.tick(),
+            Trigger::Message(message) => node.handle_incoming(Message::clone(message)),
+            Trigger::Command(command) => drop(node.append(*command)),
         }
         outgoing(node)
     }
@@ -173,7 +173,7 @@ const SERVERS: usize = 3;
 pub struct OmniPaxosCrate;
 
 impl OmniPaxosCrate {
-    fn call(self, server: &mut Replayed<Server>, event: Happens, out: &mut Outbox<Self>) {
+    fn call(self, server: &mut Replayed<Server>, event: Trigger, out: &mut Outbox<Self>) {
         let before = server.replica();
         for message in server.step(event) {
             out.send(NodeId(message.get_receiver() as u8 - 1), Keyed::new(message));
@@ -205,14 +205,14 @@ impl Protocol for OmniPaxosCrate {
         message: Keyed<Message>,
         out: &mut Outbox<Self>,
     ) {
-        self.call(server, Happens::Message(message), out);
+        self.call(server, Trigger::Message(message), out);
     }
     fn on_timeout(&self, server: &mut Replayed<Server>, (): (), out: &mut Outbox<Self>) {
         out.set_timer((), 50.ms()..60.ms());
-        self.call(server, Happens::Tick, out);
+        self.call(server, Trigger::Tick, out);
     }
     fn on_input(&self, server: &mut Replayed<Server>, command: Command, out: &mut Outbox<Self>) {
-        self.call(server, Happens::Command(command), out);
+        self.call(server, Trigger::Command(command), out);
     }
 }
 
