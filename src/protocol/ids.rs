@@ -1,0 +1,101 @@
+//! The ids of nodes and clients.
+
+use std::fmt::{self, Debug};
+
+use serde::{Deserialize, Serialize};
+
+/// The id of a node, printed as `n0`, `n1`, …
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+pub struct NodeId(pub u8);
+
+impl NodeId {
+    /// Returns the node's index in the cluster, from 0.
+    pub fn index(self) -> usize {
+        usize::from(self.0)
+    }
+
+    /// Returns the id of the node at `index`.
+    ///
+    /// # Panics
+    /// If `index` is above 255.
+    #[inline]
+    pub fn at(index: usize) -> NodeId {
+        NodeId(u8::try_from(index).expect("a cluster has at most 256 nodes"))
+    }
+
+    /// Parses an id in exactly its printed form.
+    pub(crate) fn parse_exact(word: &str) -> Option<NodeId> {
+        let node = NodeId(word.strip_prefix('n')?.parse().ok()?);
+        (node.to_string() == word).then_some(node)
+    }
+
+    /// Replaces the node ids in `text` with names. An id inside a compound, such as `1.n3`, is
+    /// kept.
+    pub(crate) fn replace_ids(text: &str, name_of: &dyn Fn(NodeId) -> String) -> String {
+        let is_word_char = |ch: char| ch.is_alphanumeric() || ch == '_';
+        let joins = |separator: Option<char>| matches!(separator, Some('.' | ':'));
+        let (mut renamed, mut rest) = (String::new(), text);
+        while !rest.is_empty() {
+            let (word, after) =
+                rest.split_at(rest.find(|it| !is_word_char(it)).unwrap_or(rest.len()));
+            let mut next = after.chars();
+            let is_part = joins(renamed.chars().last())
+                || joins(next.next()) && next.next().is_some_and(is_word_char);
+            let node = NodeId::parse_exact(word).filter(|_| !is_part);
+            // A transition system has no nodes to name.
+            let name = node.map(name_of).filter(|name| !name.is_empty());
+            renamed += name.as_deref().unwrap_or(word);
+            let gap = after.find(is_word_char).unwrap_or(after.len());
+            renamed += &after[..gap];
+            rest = &after[gap..];
+        }
+        renamed
+    }
+}
+
+/// The id of a client or operator that sends inputs to nodes, printed as `c0`, `c1`, …
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+pub struct ClientId(pub u8);
+
+/// Implements printing, parsing and serde for an id with a one-letter prefix.
+macro_rules! impl_id_format {
+    ($id:ident, $prefix:literal, $what:literal) => {
+        impl fmt::Display for $id {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                write!(f, concat!($prefix, "{}"), self.0)
+            }
+        }
+
+        impl Debug for $id {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                fmt::Display::fmt(self, f)
+            }
+        }
+
+        impl std::str::FromStr for $id {
+            type Err = String;
+            fn from_str(text: &str) -> Result<Self, String> {
+                text.strip_prefix($prefix)
+                    .and_then(|number| number.parse().ok())
+                    .map($id)
+                    .ok_or_else(|| format!(concat!("`{}` is not a ", $what), text))
+            }
+        }
+
+        impl Serialize for $id {
+            fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+                to.collect_str(self)
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $id {
+            fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+                let text = String::deserialize(from)?;
+                text.parse().map_err(serde::de::Error::custom)
+            }
+        }
+    };
+}
+
+impl_id_format!(NodeId, "n", "node: write n0, n1, n2 and so on");
+impl_id_format!(ClientId, "c", "client: write c0, c1, c2 and so on");
