@@ -1,7 +1,6 @@
 //! Shows the engines' progress, and stops them at a time or memory limit or on a signal. This is
 //! the only module that reads a clock.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -10,12 +9,12 @@ use indicatif::{ProgressBar, ProgressStyle};
 use splitbrain::engine::{DiskUse, Interrupt, Observer, Progress};
 use splitbrain::explore::estimate;
 use splitbrain::simulate::CampaignState;
-use splitbrain::testing::Cutoff;
 use splitbrain::testing::memory::{allowed, cores, resident};
+use splitbrain::testing::{LimitReached, LimitWatcher};
 
 use crate::arguments::ResourceLimits;
 use crate::campaign_file::CampaignFile;
-use crate::print::metrics::format_virtual_time as time_lasted;
+use crate::print::metrics::format_virtual_time;
 use crate::print::{count, format_bytes, format_estimate, format_tries, quantity};
 use crate::session::{CliError, to_stderr};
 
@@ -27,8 +26,6 @@ static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
 /// The interval between progress lines when standard error is not a terminal.
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
-/// The interval between updates of the live line and checks of memory.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval between writes of the campaign file, which is also written at the end.
 const CAMPAIGN_INTERVAL: Duration = Duration::from_secs(2);
 /// The end of a level triggers a checkpoint if the last one is at least this old.
@@ -80,48 +77,27 @@ pub fn cpu_time() -> f64 {
     spent.tv_sec as f64 + spent.tv_nsec as f64 / 1e9
 }
 
-/// The limits on one piece of work.
-#[derive(Clone, Copy)]
-struct Budget {
-    time: Option<Duration>,
-    memory: Option<u64>,
-    /// Whether the memory limit is the default rather than the user's.
-    is_default: bool,
-}
-
-impl Budget {
-    fn limit(&self, elapsed: Duration) -> Option<String> {
-        if interrupted() {
-            return Some("interrupted by Ctrl-C or SIGTERM".to_string());
+/// Names the flag of a limit. `is_default_memory` is set if the user gave no `--memory`.
+fn describe_limit(limit: LimitReached, is_default_memory: bool) -> String {
+    match limit {
+        LimitReached::Cancelled => "interrupted by Ctrl-C or SIGTERM".to_string(),
+        LimitReached::Time(time) => format!("out of time (--time {})", format_duration(time)),
+        LimitReached::Memory(bytes) => {
+            let origin = if is_default_memory { ", by default" } else { "" };
+            format!("out of memory (--memory {}{origin})", format_bytes(bytes))
         }
-        if let Some(time) = self.time.filter(|time| elapsed >= *time) {
-            return Some(format!("out of time (--time {})", format_duration(time)));
-        }
-        let limit = self.memory?;
-        resident().filter(|resident| *resident >= limit).map(|_| {
-            let limit = format_bytes(limit);
-            match self.is_default {
-                true => format!("out of memory (--memory {limit}, by default)"),
-                false => format!("out of memory (--memory {limit})"),
-            }
-        })
     }
 }
 
 /// The observer of one engine run.
 pub(crate) struct Watcher {
-    start: Clock,
-    last_poll: Option<Clock>,
-    budget: Budget,
-    cutoff: Arc<Cutoff>,
-    /// The invariant whose recovery is being checked, and the states of that search if the next
-    /// progress report belongs to it.
-    recovery: (String, Option<usize>),
+    /// Enforces `--time` and `--memory`, and knows which limit stopped the work.
+    pub(crate) limits: LimitWatcher,
     display: Display,
     /// The duration requested with `--for`, and the time spent before resuming.
-    enough: Option<Duration>,
+    target_duration: Option<Duration>,
     prior_elapsed: Duration,
-    results: Option<OpenCampaign>,
+    campaign: Option<OpenCampaign>,
     /// The time of the last checkpoint, and the maximum interval between checkpoints.
     last_checkpoint: Clock,
     checkpoint_interval: Duration,
@@ -145,8 +121,30 @@ enum Display {
     Spinner(ProgressBar),
     Lines {
         title: String,
-        last: Clock,
+        last: Duration,
     },
+}
+
+impl Display {
+    fn new(title: &str) -> Display {
+        #[cfg(feature = "progress-bar")]
+        if std::io::IsTerminal::is_terminal(&std::io::stderr()) {
+            return Display::Spinner(spinner(title));
+        }
+        Display::Lines { title: title.to_string(), last: Duration::ZERO }
+    }
+
+    fn show(&mut self, elapsed: Duration, text: impl FnOnce() -> String) {
+        match self {
+            #[cfg(feature = "progress-bar")]
+            Display::Spinner(line) => line.set_message(text()),
+            Display::Lines { title, last } if elapsed >= *last + LINE_INTERVAL => {
+                *last = elapsed;
+                to_stderr(&format!("{title}: {}", text()));
+            }
+            Display::Lines { .. } | Display::Hidden => {}
+        }
+    }
 }
 
 impl Watcher {
@@ -168,32 +166,20 @@ impl Watcher {
         }
         #[cfg(feature = "signals")]
         handle_signals();
-        let now = Clock::now();
-        let display = match show_progress {
-            false => Display::Hidden,
-            #[cfg(feature = "progress-bar")]
-            true if std::io::IsTerminal::is_terminal(&std::io::stderr()) => {
-                Display::Spinner(spinner(title))
-            }
-            true => Display::Lines { title: title.to_string(), last: now },
-        };
-        let (time, memory) = (resources.time, memory_limit(resources));
-        let budget = Budget { time, memory, is_default: resources.memory.is_none() };
-        // Inside runs and monitors, memory is checked only for growth. A limit that is exceeded
-        // from the start stops the work at its first progress report.
-        let growth_limit = memory.filter(|limit| resident().is_some_and(|used| used < *limit));
-        let inner_budget = Budget { memory: growth_limit, ..budget };
+        let is_default_memory = resources.memory.is_none();
+        let describe = move |limit| describe_limit(limit, is_default_memory);
         Ok(Watcher {
-            start: now,
-            last_poll: None,
-            budget,
-            cutoff: Cutoff::new(move || inner_budget.limit(now.elapsed())),
-            recovery: (String::new(), None),
-            display,
-            enough: None,
+            limits: LimitWatcher::new(
+                resources.time,
+                memory_limit(resources),
+                interrupted,
+                describe,
+            ),
+            display: if show_progress { Display::new(title) } else { Display::Hidden },
+            target_duration: None,
             prior_elapsed: Duration::ZERO,
-            results: None,
-            last_checkpoint: now,
+            campaign: None,
+            last_checkpoint: Clock::now(),
             checkpoint_interval: Duration::MAX,
             resumed: 0,
             threads: cores(),
@@ -202,7 +188,8 @@ impl Watcher {
 
     /// Lets a campaign run for `time`, including the time `prior_elapsed` that it has already spent.
     pub(crate) fn run_for(&mut self, time: Option<Duration>, prior_elapsed: Duration) {
-        (self.enough, self.prior_elapsed) = (time, prior_elapsed);
+        self.target_duration = time;
+        self.prior_elapsed = prior_elapsed;
     }
 
     /// Requests a checkpoint at least every `span`.
@@ -217,12 +204,12 @@ impl Watcher {
 
     /// Saves the campaign's progress to this file.
     pub(crate) fn save_to(&mut self, campaign_file: CampaignFile) {
-        self.results = Some(OpenCampaign { campaign_file, last_write: None, error: None });
+        self.campaign = Some(OpenCampaign { campaign_file, last_write: None, error: None });
     }
 
     /// Takes back the campaign file, with the error if writing it failed.
     pub(crate) fn take_campaign_file(&mut self) -> Option<(CampaignFile, Option<CliError>)> {
-        self.results.take().map(|open| (open.campaign_file, open.error))
+        self.campaign.take().map(|open| (open.campaign_file, open.error))
     }
 
     /// Like [`Observer::look`], for a history check that has done `number` of `unit`.
@@ -252,30 +239,9 @@ impl Watcher {
         })
     }
 
-    /// Shows progress and returns the limit that was reached, if any. Calls are rate-limited.
+    /// Shows progress and returns the limit that was reached, if any.
     fn poll(&mut self, text: impl FnOnce(Duration) -> String) -> Option<String> {
-        let now = Clock::now();
-        if self.last_poll.is_some_and(|last| now.duration_since(last) < POLL_INTERVAL) {
-            return None;
-        }
-        self.last_poll = Some(now);
-        let elapsed = now.duration_since(self.start);
-        self.show(|| text(elapsed), now);
-        self.budget.limit(elapsed)
-    }
-
-    fn show(&mut self, text: impl FnOnce() -> String, now: Clock) {
-        match &mut self.display {
-            Display::Hidden => {}
-            #[cfg(feature = "progress-bar")]
-            Display::Spinner(line) => line.set_message(text()),
-            Display::Lines { title, last } => {
-                if now.duration_since(*last) >= LINE_INTERVAL {
-                    *last = now;
-                    to_stderr(&format!("{title}: {}", text()));
-                }
-            }
-        }
+        self.limits.poll(|elapsed, _| self.display.show(elapsed, || text(elapsed)))
     }
 }
 
@@ -298,26 +264,24 @@ impl Observer for Watcher {
     }
 
     fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
-        if self.results.as_ref().is_some_and(|open| open.error.is_some()) {
+        if self.campaign.as_ref().is_some_and(|open| open.error.is_some()) {
             return Some("the campaign file cannot be written (--campaign)".to_string());
         }
-        let (prior_elapsed, resumed) = (self.prior_elapsed, self.resumed);
-        let (invariant, states) = std::mem::take(&mut self.recovery);
-        let stop = self.poll(|elapsed| match states {
-            Some(states) => format_recovery(&invariant, states, prior_elapsed + elapsed),
-            None => format_progress(progress, prior_elapsed + elapsed, resumed),
-        });
-        self.recovery.0 = invariant;
-        stop
+        self.limits.poll(|elapsed, recovery| {
+            let total = self.prior_elapsed + elapsed;
+            self.display.show(elapsed, || match recovery {
+                Some((invariant, states)) => format_recovery(invariant, states, total),
+                None => format_progress(progress, total, self.resumed),
+            });
+        })
     }
 
     fn interrupt(&self, grace: Duration) -> Interrupt {
-        self.cutoff.interrupt(grace)
+        self.limits.interrupt(grace)
     }
 
     fn recovering(&mut self, invariant: &str, states: usize) {
-        invariant.clone_into(&mut self.recovery.0);
-        self.recovery.1 = Some(states);
+        self.limits.recovering(invariant, states);
     }
 
     fn wants_checkpoint(&mut self, level_ended: bool) -> bool {
@@ -346,15 +310,15 @@ impl Observer for Watcher {
     }
 
     fn enough(&mut self) -> bool {
-        self.enough.is_none_or(|time| self.prior_elapsed + self.start.elapsed() >= time)
+        self.target_duration.is_none_or(|time| self.prior_elapsed + self.limits.elapsed() >= time)
     }
 
     fn keep(&mut self, results: &dyn Fn() -> CampaignState, last: bool) {
-        let Some(open) = &mut self.results else { return };
+        let Some(open) = &mut self.campaign else { return };
         let now = Clock::now();
         let due = open.last_write.is_none_or(|last| now.duration_since(last) >= CAMPAIGN_INTERVAL);
         if due || last {
-            let elapsed = self.prior_elapsed + now.duration_since(self.start);
+            let elapsed = self.prior_elapsed + self.limits.elapsed();
             open.last_write = Some(now);
             open.error = open.campaign_file.write(results(), elapsed).err();
         }
@@ -375,7 +339,7 @@ fn spinner(title: &str) -> ProgressBar {
     let style = ProgressStyle::with_template("{spinner} {prefix}: {wide_msg}");
     let line = ProgressBar::new_spinner().with_prefix(title.to_string());
     line.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
-    line.enable_steady_tick(POLL_INTERVAL);
+    line.enable_steady_tick(Duration::from_millis(100));
     line
 }
 
@@ -448,8 +412,9 @@ fn format_progress(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -
         } => {
             let s = if faults == 1 { "" } else { "s" };
             let of = of.map_or(String::new(), |of| format!(" of {}", count(of)));
-            let target_time = target_time
-                .map_or(String::new(), |time| format!(" of {}", time_lasted(time.as_micros())));
+            let target_time = target_time.map_or(String::new(), |time| {
+                format!(" of {}", format_virtual_time(time.as_micros()))
+            });
             let failed = match failures {
                 0 => String::new(),
                 failures => format!(", {} failed", count(failures)),
@@ -459,7 +424,7 @@ fn format_progress(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -
                  goals, {faults} kind{s} of fault, {} runs/s{memory}, {seconds} s",
                 count(runs),
                 rate(steps),
-                time_lasted(virtual_time.as_micros()),
+                format_virtual_time(virtual_time.as_micros()),
                 rate(runs)
             )
         }
@@ -534,9 +499,6 @@ mod tests {
             shown.starts_with("search done; checking recovery (`has-leader`), 1,234 states"),
             "{shown}"
         );
-        watcher.last_poll = None;
-        watcher.look(&progress);
-        assert!(line.message().starts_with("9,000 states"), "{}", line.message());
     }
 
     #[test]

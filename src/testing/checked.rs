@@ -18,7 +18,7 @@ use crate::system::refinement::{CheckedBy, is_safety_only};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 use crate::testing::failure::failure_message;
 use crate::testing::memory::cores;
-use crate::testing::watch::TestObserver;
+use crate::testing::progress::TestObserver;
 use crate::verdict::Verdict;
 
 /// How much of a scenario a check covered.

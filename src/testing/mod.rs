@@ -14,6 +14,7 @@ mod failure;
 mod keys;
 #[doc(hidden)]
 pub mod memory;
+mod progress;
 mod real_system;
 mod regression;
 mod watch;
@@ -21,7 +22,7 @@ mod watch;
 pub use checked::{CheckSize, Checked};
 pub use regression::{assert_fixed, assert_fixed_with, assert_reproduces};
 #[doc(hidden)]
-pub use watch::Cutoff;
+pub use watch::{LimitReached, LimitWatcher};
 
 pub use crate::report::Recheck;
 

@@ -3,7 +3,7 @@
 use crate::conformance::{GeneratedTests, Log, LogReport, check_untyped, generate_untyped};
 use crate::protocol::Saved;
 use crate::scenario::Scenario;
-use crate::testing::watch::TestObserver;
+use crate::testing::progress::TestObserver;
 
 impl<P: Saved> Scenario<P> {
     /// Checks a log of a real system against the scenario, by searching for a run that explains it

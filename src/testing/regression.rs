@@ -11,7 +11,7 @@ use crate::scenario::Scenario;
 use crate::shrink::FixStatus;
 use crate::system::replay::Replay;
 use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
-use crate::testing::watch::TestObserver;
+use crate::testing::progress::TestObserver;
 use crate::verdict::Verdict;
 
 /// Asserts that every counterexample in `folder` still violates its invariant as recorded. Each

@@ -1,0 +1,192 @@
+//! The observer of a check in `cargo test`, which prints its progress.
+
+use std::io::{IsTerminal, Write};
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use splitbrain_invariants::interrupt::Interrupt;
+
+use crate::observer::{Observer, Progress};
+use crate::testing::memory::{self, cores};
+use crate::testing::watch::{LimitReached, LimitWatcher};
+use crate::words::pluralize;
+
+/// On a terminal, the status line appears after this time.
+const STATUS_DELAY: Duration = Duration::from_secs(2);
+/// Without a terminal, a progress line is printed at this interval.
+const LINE_INTERVAL: Duration = Duration::from_secs(30);
+/// The time limit for shrinking a counterexample.
+const SHRINK_LIMIT: Duration = Duration::from_secs(60);
+
+/// Reports the progress of a check and enforces its limits.
+pub(super) struct TestObserver {
+    pub(super) limits: LimitWatcher,
+    status: StatusLine,
+    /// When shrinking must end, once it has started.
+    shrink_deadline: Option<Duration>,
+    /// Whether shrinking reached its time limit.
+    pub(super) shrink_timed_out: bool,
+}
+
+impl TestObserver {
+    /// Creates an observer for the check called `name`, without a time limit.
+    pub(super) fn new(name: &str) -> TestObserver {
+        TestObserver::with_time_limit(name, Duration::MAX)
+    }
+
+    /// Creates an observer with a time limit.
+    pub(super) fn with_time_limit(name: &str, time_limit: Duration) -> TestObserver {
+        let dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
+        let is_terminal = !dumb && std::io::stderr().is_terminal();
+        TestObserver {
+            limits: LimitWatcher::new(
+                Some(time_limit),
+                Self::memory_limit(),
+                || false,
+                describe_limit,
+            ),
+            status: StatusLine { name: name.to_string(), is_terminal, last_print: None },
+            shrink_deadline: None,
+            shrink_timed_out: false,
+        }
+    }
+
+    /// Returns the memory limit in bytes, which all checks of this process share.
+    pub(super) fn memory_limit() -> Option<u64> {
+        static ALLOWED: OnceLock<Option<u64>> = OnceLock::new();
+        *ALLOWED.get_or_init(memory::allowed)
+    }
+
+    /// Like [`Observer::look`], for work that has finished `done` of `total` items.
+    pub(super) fn poll_count(&mut self, done: usize, total: usize, noun: &str) -> Option<String> {
+        let text = || format!("{done} of {}", pluralize(total, noun));
+        self.limits.poll(|now, _| self.status.show(now, &text()))
+    }
+}
+
+impl Observer for TestObserver {
+    fn found(&mut self, violation: &str) {
+        self.status.name = format!("{}: {violation}", self.status.name);
+        self.shrink_deadline = Some(self.limits.elapsed() + SHRINK_LIMIT);
+    }
+
+    fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
+        let stop = self.limits.poll(|now, recovery| {
+            self.status.show(now, &describe_progress(progress, recovery));
+            self.shrink_timed_out |= self.shrink_deadline.is_some_and(|deadline| now >= deadline);
+        });
+        stop.or_else(|| self.shrink_timed_out.then(|| "shrinking reached its time limit".into()))
+    }
+
+    fn interrupt(&self, grace: Duration) -> Interrupt {
+        self.limits.interrupt(grace)
+    }
+
+    fn threads(&self) -> usize {
+        cores()
+    }
+
+    fn recovering(&mut self, invariant: &str, states: usize) {
+        self.limits.recovering(invariant, states);
+    }
+}
+
+/// Shows progress with direct writes to stderr, which `cargo test` does not capture.
+struct StatusLine {
+    name: String,
+    is_terminal: bool,
+    last_print: Option<Duration>,
+}
+
+impl StatusLine {
+    /// Prints `text` if an update is due.
+    fn show(&mut self, now: Duration, text: &str) {
+        let line = format!("{}: {text}, {} s", self.name, now.as_secs());
+        if self.is_terminal && now >= STATUS_DELAY {
+            self.last_print = Some(now);
+            let _ = write!(std::io::stderr(), "\r\x1b[2K{line:.100}");
+        } else if now >= self.last_print.unwrap_or_default() + LINE_INTERVAL {
+            self.last_print = Some(now);
+            let _ = writeln!(std::io::stderr(), "{line}");
+        }
+    }
+}
+
+impl Drop for StatusLine {
+    fn drop(&mut self) {
+        if self.is_terminal && self.last_print.is_some() {
+            let _ = write!(std::io::stderr(), "\r\x1b[2K");
+        }
+    }
+}
+
+fn describe_limit(limit: LimitReached) -> String {
+    match limit {
+        LimitReached::Cancelled => "cancelled".to_string(),
+        LimitReached::Time(time) => format!("out of time: the limit is {time:?}"),
+        LimitReached::Memory(bytes) => {
+            format!("out of memory: {} MiB are in use; give it more memory", bytes >> 20)
+        }
+    }
+}
+
+/// `recovery` is the invariant and the number of states of the recovery search, if that is running.
+fn describe_progress(progress: &Progress<'_>, recovery: Option<(&str, usize)>) -> String {
+    if let Some((invariant, states)) = recovery {
+        return format!("checking recovery (`{invariant}`), {}", pluralize(states, "state"));
+    }
+    match progress {
+        Progress::Exploring { states, frontier, depth, .. } => {
+            format!("{}, {frontier} queued, depth {depth}", pluralize(states, "state"))
+        }
+        Progress::Simulating { runs, of, .. } => match of {
+            Some(of) => format!("{runs} of {}", pluralize(of, "run")),
+            None => pluralize(runs, "run"),
+        },
+        Progress::Shrinking { steps, .. } => {
+            let seconds = SHRINK_LIMIT.as_secs();
+            format!("shrinking for up to {seconds} s, {} so far", pluralize(steps, "step"))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_is_described() {
+        let exploring = Progress::Exploring {
+            states: 7,
+            transitions: 9,
+            depth: 2,
+            frontier: 3,
+            levels: &[0],
+            deepest: None,
+        };
+        assert_eq!(describe_progress(&exploring, None), "7 states, 3 queued, depth 2");
+        assert_eq!(
+            describe_progress(&exploring, Some(("led", 5))),
+            "checking recovery (`led`), 5 states"
+        );
+        let shrinking = Progress::Shrinking { tries: 5, steps: 40 };
+        assert_eq!(
+            describe_progress(&shrinking, None),
+            "shrinking for up to 60 s, 40 steps so far"
+        );
+    }
+
+    #[test]
+    fn shrinking_stops_at_its_time_limit() {
+        for is_late in [false, true] {
+            let mut observer = TestObserver::new("a check");
+            observer.found("run 3 violates `x`");
+            if is_late {
+                *observer.shrink_deadline.as_mut().expect("a deadline") -= SHRINK_LIMIT;
+            }
+            let stop = observer.look(&Progress::Shrinking { tries: 5, steps: 40 });
+            assert_eq!(stop.is_some(), is_late);
+            assert_eq!(observer.shrink_timed_out, is_late);
+        }
+    }
+}
