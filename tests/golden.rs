@@ -1,18 +1,134 @@
-//! Golden files. `GOLDENS=write cargo test` rewrites them.
+//! Golden files. `GOLDENS=write cargo test` rewrites those of the tests that it runs.
 
-use std::path::Path;
+#![allow(dead_code, reason = "several packages include this file, and each uses a part")]
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::fs::{self, File};
+use std::io::{self, Seek, Write};
+use std::panic::{AssertUnwindSafe, Location, catch_unwind};
+use std::path::{Path, PathBuf};
+
+thread_local! {
+    /// The messages that the current test has pinned, in the format of the golden file.
+    static PINNED: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
+}
 
 /// Asserts that a file in the repository contains `found`. With `GOLDENS=write`, writes it first.
 #[track_caller]
 pub fn golden(file: &str, found: &str) {
-    // Packages at several depths include this file.
-    let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
-    let root = folders.find(|it| it.join("tests/golden.rs").exists()).expect("the repository");
-    let path = root.join(file);
-    if std::env::var("GOLDENS").is_ok_and(|mode| mode == "write") {
-        std::fs::write(&path, found).expect("the golden is written");
+    let path = repository().join(file);
+    if is_writing() {
+        fs::write(&path, found).expect("the golden is written");
     }
-    let expected = std::fs::read_to_string(&path).unwrap_or_default();
+    assert_same(file, &fs::read_to_string(&path).unwrap_or_default(), found);
+}
+
+/// Asserts that `message` equals the next message of the current test in its golden file, which for
+/// `a/b.rs` is `tests/messages/a/b.txt`. With `GOLDENS=write`, records it instead.
+///
+/// A test must pin the same messages in the same order in every suite, on its own thread.
+#[track_caller]
+pub fn pin(message: &(impl Display + ?Sized)) {
+    let source = repository().join(Location::caller().file()).canonicalize().expect("the caller");
+    let relative = source.strip_prefix(repository()).expect("a file of the repository");
+    let path = repository().join("tests/messages").join(relative).with_extension("txt");
+    let thread = std::thread::current();
+    let test = thread.name().and_then(|name| name.rsplit("::").next()).expect("a test's thread");
+
+    let found = scrub(&message.to_string()).replace('\n', "\n|");
+    let index = PINNED.with_borrow(Vec::len);
+    PINNED.with_borrow_mut(|pinned| pinned.push(format!("\n>{found}")));
+    if is_writing() {
+        return record(&path, &source, test).expect("the golden is written");
+    }
+    let text = fs::read_to_string(&path).unwrap_or_default();
+    let expected = sections(&text).get(test).and_then(|it| it.split("\n>").nth(index + 1));
+    let name = format!("message {} of `{test}` in {}", index + 1, path.display());
+    assert_same(&name, expected.unwrap_or("(not recorded)"), &found);
+}
+
+/// Pins a message below a label, such as the input that caused it.
+#[track_caller]
+pub fn pin_case(label: &(impl Display + ?Sized), message: &(impl Display + ?Sized)) {
+    pin(&format!("[{label}]\n{message}"));
+}
+
+/// Pins a list as one message, so that its length is checked too.
+#[track_caller]
+pub fn pin_lines(lines: &[impl Display]) {
+    pin(&lines.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"));
+}
+
+/// Asserts that `action` panics, and pins the panic's message.
+#[track_caller]
+pub fn pin_panic<T>(action: impl FnOnce() -> T) {
+    let panic = catch_unwind(AssertUnwindSafe(|| drop(action()))).expect_err("it should panic");
+    let formatted = panic.downcast_ref::<String>().map(String::as_str);
+    pin(formatted.or(panic.downcast_ref::<&str>().copied()).expect("a message"));
+}
+
+fn is_writing() -> bool {
+    std::env::var("GOLDENS").is_ok_and(|mode| mode == "write")
+}
+
+fn repository() -> PathBuf {
+    let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+    let root = folders.find(|it| it.join("tests/golden.rs").exists());
+    root.and_then(|it| it.canonicalize().ok()).expect("the repository")
+}
+
+/// Replaces temporary directories, ports and line numbers of source files with placeholders.
+fn scrub(message: &str) -> String {
+    let mut text = match option_env!("CARGO_TARGET_TMPDIR") {
+        Some(folder) => message.replace(folder, "TMP"),
+        None => message.to_string(),
+    };
+    let temporary = std::env::temp_dir().join(".tmp").display().to_string();
+    for (prefix, placeholder) in
+        [(temporary.as_str(), "TMP"), ("127.0.0.1:", "127.0.0.1:PORT"), (".rs:", ".rs:LINE")]
+    {
+        let mut parts: Vec<&str> = text.split(prefix).collect();
+        for part in &mut parts[1..] {
+            *part = part.trim_start_matches(char::is_alphanumeric);
+        }
+        text = parts.join(placeholder);
+    }
+    text
+}
+
+/// Splits a golden file into the messages of each test.
+fn sections(text: &str) -> BTreeMap<&str, &str> {
+    let sections = text.trim_start_matches("# ").trim_end_matches('\n').split("\n\n# ");
+    sections.filter_map(|section| Some(section.split_at(section.find('\n')?))).collect()
+}
+
+/// Replaces the messages of `test`, and removes those of tests that `source` no longer has.
+fn record(path: &Path, source: &Path, test: &str) -> io::Result<()> {
+    let code = fs::read_to_string(source)?;
+    let is_defined = |test: &str| code.contains(&format!("fn {test}("));
+    assert!(is_defined(test), "a helper in another file than `{test}` needs #[track_caller]");
+
+    fs::create_dir_all(path.parent().expect("a folder"))?;
+    let mut file =
+        File::options().read(true).write(true).create(true).truncate(false).open(path)?;
+    file.lock()?;
+    let old = io::read_to_string(&file)?;
+    let pinned = PINNED.with_borrow(|pinned| pinned.concat());
+    let mut sections = sections(&old);
+    sections.insert(test, &pinned);
+    sections.retain(|test, _| is_defined(test));
+    let new: Vec<_> = sections.iter().map(|(test, text)| format!("# {test}{text}\n")).collect();
+    file.set_len(0)?;
+    file.rewind()?;
+    file.write_all(new.join("\n").as_bytes())?;
+    // A child process that another test has forked would keep the lock after the file is closed.
+    file.unlock()
+}
+
+#[track_caller]
+fn assert_same(name: &str, expected: &str, found: &str) {
     if expected == found {
         return;
     }
@@ -23,7 +139,7 @@ pub fn golden(file: &str, found: &str) {
         .count();
     let line = |text: &str| text.lines().nth(same).unwrap_or("(the end)").to_string();
     panic!(
-        "{file} differs from line {} on; if that is intended, rerun with GOLDENS=write to \
+        "{name} differs from line {} on; if that is intended, rerun with GOLDENS=write to \
          update it:\n  expected: {}\n  found:    {}",
         same + 1,
         line(&expected),
