@@ -15,6 +15,8 @@ use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::testing::{assert_fixed, assert_reproduces};
 use splitbrain::{Act, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units};
 
+use crate::golden::{pin, pin_panic};
+
 #[test]
 fn three_votes_of_four_elect_one_leader() {
     scenario(3).explore().assert_holds();
@@ -50,48 +52,31 @@ fn panic_message(work: impl FnOnce()) -> String {
     *panic.downcast::<String>().expect("a panic with a sentence")
 }
 
+/// Returns the first absolute path in `message` that has this extension.
+fn path_in<'a>(message: &'a str, extension: &str) -> &'a str {
+    let mut paths = message
+        .lines()
+        .filter_map(|line| line.get(line.find('/')?..line.find(extension)? + extension.len()));
+    paths.next().expect(message)
+}
+
 #[test]
 fn a_failing_assertion_prints_the_trace_and_saves_it() {
     let message = panic_message(|| scenario(2).explore().assert_holds());
-    for part in [
-        "`one-leader` is violated: term 1 has two leaders: n0, then n2",
-        "At most one node is ever elected.",
-        "found by exploration, 6 steps (shortest)",
-        "n0: timeout ()",
-        "replay it: splitbrain::testing::assert_reproduces(",
-    ] {
-        assert!(message.contains(part), "`{part}` is missing in:\n{message}");
-    }
-    let saved = message.lines().find_map(|line| line.strip_prefix("saved as ")).expect("its path");
+    pin(&message);
+    let saved = path_in(&message, ".json");
     let file = Counterexample::<election::Election>::load(Path::new(saved)).expect("a valid file");
     assert_eq!(file.invariant, "one-leader");
-    assert_eq!(
-        message.matches("timeout ()").count(),
-        2,
-        "once for each of two elections:\n{message}"
-    );
-    let diagram =
-        message.lines().find_map(|line| line.strip_prefix("diagram:   ")).expect("its path");
+    let diagram = path_in(&message, ".svg");
     assert!(std::fs::read_to_string(diagram).expect("a picture").starts_with("<svg"));
-    let played = message.lines().find_map(|line| line.strip_prefix("play it:")).expect("its page");
-    let (page, _) = played.trim().split_once(',').expect("a path");
-    let page = std::fs::read_to_string(page).expect("a page");
+    let page = std::fs::read_to_string(path_in(&message, ".html")).expect("a page");
     assert!(page.contains("id=\"recording\">{\"model\":\"") && page.contains("timeout ()"));
 }
 
 #[test]
 fn asserting_the_wrong_invariant_names_the_violated_one() {
-    let message = panic_message(|| {
-        scenario(2).explore().assert_violates("no-panic");
-    });
-    assert!(
-        message.starts_with("`no-panic` should be violated, but another invariant is"),
-        "{message}"
-    );
-    let message = panic_message(|| {
-        scenario(3).explore().assert_violates("one-leader");
-    });
-    assert!(message.contains("holds exhaustively within these bounds"), "{message}");
+    pin_panic(|| scenario(2).explore().assert_violates("no-panic").clone());
+    pin_panic(|| scenario(3).explore().assert_violates("one-leader").clone());
 }
 
 #[test]
@@ -99,15 +84,13 @@ fn an_unknown_invariant_name_does_not_pass() {
     let message = panic_message(|| {
         scenario(2).explore().assert_violates("one-leeder");
     });
-    let expected = "`election` has no invariant `one-leeder`; perhaps you mean `one-leader`; choose \
-                    one of: one-leader, no-panic, deterministic";
-    assert_eq!(message, expected);
+    pin(&message);
     let only = Some("one-leeder".to_string());
     let limits = Limits { only: only.clone(), ..Limits::default() };
     let campaign = Campaign { only, ..Campaign::new(1, 1) };
-    assert_eq!(explore(&scenario(2), &limits, &mut NoObserver).expect_err("no name"), expected);
+    assert_eq!(explore(&scenario(2), &limits, &mut NoObserver).expect_err("no name"), message);
     let refused = simulate(&scenario(2), &campaign, &mut NoObserver);
-    assert_eq!(refused.expect_err("no name"), expected);
+    assert_eq!(refused.expect_err("no name"), message);
 }
 
 /// A protocol that sets a timer but has no timeout handler.
@@ -132,14 +115,7 @@ impl Protocol for Forgetful {
 
 #[test]
 fn a_missing_handler_is_reported() {
-    let message =
-        panic_message(|| Scenario::new("forgetful", Forgetful, 1).explore().assert_holds());
-    for part in [
-        "the timer 7 fired at n0, which has no handler: write `fn on_timeout(&self, state: &mut ",
-        "in `impl Protocol for all::assertions::Forgetful`",
-    ] {
-        assert!(message.contains(part), "`{part}` is missing in:\n{message}");
-    }
+    pin_panic(|| Scenario::new("forgetful", Forgetful, 1).explore().assert_holds());
 }
 
 #[test]
@@ -152,8 +128,7 @@ fn a_folder_of_counterexamples_reproduces_until_it_is_fixed() {
     // The file replays with its saved configuration, and with the scenario's.
     assert_reproduces(&folder, &[scenario(3)]);
     assert_fixed(&folder, &[scenario(3)]);
-    let message = panic_message(|| assert_fixed(&folder, &[scenario(2)]));
-    assert!(message.contains("still violates `one-leader` after step 6"), "{message}");
+    pin_panic(|| assert_fixed(&folder, &[scenario(2)]));
 }
 
 #[test]
@@ -166,34 +141,28 @@ fn a_file_whose_steps_no_longer_replay_does_not_prove_a_fix() {
     let arrives = |step: &Step<election::Election>| matches!(step.act, Act::Deliver { .. });
     let first = shifted.steps.iter().position(arrives).expect("a message arrives");
     shifted.steps.insert(first + 1, shifted.steps[first].clone());
-    for (name, file, expected) in [
-        ("without-cause", without_cause, "the file is stale: step 1"),
-        ("shifted", shifted, "another run of 6 steps still violates `one-leader`"),
-    ] {
+    for (name, file) in [("without-cause", without_cause), ("shifted", shifted)] {
         let folder = folder(name);
         file.save(&folder.join("one.json")).expect("saved");
-        let message = panic_message(|| assert_fixed(&folder, &[scenario(2)]));
-        assert!(message.contains(expected), "{name}: {message}");
+        pin_panic(|| assert_fixed(&folder, &[scenario(2)]));
     }
 }
 
 #[test]
 fn a_folder_without_a_matching_counterexample_fails() {
     let folder = folder("empty");
-    let message = panic_message(|| assert_reproduces(&folder, &[scenario(2)]));
-    assert!(message.contains("no counterexamples (*.json)"), "{message}");
+    pin_panic(|| assert_reproduces(&folder, &[scenario(2)]));
     std::fs::write(folder.join("one.json"), "{}").expect("written");
-    let message = panic_message(|| assert_reproduces(&folder, &[scenario(2)]));
-    assert!(message.contains("missing field `format`"), "{message}");
+    pin_panic(|| assert_reproduces(&folder, &[scenario(2)]));
 }
 
 #[test]
 fn failing_checks_with_the_same_name_save_separate_files() {
     let saved = |elections| {
         let message = panic_message(|| scenario(elections).explore().assert_holds());
-        message.lines().find_map(|line| line.strip_prefix("saved as ")).expect("a path").to_string()
+        path_in(&message, ".json").to_string()
     };
     let simulated = panic_message(|| scenario(2).simulate(2_000, 1).assert_holds());
-    assert!(simulated.contains("saved as ") && !simulated.contains(&saved(2)), "{simulated}");
+    assert_ne!(path_in(&simulated, ".json"), saved(2));
     assert_eq!(saved(2), saved(2), "the same counterexample is saved once");
 }

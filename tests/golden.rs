@@ -79,12 +79,17 @@ fn repository() -> PathBuf {
     root.and_then(|it| it.canonicalize().ok()).expect("the repository")
 }
 
-/// Replaces temporary directories, ports and line numbers of source files with placeholders.
+/// Replaces temporary paths, ports and line numbers of source files with placeholders.
 fn scrub(message: &str) -> String {
-    let mut text = match option_env!("CARGO_TARGET_TMPDIR") {
-        Some(folder) => message.replace(folder, "TMP"),
-        None => message.to_string(),
-    };
+    let mut text = message.to_string();
+    if let Some(folder) = option_env!("CARGO_TARGET_TMPDIR") {
+        text = text.replace(folder, "TMP");
+    }
+    // The name of a saved counterexample depends on the files that earlier runs have left.
+    let found = std::env::var("SPLITBRAIN_FOUND").unwrap_or("/target/splitbrain/".to_string());
+    for path in message.split([' ', '\n', ',', '`']).filter(|word| word.contains(&found)) {
+        text = text.replacen(path, "FOUND", 1);
+    }
     let temporary = std::env::temp_dir().join(".tmp").display().to_string();
     for (prefix, placeholder) in
         [(temporary.as_str(), "TMP"), ("127.0.0.1:", "127.0.0.1:PORT"), (".rs:", ".rs:LINE")]

@@ -15,6 +15,7 @@ use splitbrain::{
 use super::each::with_each;
 use super::max_states;
 use super::threads::explore_on_any_threads;
+use crate::golden::pin;
 
 fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreReport {
     let report = model.explore(request, limits, &mut NoObserver).expect("it is listed");
@@ -171,21 +172,21 @@ fn a_true_claim_makes_the_space_smaller_and_is_proved() {
         panic!("{:?}", reduced.searched.dead_mail);
     };
     assert!(messages == 2 && checks > 10, "{messages} letters, {checks} checks");
-    assert_eq!(full.searched.dead_mail, ObsoleteMessages::Kept { why: "as requested".to_string() });
+    let ObsoleteMessages::Kept { why } = &full.searched.dead_mail else {
+        panic!("{:?}", full.searched)
+    };
+    pin(why);
 }
 
 #[test]
 fn a_false_claim_is_refuted_with_its_message_and_state() {
-    for (claim, expected) in [
-        (Claim::TooMuch, "n1 does not ignore 2 from n0 in 1, although Protocol::ignores says so"),
-        (Claim::NotOverRestarts, "but after `n1: restart` no longer does, in 0"),
-    ] {
+    for claim in [Claim::TooMuch, Claim::NotOverRestarts] {
         let explored = explore(&counters(claim), &Limits::default(), &mut NoObserver)
             .expect("a valid scenario");
         let Verdict::Inconclusive { why: message, .. } = &explored.verdict else {
             panic!("{claim:?}: {}", explored.verdict);
         };
-        assert!(message.contains(expected), "{message}");
+        pin(&message);
         assert!(!explored.exhausted);
     }
 }
@@ -342,12 +343,7 @@ fn fingerprints_find_what_exact_keys_find_and_report_the_odds() {
         assert_eq!(describe(&hashed), describe(&exact));
         let alone = Scenario::new("many", Alone { sends: false }, 80);
         let hashed = explore(&alone, &limits, &mut NoObserver).expect("a valid scenario");
-        let message = format!("{}", hashed.verdict);
-        let odds = format!(
-            "; states compared by {}-bit fingerprints: the odds that one was missed are at most 1 in ",
-            fingerprint.bits()
-        );
-        assert!(message.contains(&odds), "{message}");
+        pin(&hashed.verdict);
     }
 }
 
@@ -356,15 +352,14 @@ fn narrow_fingerprints_lose_states_and_report_it() {
     let scenario = Scenario::new("few", Alone { sends: false }, 5);
     let exact = explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
     assert_eq!(exact.states, 4_usize.pow(5));
-    for (bits, odds) in [(8, "are high"), (40, "at most 1 in 2.0e6")] {
+    for bits in [8, 40] {
         let limits = Limits { fingerprint: Some(Fingerprint::narrow(bits)), ..Limits::default() };
         let hashed = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
         assert_eq!(hashed.states < exact.states, bits == 8, "{} states", hashed.states);
         let Verdict::Holds { covered } = &hashed.verdict else {
             panic!("{}", hashed.verdict);
         };
-        assert!(covered.contains(odds), "{covered}");
-        assert!(!covered.contains("exhaustively"), "{covered}");
+        pin(&covered);
     }
 }
 
@@ -374,10 +369,9 @@ fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_uses_none() {
     let limits = Limits { fingerprint: Some(Fingerprint::BITS_64), ..Limits::default() };
     let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
     assert_eq!(explored.searched.fingerprint, None);
-    assert!(explored.verdict.to_string().contains("exhaustively"), "{}", explored.verdict);
+    pin(&explored.verdict);
     let plain = Limits { plain: true, ..limits };
-    let refused = explore(&scenario, &plain, &mut NoObserver).expect_err("both at once");
-    assert!(refused.contains("use only one of --reference and --fingerprint"), "{refused}");
+    pin(&explore(&scenario, &plain, &mut NoObserver).expect_err("both at once"));
 }
 
 /// Searches stop at `max_states()`.

@@ -16,6 +16,7 @@ use splitbrain::{
 
 use super::deep;
 use super::each::with_each;
+use crate::golden::pin;
 
 /// Larger scenarios are skipped. Without symmetry, twenty million states take about a minute.
 fn max_states() -> usize {
@@ -364,11 +365,11 @@ fn asymmetry_is_detected() {
     let unchecked = Limits { plain: true, ..declared };
     let unchecked = explore(&plain, &unchecked, &mut NoObserver).expect("a valid scenario").verdict;
     assert_eq!(unchecked.exit_code(), 3, "{unchecked}");
-    for (names, expected) in [(&["n0", "n7"][..], "no node `n7`"), (&["n1"], "only n1 is named")] {
+    for names in [&["n0", "n7"][..], &["n1"]] {
         let declared = names.iter().map(|name| name.to_string()).collect();
         let refused =
             explore(&plain, &Limits { alike: declared, ..Limits::default() }, &mut NoObserver);
-        assert!(refused.expect_err("it is invalid").contains(expected), "{names:?}");
+        pin(&refused.expect_err("it is invalid"));
     }
     assert!(states * 5 < found.states, "{states} of {}", found.states);
 

@@ -45,6 +45,7 @@ use splitbrain::{
 };
 
 use super::threads::explore_on_any_threads;
+use crate::golden::pin_lines;
 
 const ONE_MANAGER: paxos_commit::PaxosCommit =
     paxos_commit::PaxosCommit { managers: 1, ballots: 2 };
@@ -72,7 +73,7 @@ fn the_jugs_have_16_states_and_4_gallons_take_6_steps() {
 #[test]
 fn a_transition_system_is_described_and_rendered_without_nodes() {
     let scenario = die_hard::scenario();
-    assert_eq!(scenario.in_words(), ["a transition system"]);
+    pin_lines(&scenario.in_words());
     let svg = scenario.explore().render().expect("it can be done").to_svg();
     let step = "pour big into small <tspan class=\"came\">small: 2 → 3, big: 5 → 4</tspan>";
     assert!(svg.contains(step), "{svg}");

@@ -76,7 +76,14 @@ const GOLDENS: &[Golden] = &[
     Golden {
         name: "printed",
         files: "cli/tests/goldens/, benches/tests/goldens/",
-        commands: &["cargo test --workspace --test all --test bench -- golden --skip examples::"],
+        commands: &[
+            "cargo test --workspace --test all --test bench -- golden what_it_assumes --skip examples::",
+        ],
+    },
+    Golden {
+        name: "messages",
+        files: "tests/messages/",
+        commands: &["cargo test", "cargo test -p splitbrain-async -p splitbrain-process"],
     },
     Golden {
         name: "console",

@@ -65,15 +65,13 @@ pub fn benchmark(command: &str, takes: impl Fn(&str) -> bool) -> ExitCode {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin;
 
     #[test]
     fn a_missing_checkout_is_explained() {
         let Err(CliError(message)) = run_in(Path::new("no/benches"), &["bench"], true) else {
             panic!("there is nothing to run");
         };
-        assert!(
-            message.contains("benches/Cargo.toml is not there; clone the repository"),
-            "{message}"
-        );
+        pin(&message);
     }
 }

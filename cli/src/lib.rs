@@ -28,6 +28,9 @@ pub mod benchmarks;
 mod campaign_file;
 mod commands;
 mod files;
+#[cfg(test)]
+#[path = "../../tests/golden.rs"]
+mod golden;
 mod play;
 mod print;
 mod progress;

@@ -144,8 +144,9 @@ fn plural(noun: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::{pin, pin_case};
 
-    type Row<'a> = (&'a str, &'a [(u32, &'static str)], Option<&'a str>);
+    type Row<'a> = (&'a str, &'a [(u32, &'static str)], bool);
 
     fn run(history: &[(u32, &'static str)]) -> (Agreement<u32, &'static str>, InvariantResult) {
         let mut monitor = Agreement::new();
@@ -158,24 +159,19 @@ mod tests {
     #[test]
     fn histories() {
         let table: &[Row<'_>] = &[
-            ("nothing seen agrees", &[], None),
-            ("each key has a value of its own", &[(1, "n0"), (2, "n1")], None),
-            ("a value may serve many keys", &[(1, "n0"), (2, "n0")], None),
-            ("the same pair may come again", &[(1, "n0"), (2, "n1"), (1, "n0")], None),
-            (
-                "a second value is named after the first",
-                &[(2, "n0"), (2, "n2")],
-                Some("term 2 has two leaders: n0, then n2"),
-            ),
-            (
-                "an old key is not forgotten",
-                &[(1, "n0"), (5, "n1"), (3, "n2"), (1, "n1")],
-                Some("term 1 has two leaders: n0, then n1"),
-            ),
+            ("nothing seen agrees", &[], true),
+            ("each key has a value of its own", &[(1, "n0"), (2, "n1")], true),
+            ("a value may serve many keys", &[(1, "n0"), (2, "n0")], true),
+            ("the same pair may come again", &[(1, "n0"), (2, "n1"), (1, "n0")], true),
+            ("a second value is named after the first", &[(2, "n0"), (2, "n2")], false),
+            ("an old key is not forgotten", &[(1, "n0"), (5, "n1"), (3, "n2"), (1, "n1")], false),
         ];
-        for (description, history, expected) in table {
+        for (description, history, holds) in table {
             let (_, result) = run(history);
-            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
+            assert_eq!(result.is_ok(), *holds, "{description}");
+            if let Err(error) = result {
+                pin_case(description, &error);
+            }
         }
     }
 
@@ -194,7 +190,7 @@ mod tests {
         let mut monitor = Agreement::new();
         assert_eq!(monitor.agree(2, "n0"), Ok(()));
         let result = monitor.agree(2, "n2");
-        assert_eq!(result.unwrap_err().reason(), r#"key 2 has two values: "n0", then "n2""#);
+        pin(&result.unwrap_err().reason());
         assert_eq!(monitor.get(&2), Some(&"n0"));
         assert_eq!(monitor.get(&3), None);
         assert_eq!(monitor.iter().collect::<Vec<_>>(), [(&2, &"n0")]);

@@ -122,6 +122,8 @@ mod tests {
     }
     use Step::{Deliver, Send};
 
+    use crate::golden::{pin, pin_case};
+
     fn run(steps: &[Step]) -> (CausalOrder<char, u8>, InvariantResult) {
         let mut monitor = CausalOrder::among(3);
         let result = steps.iter().try_for_each(|step| match *step {
@@ -136,26 +138,26 @@ mod tests {
 
     #[test]
     fn histories() {
-        let table: &[(&str, &[Step], Option<&str>)] = &[
+        let table: &[(&str, &[Step], bool)] = &[
             (
                 "concurrent messages may come in any order",
                 &[Send('a', 1), Send('b', 2), Deliver('c', 2), Deliver('c', 1), Deliver('a', 2)],
-                None,
+                true,
             ),
             (
                 "messages of one sender come in its order",
                 &[Send('a', 1), Send('a', 2), Deliver('b', 2)],
-                Some("'b' sees 2 before 1, on which it depends"),
+                false,
             ),
             (
                 "an answer comes after what it answers",
                 &[Send('a', 1), Deliver('b', 1), Send('b', 2), Deliver('c', 2)],
-                Some("'c' sees 2 before 1, on which it depends"),
+                false,
             ),
             (
                 "in the other order all is well",
                 &[Send('a', 1), Deliver('b', 1), Send('b', 2), Deliver('c', 1), Deliver('c', 2)],
-                None,
+                true,
             ),
             (
                 "dependence goes on over several members",
@@ -168,17 +170,20 @@ mod tests {
                     Send('c', 3),
                     Deliver('a', 3),
                 ],
-                Some("'a' sees 3 before 2, on which it depends"),
+                false,
             ),
             (
                 "a copy changes nothing",
                 &[Send('a', 1), Deliver('b', 1), Deliver('b', 1), Deliver('a', 1)],
-                None,
+                true,
             ),
         ];
-        for (description, steps, expected) in table {
+        for (description, steps, holds) in table {
             let (_, result) = run(steps);
-            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
+            assert_eq!(result.is_ok(), *holds, "{description}");
+            if let Err(error) = result {
+                pin_case(description, &error);
+            }
         }
     }
 
@@ -186,7 +191,7 @@ mod tests {
     fn batched_messages_may_depend_on_each_other() {
         let (mut monitor, _) = run(&[Send('a', 1), Deliver('b', 1), Send('b', 2), Send('b', 3)]);
         let error = monitor.deliver_together('c', &[2, 3]).expect_err("1 is missing");
-        assert_eq!(error.reason(), "'c' sees 2 before 1, on which it depends");
+        pin(&error.reason());
         assert_eq!(monitor.seen(&'c'), [0; 0], "nothing of it is taken for seen");
         assert!(monitor.deliver_together('c', &[3, 2, 1]).is_ok());
     }

@@ -79,23 +79,27 @@ impl<T: Value> Durability<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin_case;
 
-    type Row<'a> = (&'a str, &'a [u8], &'a [u8], Option<&'a str>);
+    type Row<'a> = (&'a str, &'a [u8], &'a [u8], bool);
 
     #[test]
     fn histories() {
         let table: &[Row<'_>] = &[
-            ("nothing promised is nothing lost", &[], &[], None),
-            ("what is kept survives", &[2, 1], &[1, 2], None),
-            ("more may be kept than was promised", &[1], &[1, 2, 3], None),
-            ("one loss is named", &[1, 2], &[1], Some("2 was acknowledged and is gone")),
-            ("all losses are named", &[3, 1, 2], &[2], Some("1, 3 were acknowledged and are gone")),
+            ("nothing promised is nothing lost", &[], &[], true),
+            ("what is kept survives", &[2, 1], &[1, 2], true),
+            ("more may be kept than was promised", &[1], &[1, 2, 3], true),
+            ("one loss is named", &[1, 2], &[1], false),
+            ("all losses are named", &[3, 1, 2], &[2], false),
         ];
-        for (description, acknowledged, kept, expected) in table {
+        for (description, acknowledged, kept, holds) in table {
             let mut monitor = Durability::new();
             acknowledged.iter().for_each(|&item| monitor.acknowledge(item));
             let result = monitor.survives(|item| kept.contains(item));
-            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
+            assert_eq!(result.is_ok(), *holds, "{description}");
+            if let Err(error) = result {
+                pin_case(description, &error);
+            }
         }
     }
 

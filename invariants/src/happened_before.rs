@@ -201,11 +201,12 @@ impl<P: Value, E: Value, T: Value> HappenedBefore<P, E, T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::{pin, pin_case};
 
     /// A process, an event, the send that it receives, and its timestamp.
     type Row = (char, u8, Option<u8>, (u8, u8));
     /// A description, the events, and the expected errors of `consistent` and `characterized`.
-    type History<'a> = (&'a str, &'a [Row], Option<&'a str>, Option<&'a str>);
+    type History<'a> = (&'a str, &'a [Row], bool, bool);
     type Monitor = HappenedBefore<char, u8, (u8, u8)>;
 
     /// Orders pairs as two-entry vector clocks.
@@ -224,54 +225,57 @@ mod tests {
     #[test]
     fn histories() {
         let table: &[History<'_>] = &[
-            ("a first event comes after nothing", &[('a', 1, None, (1, 0))], None, None),
-            ("a process goes on", &[('a', 1, None, (1, 0)), ('a', 2, None, (2, 0))], None, None),
+            ("a first event comes after nothing", &[('a', 1, None, (1, 0))], true, true),
+            ("a process goes on", &[('a', 1, None, (1, 0)), ('a', 2, None, (2, 0))], true, true),
             (
                 "a process that goes back is named",
                 &[('a', 1, None, (2, 0)), ('a', 2, None, (1, 0))],
-                Some("1, at (2, 0), happened before 2, at (1, 0), which is not later"),
-                Some("1, at (2, 0), happened before 2, at (1, 0), which is not later"),
+                false,
+                false,
             ),
             (
                 "a message arrives after it was sent",
                 &[('a', 1, None, (1, 0)), ('b', 2, Some(1), (0, 1))],
-                Some("1, at (1, 0), happened before 2, at (0, 1), which is not later"),
-                Some("1, at (1, 0), happened before 2, at (0, 1), which is not later"),
+                false,
+                false,
             ),
             (
                 "concurrent events need no order",
                 &[('a', 1, None, (1, 0)), ('b', 2, None, (0, 1))],
-                None,
-                None,
+                true,
+                true,
             ),
             (
                 "an order of concurrent events is consistent, and says too much",
                 &[('a', 1, None, (1, 0)), ('b', 2, None, (1, 1))],
-                None,
-                Some("1, at (1, 0), did not happen before 2, at (1, 1), though it is earlier"),
+                true,
+                false,
             ),
             (
                 "the other way round, too",
                 &[('a', 1, None, (1, 1)), ('b', 2, None, (0, 1))],
-                None,
-                Some("2, at (0, 1), did not happen before 1, at (1, 1), though it is earlier"),
+                true,
+                false,
             ),
             (
                 "what happened before goes on over several processes",
                 &[('a', 1, None, (5, 0)), ('b', 2, Some(1), (5, 1)), ('c', 3, Some(2), (4, 2))],
-                Some("1, at (5, 0), happened before 3, at (4, 2), which is not later"),
-                Some("1, at (5, 0), happened before 3, at (4, 2), which is not later"),
+                false,
+                false,
             ),
         ];
         for (description, rows, consistent, characterized) in table {
             let monitor = run(rows);
             let (_, last, ..) = rows.last().expect("an event");
-            let reason =
-                |result: InvariantResult| result.err().map(|error| error.reason().to_string());
-            let actual = reason(monitor.consistent(last, smaller));
-            assert_eq!(actual.as_deref(), *consistent, "{description}");
-            let actual = reason(monitor.characterized(last, smaller));
-            assert_eq!(actual.as_deref(), *characterized, "{description}");
+            let holds = |result: InvariantResult| {
+                result.inspect_err(|error| pin_case(description, error)).is_ok()
+            };
+            assert_eq!(holds(monitor.consistent(last, smaller)), *consistent, "{description}");
+            assert_eq!(
+                holds(monitor.characterized(last, smaller)),
+                *characterized,
+                "{description}"
+            );
         }
     }
 
@@ -292,7 +296,7 @@ mod tests {
     fn duplicate_timestamps_are_rejected() {
         let monitor = run(&[('a', 1, None, (1, 0)), ('b', 2, None, (1, 0))]);
         let error = monitor.unique(&2).expect_err("the same");
-        assert_eq!(error.reason(), "1 and 2 are both at (1, 0)");
+        pin(&error.reason());
         assert!(run(&[('a', 1, None, (1, 0)), ('b', 2, None, (0, 1))]).unique(&2).is_ok());
     }
 

@@ -105,6 +105,9 @@
 mod agreement;
 mod causal_order;
 mod durability;
+#[cfg(test)]
+#[path = "../../tests/golden.rs"]
+mod golden;
 mod happened_before;
 pub mod interrupt;
 mod isolation;

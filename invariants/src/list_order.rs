@@ -96,6 +96,7 @@ impl<T: Value> ListOrder<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin_case;
 
     fn run(lists: &[&str]) -> (ListOrder<char>, InvariantResult) {
         let mut order = ListOrder::new();
@@ -108,31 +109,22 @@ mod tests {
 
     #[test]
     fn histories() {
-        let table: &[(&str, &[&str], Option<&str>)] = &[
-            ("nothing is shown", &["", ""], None),
-            ("lists have different elements", &["ac", "bc", "ab", "abc"], None),
-            ("an element goes and comes back", &["abc", "ac", "abc"], None),
-            ("two words are mixed, everywhere in the same way", &["ac", "bd", "abcd"], None),
-            ("an element is there twice", &["aba"], Some("'a' is shown twice")),
-            (
-                "two replicas show two elements in different orders",
-                &["ab", "ba"],
-                Some("'b' stands before 'a', and by what was shown 'a' before 'b'"),
-            ),
-            (
-                "an element that is gone ordered two others",
-                &["ax", "xb", "ba"],
-                Some("'b' stands before 'a', and by what was shown 'a' before 'b'"),
-            ),
-            (
-                "three lists agree in pairs, and not all together",
-                &["ab", "bc", "ca"],
-                Some("'c' stands before 'a', and by what was shown 'a' before 'c'"),
-            ),
+        let table: &[(&str, &[&str], bool)] = &[
+            ("nothing is shown", &["", ""], true),
+            ("lists have different elements", &["ac", "bc", "ab", "abc"], true),
+            ("an element goes and comes back", &["abc", "ac", "abc"], true),
+            ("two words are mixed, everywhere in the same way", &["ac", "bd", "abcd"], true),
+            ("an element is there twice", &["aba"], false),
+            ("two replicas show two elements in different orders", &["ab", "ba"], false),
+            ("an element that is gone ordered two others", &["ax", "xb", "ba"], false),
+            ("three lists agree in pairs, and not all together", &["ab", "bc", "ca"], false),
         ];
-        for (description, lists, expected) in table {
+        for (description, lists, holds) in table {
             let (_, result) = run(lists);
-            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
+            assert_eq!(result.is_ok(), *holds, "{description}");
+            if let Err(error) = result {
+                pin_case(description, &error);
+            }
         }
     }
 

@@ -98,43 +98,32 @@ impl<K: Value, V: Value> Monotonic<K, V> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin_case;
 
     type Observe = fn(&mut Monotonic<char, u32>, char, u32) -> InvariantResult;
-    type Row<'a> = (&'a str, Observe, &'a [(char, u32)], Option<&'a str>);
+    type Row<'a> = (&'a str, Observe, &'a [(char, u32)], bool);
 
     #[test]
     fn histories() {
         let weak: Observe = Monotonic::observe;
         let strict: Observe = Monotonic::observe_strictly;
         let table: &[Row<'_>] = &[
-            ("anything may come first", weak, &[('a', 7)], None),
-            ("values may rise and stay", weak, &[('a', 1), ('a', 1), ('a', 4)], None),
-            ("keys do not bound each other", weak, &[('b', 9), ('a', 1), ('b', 9)], None),
-            (
-                "a fall is named",
-                weak,
-                &[('a', 5), ('b', 1), ('a', 3)],
-                Some("'a': 3 was observed after 5"),
-            ),
-            ("a strict sequence rises", strict, &[('a', 1), ('a', 2), ('b', 1)], None),
-            (
-                "a strict sequence never stays",
-                strict,
-                &[('a', 5), ('a', 5)],
-                Some("'a': 5 was observed after 5, not above it"),
-            ),
-            (
-                "a strict sequence never falls",
-                strict,
-                &[('a', 5), ('a', 4)],
-                Some("'a': 4 was observed after 5, not above it"),
-            ),
+            ("anything may come first", weak, &[('a', 7)], true),
+            ("values may rise and stay", weak, &[('a', 1), ('a', 1), ('a', 4)], true),
+            ("keys do not bound each other", weak, &[('b', 9), ('a', 1), ('b', 9)], true),
+            ("a fall is named", weak, &[('a', 5), ('b', 1), ('a', 3)], false),
+            ("a strict sequence rises", strict, &[('a', 1), ('a', 2), ('b', 1)], true),
+            ("a strict sequence never stays", strict, &[('a', 5), ('a', 5)], false),
+            ("a strict sequence never falls", strict, &[('a', 5), ('a', 4)], false),
         ];
-        for (description, observe, history, expected) in table {
+        for (description, observe, history, holds) in table {
             let mut monitor = Monotonic::new();
             let result =
                 history.iter().try_for_each(|&(key, value)| observe(&mut monitor, key, value));
-            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
+            assert_eq!(result.is_ok(), *holds, "{description}");
+            if let Err(error) = result {
+                pin_case(description, &error);
+            }
         }
     }
 

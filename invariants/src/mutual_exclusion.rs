@@ -108,7 +108,9 @@ mod tests {
     }
     use Event::{Enter, Leave, ReleaseAll};
 
-    type Row<'a> = (&'a str, &'a [Event], Option<&'a str>);
+    use crate::golden::{pin, pin_case};
+
+    type Row<'a> = (&'a str, &'a [Event], bool);
 
     fn run(history: &[Event]) -> (MutualExclusion<char, u8>, InvariantResult) {
         let mut monitor = MutualExclusion::new();
@@ -126,35 +128,26 @@ mod tests {
     #[test]
     fn histories() {
         let table: &[Row<'_>] = &[
-            ("a free resource is entered", &[Enter('a', 0)], None),
-            ("holders take turns", &[Enter('a', 0), Leave('a', 0), Enter('a', 1)], None),
-            ("resources do not exclude each other", &[Enter('a', 0), Enter('b', 1)], None),
-            ("entering again changes nothing", &[Enter('a', 0), Enter('a', 0)], None),
-            ("who is gone holds nothing", &[Enter('a', 0), ReleaseAll(0), Enter('a', 1)], None),
-            (
-                "two inside are named",
-                &[Enter('a', 0), Enter('a', 1)],
-                Some("1 enters 'a' while 0 holds it"),
-            ),
+            ("a free resource is entered", &[Enter('a', 0)], true),
+            ("holders take turns", &[Enter('a', 0), Leave('a', 0), Enter('a', 1)], true),
+            ("resources do not exclude each other", &[Enter('a', 0), Enter('b', 1)], true),
+            ("entering again changes nothing", &[Enter('a', 0), Enter('a', 0)], true),
+            ("who is gone holds nothing", &[Enter('a', 0), ReleaseAll(0), Enter('a', 1)], true),
+            ("two inside are named", &[Enter('a', 0), Enter('a', 1)], false),
             (
                 "another one's going frees nothing",
                 &[Enter('a', 0), ReleaseAll(1), Enter('a', 1)],
-                Some("1 enters 'a' while 0 holds it"),
+                false,
             ),
-            (
-                "a stranger leaves nothing",
-                &[Enter('a', 0), Leave('a', 1)],
-                Some("1 leaves 'a', which 0 holds"),
-            ),
-            (
-                "nobody leaves what is free",
-                &[Leave('a', 1)],
-                Some("1 leaves 'a', which nobody holds"),
-            ),
+            ("a stranger leaves nothing", &[Enter('a', 0), Leave('a', 1)], false),
+            ("nobody leaves what is free", &[Leave('a', 1)], false),
         ];
-        for (description, history, expected) in table {
+        for (description, history, holds) in table {
             let (_, result) = run(history);
-            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
+            assert_eq!(result.is_ok(), *holds, "{description}");
+            if let Err(error) = result {
+                pin_case(description, &error);
+            }
         }
     }
 
@@ -163,7 +156,7 @@ mod tests {
         let mut monitor = MutualExclusion::new();
         assert!(monitor.enter((), 1).is_ok());
         let result = monitor.enter((), 2);
-        assert_eq!(result.unwrap_err().reason(), "2 enters while 1 is inside");
+        pin(&result.unwrap_err().reason());
         assert_eq!(monitor.holder(&()), Some(&1));
     }
 

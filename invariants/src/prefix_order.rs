@@ -112,52 +112,47 @@ pub fn compatible<T: PartialEq + Debug>(histories: &[&[T]]) -> InvariantResult {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin_case;
 
-    type Row<'a> = (&'a str, &'a [&'a [char]], Option<&'a str>);
+    type Row<'a> = (&'a str, &'a [&'a [char]], bool);
 
     #[test]
     fn chains() {
         let table: &[Row<'_>] = &[
-            ("no replicas are in order", &[], None),
-            ("one replica is in order", &[&['a']], None),
-            ("equal histories are in order", &[&['a', 'b'], &['a', 'b']], None),
-            ("a history shortens towards the tail", &[&['a', 'b'], &['a'], &[]], None),
-            (
-                "the tail runs ahead",
-                &[&['a', 'b'], &['a'], &['a', 'b']],
-                Some("history 2 has 'b' at position 1, where history 1 before it ends"),
-            ),
-            (
-                "neighbours have different entries",
-                &[&['a', 'b'], &['a', 'c']],
-                Some("history 1 has 'c' at position 1, where history 0 before it has 'b'"),
-            ),
+            ("no replicas are in order", &[], true),
+            ("one replica is in order", &[&['a']], true),
+            ("equal histories are in order", &[&['a', 'b'], &['a', 'b']], true),
+            ("a history shortens towards the tail", &[&['a', 'b'], &['a'], &[]], true),
+            ("the tail runs ahead", &[&['a', 'b'], &['a'], &['a', 'b']], false),
+            ("neighbours have different entries", &[&['a', 'b'], &['a', 'c']], false),
         ];
-        for (description, histories, expected) in table {
+        for (description, histories, holds) in table {
             let result = prefix_order(histories);
-            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
+            assert_eq!(result.is_ok(), *holds, "{description}");
+            if let Err(error) = result {
+                pin_case(description, &error);
+            }
         }
     }
 
     #[test]
     fn logs() {
         let table: &[Row<'_>] = &[
-            ("no logs are compatible", &[], None),
-            ("lengths come in any order", &[&['a'], &['a', 'b'], &[], &['a', 'b']], None),
-            (
-                "logs part at an entry",
-                &[&['a', 'b'], &['c'], &['a']],
-                Some("histories 0 and 1 part at position 0: 'a' and 'c'"),
-            ),
+            ("no logs are compatible", &[], true),
+            ("lengths come in any order", &[&['a'], &['a', 'b'], &[], &['a', 'b']], true),
+            ("logs part at an entry", &[&['a', 'b'], &['c'], &['a']], false),
             (
                 "two short logs part, and one of them from the longest",
                 &[&['x'], &['a'], &['a', 'b']],
-                Some("histories 0 and 2 part at position 0: 'x' and 'a'"),
+                false,
             ),
         ];
-        for (description, histories, expected) in table {
+        for (description, histories, holds) in table {
             let result = compatible(histories);
-            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
+            assert_eq!(result.is_ok(), *holds, "{description}");
+            if let Err(error) = result {
+                pin_case(description, &error);
+            }
         }
     }
 

@@ -75,32 +75,26 @@ impl<V: Value> Validity<V> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin_case;
 
     #[test]
     fn histories() {
-        let table: &[(&str, &[u8], u8, Option<&str>)] = &[
-            ("what one proposed is decided", &[1], 1, None),
-            ("any of the proposals will do", &[3, 1, 2], 3, None),
-            ("a proposal may come twice", &[1, 1], 1, None),
-            ("nothing comes of nothing", &[], 1, Some("1 was decided, but nothing was proposed")),
-            (
-                "another value is an invention",
-                &[2],
-                1,
-                Some("1 was decided, but only 2 was proposed"),
-            ),
-            (
-                "the proposals are listed",
-                &[3, 2],
-                1,
-                Some("1 was decided, but only 2, 3 were proposed"),
-            ),
+        let table: &[(&str, &[u8], u8, bool)] = &[
+            ("what one proposed is decided", &[1], 1, true),
+            ("any of the proposals will do", &[3, 1, 2], 3, true),
+            ("a proposal may come twice", &[1, 1], 1, true),
+            ("nothing comes of nothing", &[], 1, false),
+            ("another value is an invention", &[2], 1, false),
+            ("the proposals are listed", &[3, 2], 1, false),
         ];
-        for (description, proposed, decided, expected) in table {
+        for (description, proposed, decided, holds) in table {
             let mut monitor = Validity::new();
             proposed.iter().for_each(|&value| monitor.propose(value));
             let result = monitor.decide(decided);
-            assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
+            assert_eq!(result.is_ok(), *holds, "{description}");
+            if let Err(error) = result {
+                pin_case(description, &error);
+            }
         }
     }
 

@@ -475,6 +475,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::golden::pin_lines;
 
     fn names() -> NodeNames {
         NodeNames(vec![("1".to_string(), NodeId(0)), ("n1".to_string(), NodeId(2))])
@@ -541,10 +542,6 @@ mod tests {
         let value = json!({"append": {"term": 1, "entries": [{"term": 1, "at": 1}]}});
         let actual = json!({"append": {"trem": 1, "entries": [{"term": 2}]}});
         let found = names().differences(&actual, &value, "");
-        let found: Vec<String> = found.iter().map(ToString::to_string).collect();
-        assert!(
-            found.contains(&"append.entries[0].term is 2 in the system, 1 in the model".into())
-        );
-        assert!(found.iter().any(|it| it.starts_with("the model has no field append.trem; it")));
+        pin_lines(&found);
     }
 }

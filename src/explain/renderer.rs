@@ -497,6 +497,7 @@ mod tests {
     use crate::explain::render;
     use crate::explain::toy::{Input, Message, Timer, scenario, step, two_leaders};
     use crate::explore::{Limits, explore};
+    use crate::golden::pin_lines;
     use crate::observer::NoObserver;
     use crate::scenario::Clocks;
     use crate::scenario::budget::Faults;
@@ -603,32 +604,7 @@ mod tests {
     #[test]
     fn step_lines_list_changes_and_sends() {
         let trace = render(&scenario(3), &two_leaders(), None);
-        let text = trace.steps_in_words();
-        for (at, expected) in [
-            (
-                0,
-                "  1  n0: timeout Election — term: 0 → 1; voted_for: None → Some(n0); \
-                 role: Follower → Candidate { votes: [n0] }; \
-                 sends RequestVote { term: 1 } to n1, n2",
-            ),
-            (1, "  2  n0: deliver Ping from n2"),
-            (
-                3,
-                "  4  n1: deliver RequestVote { term: 1 } from n0 — term: 0 → 1; \
-                 voted_for: None → Some(n0); timers: − [Election]; \
-                 sends Vote { term: 1 } to n0",
-            ),
-            (4, "  5  n0: tick — clock: 0 → 1"),
-            (9, " 10  n1: crash"),
-            (11, " 12  n1: restart — voted_for: Some(n0) → None; timers: + [Election]"),
-            (
-                13,
-                " 14  n2: deliver Vote { term: 1 } from n1 — \
-                 role: Candidate { votes: [n2] } → Leader; emits Elected { term: 1 }",
-            ),
-        ] {
-            assert_eq!(text[at], expected);
-        }
+        pin_lines(&trace.steps_in_words());
     }
 
     #[test]

@@ -606,19 +606,19 @@ fn missing(scenario: &AnyScenario, findings: &Findings<AnyStep>) -> Vec<String> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin_case;
 
     #[test]
     fn collision_odds_are_rounded_down() {
-        for (states, bits, expected) in [
-            (1_000_000_000, 64, "are at most 1 in 36"),
-            (10_000_000, 64, "are at most 1 in 3.6e5"),
-            (1_000_000_000, 128, "are at most 1 in 6.8e20"),
-            (100, 16, "are at most 1 in 12"),
-            (200, 8, "are high, because there are too many states for so few bits"),
-            (1, 64, "are at most 1 in 1.8e19"),
+        for (states, bits) in [
+            (1_000_000_000, 64),
+            (10_000_000, 64),
+            (1_000_000_000, 128),
+            (100, 16),
+            (200, 8),
+            (1, 64),
         ] {
-            let odds = odds(states, bits);
-            assert!(odds.ends_with(expected), "{states} states, {bits} bits: {odds}");
+            pin_case(&format!("{states} states, {bits} bits"), &odds(states, bits));
         }
     }
 }

@@ -800,6 +800,7 @@ mod tests {
     use super::*;
     use crate::explain::StepKind;
     use crate::explain::toy::{scenario, two_leaders};
+    use crate::golden::pin;
     use crate::observer::NoObserver;
     use crate::scenario::Clocks;
 
@@ -891,6 +892,6 @@ mod tests {
         let violations = play.look(&path.join("."));
         assert_eq!(violations.steps.last().expect("steps").broken[0].0, "election-safety");
         let none = play.find(&start, "no-such-thing", &limits, &mut NoObserver);
-        assert!(none.expect_err("it is unknown").contains("no invariant `no-such-thing`"));
+        pin(&none.expect_err("it is unknown"));
     }
 }

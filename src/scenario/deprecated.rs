@@ -146,6 +146,7 @@ impl<P: Protocol> SimulationConfig<P> {
 #[expect(deprecated, reason = "compares the deprecated methods with their replacements")]
 mod tests {
     use super::*;
+    use crate::golden::{pin_lines, pin_panic};
     use crate::{Calm, InvariantKind, Nothing, Outbox, Units};
 
     /// Counts its inputs.
@@ -178,7 +179,7 @@ mod tests {
     }
 
     /// Each old method admits three states, and each new one two.
-    fn check_replacement(old: &[Builder], new: &[Builder], expected: &str) {
+    fn check_replacement(old: &[Builder], new: &[Builder]) {
         let states = |scenario: Scenario<Counter>| scenario.explore().covered.states;
         for first in new {
             assert_eq!(states(first(counter())), 2);
@@ -186,9 +187,7 @@ mod tests {
                 assert_eq!(states(second(first(counter()))), 3, "the old method replaces");
             }
             for second in new {
-                let panic = std::panic::catch_unwind(|| drop(second(first(counter()))));
-                let message = panic.expect_err("refused").downcast::<String>().expect("a message");
-                assert!(message.contains(expected), "{message}");
+                pin_panic(|| second(first(counter())));
             }
         }
     }
@@ -204,7 +203,6 @@ mod tests {
                 |it| it.constraint("below 2", |_, world| world.nodes[0].state < 2),
                 |it| it.node_constraint("below 2", |_, _, node| node.state < 2),
             ],
-            "already has the state constraint \"below 2\"",
         );
     }
 
@@ -223,7 +221,6 @@ mod tests {
                 |it| it.input_guard_about(|()| NodeId(0), |(), node| node.state < 1),
                 |it| it.global_input_guard(|world, _, ()| world.nodes[0].state < 1),
             ],
-            "already has an input guard",
         );
     }
 
@@ -247,7 +244,7 @@ mod tests {
     fn the_number_of_simulated_clients_is_reported_as_a_maximum() {
         let scenario =
             counter().storm(SimulationConfig::default().clients(6, |_, _, _| Some((To::Any, ()))));
-        assert_eq!(scenario.runs_in_words()[1..], ["up to 6 clients"]);
+        pin_lines(&scenario.runs_in_words()[1..]);
         assert_eq!(counter().runs_in_words().len(), 1, "scripted clients are not generated");
     }
 

@@ -157,6 +157,7 @@ fn mismatch(
 mod tests {
     use super::*;
     use crate::adapters::Keyed;
+    use crate::golden::pin_panic;
     use crate::{Faults, NodeId, Nothing, Outbox, Protocol, To};
 
     /// A type without `Eq`. Its third visitor gets a prize.
@@ -220,9 +221,8 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "no keys are compared in 0 walks")]
     fn zero_walks_are_rejected() {
-        street(false).assert_keys(0, 1);
+        pin_panic(|| street(false).assert_keys(0, 1));
     }
 
     #[test]

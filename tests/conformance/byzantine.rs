@@ -5,6 +5,8 @@ use splitbrain::conformance::{Log, check_log, log_of};
 use splitbrain::engine::walk;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 
+use crate::golden::pin;
+
 /// Remembers the last number received, and broadcasts it when its timer fires.
 #[data(Copy, Saved)]
 struct Relay;
@@ -56,8 +58,7 @@ fn an_honest_node_logs_a_byzantine_node_like_any_other() {
         assert_eq!(relays().check_log(&log).assert_does_not_conform().line, 1);
     }
     let vague = Log::new("log", LOG.replace(r#","to":0"#, "")).always("all");
-    let error = check_log(&relays(), &vague, &mut |_, _| None).expect_err("it cannot be decided");
-    assert!(error.contains("name its receiver"), "{error}");
+    pin(&check_log(&relays(), &vague, &mut |_, _| None).expect_err("it cannot be decided"));
 }
 
 #[test]

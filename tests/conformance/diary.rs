@@ -5,6 +5,8 @@ use splitbrain::settings::Clocks;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, To, Verdict, data};
 
+use crate::golden::pin;
+
 #[data(Saved)]
 struct Diary {
     has_clock: bool,
@@ -64,7 +66,7 @@ fn a_crash_may_undo_a_restart() {
     let restart = |lives| format!(r#"{{"life":"restart","state":{{"lives":{lives}}}}}"#);
     let found = validate(&[START, &restart(2), &restart(2)]);
     found.assert_conforms();
-    assert!(found.notes[0].contains("a crash undid"), "{found}");
+    pin(&found.notes[0]);
     validate(&[START, &restart(2), &restart(4)]).assert_does_not_conform();
 }
 

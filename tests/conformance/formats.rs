@@ -6,6 +6,7 @@ use splitbrain::conformance::{Log, LogReport, check_log};
 use splitbrain_models::raft_textbook::RaftTextbookModel;
 
 use super::{lines_of, text_of};
+use crate::golden::pin;
 
 const ELECTION: &str = include_str!("../../docs/logs/election.jsonl");
 
@@ -25,9 +26,8 @@ fn assert_all_conform(log: Log, lines: usize) -> Vec<String> {
 }
 
 #[track_caller]
-fn assert_error(log: Log, part: &str) {
-    let error = validate(log).map(|found| found.to_string()).expect_err(part);
-    assert!(error.contains(part), "{error}");
+fn assert_error(log: Log) {
+    pin(&validate(log).map(|found| found.to_string()).unwrap_err());
 }
 
 fn timed(time: impl Fn(usize) -> Value) -> Vec<Value> {
@@ -73,9 +73,9 @@ fn a_clock_that_steps_back_does_not_reorder_a_file() {
 #[test]
 fn files_in_an_ambiguous_order_are_an_error_and_not_a_violation() {
     let (plain, lines) = (lines_of(ELECTION), timed(|index| json!(index)));
-    assert_error(files(&[&plain[5..], &plain[..5]]), "list the oldest file first");
-    assert_error(files(&[&[&lines[5..], &lines[..5]].concat()]), "older than the first line");
-    assert_error(files(&[&lines, &lines]), "list each file once");
+    assert_error(files(&[&plain[5..], &plain[..5]]));
+    assert_error(files(&[&[&lines[5..], &lines[..5]].concat()]));
+    assert_error(files(&[&lines, &lines]));
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn prefixes_of_container_runtimes_are_removed() {
         let text: String = ELECTION.lines().map(|line| format!("{prefix}{line}\n")).collect();
         assert_all_conform(Log::new("log", text + prefix), 10);
     }
-    assert_error(Log::new("log", format!("could not send {ELECTION}")), "line 1: it is not JSON");
+    assert_error(Log::new("log", format!("could not send {ELECTION}")));
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn a_json_array_and_pretty_printed_objects_are_read_with_their_line_numbers() {
         let records = before.filter(|line| line.trim() == "{").count();
         assert_eq!(records, if text.contains('\n') { 7 } else { 0 }, "{found}");
     }
-    assert_error(Log::new("log", "[\n{\"node\":0},\n{\"no"), "log, line 3: it is not JSON");
+    assert_error(Log::new("log", "[\n{\"node\":0},\n{\"no"));
 }
 
 #[test]
@@ -143,62 +143,22 @@ fn a_line_outside_the_vocabulary_of_the_model_is_an_error() {
     let vote = r#""send":"vote","to":"n0","term":1,"granted":true"#;
     let start = r#"{"node":"n2","life":"start"}"#;
     let chatter = |fields: &str| format!("{start}\n{{\"node\":\"n2\",{fields}}}");
-    for (old, new, expected, fix) in [
-        (
-            start,
-            &*chatter(r#""msg":"timer set","timeout":"150ms""#),
-            "line 4: the model has no timer `150ms`",
-            "timeout=150ms",
-        ),
-        (start, &chatter(r#""timeout":150"#), "line 4: the model has no timer 150", "timeout=150"),
-        (
-            start,
-            &chatter(r#""event":"server is up""#),
-            "line 4: its `event` is",
-            "event=server is up",
-        ),
-        (
-            start,
-            &chatter(r#""send":"ping""#),
-            "line 4: the model has no message `ping`",
-            "send=ping",
-        ),
-        (start, &chatter(r#""Send":"vote""#), "line 4: it has a field `Send`", "Send"),
-        (
-            vote,
-            r#""send":{"vote":{"term":1,"id":7}}"#,
-            "line 8: the model has no field vote.id",
-            "vote.id",
-        ),
-        (
-            vote,
-            r#""send":"vote","granted":1"#,
-            "line 8: vote.granted is 1; expected true or false",
-            "granted",
-        ),
-        (
-            vote,
-            r#""send":"vote","granted":true,"term":"t1""#,
-            "line 8: vote.term is \"t1\"; expected a number",
-            "term",
-        ),
-        (
-            r#""role":"leader""#,
-            r#""role":"leader","peers":2"#,
-            "line 10: the model has no field state.peers",
-            "state.peers",
-        ),
-        (r#""elected""#, r#""electd""#, "perhaps you mean `elected`", "event=electd"),
-        (
-            r#""timeout":"election""#,
-            r#""input":"replicate","size":1"#,
-            "line 4: it is not a complete input",
-            "",
-        ),
+    for (old, new, fix) in [
+        (start, &*chatter(r#""msg":"timer set","timeout":"150ms""#), "timeout=150ms"),
+        (start, &chatter(r#""timeout":150"#), "timeout=150"),
+        (start, &chatter(r#""event":"server is up""#), "event=server is up"),
+        (start, &chatter(r#""send":"ping""#), "send=ping"),
+        (start, &chatter(r#""Send":"vote""#), "Send"),
+        (vote, r#""send":{"vote":{"term":1,"id":7}}"#, "vote.id"),
+        (vote, r#""send":"vote","granted":1"#, "granted"),
+        (vote, r#""send":"vote","granted":true,"term":"t1""#, "term"),
+        (r#""role":"leader""#, r#""role":"leader","peers":2"#, "state.peers"),
+        (r#""elected""#, r#""electd""#, "event=electd"),
+        (r#""timeout":"election""#, r#""input":"replicate","size":1"#, ""),
     ] {
         assert!(ELECTION.contains(old), "{old}");
         let log = Log::new("log", ELECTION.replace(old, new));
-        assert_error(log.clone(), expected);
+        assert_error(log.clone());
         if !fix.is_empty() {
             validate(log.ignore(fix)).expect(fix).assert_conforms();
         }
@@ -221,12 +181,12 @@ fn every_kind_of_nesting_counts_against_one_limit() {
         ] {
             let line = format!(r#"{{"node":0,{fields}}}"#);
             for text in [format!("[{line}]"), line] {
-                assert_error(Log::new("log", text), "line 1: it reaches the limit of 128 levels");
+                assert_error(Log::new("log", text));
             }
         }
     }
     let line = format!(r#"{{"node":0,"{}":1}}"#, dotted(120));
-    assert_error(Log::new("log", line), "the model has no field state.a");
+    assert_error(Log::new("log", line));
 }
 
 /// The election, and then a heartbeat.
@@ -257,20 +217,20 @@ fn a_value_of_another_type_is_an_error_and_another_value_is_a_violation() {
         assert_all_conform(log(old), 14);
         validate(log(other)).expect(field).assert_does_not_conform();
         for new in mistyped {
-            assert_error(log(new), &format!("{field} is {new}; expected"));
+            assert_error(log(new));
         }
     }
     let vote = r#""send":"vote","to":"n0","term":1,"granted":true"#;
     let timer = r#""timeout":"election""#;
-    for (old, new, expected) in [
-        (vote, r#""send":"vote","term":null"#, "vote.term is null; expected a number"),
-        (vote, r#""send":null"#, "expected an object"),
-        (vote, r#""send":{"vote":[1,true]}"#, "expected an object"),
-        (vote, r#""send":"Reply { term: 1 }""#, "the model has no message `reply`"),
-        (timer, r#""timeout":"election","ms":150"#, "(--ignore ms)"),
-        (timer, r#""timeout":null"#, "the model has no timer"),
+    for (old, new) in [
+        (vote, r#""send":"vote","term":null"#),
+        (vote, r#""send":null"#),
+        (vote, r#""send":{"vote":[1,true]}"#),
+        (vote, r#""send":"Reply { term: 1 }""#),
+        (timer, r#""timeout":"election","ms":150"#),
+        (timer, r#""timeout":null"#),
     ] {
-        assert_error(with_heartbeat(old, new), expected);
+        assert_error(with_heartbeat(old, new));
     }
 }
 
@@ -282,7 +242,7 @@ fn a_repeated_key_is_an_error_if_its_values_differ_and_it_is_read() {
         (granted, r#""granted":false,"fields":{"granted":true}"#, "granted"),
         (role, r#""role":"follower","role":"leader""#, "state.role"),
     ] {
-        assert_error(with_heartbeat(old, new), &format!("it has `{path}` twice"));
+        assert_error(with_heartbeat(old, new));
         assert_all_conform(with_heartbeat(old, new).ignore(path), 14);
     }
     assert_all_conform(with_heartbeat(granted, r#""node":"n1","msg":"a","msg":"b""#), 14);

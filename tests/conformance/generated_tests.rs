@@ -17,6 +17,7 @@ use splitbrain::{Links, Scenario};
 use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
 
 use super::raft;
+use crate::golden::{pin, pin_lines, pin_panic};
 
 const SCENARIOS: [&str; 2] = ["election", "rivals"];
 
@@ -71,15 +72,10 @@ fn the_model_passes_and_a_bug_is_reported_with_its_step_and_field() {
     RAFT.suite.assert_passes(|_| nodes(None));
     let found = RAFT.suite.replay(|_| nodes(Some("forgot-vote")));
     assert!(!found.is_empty());
-    for divergence in found {
-        assert_eq!(divergence.feed, Stimulus::Restart);
-        assert!(
-            divergence.to_string().contains("state.voted_for is null in the system, \"n"),
-            "{divergence}"
-        );
-    }
+    assert!(found.iter().all(|divergence| divergence.feed == Stimulus::Restart));
+    pin_lines(&found);
     let found = RAFT.suite.replay(|_| nodes(Some("double-vote")));
-    assert!(found[0].to_string().contains("in the system, nothing in the model"), "{}", found[0]);
+    pin(&found[0]);
 }
 
 #[test]
@@ -96,32 +92,29 @@ fn only_the_fields_that_a_system_reports_are_compared() {
     RAFT.suite.assert_passes(|_| terms(None));
     let found =
         RAFT.suite.replay(|_| |_: &TestStep| -> Result<Response, String> { panic!("not yet") });
-    assert_eq!(
-        (found[0].step, found[0].refused.as_deref()),
-        (1, Some("the system panics: not yet"))
-    );
+    assert_eq!(found[0].step, 1);
+    pin(found[0].refused.as_ref().expect("a refusal"));
 }
 
 #[test]
-#[should_panic(expected = "nothing was compared")]
 fn a_system_that_reports_nothing_passes_nothing() {
-    RAFT.suite.assert_passes(|_| |_: &TestStep| Ok(Response::default()));
+    pin_panic(|| RAFT.suite.assert_passes(|_| |_: &TestStep| Ok(Response::default())));
 }
 
 #[test]
-#[should_panic(expected = "nothing was compared")]
 fn a_system_that_answers_only_its_start_passes_nothing() {
-    RAFT.suite.assert_passes(|_| {
-        let mut nodes = nodes(None);
-        move |step: &TestStep| match step.feed {
-            Stimulus::Start => nodes.step(step),
-            _ => Ok(Response::default()),
-        }
+    pin_panic(|| {
+        RAFT.suite.assert_passes(|_| {
+            let mut nodes = nodes(None);
+            move |step: &TestStep| match step.feed {
+                Stimulus::Start => nodes.step(step),
+                _ => Ok(Response::default()),
+            }
+        })
     });
 }
 
 #[test]
-#[should_panic(expected = "inconclusive: time is up")]
 fn a_suite_whose_generation_was_stopped_does_not_pass() {
     let mut checks_at_the_end = 0;
     let generated = generate_tests(&[raft("election", None)], 50, &mut |done, all| {
@@ -130,7 +123,7 @@ fn a_suite_whose_generation_was_stopped_does_not_pass() {
     });
     let suite = generated.expect("tests").suite;
     assert!(suite.save(tempfile::tempdir().expect("a folder")).is_err());
-    suite.assert_passes(|_| nodes(None));
+    pin_panic(|| suite.assert_passes(|_| nodes(None)));
 }
 
 fn textbook(scenario: &str, nodes: u64) -> Scenario<RaftTextbook> {
@@ -186,7 +179,7 @@ fn a_candidate_that_needs_one_more_vote_gets_the_same_vote_again() {
     }));
     let error =
         generate_tests(&[textbook("election", 5), textbook("rivals", 5)], 10, &mut |_, _| None);
-    assert!(error.expect_err("a scenario that was asked for").contains("cannot happen"));
+    pin(&error.expect_err("a scenario that was asked for"));
 }
 
 #[test]
@@ -225,29 +218,20 @@ fn saved_tests_replay_and_replace_only_earlier_tests() {
     assert_eq!([files("tests"), files("runs")], [1, 1]);
 
     let first = folder.path().join("tests/001.json");
-    for (text, expected) in [
-        ("{}".to_string(), "it is not a test: missing field"),
-        (texts(&loaded)[0].replace("\"version\":1", "\"version\":2"), "it is version 2"),
-        (texts(&loaded)[0].replace("\"node\":\"n2\"", "\"node\":\"n3\""), "its cluster has no n3"),
-        (texts(&loaded)[0].replace("\"to\":\"n", "\"to\":\"n1"), "its cluster has no n1"),
-        (
-            texts(&loaded)[0].replacen(
-                "\"protocol\":",
-                &format!("\"protocol\":{}", "[".repeat(100_000)),
-                1,
-            ),
-            "the limit of 128 levels",
+    for text in [
+        "{}".to_string(),
+        texts(&loaded)[0].replace("\"version\":1", "\"version\":2"),
+        texts(&loaded)[0].replace("\"node\":\"n2\"", "\"node\":\"n3\""),
+        texts(&loaded)[0].replace("\"to\":\"n", "\"to\":\"n1"),
+        texts(&loaded)[0].replacen(
+            "\"protocol\":",
+            &format!("\"protocol\":{}", "[".repeat(100_000)),
+            1,
         ),
-        (
-            texts(&loaded)[0].lines().next().expect("a head").to_string() + "]}",
-            "none of its steps expects",
-        ),
+        texts(&loaded)[0].lines().next().expect("a head").to_string() + "]}",
     ] {
         std::fs::write(&first, &text).expect("it can be written");
-        assert!(
-            Suite::load(&folder).expect_err(expected).to_string().contains(expected),
-            "{expected}"
-        );
+        pin(&Suite::load(&folder).unwrap_err());
     }
     for other in ["runs/002.json", "tests/001.json"].map(|name| folder.path().join(name)) {
         std::fs::write(&other, "mine").expect("it can be written");
@@ -273,9 +257,5 @@ fn a_field_of_a_message_is_not_mistaken_for_its_kind() {
             Ok(response)
         }
     });
-    assert!(
-        found[0].to_string().contains("{\"term\":1} in the system, nothing in"),
-        "{}",
-        found[0]
-    );
+    pin(&found[0]);
 }

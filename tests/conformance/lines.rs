@@ -4,6 +4,7 @@ use splitbrain::Verdict;
 use splitbrain::conformance::{Log, LogReport, check_log};
 
 use super::raft;
+use crate::golden::{pin, pin_lines};
 
 /// n0 is elected by n1, and n2 logs only that it runs.
 const ELECTED: &str = r#"{"node":"n2","life":"start"}
@@ -52,12 +53,7 @@ fn a_report_uses_the_node_names_of_the_log() {
     let invalid = ELECTED.replace("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\"");
     let renamed = invalid.replace("n2", "n3").replace("n1", "n2").replace("n0", "n1");
     let log = Log::new("log", renamed).names(["n1", "n2", "n3"]).always("all");
-    let report = validate(log).expect("a log").to_string();
-    for part in
-        ["n2 receives RequestVote", "} from n1; then", "to is n3 in the system, n1 in the model"]
-    {
-        assert!(report.contains(part), "{part} is not in:\n{report}");
-    }
+    pin(&validate(log).expect("a log"));
 }
 
 #[test]
@@ -77,49 +73,30 @@ fn a_field_of_the_state_can_be_left_out() {
 #[test]
 fn an_unreadable_line_is_refused_with_its_line_number() {
     let start = r#"{"node":"n2","life":"start"}"#;
-    for (log, expected) in [
-        (replaced(start, "started"), "log, line 1: it is not JSON (expected value, at column 1)"),
-        (replaced(start, "[]"), "log, line 1: it is not a JSON object"),
-        (replaced(start, r#"{"life":"start"}"#), "line 1: it has no field `node`"),
-        (
-            replaced("\"n2\",\"life", "\"n3\",\"life"),
-            "there is no node \"n3\"; the nodes are n0, n1, n2",
+    for log in [
+        replaced(start, "started"),
+        replaced(start, "[]"),
+        replaced(start, r#"{"life":"start"}"#),
+        replaced("\"n2\",\"life", "\"n3\",\"life"),
+        replaced("\"start\"", "\"begin\""),
+        replaced("\"life\"", "\"host\":1,\"life\""),
+        replaced("\"life\"", "\"send\":1,\"life\""),
+        replaced("\"receive\"", "\"recv\""),
+        replaced("\"event\"", "\"evnet\""),
+        replaced("\"timeout\":\"election\"", "\"input\":\"order\""),
+        replaced(
+            "\"send\":\"vote\",\"to\":\"n0\",\"term\":1,\"granted\":true",
+            "\"send\":{\"term\":1}",
         ),
-        (
-            replaced("\"start\"", "\"begin\""),
-            "its `life` is \"begin\"; choose one of: start, crash",
-        ),
-        (replaced("\"life\"", "\"host\":1,\"life\""), "unexpected field `host`"),
-        (replaced("\"life\"", "\"send\":1,\"life\""), "it has `life` and `send`"),
-        (replaced("\"receive\"", "\"recv\""), "line 5: it has a field `recv`; write `receive`"),
-        (replaced("\"event\"", "\"evnet\""), "line 8: it has a field `evnet`; write `event`"),
-        (
-            replaced("\"timeout\":\"election\"", "\"input\":\"order\""),
-            "line 2: the model has no input `order`",
-        ),
-        (
-            replaced(
-                "\"send\":\"vote\",\"to\":\"n0\",\"term\":1,\"granted\":true",
-                "\"send\":{\"term\":1}",
-            ),
-            "line 6: the model has no message `term`",
-        ),
-        (replaced("\"life\"", "\"clock\":-1,\"life\""), "its `clock` is -1"),
-        (replaced("\"term\":1}", "\"term\":18446744073709551617}"), "has lost digits"),
-        (
-            replaced("\"state\":{\"r", "\"state.role\":1,\"state\":{\"r"),
-            "it has `state.role` twice",
-        ),
-        (Log::new("log", "{\"msg\":\"hello\"}\n"), "no line of log has a field `receive`"),
-        (Log::new("log", ELECTED).names(["a", "b"]), "the model has 3 nodes, and is given 2 names"),
-        (Log::new("log", ELECTED).names(["a", "b", "A"]), "two nodes are called `A`"),
-        (
-            Log::new("log", ELECTED).always("sends"),
-            "`sends` is not a type of line; perhaps you mean `send`",
-        ),
+        replaced("\"life\"", "\"clock\":-1,\"life\""),
+        replaced("\"term\":1}", "\"term\":18446744073709551617}"),
+        replaced("\"state\":{\"r", "\"state.role\":1,\"state\":{\"r"),
+        Log::new("log", "{\"msg\":\"hello\"}\n"),
+        Log::new("log", ELECTED).names(["a", "b"]),
+        Log::new("log", ELECTED).names(["a", "b", "A"]),
+        Log::new("log", ELECTED).always("sends"),
     ] {
-        let error = validate(log).expect_err(expected);
-        assert!(error.contains(expected), "{error}");
+        pin(&validate(log).unwrap_err());
     }
 }
 
@@ -131,14 +108,7 @@ fn ignored_content_is_reported() {
     );
     let found = found.expect("a log");
     found.assert_conforms();
-    let expected = [
-        "line 11 is cut off",
-        "2 lines left out as ignored, or without `receive`",
-        "n2 has no lines",
-        "`send:vot`",
-    ];
-    assert_eq!(found.notes.len(), expected.len(), "{found}");
-    assert!(found.notes.iter().zip(expected).all(|(note, part)| note.contains(part)), "{found}");
+    pin_lines(&found.notes);
     assert!(found.unlogged.contains(&"send append".to_string()), "{found}");
 
     let idle = validate(Log::new("log", "{\"node\":0,\"life\":\"start\"}")).expect("a log");
@@ -148,34 +118,18 @@ fn ignored_content_is_reported() {
 #[test]
 fn a_nonconforming_line_is_shown_next_to_what_the_model_does() {
     let second = "{\"node\":\"n0\",\"send\":\"request_vote\",\"to\":\"n2\",\"term\":1}\n";
-    for (log, line, expected) in [
-        (
-            replaced("n0\",\"term\":1,\"granted\":true", "n0\",\"granted\":false"),
-            6,
-            "vote.granted is false in the system, true in the model",
-        ),
-        (
-            replaced("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\""),
-            6,
-            "to is n2 in the system, n0 in the model",
-        ),
-        (
-            replaced("\"from\":\"n1\",\"term\":1", "\"from\":\"n1\",\"term\":2"),
-            7,
-            "n1 has sent Vote { term: 1, granted: true }",
-        ),
-        (
-            replaced("\"leader\"", "\"candidate\""),
-            8,
-            "state.role is \"candidate\" in the system, \"leader\" in the model",
-        ),
-        (replaced("\"election\"", "\"heartbeat\""), 2, "no such timer is set at n0; set: Election"),
-        (replaced(second, ""), 6, "to n2, and the log lacks that before this line"),
-        (replaced(second, &second.repeat(2)), 5, "sends and emits nothing more"),
+    for (log, line) in [
+        (replaced("n0\",\"term\":1,\"granted\":true", "n0\",\"granted\":false"), 6),
+        (replaced("\"vote\",\"to\":\"n0\"", "\"vote\",\"to\":\"n2\""), 6),
+        (replaced("\"from\":\"n1\",\"term\":1", "\"from\":\"n1\",\"term\":2"), 7),
+        (replaced("\"leader\"", "\"candidate\""), 8),
+        (replaced("\"election\"", "\"heartbeat\""), 2),
+        (replaced(second, ""), 6),
+        (replaced(second, &second.repeat(2)), 5),
     ] {
         let found = validate(log.always("receive,timeout,input")).expect("a log");
         assert_eq!(found.assert_does_not_conform().line, line, "{found}");
-        assert!(found.to_string().contains(expected), "{found}");
+        pin(&found);
     }
     validate(replaced(second, "").sometimes("send:request_vote")).expect("a log").assert_conforms();
 }
@@ -185,10 +139,7 @@ fn a_short_log_gets_a_hint_about_assuming_that_every_cause_is_logged() {
     let found = validate(Log::new("log", include_str!("second-vote.jsonl")).effort(3_000));
     let found = found.expect("a log");
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
-    assert!(
-        found.advice[0].contains("if those are all logged: then the log does not conform"),
-        "{found}"
-    );
+    pin(&found.advice[0]);
     assert_eq!(found.mismatch.map(|it| it.line), Some(16));
 }
 
@@ -221,7 +172,7 @@ fn a_crash_may_undo_the_last_step_unless_another_node_has_seen_its_effect() {
     let undelivered: String = ELECTED.lines().take(6).map(|line| format!("{line}\n")).collect();
     let found = validate(Log::new("log", undelivered + restart)).expect("a log");
     found.assert_conforms();
-    assert!(found.notes[0].contains("a crash undid the step before it"), "{found}");
+    pin(&found.notes[0]);
 
     let received = validate(Log::new("log", format!("{ELECTED}{restart}")).always("all"));
     assert_eq!(received.expect("a log").assert_does_not_conform().hints, [""; 0]);
@@ -233,7 +184,7 @@ fn a_crash_that_keeps_half_of_a_step_gets_a_hint() {
     let restart = r#"{"node":"n1","life":"restart","state":{"term":1,"voted_for":null}}"#;
     let found = validate(Log::new("log", requested + restart).always("all")).expect("a log");
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
-    assert!(found.to_string().contains("several writes for one step"), "{found}");
+    pin(&found);
     assert_eq!(found.last_steps.len(), 1, "only the steps of n1 are rendered");
 }
 
@@ -247,7 +198,7 @@ fn an_unlogged_message_of_a_crashing_node_was_not_sent() {
     let undelivered: String = crashes.lines().take(6).map(|line| format!("{line}\n")).collect();
     let found = validate(Log::new("log", undelivered).always("all")).expect("a log");
     found.assert_conforms();
-    assert!(found.notes[0].contains("lacks lines: 1 time, first at log, line 5"), "{found}");
+    pin(&found.notes[0]);
 }
 
 #[test]

@@ -206,7 +206,8 @@ fn a_changed_complete_log_is_decided() {
         let mut lines = lines_of(&sample.log);
         change(&mut lines, index)?;
         let checked = check_full_log(&sample, &lines)?;
-        refuted.set(refuted.get() + u32::from(checked.headline() == "the log does not conform"));
+        let has_no_run = matches!(&checked.verdict, splitbrain::Verdict::Violated { invariant, .. } if invariant == LogReport::NO_RUN);
+        refuted.set(refuted.get() + u32::from(has_no_run));
         Ok(checked)
     });
     assert!(2 * refuted.get() > config(300).cases, "{refuted:?}");

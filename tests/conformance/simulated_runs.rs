@@ -11,6 +11,7 @@ use splitbrain::{Invariant, Verdict, violated};
 use super::{by_node, lines_of, raft, reduced, text_of};
 use crate::catalog;
 use crate::each::with_each;
+use crate::golden::{pin, pin_lines};
 
 /// Returns the log of a simulated run, up to the first `events` events and inputs.
 fn simulated_log(seed: u64, events: u32) -> String {
@@ -96,9 +97,9 @@ fn one_wrong_field_in_a_long_log_is_reported_with_its_line() {
     let found = validate(&lines);
     let mismatch = found.assert_does_not_conform();
     assert_eq!(mismatch.line as usize, index + 1, "{found}");
-    let differs: Vec<String> =
-        mismatch.could[0].differences.iter().map(ToString::to_string).collect();
-    assert_eq!(differs, [format!("appended.matched is 999 in the system, {matched} in the model")]);
+    let [difference] = &mismatch.could[0].differences[..] else { panic!("{found}") };
+    assert!(difference.to_string().contains(&format!(" {matched} ")), "{difference}");
+    pin(difference);
 }
 
 #[test]
@@ -111,7 +112,7 @@ fn a_log_with_too_little_detail_gets_a_hint() {
     let found = validate(&lines);
     assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{found}");
     assert_eq!((found.explained, found.mismatch.as_ref().map(|it| it.line)), (2, Some(2)));
-    assert!(found.advice.contains(&"a line for each `timeout election`".to_string()), "{found}");
+    pin_lines(&found.advice);
 
     // A bound on unlogged steps makes the search finish.
     let bounded = Log::new("log", text_of(&lines)).always("input").unlogged(3);
@@ -150,8 +151,5 @@ fn a_log_with_a_bug_conforms_only_to_the_buggy_model_and_violates_its_invariant(
     let mismatch = found.assert_does_not_conform();
     assert!(mismatch.text.contains("restart"), "{found}");
     assert_eq!(mismatch.could[0].differences[0].field, "state.voted_for");
-    assert_eq!(
-        buggy.check_log(&log).headline(),
-        "the log matches a run that breaks election-safety"
-    );
+    pin(&buggy.check_log(&log).headline());
 }

@@ -15,6 +15,7 @@ use splitbrain::{
 use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
 
 use super::text_of;
+use crate::golden::{pin, pin_lines};
 
 fn textbook() -> Scenario<RaftTextbook> {
     build(&RaftTextbookModel, "storm", None, &Default::default()).expect("it is listed")
@@ -40,9 +41,16 @@ fn late_wipe(terms: u32) -> Vec<Value> {
 }
 
 #[track_caller]
-fn assert_inconclusive(found: &LogReport, part: &str) {
-    let is_expected = matches!(&found.verdict, Verdict::Inconclusive { why: expected, .. } if expected.contains(part));
-    assert!(is_expected, "expected inconclusive, with `{part}`:\n{found}");
+fn assert_violated(found: &LogReport, expected: &str) {
+    let Verdict::Violated { invariant, .. } = &found.verdict else { panic!("{found}") };
+    assert_eq!(invariant, expected);
+    pin(&found.headline());
+}
+
+#[track_caller]
+fn assert_inconclusive(found: &LogReport) {
+    let Verdict::Inconclusive { why, .. } = &found.verdict else { panic!("{found}") };
+    pin(why);
 }
 
 #[test]
@@ -60,7 +68,7 @@ fn an_inconclusive_log_fails_both_assertions() {
 #[test]
 fn a_violation_after_five_thousand_steps_is_found_and_saved() {
     let found = textbook().check_log(&Log::new("log", text_of(&late_wipe(2_600))).always("all"));
-    assert_eq!(found.headline(), "the log matches a run that breaks election-safety", "{found}");
+    assert_violated(&found, "election-safety");
     assert!(found.run.contains("term 2600 has two leaders"));
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("run.json"), &found.run).expect("it can be written");
@@ -73,7 +81,7 @@ fn a_check_of_the_invariants_that_is_stopped_does_not_pass() {
     let log = Log::new("log", text_of(&lines[..lines.len() - 5])).always("all");
     textbook().check_log(&log).assert_conforms();
     let mut stop = |done, all| (done == all).then(|| "time is up".to_string());
-    assert_inconclusive(&check_log(&textbook(), &log, &mut stop).expect("a log"), "time is up");
+    assert_inconclusive(&check_log(&textbook(), &log, &mut stop).expect("a log"));
 }
 
 /// A node that enters and leaves a critical section on request, and notifies the next node when it
@@ -140,7 +148,7 @@ fn complete(lines: &[Value]) -> Log {
 #[test]
 fn a_violation_that_depends_on_the_order_of_concurrent_lines_is_inconclusive() {
     let overlap = [input(0, "Enter"), input(1, "Enter"), input(0, "Leave"), input(1, "Leave")];
-    assert_inconclusive(&doors().check_log(&complete(&overlap)), "another run explains the log");
+    assert_inconclusive(&doors().check_log(&complete(&overlap)));
 
     // Each node learns that the other has left only after it has entered itself, and one learns it
     // before leaving.
@@ -154,7 +162,7 @@ fn a_violation_that_depends_on_the_order_of_concurrent_lines_is_inconclusive() {
     ];
     let ends_inside = [&ordered[..], &[receives(0), receives(1)]].concat();
     let found = doors().check_log(&complete(&ends_inside));
-    assert_eq!(found.headline(), "the log matches a run that breaks exclusion", "{found}");
+    assert_violated(&found, "exclusion");
 }
 
 #[test]
@@ -162,7 +170,7 @@ fn a_violation_that_an_unlogged_step_could_prevent_is_inconclusive() {
     let scenario = doors().client([(To::Node(NodeId(0)), Command::Leave)]);
     let lines = [input(0, "Enter"), input(1, "Enter")];
     let found = scenario.check_log(&Log::new("log", text_of(&lines)).effort(100));
-    assert_inconclusive(&found, "the run that was found breaks exclusion");
+    assert_inconclusive(&found);
     assert_eq!(scenario.check_log(&complete(&lines)).verdict.exit_code(), 1);
 }
 
@@ -177,7 +185,7 @@ fn entered_once() -> Invariant<Door> {
 fn a_certain_violation_is_reported_even_after_an_uncertain_one() {
     let overlap = [input(0, "Enter"), input(1, "Enter"), input(0, "Leave"), input(1, "Leave")];
     let found = doors().invariant(entered_once()).check_log(&complete(&overlap));
-    assert_eq!(found.headline(), "the log matches a run that breaks once", "{found}");
+    assert_violated(&found, "once");
 }
 
 #[test]
@@ -193,8 +201,8 @@ fn invariants_are_checked_after_the_run_contradicts_an_assumption() {
     ] {
         lines.iter_mut().zip(0..).for_each(|(line, time)| line["time"] = json!(time));
         let found = scenario.invariant(entered_once()).check_log(&complete(&lines));
-        assert_eq!(found.headline(), "the log matches a run that breaks once", "{found}");
-        assert!(found.notes.iter().any(|it| it.ends_with(" are saved")), "{found}");
+        assert_violated(&found, "once");
+        pin_lines(&found.notes);
     }
 }
 
@@ -207,13 +215,13 @@ fn invariants_of_quiescent_states_are_checked_and_liveness_is_listed() {
     let log = complete(&[input(0, "Enter"), input(1, "Knock")]);
     let found =
         doors().invariant(Invariant::quiescent("out", "n0 is out.", is_out)).check_log(&log);
-    assert_eq!(found.headline(), "the log matches a run that breaks out", "{found}");
+    assert_violated(&found, "out");
 
     let recovers =
         Invariant::recovers("gets-out", "n0 gets out.", RecoveryConfig::default(), is_out);
     let found = doors().invariant(recovers).check_log(&log);
     found.assert_conforms();
-    assert!(found.to_string().contains("not checked   gets-out"), "{found}");
+    pin(&found);
 }
 
 #[test]
@@ -243,7 +251,7 @@ fn a_field_of_the_model_is_compared_even_if_loggers_use_its_name() {
     found.assert_conforms();
     assert_eq!(found.ignored, ["pid"]);
     for level in [json!(2), json!("INFO")] {
-        assert_inconclusive(&doors().check_log(&log(level.clone())), "--ignore level");
+        assert_inconclusive(&doors().check_log(&log(level.clone())));
         let found = doors().check_log(&log(level).ignore("level"));
         found.assert_conforms();
         assert_eq!(found.ignored, ["level", "pid"]);
@@ -260,7 +268,7 @@ fn a_crash_between_two_writes_is_refuted_only_if_a_message_of_that_step_has_left
         textbook().check_log(&complete(&[voted, &[restart], received].concat()))
     };
     after_restart(0, &[]).assert_conforms();
-    assert_inconclusive(&after_restart(1, &[]), "only part of the step at log, line 10");
+    assert_inconclusive(&after_restart(1, &[]));
     after_restart(1, counted).assert_does_not_conform();
     after_restart(2, &[]).assert_does_not_conform();
 }

@@ -13,6 +13,7 @@ use splitbrain::{
 };
 
 use super::beacon::{Beacon, beacons};
+use crate::golden::{pin, pin_panic};
 
 const A: NodeId = NodeId(0);
 
@@ -69,8 +70,7 @@ fn without_faults_nothing_is_lost_and_nobody_crashes() {
     assert_eq!(lost, (0, 0, 0, 0, 0));
     assert!(tally.pauses > 0 && tally.slowed > 0, "{tally:?}");
     let crashes = Campaign { plans: Plans::Preset(Preset::Crashes), ..Campaign::new(1, 1) };
-    let refused = simulate(&beacons(3), &crashes, &mut NoObserver).expect_err("none may crash");
-    assert!(refused.contains("allows no fault of the preset `crashes`"), "{refused}");
+    pin(&simulate(&beacons(3), &crashes, &mut NoObserver).expect_err("none may crash"));
 }
 
 /// Keeps the last campaign state.
@@ -100,11 +100,7 @@ fn a_campaign_that_sampled_every_kind_is_reported_but_not_resumed() {
     let from = |runs| Campaign { from: Some(Box::new(saved.clone())), ..Campaign::new(runs, 1) };
     let report = simulate(&beacons(3), &from(40), &mut NoObserver).expect("it is all there");
     assert_eq!((report.runs, report.digest), (40, original.digest));
-    let refused =
-        simulate(&beacons(3), &from(41), &mut NoObserver).expect_err("new runs would differ");
-    let expected = "its 40 runs sampled every kind of fault, but new runs sample only what the scenario \
-               allows (pauses, slow nodes and links): request no more runs than it has";
-    assert!(refused.starts_with(expected), "{refused}");
+    pin(&simulate(&beacons(3), &from(41), &mut NoObserver).expect_err("new runs would differ"));
 }
 
 /// A till that adds up the coins that it is given or notified of.
@@ -159,28 +155,18 @@ fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
         assert!((max - 10..=max).contains(&requests), "{case}: {requests}");
     }
 
-    let report = std::panic::catch_unwind(|| till().simulate(20, 1).assert_holds());
-    let report = *report.expect_err("it does not hold").downcast::<String>().expect("a message");
-    for part in [
-        "`once` is violated: the till takes coin",
-        "repeats its inputs",
-        "(Storm::repeats)",
-        // The first run fails before any fault occurs.
-        ": no faults",
-    ] {
-        assert!(report.contains(part), "`{part}` is missing in:\n{report}");
-    }
+    pin_panic(|| till().simulate(20, 1).assert_holds());
 }
 
 #[test]
 fn a_plan_sets_whether_client_scripts_repeat() {
     let plan = splitbrain::simulate::plan_of(&till(), 1, 0);
     assert!(plan.workload.repeats && plan.to_toml().contains("repeats = true"), "{plan}");
-    assert!(plan.to_string().contains(", repeating their scripts"), "{plan}");
+    pin(&plan);
     assert_eq!(splitbrain::simulate::Plan::from_toml_for(&plan.to_toml(), &till()), Ok(plan));
     let other = "stormy = \"9s\"\nworkload = { repeats = true }";
     let unscripted: Scenario<Beacon> =
         beacons(2).simulation(SimulationConfig::default().clients(1, |_, _, _| None));
     let refused = splitbrain::simulate::Plan::from_toml_for(other, &unscripted);
-    assert!(refused.expect_err("no lanes").why.contains("leave out repeats"));
+    pin(&refused.expect_err("no lanes").why);
 }

@@ -15,6 +15,8 @@ use splitbrain::{
     RecoveryConfig, Scenario, Step, To, Units, data, violated,
 };
 
+use crate::golden::{pin, pin_lines, pin_panic};
+
 /// A node believes the first number that it receives, and forwards a number that it gets as input.
 #[data(Saved)]
 struct Credulous {
@@ -148,9 +150,7 @@ fn a_rule_for_all_timers_does_not_silence_byzantine_nodes() {
 #[test]
 fn an_input_for_a_byzantine_node_is_refused() {
     let scenario = with_byzantine(three(false).client([(To::Node(BYZANTINE), 5), (To::Any, 6)]));
-    let error =
-        explore(&scenario, &Limits::default(), &mut NoObserver).expect_err("a Byzantine node");
-    assert!(error.contains("a Byzantine node takes none"), "{error}");
+    pin(&explore(&scenario, &Limits::default(), &mut NoObserver).expect_err("a Byzantine node"));
 }
 
 #[test]
@@ -199,9 +199,8 @@ fn forged_messages_reach_a_restarted_node_but_not_a_crashed_one() {
 #[test]
 fn the_bounds_list_the_byzantine_nodes_and_their_messages() {
     let scenario = with_byzantine(three(false).names(&["general"])).max_forgeries(3);
-    let expected = "general (liar) may tell any node at any time, or not at all: 1, 2";
-    assert_eq!(scenario.in_words()[2..4], [expected, "lies fire at most 3 times"]);
-    assert_eq!(scenario.runs_in_words()[1..], [expected]);
+    pin_lines(&scenario.in_words()[2..4]);
+    pin_lines(&scenario.runs_in_words()[1..]);
 }
 
 #[test]
@@ -210,9 +209,9 @@ fn both_engines_find_two_forged_messages_and_name_their_sender() {
     for checked in [scenario.explore(), scenario.simulate(100, 1)] {
         assert_eq!(checked.assert_violates("agreement").steps.len(), 2);
         let rendered = checked.render().expect("a counterexample");
-        assert_eq!(rendered.nodes, ["n0 (liar)", "n1", "n2"]);
+        pin_lines(&rendered.nodes);
         let labels: BTreeSet<&str> = rendered.steps.iter().map(|step| &step.label[..]).collect();
-        assert_eq!(labels, ["deliver 1 from n0 (liar)", "deliver 2 from n0 (liar)"].into());
+        pin_lines(&Vec::from_iter(labels));
         assert_eq!(rendered.to_mermaid().matches("n0->>").count(), 2, "each has its arrow");
     }
 }
@@ -331,29 +330,14 @@ fn earlier_settings_are_kept_and_treat_a_byzantine_node_as_down() {
 
 #[test]
 fn invalid_byzantine_nodes_are_reported() {
-    let table: [(fn(), &str); 5] = [
-        (|| drop(three(false).with_byzantine([(NodeId(3), vec![1])])), "the cluster ends at n2"),
-        (
-            || drop(three(false).with_byzantine([(BYZANTINE, vec![1]), (BYZANTINE, vec![2])])),
-            "n0 is named twice",
-        ),
-        (
-            || drop(with_byzantine(three(false)).with_byzantine([(NodeId(1), vec![1])])),
-            "in one call",
-        ),
-        (
-            || drop(with_byzantine(three(false).constraint("anywhere", |_, _| true))),
-            "`constraint` cannot",
-        ),
-        (
-            || drop(with_byzantine(three(false).input_guard(|_, _, _| true))),
-            "call it after `with_liars`",
-        ),
+    let table: [fn(); 5] = [
+        || drop(three(false).with_byzantine([(NodeId(3), vec![1])])),
+        || drop(three(false).with_byzantine([(BYZANTINE, vec![1]), (BYZANTINE, vec![2])])),
+        || drop(with_byzantine(three(false)).with_byzantine([(NodeId(1), vec![1])])),
+        || drop(with_byzantine(three(false).constraint("anywhere", |_, _| true))),
+        || drop(with_byzantine(three(false).input_guard(|_, _, _| true))),
     ];
-    for (misuse, expected) in table {
-        let panic = std::panic::catch_unwind(misuse).expect_err(expected);
-        let literal = panic.downcast_ref::<&str>().copied();
-        let message = literal.or(panic.downcast_ref::<String>().map(String::as_str));
-        assert!(message.is_some_and(|message| message.contains(expected)), "{message:?}");
+    for misuse in table {
+        pin_panic(misuse);
     }
 }

@@ -11,6 +11,7 @@ use splitbrain::{Goal, Invariant, Node, NodeId, Observed, Scenario, Units, Verdi
 
 use super::beacon::{Beacon, Heard, beacons};
 use super::measures::shop;
+use crate::golden::pin;
 
 fn run_campaign<P: splitbrain::Protocol>(
     scenario: &Scenario<P>,
@@ -73,7 +74,7 @@ fn an_open_ended_campaign_runs_until_its_observer_ends_it_and_then_holds() {
     let ended = simulate(&scenario, &open, &mut observer).expect("a valid scenario");
     assert_eq!((ended.runs, observer.last.get()), (96, 1));
     let Verdict::Holds { covered } = ended.verdict else { panic!("{}", ended.verdict) };
-    assert!(covered.starts_with("in 96 runs"), "{covered}");
+    pin(&covered);
 
     let mut observer = Stopper { aborts_after: 2, ..Stopper::default() };
     let aborted = simulate(&scenario, &open, &mut observer).expect("a valid scenario");
@@ -146,8 +147,7 @@ fn the_campaign_file_of_a_changed_model_is_refused() {
     let saved = observer.saves.pop().expect("the last ones");
     let more = Campaign { from: Some(Box::new(saved)), ..Campaign::new(80, 1) };
     assert_eq!(run_campaign(&beating(3), &more).runs, 80);
-    let refused = simulate(&beating(4), &more, &mut NoObserver).expect_err("it is another model");
-    assert!(refused.contains("run 0 gave a different result"), "{refused}");
+    pin(&simulate(&beating(4), &more, &mut NoObserver).expect_err("it is another model"));
 }
 
 /// Returns the verdict and everything else that a campaign file records.
@@ -210,22 +210,21 @@ fn the_file_of_another_campaign_is_refused() {
     let mut observer = Stopper::default();
     simulate(&shop(), &campaign, &mut observer).expect("a valid scenario");
     let valid = observer.saves.pop().expect("its saved state");
-    let refused = |change: fn(&mut CampaignState), expected: &str| {
+    let refused = |change: fn(&mut CampaignState)| {
         let mut saved = valid.clone();
         change(&mut saved);
         let from = Some(Box::new(saved));
         let error = simulate(&shop(), &Campaign { from, ..campaign.clone() }, &mut NoObserver);
-        let error = error.expect_err(expected);
-        assert!(error.contains(expected), "no `{expected}` in {error}");
+        pin(&error.unwrap_err());
     };
-    refused(|saved| saved.goals.clear(), "its goals are");
-    refused(|saved| saved.digest = "none".to_string(), "not a hexadecimal number");
-    refused(|saved| saved.measures.counts.clear(), "has 0 counts, and the scenario 2");
-    refused(|saved| saved.failures = 3, "says 3 runs failed, and keeps 0");
+    refused(|saved| saved.goals.clear());
+    refused(|saved| saved.digest = "none".to_string());
+    refused(|saved| saved.measures.counts.clear());
+    refused(|saved| saved.failures = 3);
     let goal = shop().goal(Goal::nodes("other", "Another.", |_, _| true));
     let from = Some(Box::new(valid));
     let error = simulate(&goal, &Campaign { from, ..campaign }, &mut NoObserver);
-    assert!(error.expect_err("another goal").contains("`served, other`"));
+    pin(&error.expect_err("another goal"));
 }
 
 /// Counts how often it is given the campaign state.
@@ -270,14 +269,12 @@ fn runs_for_shrinking_do_not_update_the_campaign_state() {
 fn a_run_with_too_many_steps_is_cut_short_and_proves_nothing() {
     let mut scenario = beacons(2);
     scenario.storm.steps = 50;
-    for (runs, expected) in
-        [(1, "a run was cut short after 50 steps"), (3, "3 runs were cut short")]
-    {
+    for runs in [1, 3] {
         let Verdict::Inconclusive { why: error, .. } =
             run_campaign(&scenario, &Campaign::new(runs, 1)).verdict
         else {
             panic!("nothing is known")
         };
-        assert!(error.starts_with(expected), "{error}");
+        pin(&error);
     }
 }

@@ -8,6 +8,8 @@ use splitbrain::{
     Verdict, violated,
 };
 
+use crate::golden::pin;
+
 /// n0 sends n1 one request, and optionally retries until it has the answer.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Caller {
@@ -111,7 +113,7 @@ fn a_caller_that_does_not_retry_is_left_waiting() {
     let found = explore_and_compare(&scenario(false));
     let first = &found.found[0];
     assert_eq!((first.invariant.as_str(), first.trace.len()), ("answered", 1), "one step: it asks");
-    assert_eq!(first.reason, "without further faults, not within 2s: n0 waits for its answer");
+    pin(&first.reason);
 }
 
 #[test]
@@ -280,6 +282,5 @@ fn a_continuation_runs_for_twenty_thousand_events() {
     let found = explored(20_000);
     assert!(matches!(found.verdict, Verdict::Holds { .. }), "{}", found.verdict);
     let found = explored(20_001);
-    let reason = "without further faults, not though 20000 things happened within 60s";
-    assert_eq!(found.found[0].reason, reason);
+    pin(&found.found[0].reason);
 }

@@ -8,6 +8,8 @@ use splitbrain::{
     Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units, data, violated,
 };
 
+use crate::golden::{pin, pin_lines};
+
 /// Counts to three and starts again. The field is the shortest delay of its first timer; later ones
 /// take 2 ms.
 #[data(Saved)]
@@ -82,8 +84,7 @@ fn a_run_ends_at_the_state_constraint_and_reports_it() {
             (20, 2 * (20 + result.paced.runs)),
             "two steps lead there"
         );
-        let expected = "20 of 20 runs ended at the state constraint: below two";
-        assert!(result.untested.iter().any(|note| note == expected), "{:?}", result.untested);
+        pin_lines(&result.untested);
     }
 }
 
@@ -95,8 +96,5 @@ fn a_check_that_sees_only_messages_reports_that_a_timer_is_set() {
     let checked = counter(1.ms()).invariant(zero).explore();
     checked.assert_violates("ends-at-zero");
     let (scenario, file) = checked.counterexample.as_ref().expect("it breaks");
-    let hint = CounterexampleReport::of(scenario, file).hint.expect("a hint");
-    let expected =
-        "`ends-at-zero` waits for messages in flight, but not for timers: n0 has set (), ";
-    assert!(hint.starts_with(expected), "{hint}");
+    pin(&CounterexampleReport::of(scenario, file).hint.expect("a hint"));
 }

@@ -11,6 +11,8 @@ use splitbrain::{
     Protocol, Scenario, Step, To, Units, Verdict, violated,
 };
 
+use crate::golden::{pin, pin_case};
+
 const SENDER: NodeId = NodeId(0);
 const RECEIVER: NodeId = NodeId(1);
 
@@ -125,25 +127,16 @@ fn a_deferred_message_waits_until_the_state_lets_it_arrive() {
 
 #[test]
 fn play_shows_why_a_message_is_not_delivered() {
-    for (links, numbers, expected) in [
-        (Links::Unordered, [2, 1], vec![("Number(2)", "n1 defers for now")]),
-        (Links::Fifo, [1, 2], vec![("Number(2)", "queued after earlier messages")]),
-        (
-            Links::Fifo,
-            [2, 1],
-            vec![
-                ("Number(1)", "queued after earlier messages"),
-                ("Number(2)", "n1 defers for now"),
-            ],
-        ),
-    ] {
+    for (links, numbers) in
+        [(Links::Unordered, [2, 1]), (Links::Fifo, [1, 2]), (Links::Fifo, [2, 1])]
+    {
         let play = Play::new(&scenario(links, &numbers), &[]);
         let input = play.look("").menu.next[0].code.clone();
         let menu = play.look(&input).menu;
         let found = menu.held.iter().map(|it| (it.message.as_str(), it.why.as_str()));
         let mut found = Vec::from_iter(found);
         found.sort();
-        assert_eq!(found, expected, "{links:?} {numbers:?}");
+        pin_case(&format!("{links:?} {numbers:?}"), &format!("{found:?}"));
     }
 }
 
@@ -170,8 +163,7 @@ fn a_deferred_message_can_be_lost_but_not_delivered() {
     let early = Step::new(RECEIVER, Act::Deliver { from, message });
     let drops = Faults { drops: 1, ..Faults::NONE };
     let scenario = scenario(Links::Unordered, &[2]).faults(drops);
-    let error = replay_all(&scenario, &[input.clone(), early]).expect_err("it is deferred");
-    assert_eq!(error, "n1 defers Number(2) from n0 now");
+    pin(&replay_all(&scenario, &[input.clone(), early]).expect_err("it is deferred"));
     let lost = Step::new(RECEIVER, Act::Drop { from, message });
     let state = replay_all(&scenario, &[input, lost]).expect("it can be lost");
     assert!(state.world.mail[1].is_empty());
@@ -199,7 +191,7 @@ fn coverage_names_messages_that_always_waited() {
     let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
     let never = explored.coverage.expect("it was asked for").never;
     let number = never.iter().find(|never| never.name == "Number").expect("no number arrives");
-    assert_eq!(number.why, "sent, and never delivered");
+    pin(&number.why);
 }
 
 /// Returns the messages of a run in the order in which they were delivered or lost.

@@ -11,6 +11,8 @@ use splitbrain::{
     violated,
 };
 
+use crate::golden::{pin, pin_lines};
+
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 
@@ -35,14 +37,13 @@ fn always_holds() -> Invariant<Puppet> {
 
 #[test]
 fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
-    for (scenario, invariant, reason) in [
+    for (scenario, invariant) in [
         (
             puppets().invariant(Invariant::node("deaf", "None hears.", |_, _, node| {
                 assert!(node.state.notes.is_empty(), "boom");
                 Ok(())
             })),
             "deaf",
-            "its check panicked: boom",
         ),
         (
             puppets().invariant(Invariant::nodes("deaf", "None hears.", |_, nodes| {
@@ -50,7 +51,6 @@ fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
                 Ok(())
             })),
             "deaf",
-            "its check panicked: boom",
         ),
         (
             puppets().invariant(Invariant::quiescent("deaf", "None hears.", |_, nodes| {
@@ -58,7 +58,6 @@ fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
                 Ok(())
             })),
             "deaf",
-            "its check panicked: boom",
         ),
         (
             puppets().invariant(Invariant::history("deaf", "None hears.", 0_u8, |_, observed| {
@@ -66,7 +65,6 @@ fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
                 Ok(())
             })),
             "deaf",
-            "its check panicked: boom",
         ),
         (
             puppets().invariant(always_holds()).goal(Goal::seen(
@@ -78,7 +76,6 @@ fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
                 },
             )),
             NO_PANIC,
-            "the goal `heard` panicked: boom",
         ),
         (
             puppets().invariant(always_holds()).goal(Goal::nodes(
@@ -90,13 +87,13 @@ fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
                 },
             )),
             NO_PANIC,
-            "the goal `heard` panicked: boom",
         ),
     ] {
         for plain in [false, true] {
             let found = explored(&scenario, plain).found;
             let [found] = &found[..] else { panic!("{found:?}") };
-            assert_eq!((found.invariant.as_str(), found.reason.as_str()), (invariant, reason));
+            assert_eq!(found.invariant, invariant);
+            pin(&found.reason);
             assert_eq!(found.trace.len(), 2, "sent and heard");
             let replayed = replay(&scenario, &found.trace, Some(invariant));
             assert!(matches!(replayed, Replay::Breaks { steps: 2, .. }), "{replayed:?}");
@@ -104,8 +101,8 @@ fn a_check_that_panics_is_a_violation_with_a_trace_that_replays() {
         let campaign = Campaign::new(20, 1);
         let simulated = simulate(&scenario, &campaign, &mut NoObserver).expect("a sound scenario");
         let failure = simulated.failure.expect("a run in which it is heard");
-        let violation = (failure.violation.invariant.as_str(), failure.violation.reason.as_str());
-        assert_eq!((violation, failure.replays), ((invariant, reason), true));
+        assert_eq!((failure.violation.invariant.as_str(), failure.replays), (invariant, true));
+        pin(&failure.violation.reason);
     }
 }
 
@@ -114,12 +111,12 @@ fn a_check_that_cannot_fail_does_not_pass() {
     let bare = puppets();
     for verdict in [bare.explore().verdict, bare.simulate(2, 1).verdict] {
         assert!(matches!(verdict, Verdict::Vacuous { .. }), "{verdict}");
-        assert!(verdict.to_string().contains("no invariant and no goal"), "{verdict}");
+        pin(&verdict);
     }
     let goal = Goal::seen("heard", "One hears.", |_, observed| is_received(observed));
     let explored = explored(&bare.goal(goal), false);
     assert!(explored.verdict.holds(), "{}", explored.verdict);
-    assert_eq!(explored.untested, ["there is no invariant: only goals and panics were checked"]);
+    pin_lines(&explored.untested);
 }
 
 /// A goal that is reached at once.
@@ -130,11 +127,11 @@ fn trivial_goal<P: Protocol>() -> Goal<P> {
 #[test]
 fn a_check_without_a_goal_warns_about_what_it_may_have_missed() {
     let scenario = puppets().invariant(always_holds());
-    let hint = "there is no goal: a protocol that does nothing would pass, too (Scenario::goal)";
-    assert_eq!(explored(&scenario, false).untested, [hint]);
+    let notes = explored(&scenario, false).untested;
+    pin_lines(&notes);
     let simulated =
         simulate(&scenario, &Campaign::new(2, 1), &mut NoObserver).expect("a valid scenario");
-    assert_eq!(simulated.untested, [hint]);
+    assert_eq!(simulated.untested, notes);
     assert_eq!(explored(&scenario.goal(trivial_goal()), false).untested, [""; 0]);
 }
 
@@ -150,8 +147,8 @@ fn a_monitor_that_recorded_nothing_is_reported() {
         0,
         fired,
     ));
-    let expected = ["perhaps not tested: fires (its monitor recorded nothing)"];
-    assert_eq!(explored(&scenario, false).untested, expected);
+    let expected = explored(&scenario, false).untested;
+    pin_lines(&expected);
     assert_eq!(explored(&scenario, true).untested, expected);
     let campaign = Campaign::new(20, 1);
     let simulated = simulate(&scenario, &campaign, &mut NoObserver).expect("a valid scenario");
@@ -215,11 +212,7 @@ fn quiescence_only_in_the_initial_state_does_not_count_as_tested() {
         ];
         for untested in all {
             assert_eq!(untested.len(), expected, "{untested:?}");
-            assert!(
-                untested
-                    .iter()
-                    .all(|note| note.starts_with("calm is checked only in quiescent states"))
-            );
+            pin_lines(&untested);
         }
     }
 }
@@ -278,8 +271,7 @@ fn an_unbounded_search_reports_what_grows_and_how_to_bound_it() {
     let Verdict::Inconclusive { why: error, .. } = ended.verdict else {
         panic!("{}", ended.verdict)
     };
-    let expected = "out of memory; what varies most is the field `term` of the nodes (0 to ";
-    assert!(error.starts_with(expected) && error.contains("Scenario::timer"), "{error}");
+    pin(&error);
     let bounded = scenario.timer("terms", |()| true, TimerBound::Times(3));
     assert!(explored(&bounded, false).verdict.holds());
 }

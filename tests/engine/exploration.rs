@@ -13,6 +13,8 @@ use splitbrain::{
     Step, To, Verdict, violated,
 };
 
+use crate::golden::{pin, pin_lines};
+
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 
@@ -55,8 +57,7 @@ fn a_counted_budget_is_part_of_the_state_and_bounds_the_search() {
     };
     assert!(lossy(100).states > lossy(Faults::ANY).states, "the loss count is part of the state");
     assert_eq!(lossy(1).cut.into_iter().collect::<Vec<_>>(), [Bound::Drops]);
-    let any = Faults { crashes: 1, drops: Faults::ANY, ..Faults::NONE };
-    assert_eq!(any.to_string(), "1 crash, any number of drops");
+    pin(&Faults { crashes: 1, drops: Faults::ANY, ..Faults::NONE });
     assert!(lossy(100).cut.is_empty(), "a budget that is never spent cuts nothing");
 }
 
@@ -181,31 +182,14 @@ fn a_verdict_says_no_more_than_what_was_covered() {
     let low_limit = Limits { states: Some(3), ..Limits::default() };
     let none = Limits::default();
     let observers: [&mut dyn Observer; 2] = [&mut NoObserver, &mut StopsAtOnce];
-    for (scenario, limits, observer, expected) in [
-        (
-            goal(),
-            &none,
-            0,
-            "holds exhaustively within these bounds: 8 states, 10 transitions, depth 4",
-        ),
-        (
-            goal(),
-            &low_limit,
-            0,
-            "inconclusive: state limit reached: 3 states allowed; 3 states, 2 transitions, depth 1: every \
-             schedule of up to 1 step",
-        ),
-        (
-            goal(),
-            &none,
-            1,
-            "inconclusive: out of patience; 1 state, 0 transitions, depth 0: every schedule of \
-             up to 0 steps",
-        ),
-        (goal().goal(reaches(9)), &none, 0, "vacuous: never reached keeps-9"),
+    for (scenario, limits, observer) in [
+        (goal(), &none, 0),
+        (goal(), &low_limit, 0),
+        (goal(), &none, 1),
+        (goal().goal(reaches(9)), &none, 0),
     ] {
         let explored = explore(&scenario, limits, observers[observer]).expect("a valid scenario");
-        assert_eq!(explored.verdict.to_string(), expected);
+        pin(&explored.verdict);
     }
 }
 
@@ -215,12 +199,10 @@ fn a_quiescent_invariant_is_vacuous_if_no_state_is_quiescent() {
         || Invariant::quiescent("calm", "Every quiescent state is good.", |_: &Chatter, _| Ok(()));
     let explored = explore_all(&Scenario::new("chatter", Chatter, 2).invariant(invariant()));
     assert_eq!(explored.quiet, 0);
-    let missing = "a quiescent state, where `calm` is checked".to_string();
-    assert_eq!(explored.verdict, Verdict::Vacuous { missing: vec![missing] });
+    let Verdict::Vacuous { missing } = &explored.verdict else { panic!("{}", explored.verdict) };
+    pin_lines(missing);
     let set = Scenario::new("chatter", Chatter, 2).links(Links::Set).invariant(invariant());
-    let error =
-        explore(&set, &Limits::default(), &mut NoObserver).map(|_| ()).expect_err("never quiet");
-    assert!(error.contains("which set links never reach"), "{error}");
+    pin(&explore(&set, &Limits::default(), &mut NoObserver).map(|_| ()).expect_err("never quiet"));
 }
 
 /// Two nodes that pass one message back and forth forever.
@@ -271,7 +253,7 @@ fn only_bounds_that_were_reached_are_reported() {
         assert!(explored.exhausted, "a bound is part of the question, not of the answer");
     }
     let beats = periodic(TimerBound::Times(2));
-    assert_eq!(beats.bound_in_words(Bound::Timer(0)), "beats fire at most 2 times");
+    pin(&beats.bound_in_words(Bound::Timer(0)));
 }
 
 #[test]
@@ -316,20 +298,12 @@ fn a_search_after_a_prefix_reports_the_whole_trace_and_refuses_an_impossible_pre
     let whole = ["n0: input Keep(1) of c0", "n0: input Keep(2) of c0"];
     assert_eq!(labels(&explored.found[0].trace), whole);
     let bounded = puppets(1, &[&slow]).after("1 is kept", vec![keep(1)]);
-    let covered = explore_all(&bounded).verdict.to_string();
-    assert!(covered.contains("after the named prefix"), "{covered}");
+    pin(&explore_all(&bounded).verdict);
     let deliver = Act::Deliver { from: A, message: 9 };
-    for (prefix, expected) in [
-        (vec![keep(1), keep(2)], "the prefix `p` breaks `below-2` after 2 steps: n0 keeps 2"),
-        (
-            vec![keep(1), Step::new(A, deliver)],
-            "step 2 of the prefix `p` (n0: deliver 9 from n0) cannot happen: 9 from n0 is not in \
-             n0's mailbox, ready to arrive",
-        ),
-    ] {
+    for prefix in [vec![keep(1), keep(2)], vec![keep(1), Step::new(A, deliver)]] {
         let scenario = scenario.clone().after("p", prefix);
         let error = explore(&scenario, &Limits::default(), &mut NoObserver).map(|_| ());
-        assert_eq!(error, Err(expected.to_string()));
+        pin(&error.unwrap_err());
     }
 }
 
@@ -343,7 +317,7 @@ fn a_search_follows_its_waypoints_and_claims_only_what_comes_after_them() {
     assert_eq!(found.waypoints, [("1 is kept", 1)]);
     assert_eq!(found.found[0].trace.len(), 2);
     let verdict = explore_all(&with_waypoint(puppets(1, &[&slow]))).verdict.to_string();
-    assert!(verdict.starts_with("inconclusive: a search with waypoints covers only"), "{verdict}");
+    pin(&verdict);
     let slow = with_waypoint(puppets(1, &[&slow]));
     for plain in [false, true] {
         let limits = Limits { plain, ..Limits::default() };
@@ -352,8 +326,7 @@ fn a_search_follows_its_waypoints_and_claims_only_what_comes_after_them() {
     }
     let unreached =
         with_waypoint(puppets(1, &[])).waypoint("9 is kept", |_, nodes| nodes[0].state.kept == 9);
-    let error = path_to(&unreached, &Limits::default(), &mut NoObserver).expect_err("no 9");
-    assert!(error.contains("the waypoint: 1 is kept"), "{error}");
+    pin(&path_to(&unreached, &Limits::default(), &mut NoObserver).expect_err("no 9"));
     assert!(
         !explore_all(&unreached).verdict.holds(),
         "a waypoint that is never reached proves nothing"
@@ -375,8 +348,7 @@ fn every_kind_of_goal_is_reached_by_a_shortest_run() {
     let to = |goal| reach(&scenario, goal, &Limits::default(), &mut NoObserver);
     assert_eq!(to("heard").expect("reachable").len(), 3);
     assert_eq!(to("two-kept").expect("reachable").len(), 3);
-    let error = to("nine-kept").expect_err("9 is never kept");
-    assert!(error.starts_with("it was not reached (holds exhaustively"), "{error}");
+    pin(&to("nine-kept").expect_err("9 is never kept"));
     let sends =
         |n: usize| Step::new(A, Act::Input { client: ClientId(0), input: orders[n].1.clone() });
     let received = Step::new(B, Act::Deliver { from: A, message: 7 });
@@ -386,11 +358,7 @@ fn every_kind_of_goal_is_reached_by_a_shortest_run() {
         let run = reach(&with_prefix, goal, &Limits::default(), &mut NoObserver).expect("reached");
         assert_eq!(run.len(), steps, "{goal} is reached by so much of the prefix");
     }
-    let error = to("nine").expect_err("no such goal");
-    assert_eq!(
-        error,
-        "it has no goal `nine`; perhaps you mean `nine-kept`; choose one of: heard, two-kept, nine-kept"
-    );
+    pin(&to("nine").expect_err("no such goal"));
 }
 
 #[test]
@@ -400,15 +368,13 @@ fn a_panicking_handler_is_reported_with_its_trace_and_has_no_successors() {
     let explored = explore_all(&scenario);
     assert_eq!(explored.found.len(), 1);
     let found = &explored.found[0];
-    assert_eq!(
-        (&found.invariant[..], &found.reason[..]),
-        (NO_PANIC, "n0's handler panicked: as ordered")
-    );
+    assert_eq!(found.invariant, NO_PANIC);
+    pin(&found.reason);
     assert_eq!(labels(&found.trace), ["n0: input Keep(1) of c0", "n0: input Panic of c0"]);
     let extended: Vec<Step<Puppet>> = found.trace.iter().cloned().chain([keep(2)]).collect();
     let replayed = replay(&scenario, &extended, Some("below-2"));
     let Replay::WentAnotherWay(detour) = replayed else { panic!("{replayed:?}") };
-    assert_eq!(detour.why, "n0's handler panicked before it");
+    pin(&detour.why);
 }
 
 /// A node that panics as it starts.
@@ -439,8 +405,7 @@ fn a_node_that_panics_at_start_is_reported_and_its_state_is_not_checked() {
     let explored = explore_all(&scenario);
     assert_eq!(explored.found.len(), 1);
     assert_eq!((&explored.found[0].invariant[..], explored.found[0].trace.len()), (NO_PANIC, 0));
-    let reason = &explored.found[0].reason;
-    assert!(reason.starts_with("n1's handler panicked") && reason.contains("it never lived"));
+    pin(&explored.found[0].reason);
     assert!(matches!(replay(&scenario, &[], None), Replay::Breaks { steps: 0, .. }));
     let crash = Step::new(A, Act::Crash);
     let replayed = replay(&scenario, &[crash], Some("another"));
@@ -478,10 +443,7 @@ fn a_nondeterministic_handler_is_reported_with_both_results() {
         let found = &explored.expect("a valid scenario").found[0];
         assert_eq!(found.invariant, DETERMINISTIC);
         let (prefix, values) = found.reason.split_once(": state: ").expect("what differs");
-        assert_eq!(
-            prefix,
-            "the handler of `n0: deliver () from n1` answered differently the second time"
-        );
+        pin(&prefix);
         let (first, second) = values.split_once(" → ").expect("both answers");
         assert_ne!(first, second);
         assert_eq!(labels(&found.trace), ["n0: deliver () from n1"]);
@@ -503,21 +465,14 @@ fn an_invalid_scenario_is_refused_with_advice() {
         apart: skew,
         tick: splitbrain::Span::millis(1),
     };
-    for (scenario, expected) in [
-        (puppets(1, &[&[(B, Order::Read)]]), "an input is bound to n1, but the cluster ends at n0"),
-        (
-            puppets(1, &[]).clocks(clocks(vec![B], 1)),
-            "n1 is given a clock, but the cluster ends at n0",
-        ),
-        (puppets(2, &[]).clocks(clocks(vec![A, B], 0)), "let them be at least 1 apart"),
-        (
-            puppets(1, &[]).invariant(twice()).invariant(twice()),
-            "two invariants are called `same`: rename one",
-        ),
+    for scenario in [
+        puppets(1, &[&[(B, Order::Read)]]),
+        puppets(1, &[]).clocks(clocks(vec![B], 1)),
+        puppets(2, &[]).clocks(clocks(vec![A, B], 0)),
+        puppets(1, &[]).invariant(twice()).invariant(twice()),
     ] {
         let error = explore(&scenario, &Limits::default(), &mut NoObserver).map(|_| ());
-        let error = error.expect_err("it is invalid");
-        assert!(error.ends_with(expected), "{error}");
+        pin(&error.expect_err("it is invalid"));
     }
 }
 

@@ -9,7 +9,8 @@ use splitbrain::{
     Protocol, RecoveryConfig, Scenario, Summary, Transitions, Units, data, violated,
 };
 
-use super::ring::{assert_contains, failure, search};
+use super::ring::{assert_contains, search};
+use crate::golden::{pin, pin_panic};
 
 /// After a timeout at n0, each other node counts to `to` by messages to itself.
 #[data(Saved)]
@@ -77,13 +78,13 @@ fn a_panic_in_a_recovery_predicate_violates_its_invariant() {
     let before = scenario.clone().timer("go", |_| true, TimerBound::Times(0));
     for scenario in [scenario, before] {
         let threads = Limits { threads: 2, force_parallel: true, ..Limits::default() };
-        assert_contains(search(&scenario, threads).verdict, "its check panicked: one");
+        pin(&search(&scenario, threads).verdict);
         let checked = scenario.explore();
         let file = checked.assert_violates("counted");
-        assert_contains(file.render(&scenario).to_text(), "its check panicked: one");
+        pin(&file.render(&scenario).to_text());
     }
     let always = counters(2, 2).invariant(recovers(|_, _| panic!("always")));
-    assert_contains(always.simulate(5, 1).verdict, "its check panicked: always");
+    pin(&always.simulate(5, 1).verdict);
 }
 
 #[test]
@@ -135,7 +136,7 @@ fn generated_tests_that_miss_a_goal_do_not_pass() {
         counters(2, 2).goal(Goal::nodes("never", "Never.", |_, _| false)).generate_tests().suite;
     missed.save(&folder).expect("it is saved");
     for suite in [missed, Suite::load(&folder).expect("it loads")] {
-        assert_contains(failure(|| passes(&suite)), "vacuous: never reached never");
+        pin_panic(|| passes(&suite));
     }
     counters(2, 2).generate_tests().suite.save(&folder).expect("it is saved");
     passes(&Suite::load(&folder).expect("it loads"));

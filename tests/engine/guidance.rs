@@ -9,6 +9,8 @@ use splitbrain::simulate::{
 };
 use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, violated};
 
+use crate::golden::pin;
+
 /// A node that climbs one rung at each restart and emits its height. It falls to the ground if it
 /// runs for long.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -191,18 +193,14 @@ fn a_corpus_entry_round_trips_and_an_invalid_one_is_refused() {
     assert_eq!(Entry::from_toml_for(&older, &scenario), Ok(entry.clone()), "as it once was");
     assert_eq!(run(&scenario, &Plan::from_toml(&text).expect("a plan"), 1).violation, None);
     let rest = text.split_once('\n').expect("lines").1;
-    for (text, expected) in [
-        (rest.to_string(), "line 1: expected `# run 17 of seed 1`"),
-        (format!("# run x of seed 1\n{rest}"), "line 1: expected"),
-        ("# run 1 of seed 1\nstormy = 3".to_string(), "line 2"),
-        (
-            "# run 1 of seed 1\nstormy = \"9s\"\n[[faults]]\nat = \"1s\"\nlasts = \"1s\"\n\
+    for text in [
+        rest.to_string(),
+        format!("# run x of seed 1\n{rest}"),
+        "# run 1 of seed 1\nstormy = 3".to_string(),
+        "# run 1 of seed 1\nstormy = \"9s\"\n[[faults]]\nat = \"1s\"\nlasts = \"1s\"\n\
              fault = { crash = \"n9\" }"
-                .to_string(),
-            "line 3",
-        ),
+            .to_string(),
     ] {
-        let error = Entry::from_toml_for(&text, &scenario).expect_err("it is refused").to_string();
-        assert!(error.contains(expected), "{error}");
+        pin(&Entry::from_toml_for(&text, &scenario).expect_err("it is refused"));
     }
 }

@@ -7,6 +7,7 @@ use splitbrain::{
 };
 
 use super::simulation::with_faults;
+use crate::golden::pin_panic;
 
 /// Nodes that append stones to a list.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -82,14 +83,14 @@ fn each_run_starts_with_fresh_incremental_state() {
 
 /// An incremental check that wrongly passes is caught.
 #[test]
-#[should_panic(expected = "the incremental check of `low` passes, but the full check fails")]
 fn an_incremental_pass_is_compared_with_the_full_check() {
-    run_with(low().incremental_with(|(), _, _, _| true));
+    pin_panic(|| run_with(low().incremental_with(|(), _, _, _| true)));
 }
 
 #[test]
-#[should_panic(expected = "`ever` is not an invariant of nodes")]
 fn only_node_invariants_can_be_incremental() {
-    let _ = Invariant::<Masons>::history("ever", "It holds.", (), |(), _| Ok(()))
-        .incremental(|_, _, _| true);
+    pin_panic(|| {
+        Invariant::<Masons>::history("ever", "It holds.", (), |(), _| Ok(()))
+            .incremental(|_, _, _| true)
+    });
 }

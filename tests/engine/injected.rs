@@ -10,6 +10,8 @@ use splitbrain::simulate::{
 use splitbrain::testing::assert_fixed;
 use splitbrain::*;
 
+use crate::golden::pin;
+
 const RUNS: u64 = 100;
 
 fn campaign<P: Protocol>(scenario: &Scenario<P>, plans: Plans) -> Simulation<P> {
@@ -316,7 +318,7 @@ fn a_saved_stall_that_needed_a_forbidden_loss_says_so() {
     else {
         panic!("the stall needs the loss")
     };
-    assert!(detour.why.contains("the scenario does not allow"), "{}", detour.why);
+    pin(&detour.why);
 }
 
 #[test]
@@ -375,9 +377,7 @@ fn a_campaign_from_before_crashes_were_corrected_is_not_continued() {
     assert_eq!(resume(saves.0.clone()), Ok(9));
     // An earlier release saved the plain fingerprint, of a first run that may not have changed.
     let first = run(&scenario, &splitbrain::simulate::plan_of(&scenario, 1, 0), 1).digest;
-    let error =
-        resume(CampaignState { first_digest: format!("{first:016x}"), ..saves.0 }).unwrap_err();
-    assert!(error.contains("from an earlier release, which left out crashes"), "{error}");
+    pin(&resume(CampaignState { first_digest: format!("{first:016x}"), ..saves.0 }).unwrap_err());
 }
 
 #[test]

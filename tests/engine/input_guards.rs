@@ -9,6 +9,8 @@ use splitbrain::{
     Step, To, Verdict, violated,
 };
 
+use crate::golden::pin;
+
 /// n0 leads. Each node sends its input to n0 once. n0 never accepts a message, so all of them stay
 /// in flight.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -93,6 +95,5 @@ fn a_guarded_input_is_offered_once_all_messages_are_sent() {
 #[test]
 fn an_input_is_not_offered_before_all_was_sent() {
     let early = Step::new(NodeId(0), Act::Input { client: ClientId(2), input: Say::Commit });
-    let error = replay_all(&scenario(Links::Set), &[early]).expect_err("nobody has prepared");
-    assert_eq!(error, "Commit is not offered at n0 now");
+    pin(&replay_all(&scenario(Links::Set), &[early]).expect_err("nobody has prepared"));
 }

@@ -18,6 +18,8 @@ use splitbrain::{
     Verdict, data, violated,
 };
 
+use crate::golden::{pin, pin_lines};
+
 /// Each node counts its timeouts.
 #[data(Saved)]
 struct Counter;
@@ -202,7 +204,7 @@ fn a_failure_is_reported_even_if_there_is_no_time_to_record_it() {
     let found = simulate(&failing(), &Campaign::new(3, 1), fuse).expect("valid");
     assert!(matches!(&found.verdict, Verdict::Violated { invariant, .. } if invariant == "small"));
     assert!(found.failure.is_some_and(|failure| failure.run == 0 && failure.trace.is_empty()));
-    assert!(found.untested.iter().any(|note| note.contains("steps of run 0 were recorded")));
+    pin_lines(&found.untested);
 }
 
 #[test]
@@ -216,7 +218,7 @@ fn a_counterexample_is_saved_even_if_there_is_no_time_to_render_it() {
         let (effort, fuse) = (Some(Effort::default()), &mut Fuse::after(0));
         let report = SimulateReport::of(&scenario, &campaign, &found, effort, fuse);
         let one = report.failure.and_then(|failure| failure.counterexample).expect("a file");
-        assert!(one.hint.is_some_and(|hint| hint.contains("not shown (the fuse blew)")));
+        pin(&one.hint.expect("a hint"));
         assert!(one.story.to_svg().starts_with("<svg") && !one.story.to_text().is_empty());
         let folder = tempfile::tempdir().expect("a folder");
         std::fs::write(folder.path().join("one.json"), one.file).expect("a file");

@@ -10,6 +10,7 @@ use splitbrain::testing::assert_reproduces;
 use splitbrain::{Enabled, Mapping, Protocol, Scenario, Transitions, Verdict, data};
 
 use super::ring::{assert_contains, saved, search};
+use crate::golden::{pin, pin_lines};
 
 /// Returns the verdicts of the search for transition systems, on one thread and on several, and of
 /// the general searches.
@@ -67,11 +68,9 @@ fn a_state_outside_the_constraint_is_neither_a_deadlock_nor_a_panic_of_next() {
 
 #[test]
 fn a_deadlock_or_a_panic_within_the_constraint_is_reported() {
-    for (guarded, expected) in
-        [(false, "no-panic"), (true, "no-deadlock: no action is enabled in 3")]
-    {
+    for guarded in [false, true] {
         let scenario = cells(guarded).node_constraint("below 4", |_, _, node| node.state < 4);
-        verdicts(&scenario).iter().for_each(|it| assert_contains(it, expected));
+        pin_lines(&verdicts(&scenario));
     }
 }
 
@@ -198,6 +197,5 @@ fn many_initial_states_are_listed_only_a_few_times() {
 
 #[test]
 fn a_system_without_an_initial_state_says_so() {
-    let verdict = Scenario::of("halves", Halves(0)).never_deadlocks().explore().verdict;
-    assert_contains(verdict, "`Transitions::first` returns no initial state");
+    pin(&Scenario::of("halves", Halves(0)).never_deadlocks().explore().verdict);
 }

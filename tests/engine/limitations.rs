@@ -12,7 +12,8 @@ use splitbrain::simulate::{
 };
 use splitbrain::*;
 
-use super::ring::{assert_contains, failure, search};
+use super::ring::{assert_contains, search};
+use crate::golden::{pin, pin_lines, pin_panic};
 
 type Payload = Option<Option<u8>>;
 
@@ -115,11 +116,8 @@ fn convergence_is_checked_in_a_run_that_is_never_quiescent() {
     };
     let gives_up =
         converging(|_, nodes| if nodes[0].state { Ok(()) } else { violated("it waits") });
-    assert_contains(verdict(gives_up), "holds");
-    assert_contains(
-        verdict(converging(|_, _| violated("never"))),
-        "inconclusive: recovery is undecided: `it`: 2 runs reached no quiescent state",
-    );
+    assert!(verdict(gives_up).holds());
+    pin(&verdict(converging(|_, _| violated("never"))));
     // A shard reports this count.
     let mut never = converging(|_, _| violated("never"));
     never.protocol.echoes = true;
@@ -139,9 +137,7 @@ fn a_message_to_a_permanently_crashed_node_is_not_lost_for_a_progress_goal() {
 
     let crash = Faults { crashes: 1, ..Faults::NONE };
     let scenario = scenario.may_crash([NodeId(1)]).faults(crash);
-    let stalls = std::panic::AssertUnwindSafe(|| scenario.simulate(200, 1).assert_holds());
-    let message = std::panic::catch_unwind(stalls).expect_err("the timer waits forever");
-    assert_contains(*message.downcast::<String>().expect("a message"), "allow drops");
+    pin_panic(|| scenario.simulate(200, 1).assert_holds());
     scenario
         .faults(Faults { drops: 1, ..crash })
         .lost_only_when_down()
@@ -153,22 +149,21 @@ fn a_message_to_a_permanently_crashed_node_is_not_lost_for_a_progress_goal() {
 fn a_timer_that_may_wait_for_a_permanently_crashed_node_is_noted() {
     let notes =
         |drops| explored_notes(&waiting().faults(Faults { crashes: 1, drops, ..Faults::NONE }));
-    assert_contains(notes(0), "a node that stays down");
-    assert!(!notes(1).contains("stays down"));
+    pin(&notes(0));
+    pin(&notes(1));
 }
 
 #[test]
 fn faults_that_are_left_out_or_limited_are_noted() {
     let all = || SimulationConfig::default().fault_kinds(FaultKinds::ALL);
-    assert_contains(simulated_notes(&sender().simulation(all())), "no node is eligible for clock");
+    pin(&simulated_notes(&sender().simulation(all())));
     let clocks = Clocks { of: vec![NodeId(0), NodeId(1)], until: 2, apart: 1, tick: 1.s() };
-    let notes = simulated_notes(&sender().simulation(all()).clocks(clocks));
-    assert!(notes.contains("at most 1 tick apart") && !notes.contains("eligible"), "{notes}");
+    pin(&simulated_notes(&sender().simulation(all()).clocks(clocks)));
     let keeps = sender().simulation(SimulationConfig::default().keeps(MinAvailable::AtLeast(1)));
-    assert_contains(simulated_notes(&keeps), "at least 1 node available");
+    pin(&simulated_notes(&keeps));
     let plan = Plan::from_toml("stormy = \"1s\"\nloss = 900000\nnetwork = \"local\"");
     let notes = simulated(&sender(), &with_plan(plan.expect("a plan"))).untested;
-    assert_contains(notes.join("\n"), "`network` replaces");
+    pin_lines(&notes);
 }
 
 #[test]
@@ -176,12 +171,11 @@ fn the_limits_of_a_recovery_check_are_noted() {
     let recovers =
         Invariant::recovers("arrives", "It arrives.", RecoveryConfig::default(), has_arrived);
     let mut scenario = sender().invariant(recovers);
-    assert_contains(explored_notes(&scenario), "stability is not checked");
-    assert_contains(simulated_notes(&scenario), "stability is not checked");
-    assert!(!explored_notes(&scenario).contains("Byzantine"));
+    pin(&explored_notes(&scenario));
+    pin(&simulated_notes(&scenario));
     scenario.nodes = 3;
     let byzantine = scenario.with_byzantine([(NodeId(2), vec![None])]);
-    assert_contains(explored_notes(&byzantine), "Byzantine nodes fall silent");
+    pin(&explored_notes(&byzantine));
 }
 
 #[data(Saved)]
@@ -215,7 +209,7 @@ fn the_assumption_about_declared_terms_is_noted() {
         },
     );
     let scenario = Scenario::new("term", FixedTerm, 1).invariant(fires);
-    assert_contains(explored_notes(&scenario), "no distant term");
+    pin(&explored_notes(&scenario));
 }
 
 #[data(Saved)]
@@ -239,11 +233,11 @@ impl Transitions for CountsTo {
 fn a_partial_check_of_determinism_is_noted() {
     let counts =
         |last| Scenario::of("counts", CountsTo(last)).sometimes("one", "One.", |_, it| *it == 1);
-    assert_contains(explored_notes(&counts(10_001)), "one in 64");
-    assert!(!explored_notes(&counts(9)).contains("determinism"));
-    assert_contains(simulated_notes(&sender()), "determinism is not checked");
+    pin(&explored_notes(&counts(10_001)));
+    pin(&explored_notes(&counts(9)));
+    pin(&simulated_notes(&sender()));
     let twice = simulated(&sender(), &Campaign { twice: true, ..Campaign::new(2, 1) });
-    assert!(!twice.untested.concat().contains("determinism"));
+    pin_lines(&twice.untested);
 }
 
 #[test]
@@ -251,15 +245,15 @@ fn the_responses_that_a_monitor_ignores_are_noted() {
     let monitor = vec![LinearizableRequests::<Counter>::default()];
     let scenario =
         sender().invariant(Invariant::history("linear", "It is.", monitor, |_, _| Ok(())));
-    assert_contains(explored_notes(&scenario), "`linear` ignores repeated responses");
+    pin(&explored_notes(&scenario));
 }
 
 #[test]
 fn an_explored_counterexample_with_a_timeout_says_that_delays_are_ignored() {
     let scenario = sender().invariant(never_arrives());
-    assert_contains(explored_notes(&scenario), "ignores timer delays");
-    assert_contains(failure(|| scenario.explore().assert_holds()), "ignores timer delays");
-    assert!(!explored_notes(&sender()).contains("timer delays"));
+    pin(&explored_notes(&scenario));
+    pin_panic(|| scenario.explore().assert_holds());
+    pin(&explored_notes(&sender()));
 }
 
 #[test]
@@ -292,9 +286,7 @@ fn a_log_with_a_nested_option_conforms_and_says_what_was_not_compared() {
     let check_log = |log: String| scenario.check_log(&Log::new("log", log).always("all"));
     check_log(log(2)).assert_conforms();
     check_log(log(2).replace(r#"{"$explicit":[null]}"#, "null")).assert_does_not_conform();
-    for part in ["`Some(None)`", "timer delays", "one interleaving"] {
-        assert_contains(check_log(log(3)), part);
-    }
+    pin(&check_log(log(3)));
 }
 
 #[test]

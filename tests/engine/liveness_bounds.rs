@@ -9,6 +9,7 @@ use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with};
 use splitbrain::{Enabled, Fairness, Mapping, Scenario, Temporal, Transitions, data};
 
 use super::ring::{Ring, RingAction, assert_contains, failure, ring, saved, search};
+use crate::golden::{pin, pin_lines, pin_panic};
 
 /// Runs `check` in another process of the test called `name`, and returns what escapes the capture.
 fn uncaptured(name: &str, check: impl FnOnce()) -> Option<String> {
@@ -31,7 +32,7 @@ fn a_pass_under_a_bound_that_may_cut_a_loop_prints_a_line() {
         ring(10, false).depth(5).explore().assert_holds();
     };
     if let Some(printed) = uncaptured("a_pass_under_a_bound_that_may_cut_a_loop", check) {
-        assert_eq!(printed, "ring: `leaves` holds only for the behaviours within the bounds\n");
+        pin(&printed);
     }
 }
 
@@ -48,7 +49,7 @@ fn a_refinement_that_is_checked_for_safety_only_prints_a_line() {
         refining(false, actions).explore().assert_holds();
     };
     if let Some(printed) = uncaptured("a_refinement_that_is_checked_for_safety_only", check) {
-        assert_eq!(printed, "ring: `refinement` holds for safety only\n".repeat(2));
+        pin(&printed);
     }
 }
 
@@ -77,7 +78,7 @@ fn a_bound_that_hides_the_loop_is_no_fix() {
     let folder = saved(&ring(3, false).depth(5), "leaves");
     let constrained = ring(10, false).node_constraint("low", |_, _, it| it.state < Some(5));
     for hidden in [ring(10, false).depth(5), constrained] {
-        assert_contains(failure(|| assert_fixed(&folder, &[hidden])), "still violates `leaves`");
+        pin_panic(|| assert_fixed(&folder, &[hidden]));
     }
 }
 
@@ -85,7 +86,7 @@ fn a_bound_that_hides_the_loop_is_no_fix() {
 fn a_lasso_that_cannot_be_ruled_out_beyond_the_bounds_needs_a_sample_to_be_accepted() {
     let folder = saved(&ring(3, false).depth(5), "leaves");
     let (large, effort) = ([ring(1_000, true).depth(5)], Recheck::default().states(100));
-    assert_contains(failure(|| assert_fixed_with(&folder, &large, effort)), "may hide a loop");
+    pin_panic(|| assert_fixed_with(&folder, &large, effort));
     assert_fixed_with(&folder, &large, effort.accept_sample());
 }
 
@@ -113,12 +114,9 @@ fn temporal_properties_are_checked_beside_trace_inclusion() {
 #[test]
 fn an_undecided_temporal_property_names_the_cause() {
     let bounded = ring(4, true).timer("steps", |_| true, TimerBound::Times(9));
-    assert_contains(
-        bounded.explore().verdict,
-        "undecided: it cannot be checked with timer bounds;",
-    );
+    pin(&bounded.explore().verdict);
     let covered = search(&ring(4, true), Limits { coverage: true, ..Limits::default() });
-    assert_contains(covered.verdict, "undecided: it cannot be checked with coverage;");
+    pin(&covered.verdict);
 }
 
 #[test]
@@ -143,7 +141,7 @@ fn leads_to_is_vacuous_only_if_no_left_side_ever_holds() {
     });
     let explored = search(&scenario, Limits::default());
     assert!(explored.verdict.holds(), "{}", explored.verdict);
-    assert_eq!(explored.untested, ["the left side of `left` never holds for 5 (1 of 2 formulas)"]);
+    pin_lines(&explored.untested);
 }
 
 #[test]
@@ -182,7 +180,7 @@ impl Transitions for Seven {
 #[test]
 fn a_verdict_does_not_abbreviate_a_single_fairness_condition() {
     let scenario = Scenario::of("seven", Seven).eventually("set", "It is set.", |_, it| *it);
-    assert_contains(scenario.explore().verdict, "WF(A6), WF(A7)");
+    pin(&scenario.explore().verdict);
 }
 
 #[test]

@@ -11,6 +11,7 @@ use splitbrain::{
 };
 
 use super::simulation::with_faults;
+use crate::golden::pin_lines;
 
 /// A counter that takes requests from clients, and a store that has the answers.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -142,9 +143,7 @@ fn a_verdict_says_that_clients_were_hardly_ever_answered() {
         let of_clients = simulated.untested.into_iter().filter(|note| note.contains("clients"));
         of_clients.collect::<Vec<String>>()
     };
-    let expected = "in 3 of 3 runs clients were answered in less than a tenth of the seconds in \
-                    which they waited";
-    assert_eq!(report(5_000), [expected]);
+    pin_lines(&report(5_000));
     assert_eq!(report(50_000), [""; 0], "half of the time they were");
 }
 

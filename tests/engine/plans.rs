@@ -12,6 +12,8 @@ use splitbrain::simulate::{
 };
 use splitbrain::{NodeId, Scenario, Span, Units};
 
+use crate::golden::{pin, pin_case};
+
 const A: NodeId = NodeId(0);
 
 fn allowing(kinds: FaultKinds) -> Scenario<Beacon> {
@@ -221,71 +223,36 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
     let mut fault_free = beacons(3);
     fault_free.storm = fault_free.storm.fault_kinds(FaultKinds::NONE).repeats(false);
     fault_free.clocks.of = vec![A];
-    for (scenario, text, line, expected) in [
-        (
-            &scenario,
-            fault("{ isolate = \"n3\" }"),
-            Some(2),
-            "no node n3: the scenario's nodes are n0 to n2",
-        ),
-        (&scenario, fault("{ split = [\"n0\", \"n7\"] }"), Some(2), "no node n7"),
-        (
-            &scenario,
-            fault("{ crash = \"n1\" }"),
-            Some(2),
-            "does not let n1 crash; choose one of: n0",
-        ),
-        (&scenario, fault("{ wipe = \"n2\" }"), Some(2), "does not let n2 crash"),
-        (&scenario, fault("{ stuck = \"n1\" }"), Some(2), "n1 has no clock; choose one of: n0"),
-        (
-            &scenario,
-            "stormy = \"9s\"\n\n[[clocks]]\nnode = \"n2\"".into(),
-            Some(3),
-            "n2 has no clock",
-        ),
-        (&scenario, network("{ star = \"n3\" }", ""), Some(2), "no node n3"),
-        (
-            &scenario,
-            network("{ star = \"n0\" }", "from = \"n1\", to = \"n2\""),
-            Some(2),
-            "a star around n0 has no link from n1 to n2; name two neighbours",
-        ),
-        (&lossless, fault("{ isolate = \"n0\" }"), Some(2), "leave out loss and partitions"),
-        (&lossless, "stormy = \"9s\"\nloss = 5".into(), None, "lost only at nodes that are down"),
-        (&lossless, lossy(), Some(2), "lost only at nodes that are down"),
-        (
-            &scenario,
-            fault("{ wipe = \"n0\" }"),
-            Some(2),
-            "does not simulate disk wipes, and its invariants",
-        ),
-        (&fault_free, fault("{ crash = \"n0\" }"), Some(2), "does not simulate crashes"),
-        (&fault_free, fault("{ isolate = \"n0\" }"), Some(2), "does not simulate partitions"),
-        (&fault_free, fault("{ pause = \"n0\" }"), Some(2), "does not simulate pauses"),
-        (&fault_free, fault("{ stuck = \"n0\" }"), Some(2), "does not simulate clock faults"),
-        (
-            &fault_free,
-            "stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"".into(),
-            Some(2),
-            "does not simulate clock faults",
-        ),
-        (&fault_free, "stormy = \"9s\"\nloss = 5".into(), None, "does not simulate message loss"),
-        (
-            &fault_free,
-            "stormy = \"9s\"\nduplication = 5".into(),
-            None,
-            "does not simulate duplication",
-        ),
-        (&fault_free, lossy(), Some(2), "does not simulate message loss"),
+    for (scenario, text, line) in [
+        (&scenario, fault("{ isolate = \"n3\" }"), Some(2)),
+        (&scenario, fault("{ split = [\"n0\", \"n7\"] }"), Some(2)),
+        (&scenario, fault("{ crash = \"n1\" }"), Some(2)),
+        (&scenario, fault("{ wipe = \"n2\" }"), Some(2)),
+        (&scenario, fault("{ stuck = \"n1\" }"), Some(2)),
+        (&scenario, "stormy = \"9s\"\n\n[[clocks]]\nnode = \"n2\"".into(), Some(3)),
+        (&scenario, network("{ star = \"n3\" }", ""), Some(2)),
+        (&scenario, network("{ star = \"n0\" }", "from = \"n1\", to = \"n2\""), Some(2)),
+        (&lossless, fault("{ isolate = \"n0\" }"), Some(2)),
+        (&lossless, "stormy = \"9s\"\nloss = 5".into(), None),
+        (&lossless, lossy(), Some(2)),
+        (&scenario, fault("{ wipe = \"n0\" }"), Some(2)),
+        (&fault_free, fault("{ crash = \"n0\" }"), Some(2)),
+        (&fault_free, fault("{ isolate = \"n0\" }"), Some(2)),
+        (&fault_free, fault("{ pause = \"n0\" }"), Some(2)),
+        (&fault_free, fault("{ stuck = \"n0\" }"), Some(2)),
+        (&fault_free, "stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"".into(), Some(2)),
+        (&fault_free, "stormy = \"9s\"\nloss = 5".into(), None),
+        (&fault_free, "stormy = \"9s\"\nduplication = 5".into(), None),
+        (&fault_free, lossy(), Some(2)),
     ] {
         let error = Plan::from_toml_for(&text, scenario).expect_err(&text);
         assert_eq!(error.line, line, "{text}\n{error}");
-        assert!(error.to_string().contains(expected), "{text}\n{error}");
+        pin_case(&text, &error);
         let plan = Plan::from_toml(&text).expect("it would fit another scenario");
         assert_eq!(plan.validate_for(scenario).expect_err("it does not fit").why, error.why);
         let campaign = Campaign { plans: Plans::Given(Box::new(plan)), ..Campaign::new(1, 1) };
         let refused = simulate(scenario, &campaign, &mut NoObserver).expect_err("the same");
-        assert!(refused.contains(expected), "{refused}");
+        assert!(refused.contains(&error.why), "{refused}");
     }
     for text in [fault("{ crash = \"n0\" }"), lossy(), network("\"ring\"", "")] {
         assert!(Plan::from_toml_for(&text, &scenario).is_ok(), "{text}");
@@ -299,7 +266,7 @@ fn a_plan_has_no_more_clients_than_the_scenario() {
     let read = |text: &str| Plan::from_toml_for(text, &scenario);
     assert_eq!(read("stormy = \"1s\"").expect("a plan").workload.clients, 2);
     let many = read("stormy = \"1s\"\nworkload = { clients = 5 }").expect_err("too many");
-    assert!(many.why.contains("5 clients, but the scenario allows 2"), "{many}");
+    pin(&many.why);
 }
 
 #[test]
@@ -374,9 +341,7 @@ fn a_plan_that_leaves_too_few_nodes_is_refused_with_the_moment_and_its_line() {
     "#;
     let error = Plan::from_toml_for(text, &scenario).expect_err("n2 is alone");
     assert_eq!(error.line, Some(7), "{error}");
-    let expected = "n1 is cut off: from 2s on, no 2 of the 3 nodes would be up and connected, which \
-               the scenario requires";
-    assert!(error.why.starts_with(expected), "{error}");
+    pin(&error.why);
     assert!(Plan::from_toml_for(text, &beacons(3)).is_ok(), "others keep nothing");
     let disjoint = text.replace("at = \"2s\"", "at = \"3s\"");
     assert!(Plan::from_toml_for(&disjoint, &scenario).is_ok(), "one after the other");

@@ -1,7 +1,5 @@
 //! `assert_fixed`: a saved counterexample that no longer replays is not yet a fixed bug.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
-
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::NoObserver;
 use splitbrain::report::ExploreReport;
@@ -14,6 +12,8 @@ use splitbrain::{
     data, violated,
 };
 use tempfile::TempDir;
+
+use crate::golden::pin_panic;
 
 /// A node that counts requests and timeouts. The bug is an overflow at a certain count.
 #[data(Saved)]
@@ -86,17 +86,10 @@ fn found(checked: &Checked<Tank>) -> TempDir {
     saved(checked.assert_violates("no-overflow"))
 }
 
-#[track_caller]
-fn assert_fails_with(part: &str, assertion: impl FnOnce()) {
-    let panic = catch_unwind(AssertUnwindSafe(assertion)).expect_err("the assertion should fail");
-    let message = panic.downcast::<String>().expect("a message");
-    assert!(message.contains(part), "`{part}` is missing in: {message}");
-}
-
 #[test]
 fn a_trace_that_runs_to_its_end_proves_nothing() {
     let folder = found(&tanks(buggy(2), 1, 3).explore());
-    assert_fails_with("another run of 3 steps still violates `no-overflow`", || {
+    pin_panic(|| {
         assert_fixed(&folder, &[tanks(buggy(3), 1, 3)]);
     });
     assert_fixed(&folder, &[tanks(FIXED, 1, 3)]);
@@ -105,7 +98,7 @@ fn a_trace_that_runs_to_its_end_proves_nothing() {
 #[test]
 fn the_declared_cluster_is_searched_though_the_trace_needed_fewer_nodes() {
     let folder = found(&tanks(buggy(2), 1, 2).explore());
-    assert_fails_with("still violates", || {
+    pin_panic(|| {
         assert_fixed(&folder, &[tanks(Tank { from_node: 2, ..buggy(2) }, 3, 2)]);
     });
 }
@@ -120,9 +113,7 @@ fn a_search_that_could_not_contain_the_trace_is_no_proof() {
         [tanks(moved.clone(), 2, 1), tanks(moved.clone(), 1, 3), tanks(moved, 2, 3).depth(2)]
     {
         small.explore().assert_holds();
-        assert_fails_with("another run of 3 steps still violates", || {
-            assert_fixed(&folder, std::slice::from_ref(&small))
-        });
+        pin_panic(|| assert_fixed(&folder, std::slice::from_ref(&small)));
         assert_fixed(&folder, &[Scenario { protocol: FIXED, ..small }]);
     }
 }
@@ -134,14 +125,14 @@ fn a_timer_budget_that_excludes_the_trace_is_no_proof() {
     let once =
         dripping(Tank { from_node: 1, ..buggy(3) }).timer("drips", |()| true, TimerBound::Times(1));
     once.explore().assert_holds();
-    assert_fails_with("still violates", || assert_fixed(&folder, &[once]));
+    pin_panic(|| assert_fixed(&folder, &[once]));
 }
 
 #[test]
 fn a_failure_found_by_simulation_is_simulated_again() {
     let folder = found(&tanks(buggy(3), 1, 1).simulate(100, 1));
     // It now takes more requests than both the scenario's bounds and the trace have.
-    assert_fails_with("of seed 1 still violates `no-overflow`", || {
+    pin_panic(|| {
         assert_fixed(&folder, &[tanks(buggy(6), 1, 1)]);
     });
     assert_fixed(&folder, &[tanks(FIXED, 1, 1)]);
@@ -150,7 +141,7 @@ fn a_failure_found_by_simulation_is_simulated_again() {
 #[test]
 fn a_panic_is_not_a_fix() {
     let folder = found(&tanks(buggy(2), 1, 2).explore());
-    assert_fails_with("`no-panic` may hide it", || {
+    pin_panic(|| {
         assert_fixed(&folder, &[tanks(Tank { panics: true, ..buggy(2) }, 1, 2)]);
     });
 }
@@ -159,7 +150,7 @@ fn a_panic_is_not_a_fix() {
 fn a_scenario_that_misses_its_goal_shows_no_fix() {
     let folder = found(&tanks(buggy(2), 1, 2).explore());
     let full = Goal::nodes("full", "A tank is full.", |_, nodes| nodes[0].state == 9);
-    assert_fails_with("vacuous: never reached full", || {
+    pin_panic(|| {
         assert_fixed(&folder, &[tanks(FIXED, 1, 2).goal(full)]);
     });
 }
@@ -169,25 +160,21 @@ fn a_sample_passes_only_if_it_is_accepted() {
     let endless = |tank| [tanks(Tank { drips: true, ..tank }, 1, 1)];
     let folder = found(&endless(buggy(2))[0].simulate(10, 1));
     let effort = Recheck::default().states(5).runs(20);
-    for part in ["only a sample says that `no-overflow` is fixed", ".accept_sample()"] {
-        assert_fails_with(part, || assert_fixed_with(&folder, &endless(FIXED), effort));
-    }
+    pin_panic(|| assert_fixed_with(&folder, &endless(FIXED), effort));
     assert_fixed_with(&folder, &endless(FIXED), effort.accept_sample());
-    assert_fails_with("still violates", || {
+    pin_panic(|| {
         assert_fixed_with(&folder, &endless(buggy(9)), effort.accept_sample());
     });
     let mut truncated = endless(FIXED);
     truncated[0].storm.steps = 3;
-    assert_fails_with("cut short", || {
-        assert_fixed_with(&folder, &truncated, effort.accept_sample())
-    });
+    pin_panic(|| assert_fixed_with(&folder, &truncated, effort.accept_sample()));
 }
 
 #[test]
 fn a_scenario_that_cannot_be_searched_is_no_proof() {
     let file = tanks(buggy(2), 1, 2).explore().assert_violates("no-overflow").clone();
     let impossible = vec![Step::new(NodeId(0), Act::Timeout(()))];
-    assert_fails_with("the whole scenario cannot be searched", || {
+    pin_panic(|| {
         assert_fixed(saved(&file), &[tanks(FIXED, 1, 2).after("a timeout", impossible)]);
     });
 }
@@ -198,15 +185,15 @@ fn a_violation_for_another_reason_does_not_reproduce_a_file() {
     let file = scenarios[0].explore().assert_violates("no-overflow").clone();
     assert_reproduces(saved(&file), &scenarios);
     let other = saved(&Counterexample { reason: "it leaks".to_string(), ..file });
-    assert_fails_with("it leaks", || assert_reproduces(&other, &scenarios));
+    pin_panic(|| assert_reproduces(&other, &scenarios));
 }
 
 #[test]
 fn assert_holds_fails_on_inconclusive_and_vacuous_results() {
     let mut truncated = tanks(FIXED, 1, 1);
     truncated.storm.steps = 1;
-    assert_fails_with("inconclusive", || truncated.simulate(5, 1).assert_holds());
-    assert_fails_with("vacuous", || tanks(FIXED, 1, 1).simulate(0, 1).assert_holds());
+    pin_panic(|| truncated.simulate(5, 1).assert_holds());
+    pin_panic(|| tanks(FIXED, 1, 1).simulate(0, 1).assert_holds());
 }
 
 #[test]

@@ -9,6 +9,8 @@ use splitbrain::report::{ReplayOutcome, ReplayReport};
 use splitbrain::shrink::Minimality;
 use splitbrain::{Act, ClientId, Faults, Invariant, Links, NodeId, Scenario, Step, To, violated};
 
+use crate::golden::{pin, pin_case};
+
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 
@@ -92,18 +94,18 @@ fn a_diverging_replay_reports_where_why_and_what_was_enabled() {
     let choose =
         |choices: &[u32]| Step { choices: choices.to_vec(), ..input_step(1, Order::Choose(2)) };
     let beyond = Step::new(NodeId(5), Act::Crash);
-    for (steps, at, expected) in [
-        (vec![deliver(1)], 1, "1 from n0 is not in n1's mailbox, ready to arrive"),
-        (vec![set(), Step::new(B, Act::Timeout(AGAIN))], 2, "100 is not set at n1"),
-        (vec![Step::new(A, Act::Restart)], 1, "n0 is up"),
-        (vec![Step::new(A, Act::Wiped)], 1, "n0 is up"),
-        (vec![Step::new(A, Act::Crash), Step::new(A, Act::Crash)], 2, "n0 is down"),
-        (vec![Step::new(A, Act::Crash), set()], 2, "n0 is down"),
-        (vec![Step::new(A, Act::Tick)], 1, "n0 has no clock"),
-        (vec![beyond], 1, "the cluster has no n5: it ends at n1"),
-        (vec![choose(&[])], 1, "its handler chooses [0], but the step records []"),
-        (vec![choose(&[2])], 1, "its handler chooses [1], but the step records [2]"),
-        (vec![set(), choose(&[1, 0])], 2, "its handler chooses [1], but the step records [1, 0]"),
+    for (steps, at) in [
+        (vec![deliver(1)], 1),
+        (vec![set(), Step::new(B, Act::Timeout(AGAIN))], 2),
+        (vec![Step::new(A, Act::Restart)], 1),
+        (vec![Step::new(A, Act::Wiped)], 1),
+        (vec![Step::new(A, Act::Crash), Step::new(A, Act::Crash)], 2),
+        (vec![Step::new(A, Act::Crash), set()], 2),
+        (vec![Step::new(A, Act::Tick)], 1),
+        (vec![beyond], 1),
+        (vec![choose(&[])], 1),
+        (vec![choose(&[2])], 1),
+        (vec![set(), choose(&[1, 0])], 2),
     ] {
         let mut file = file(&scenario(), trace());
         file.steps = steps;
@@ -112,20 +114,21 @@ fn a_diverging_replay_reports_where_why_and_what_was_enabled() {
         else {
             panic!("{:?} goes another way", file.steps)
         };
-        assert_eq!((found, &actual[..]), (at, expected), "{step}");
+        assert_eq!(found, at, "{step}");
+        pin_case(&step, &actual);
         let has_input = enabled.iter().any(|one| one == "n0: input Send(n1, 1) of c0");
-        assert_eq!(has_input, expected != "n0 is down", "{step}: {enabled:?}");
+        assert_eq!(has_input, file.steps[0] != Step::new(A, Act::Crash), "{step}: {enabled:?}");
     }
 }
 
 #[test]
 fn an_impossible_step_is_refused_with_its_position() {
     let text = file(&scenario(), trace()).to_json();
-    for (old, new, step, expected) in [
-        (r#"{"node":"n1","act":{"duplicate""#, r#"{"node":"n7","act":{"duplicate""#, 3, "no n7"),
-        (r#"{"drop":{"from":"n0""#, r#"{"drop":{"from":"n2""#, 4, "no n2: it has 2 nodes"),
-        (r#"{"deliver":{"from":"n0""#, r#"{"deliver":{"from":"n3""#, 5, "no n3"),
-        (r#""links": "unordered""#, r#""links": "set""#, 3, "on set links nothing is dropped"),
+    for (old, new, step) in [
+        (r#"{"node":"n1","act":{"duplicate""#, r#"{"node":"n7","act":{"duplicate""#, 3),
+        (r#"{"drop":{"from":"n0""#, r#"{"drop":{"from":"n2""#, 4),
+        (r#"{"deliver":{"from":"n0""#, r#"{"deliver":{"from":"n3""#, 5),
+        (r#""links": "unordered""#, r#""links": "set""#, 3),
     ] {
         let edited = text.replacen(old, new, 1);
         assert_ne!(edited, text, "{old} is in the file");
@@ -135,28 +138,27 @@ fn an_impossible_step_is_refused_with_its_position() {
             panic!("{error}")
         };
         assert_eq!((&source[..], *found), ("the file", step), "{error}");
-        assert!(actual.contains(expected), "{error}");
+        pin(&actual);
     }
 }
 
 #[test]
 fn a_file_that_is_no_counterexample_is_refused_and_nothing_panics() {
     let text = file(&scenario(), trace()).to_json();
-    for (old, new, expected) in [
-        (r#""nodes": 2"#, r#""nodes": 0"#, "a cluster has 1 to 255 nodes, not 0"),
-        (r#""nodes": 2"#, r#""nodes": 300"#, "a cluster has 1 to 255 nodes, not 300"),
-        (r#""nodes": 2"#, r#""nodes": -1"#, "-1"),
-        (r#""version": 1"#, r#""version": 2"#, "version"),
-        ("splitbrain-counterexample", "another-format", "another-format"),
-        (r#""links": "unordered""#, r#""links": "wires""#, "wires"),
-        (r#""drop""#, r#""dorp""#, "dorp"),
-        (r#"  "reason""#, r#"  "raeson""#, "raeson"),
+    for (old, new) in [
+        (r#""nodes": 2"#, r#""nodes": 0"#),
+        (r#""nodes": 2"#, r#""nodes": 300"#),
+        (r#""nodes": 2"#, r#""nodes": -1"#),
+        (r#""version": 1"#, r#""version": 2"#),
+        ("splitbrain-counterexample", "another-format"),
+        (r#""links": "unordered""#, r#""links": "wires""#),
+        (r#""drop""#, r#""dorp""#),
+        (r#"  "reason""#, r#"  "raeson""#),
     ] {
         let edited = text.replacen(old, new, 1);
         assert_ne!(edited, text, "{old} is in the file");
         let error = Counterexample::<Puppet>::parse(&edited, "the file").expect_err(new);
-        let message = error.to_string();
-        assert!(message.starts_with("the file") && message.contains(expected), "{message}");
+        pin(&error);
     }
     for end in (0..text.len() - 2).step_by(7) {
         let error = Counterexample::<Puppet>::parse(&text[..end], "f").map(|_| ());

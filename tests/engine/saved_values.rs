@@ -8,7 +8,8 @@ use splitbrain::report::ExploreReport;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Enabled, NodeId, Scenario, Transitions, data};
 
-use super::ring::{assert_contains, failure, saved, search};
+use super::ring::{saved, search};
+use crate::golden::{pin, pin_panic};
 
 /// Takes the action that it is given, once.
 #[data(Saved)]
@@ -69,15 +70,11 @@ struct Lossy {
 fn a_trace_that_would_not_be_read_back_is_shown_but_not_saved() {
     let (scenario, folder) = (taking(Lossy { number: 7 }), tempfile::tempdir().expect("a folder"));
     let (checked, path) = (scenario.explore(), folder.path().join("found.json"));
-    let error = checked.assert_violates("idle").save(&path).expect_err("it would not replay");
-    assert_contains(error, "it would be read back as Lossy { number: 0 }");
+    pin(&checked.assert_violates("idle").save(&path).expect_err("it would not replay"));
     assert!(!path.exists());
-    let message = failure(|| checked.assert_holds());
-    let (trace, _) = message.split_once("not saved: ").expect("it says so");
-    assert_contains(trace, "`idle` is violated");
-    assert_contains(trace, "number: 7");
+    pin_panic(|| checked.assert_holds());
     let explored = search(&scenario, Limits::default());
     let report = ExploreReport::of(&scenario, &explored, &mut NoObserver);
     assert_eq!(report.counterexamples[0].file, "");
-    assert_contains(report.counterexamples[0].hint.as_ref().expect("a hint"), "cannot be saved");
+    pin(&report.counterexamples[0].hint.as_ref().expect("a hint"));
 }

@@ -13,6 +13,8 @@ use splitbrain::{
     Act, ClientId, Faults, Invariant, NodeId, Observed, Scenario, Step, To, Units, violated,
 };
 
+use crate::golden::pin;
+
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 
@@ -125,18 +127,11 @@ fn remaining_nodes_are_renumbered() {
 #[test]
 fn a_trace_without_a_violation_is_refused() {
     let (scenario, steps) = noisy();
-    for (trace, invariant, expected) in [
-        (&steps[..9], "unheard", "the trace does not break `unheard`"),
-        (&steps[..], "another", "the trace does not break `another`"),
-        (
-            &steps[9..],
-            "unheard",
-            "step 1 of the trace (n1: deliver 8 from n0) cannot happen: 8 from n0 is not in n1's \
-             mailbox, ready to arrive",
-        ),
-    ] {
+    for (trace, invariant) in
+        [(&steps[..9], "unheard"), (&steps[..], "another"), (&steps[9..], "unheard")]
+    {
         let refused = shrink(&scenario, trace, invariant, None, EFFORT, &mut NoObserver);
-        assert_eq!(refused.map(|_| ()), Err(expected.to_string()));
+        pin(&refused.map(|_| ()).unwrap_err());
     }
 }
 
@@ -234,7 +229,7 @@ fn the_plan_is_shrunk_before_the_steps() {
     assert!(shrunk.stages.is_sorted_by(|one, next| one.2 >= next.2), "{:?}", shrunk.stages);
     // One beat, its duplication, and two deliveries.
     assert_eq!(shrunk.trace.len(), 4);
-    assert_eq!(shrunk.minimality.in_words(), "shortest");
+    assert!(matches!(shrunk.minimality, Minimality::Shortest { .. }));
 }
 
 #[test]

@@ -15,6 +15,8 @@ use splitbrain::{
     Step, Units, Verdict, data, violated,
 };
 
+use crate::golden::pin;
+
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 const C: NodeId = NodeId(2);
@@ -304,9 +306,7 @@ fn with_timing_assumption() -> Scenario<Beacon> {
 fn runs_respect_timing_assumptions() {
     let plan = Plan { latency: LATENCIES[2].clone(), ..fault_free() };
     let untimed = executed(&beacons(2), &plan, 1);
-    let refused =
-        replay_all(&with_timing_assumption(), &untimed.steps).expect_err("it beats too early");
-    assert!(refused.contains("is held back at"), "{refused}");
+    pin(&replay_all(&with_timing_assumption(), &untimed.steps).expect_err("it beats too early"));
     let timed = executed(&with_timing_assumption(), &plan, 1);
     assert!(timed.memory(A).beats < untimed.memory(A).beats, "it takes its time");
     assert!(timed.memory(A).beats > 10, "and goes on");
@@ -386,9 +386,11 @@ fn a_run_without_progress_after_faults_stop_fails_with_the_name_of_the_goal() {
     // The ten beats end long before the faults do, and progress during faults does not count.
     let silent = lasting(10);
     let failed = simulate_runs(&silent, 5);
-    let invariant = "hears-on".to_string();
-    let reason = "not within 1s after the storm: A number is heard.".to_string();
-    assert_eq!(failed.verdict, Verdict::Violated { invariant, reason });
+    let Verdict::Violated { invariant, reason } = &failed.verdict else {
+        panic!("{}", failed.verdict)
+    };
+    assert_eq!(invariant, "hears-on");
+    pin(reason);
     let failure = failed.failure.expect("the run that failed");
     assert_eq!((failure.seed, failure.run), (1, 0));
     assert_eq!((failure.replays, failure.stalls), (false, true));
@@ -579,5 +581,5 @@ fn a_run_that_differs_the_second_time_is_reported() {
     let steady = Campaign { twice: true, ..Campaign::new(50, 1) };
     let beacons = simulate(&beacons(3), &steady, &mut NoObserver).expect("a valid scenario");
     let Verdict::Holds { covered } = beacons.verdict else { panic!("{}", beacons.verdict) };
-    assert!(covered.contains("paced runs, each executed twice"), "{covered}");
+    pin(&covered);
 }

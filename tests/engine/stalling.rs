@@ -20,6 +20,8 @@ use splitbrain::{
     Violation,
 };
 
+use crate::golden::{pin, pin_lines, pin_panic};
+
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 
@@ -161,7 +163,7 @@ fn a_run_that_makes_progress_is_not_shrunk() {
     let effort = Effort::default();
     let scenario = callers(3, true);
     let error = shrink_run(&scenario, &origin(busy()), "answered", effort, &mut NoObserver);
-    assert_eq!(error.unwrap_err(), "run 0 of seed 1 does not break `answered`");
+    pin(&error.unwrap_err());
 }
 
 #[test]
@@ -185,7 +187,7 @@ fn found(scenario: &Scenario<Caller>) -> (Verdict, String) {
     let failure = report.failure.expect("it is told");
     let one = failure.counterexample.expect("it has a counterexample");
     assert_eq!((one.nodes, one.invariant.as_str()), (2, "answered"));
-    assert!(one.plan.expect("its plan").contains("n0 is down"));
+    pin(&one.plan.expect("its plan"));
     assert!(failure.stages.len() == 3 && failure.tries > 0);
     (report.verdict, one.file)
 }
@@ -195,8 +197,8 @@ fn a_stalled_run_is_saved_and_replays_by_simulation() {
     let scenario = callers(3, false);
     let (verdict, text) = found(&scenario);
     let Verdict::Violated { invariant, reason } = verdict else { panic!("{verdict}") };
-    let waited = "not within 2s after the storm: A call is answered.";
-    assert_eq!((invariant.as_str(), reason.as_str()), ("answered", waited));
+    assert_eq!(invariant, "answered");
+    pin(&reason);
     let file = Counterexample::<Caller>::parse(&text, "file").expect("a valid file");
     assert_eq!(file.to_json(), text, "it is saved as it was");
     assert!(file.steps.is_empty() && file.length() > 0);
@@ -215,19 +217,16 @@ fn a_stalled_run_is_saved_and_replays_by_simulation() {
     assert_reproduces(folder.path(), &[scenario]);
     // No search can prove that a run makes progress in time.
     let effort = Recheck::default().runs(50);
-    let unproved = || assert_fixed_with(folder.path(), &[callers(3, true)], effort);
-    let message = std::panic::catch_unwind(unproved).expect_err("it is only a sample");
-    assert!(message.downcast::<String>().expect("a text").contains("in 150 sampled runs"));
+    pin_panic(|| assert_fixed_with(folder.path(), &[callers(3, true)], effort));
     assert_fixed_with(folder.path(), &[callers(3, true)], effort.accept_sample());
 }
 
 #[test]
-#[should_panic(expected = "still violates `answered`")]
 fn a_run_that_still_stalls_is_not_fixed() {
     let scenario = callers(3, false);
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("stalls.json"), found(&scenario).1).expect("a file");
-    assert_fixed(folder.path(), &[scenario]);
+    pin_panic(|| assert_fixed(folder.path(), &[scenario]));
 }
 
 #[test]
@@ -256,33 +255,27 @@ fn bad_files_are_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let step = json!([{"node": "n0", "act": "crash"}]);
     let table = [
-        ("/steps", step.clone(), "it has both `run` and `steps`"),
-        (
-            "/run/plan/faults/0/fault",
-            json!({"crash": "n9"}),
-            "its plan does not match the scenario: the plan: n9",
-        ),
-        ("/run/plan/faults/0/fault", json!({"explode": "n0"}), "unknown variant `explode`"),
-        ("/run/seed", json!(-1), "invalid value"),
-        ("/run", json!({"seed": 1}), "missing field `run`"),
-        ("/run/plan/stormy", json!("18446744073709s"), "is too long"),
-        ("/invariant", json!("no-panic"), "not the progress goal of `callers`"),
+        ("/steps", step.clone()),
+        ("/run/plan/faults/0/fault", json!({"crash": "n9"})),
+        ("/run/plan/faults/0/fault", json!({"explode": "n0"})),
+        ("/run/seed", json!(-1)),
+        ("/run", json!({"seed": 1})),
+        ("/run/plan/stormy", json!("18446744073709s")),
+        ("/invariant", json!("no-panic")),
     ];
-    for (pointer, value, expected) in table {
+    for (pointer, value) in table {
         let mut bad = good.clone();
         *bad.pointer_mut(pointer).expect("a place in the file") = value;
         let path = folder.path().join("bad.json");
         std::fs::write(&path, bad.to_string()).expect("a file");
-        let message = refused(folder.path());
-        assert!(message.contains(expected), "{pointer}: {message}");
+        pin(&refused(folder.path()));
     }
     // A list of steps cannot show that a progress goal was missed.
     let mut bad = good.clone();
     bad.as_object_mut().expect("an object").remove("run");
     bad["steps"] = step;
     std::fs::write(folder.path().join("bad.json"), bad.to_string()).expect("a file");
-    let message = refused(folder.path());
-    assert!(message.contains("expected a field `run`"), "{message}");
+    pin(&refused(folder.path()));
 }
 
 #[test]
@@ -299,16 +292,16 @@ fn the_rendered_trace_shows_the_last_steps_and_the_final_state() {
         panic!("it stalls: {:?}", rendered.ending)
     };
     assert_eq!(*later, StallKind::Stuck);
-    assert!(plan.iter().any(|line| line == "3s to 4s: n0 is down"), "{plan:?}");
+    pin_lines(&plan[..]);
     assert_eq!((invariant.as_str(), description.as_str()), ("answered", "A call is answered."));
-    assert_eq!(reason, "not within 60s after the storm: A call is answered.");
+    pin(&reason);
     assert_eq!(rendered.steps.len(), 24);
     assert_eq!(before.iter().map(|(_, count)| count).sum::<usize>(), rendered.left_out);
     let first = format!("{:>3}  ", rendered.left_out + 1);
     assert!(rendered.steps_in_words()[0].starts_with(&first), "{:?}", rendered.steps_in_words());
     let kinds: Vec<&str> = before.iter().map(|(kind, _)| kind.as_str()).collect();
     assert_eq!(kinds[..2], ["deliver Ask", "deliver Answer"]);
-    assert!(nodes[0].starts_with("n0, with no timer set: "), "{nodes:?}");
+    pin(&nodes[0]);
     let last: Vec<&str> = rendered.steps.iter().rev().map(|step| step.label.as_str()).collect();
     assert_eq!(last[..2], ["restart", "crash"]);
     // An answer that was already in flight at the first rendered step has no sending step.
@@ -374,25 +367,18 @@ fn a_run_that_ends_differently_is_neither_fixed_nor_reproduced() {
     let mut panics = scenario.clone();
     panics.protocol.panics = true;
     let Replay::WentAnotherWay(detour) = file.replay(&panics) else { panic!("it panics") };
-    assert!(detour.why.contains("n0's handler panicked: no answer is wanted"), "{}", detour.why);
+    pin(&detour.why);
     assert!(
         matches!(file.render(&panics).ending, Ending::Breaks { invariant, .. } if invariant == "no-panic")
     );
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("stalls.json"), file.to_json()).expect("a file");
-    let folder = folder.path().to_path_buf();
-    let message = std::panic::catch_unwind(move || {
-        let mut panics = callers(2, false);
-        panics.protocol.panics = true;
-        assert_fixed(&folder, &[panics]);
-    });
-    let message = *message.expect_err("it is not fixed").downcast::<String>().expect("a text");
-    assert!(message.contains("does not reach `answered`"), "{message}");
+    pin_panic(|| assert_fixed(&folder, &[panics]));
     // The same goes for a run that takes too many steps.
     let mut long = callers(2, true);
     long.storm.steps = 10;
     let Replay::WentAnotherWay(detour) = file.replay(&long) else { panic!("it is cut short") };
-    assert_eq!(detour.why, "the run is truncated after 10 steps");
+    pin(&detour.why);
     // With the fix, the rendered trace continues until an answer arrives.
     let rendered = file.render(&callers(2, true));
     assert_eq!(rendered.ending, Ending::RanToEnd);
@@ -437,12 +423,9 @@ fn a_change_that_only_shifts_the_random_numbers_is_no_fix() {
     assert_eq!(file.replay(&scenario), Replay::RanToEnd, "its own draws are lucky");
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("stalls.json"), file.to_json()).expect("a file");
-    let folder = folder.path().to_path_buf();
-    let message = std::panic::catch_unwind(move || assert_fixed(&folder, &[callers(2, false)]));
-    let message = *message.expect_err("it is not fixed").downcast::<String>().expect("a text");
-    let expected =
-        format!("its plan still fails `answered` with the random choices of run {unlucky}:");
-    assert!(message.contains(&expected), "{message}");
+    let message = super::ring::failure(|| assert_fixed(&folder, &[callers(2, false)]));
+    assert!(message.contains(&format!(" {unlucky}:")), "{message}");
+    pin(&message);
 }
 
 #[test]
@@ -484,11 +467,7 @@ fn a_progress_goal_has_its_own_name_and_timeout() {
     let same = callers(2, true).invariant(Invariant::node("answered", "", |_, _, _| Ok(())));
     let mut no_timeout = callers(2, true);
     no_timeout.storm = no_timeout.storm.lasts(1.s(), 0.s());
-    for (scenario, expected) in [
-        (same, "an invariant and the progress goal are both called `answered`: rename one"),
-        (no_timeout, "lengthen it (Storm::lasts)"),
-    ] {
-        let error = simulate(&scenario, &Campaign::new(1, 1), &mut NoObserver).unwrap_err();
-        assert!(error.ends_with(expected), "{error}");
+    for scenario in [same, no_timeout] {
+        pin(&simulate(&scenario, &Campaign::new(1, 1), &mut NoObserver).unwrap_err());
     }
 }

@@ -8,6 +8,8 @@ use splitbrain::{
     Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, violated,
 };
 
+use crate::golden::pin;
+
 /// Each node starts with a random number and sends it to the next node, which keeps the larger one.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Lots {
@@ -55,8 +57,7 @@ fn start(node: u8, value: u32) -> Step<Lots> {
 fn searches_refuse_too_many_initial_states_and_simulation_samples_one() {
     for explore in [explore, reference::explore] {
         let refused = explore(&scenario(2_000), &Limits::default(), &mut NoObserver);
-        let error = refused.expect_err("millions of first worlds");
-        assert!(error.contains("can start in more than 1000000 ways"), "{error}");
+        pin(&refused.expect_err("millions of first worlds"));
     }
     scenario(2_000).simulate(10, 1).assert_holds();
 }

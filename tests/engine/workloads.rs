@@ -14,6 +14,8 @@ use splitbrain::{
 
 use proptest::strategy::ValueTree;
 
+use crate::golden::{pin, pin_case};
+
 /// A desk that records requests, and answers after a delay or never.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Desk {
@@ -382,25 +384,21 @@ fn a_workload_that_does_not_fit_the_scenario_is_refused_with_the_valid_options()
     let mut silent = server(None);
     silent.storm.answered = None;
     let three = "arrivals = { poisson = { every = \"1s\", outstanding = 4 } }";
-    for (scenario, workload, expected) in [
-        (&rich, "mix = { scan = 1 }", "no operation `scan`; choose from: read, write"),
-        (&rich, "keys = { uniform = { of = 11 } }", "11 keys, but the scenario has 10"),
-        (
-            &rich,
-            three,
-            "3 clients with 4 requests outstanding each need 12 sessions, but the scenario has 9",
-        ),
-        (&rich, "clients = 10", "10 clients, but the scenario allows 9"),
-        (&plain, "clients = 1, keys = \"one\"", "neither keys nor operations"),
-        (&plain, "clients = 1, mix = { read = 1 }", "neither keys nor operations"),
-        (&plain, &format!("clients = 1, {three}"), "need 4 sessions, but the scenario has 2"),
-        (&scripted, three, "follow fixed scripts"),
-        (&silent, "retries = { same = { fixed = \"1s\" } }", "do not wait for responses"),
-        (&silent, "gives_up = 1, waits = \"1s\"", "do not wait for responses"),
+    for (scenario, workload) in [
+        (&rich, "mix = { scan = 1 }"),
+        (&rich, "keys = { uniform = { of = 11 } }"),
+        (&rich, three),
+        (&rich, "clients = 10"),
+        (&plain, "clients = 1, keys = \"one\""),
+        (&plain, "clients = 1, mix = { read = 1 }"),
+        (&plain, &format!("clients = 1, {three}")),
+        (&scripted, three),
+        (&silent, "retries = { same = { fixed = \"1s\" } }"),
+        (&silent, "gives_up = 1, waits = \"1s\""),
     ] {
         let text = format!("stormy = \"9s\"\n\nworkload = {{ {workload} }}");
         let error = Plan::from_toml_for(&text, scenario).expect_err(workload);
-        assert!(error.why.contains(expected), "{workload}: {error}");
+        pin_case(&workload, &error.why);
         assert_eq!(error.line, Some(3), "{error}");
     }
     let mut crowded = server(None);
@@ -411,7 +409,7 @@ fn a_workload_that_does_not_fit_the_scenario_is_refused_with_the_valid_options()
         ..one_client()
     });
     let error = many.validate_for(&crowded).expect_err("no numbers for all of them");
-    assert!(error.why.contains("the scenario has 55"), "{error}");
+    pin(&error.why);
 }
 
 /// A failure that needs only a key other than the first needs no open loop and no mix.

@@ -8,6 +8,8 @@ use splitbrain::explore::{Limits, explore};
 use splitbrain::settings::{Bound, Clocks, NO_PANIC, TimerBound};
 use splitbrain::{Faults, Links, NodeId, Scenario, Step, To, Units, Verdict};
 
+use crate::golden::{pin, pin_case};
+
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
 const C: NodeId = NodeId(2);
@@ -98,7 +100,7 @@ fn a_message_that_is_not_deliverable_is_refused_with_the_reason() {
         panic!("the second letter cannot overtake the first on a FIFO link")
     };
     assert_eq!(detour.at, 3);
-    assert_eq!(detour.why, "1 from n0 is not in n1's mailbox, ready to arrive");
+    pin(&detour.why);
     let enabled: Vec<String> = detour.enabled.iter().map(ToString::to_string).collect();
     assert_eq!(enabled, ["n1: deliver 2 from n0"]);
 }
@@ -191,10 +193,8 @@ fn a_timer_with_a_timing_assumption_waits_only_for_the_named_messages() {
     assert_eq!(next(&scenario, &answered), free);
     let early = steps(&scenario, &all).into_iter();
     let early: Vec<_> = early.chain([Step::new(A, splitbrain::Act::Timeout(1))]).collect();
-    let error = replay_all(&scenario, &early).expect_err("it is held back");
-    assert_eq!(error, "1 is held back at n0: answers come before timer 1");
-    let error = scenario.links(Links::Set).validate().expect_err("nothing ever leaves a set");
-    assert!(error.starts_with("timers cannot wait for messages on set links"), "{error}");
+    pin(&replay_all(&scenario, &early).expect_err("it is held back"));
+    pin(&scenario.links(Links::Set).validate().expect_err("nothing ever leaves a set"));
 }
 
 #[test]
@@ -222,8 +222,7 @@ fn an_input_that_is_not_accepted_is_not_offered() {
     assert_eq!(received, ["n0: input OnceHeard of c1"]);
     let client = splitbrain::ClientId(1);
     let early = Step::new(C, splitbrain::Act::Input { client, input: Order::OnceHeard });
-    let error = replay_all(&scenario, &[early]).expect_err("it is not accepted");
-    assert_eq!(error, "n2 does not accept OnceHeard now");
+    pin(&replay_all(&scenario, &[early]).expect_err("it is not accepted"));
 }
 
 #[test]
@@ -270,10 +269,9 @@ fn only_nodes_with_a_clock_tick_and_only_within_the_bounds() {
 #[test]
 fn a_clock_that_is_too_far_ahead_is_refused_even_in_a_replay_without_budgets() {
     let tick = || Step::new(A, splitbrain::Act::Tick);
-    let error = replay_all(&clocks(1, 2), &[tick(), tick(), tick()]).expect_err("two apart");
-    assert_eq!(error, "n0's clock is 2 ticks ahead of the slowest, which is the assumed maximum");
+    pin(&replay_all(&clocks(1, 2), &[tick(), tick(), tick()]).expect_err("two apart"));
     let clockless = Step::new(C, splitbrain::Act::Tick);
-    assert_eq!(replay_all(&clocks(9, 9), &[clockless]).expect_err("no clock"), "n2 has no clock");
+    pin(&replay_all(&clocks(9, 9), &[clockless]).expect_err("no clock"));
 }
 
 #[test]
@@ -281,10 +279,11 @@ fn reading_a_clock_that_is_not_there_is_a_panic_with_its_trace() {
     let scenario = puppets(&[&[(C, Order::Keep(1)), (C, Order::Read)]]);
     let explored =
         explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
-    let reason = "n2's handler panicked: n2 read its clock, but the scenario gives it none \
-                  (Scenario::clocks)";
-    let (invariant, reason) = (NO_PANIC.to_string(), reason.to_string());
-    assert_eq!(explored.verdict, Verdict::Violated { invariant, reason });
+    let Verdict::Violated { invariant, reason } = &explored.verdict else {
+        panic!("{}", explored.verdict)
+    };
+    assert_eq!(invariant, NO_PANIC);
+    pin(reason);
     let labels: Vec<String> = explored.found[0].trace.iter().map(ToString::to_string).collect();
     assert_eq!(labels, ["n2: input Keep(1) of c0", "n2: input Read of c0"]);
 }
@@ -296,16 +295,16 @@ fn exploration_tries_every_choice_and_a_replay_takes_the_recorded_ones() {
         explore(&scenario, &Limits::default(), &mut NoObserver).expect("a valid scenario");
     assert_eq!((explored.states, explored.transitions), (4, 3));
     for (choices, expected) in [
-        (vec![0], Ok(Note::Chose(0))),
-        (vec![2], Ok(Note::Chose(2))),
-        (vec![], Err("its handler chooses [0], but the step records []")),
-        (vec![3], Err("its handler chooses [2], but the step records [3]")),
-        (vec![1, 0], Err("its handler chooses [1], but the step records [1, 0]")),
+        (vec![0], Some(Note::Chose(0))),
+        (vec![2], Some(Note::Chose(2))),
+        (vec![], None),
+        (vec![3], None),
+        (vec![1, 0], None),
     ] {
         let mut step = steps(&scenario, &["n0: input"]).remove(0);
         step.choices = choices;
         let found = replay_all(&scenario, &[step]).map(|state| notes(&state, A)[0].clone());
-        assert_eq!(found, expected.map_err(str::to_string));
+        assert_eq!(found.inspect_err(|error| pin_case("refused", error)).ok(), expected);
     }
 }
 
@@ -372,7 +371,6 @@ fn crashes_restarts_and_wiped_disks_have_separate_budgets() {
 fn a_node_that_may_not_crash_does_not_even_in_a_replay() {
     let scenario = crashable(Faults { crashes: 9, ..Faults::NONE });
     let crash = Step::new(C, splitbrain::Act::Crash);
-    let error = replay_all(&scenario, &[crash]).expect_err("n2 may not crash");
-    assert_eq!(error, "n2 may not crash in this scenario");
+    pin(&replay_all(&scenario, &[crash]).expect_err("n2 may not crash"));
     assert!(next(&scenario, &[]).iter().all(|step| step != "n2: crash"));
 }

@@ -4,6 +4,8 @@ use QuorumSystem::{Columns, Count, Rows, Weights};
 use splitbrain::NodeId;
 use splitbrain_models::parts::quorum::{Phases, QuorumSystem};
 
+use crate::golden::{pin, pin_case};
+
 fn nodes(of: &[u8]) -> Vec<NodeId> {
     of.iter().copied().map(NodeId).collect()
 }
@@ -94,44 +96,19 @@ fn whether_quorums_intersect() {
 fn phases_that_do_not_intersect_are_refused() {
     let count = |of, least| Count { of, least };
     let table = [
-        ("majorities", count(3, 2), count(3, 2), None),
-        ("a small quorum accepts where a large one promises", count(4, 3), count(4, 2), None),
-        ("rows promise, columns accept", ROWS, COLUMNS, None),
-        (
-            "two and two of four",
-            count(4, 2),
-            count(4, 2),
-            Some(
-                "{n0, n1} may promise while {n2, n3} accept: each quorum of one phase must \
-                 meet each of the other",
-            ),
-        ),
-        (
-            "more than there are",
-            count(3, 4),
-            count(3, 2),
-            Some("any 4 of 3 is never reached: all nodes together are no quorum"),
-        ),
-        (
-            "other nodes",
-            count(3, 3),
-            count(4, 3),
-            Some("the phases are about different nodes: any 3 of 3 promise, any 3 of 4 accept"),
-        ),
-        (
-            "too many nodes",
-            count(17, 9),
-            count(17, 9),
-            Some("17 nodes are too many to see whether quorums meet: take at most 16"),
-        ),
+        ("majorities", count(3, 2), count(3, 2), true),
+        ("a small quorum accepts where a large one promises", count(4, 3), count(4, 2), true),
+        ("rows promise, columns accept", ROWS, COLUMNS, true),
+        ("two and two of four", count(4, 2), count(4, 2), false),
+        ("more than there are", count(3, 4), count(3, 2), false),
+        ("other nodes", count(3, 3), count(4, 3), false),
+        ("too many nodes", count(17, 9), count(17, 9), false),
     ];
-    for (description, prepare, accept, expected) in table {
+    for (description, prepare, accept, holds) in table {
         let unchecked = Phases::unchecked(prepare.clone(), accept.clone());
-        match (Phases::checked(prepare, accept), expected) {
-            (Ok(phases), None) => assert_eq!(phases, unchecked, "{description}"),
-            (Err(refused), Some(expected)) => assert_eq!(refused, expected, "{description}"),
-            (answer, _) => panic!("{description}: {answer:?}"),
-        }
+        let result =
+            Phases::checked(prepare, accept).inspect_err(|error| pin_case(description, error));
+        assert_eq!(result.ok(), holds.then_some(unchecked), "{description}");
     }
     assert_eq!(
         Phases::checked(QuorumSystem::majority(5), QuorumSystem::majority(5)),
@@ -142,12 +119,12 @@ fn phases_that_do_not_intersect_are_refused() {
 #[test]
 fn systems_are_displayed() {
     let table = [
-        (Count { of: 3, least: 2 }, "any 2 of 3"),
-        (weights(&[2, 1, 1, 1], 3), "weight 3 of 2+1+1+1"),
-        (Rows { rows: 2, columns: 2 }, "a row of 2x2"),
-        (COLUMNS, "a column of 2x3"),
+        Count { of: 3, least: 2 },
+        weights(&[2, 1, 1, 1], 3),
+        Rows { rows: 2, columns: 2 },
+        COLUMNS,
     ];
-    for (system, expected) in table {
-        assert_eq!(system.to_string(), expected);
+    for system in table {
+        pin(&system);
     }
 }

@@ -10,6 +10,8 @@ use splitbrain::settings::{ClientScript, TimerRule, Timers};
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{Act, Invariant, Links, NodeId, Outbox, Protocol, Scenario, Step, Units};
 
+use crate::golden::pin_panic;
+
 /// A shell that runs a random protocol on the first nodes and nothing on the others.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 struct Shell {
@@ -239,9 +241,8 @@ proptest! {
 }
 
 #[test]
-#[should_panic(expected = "`mail` reads the messages in flight, so it cannot be seen through")]
 fn invariants_of_the_global_state_cannot_be_embedded() {
     let invariant: Invariant<Table> =
         Invariant::world("mail", "Any message in flight is allowed.", |_, _| Ok(()));
-    let _: Invariant<Shell> = invariant.seen_through();
+    pin_panic(|| invariant.seen_through::<Shell>());
 }

@@ -13,7 +13,8 @@ use splitbrain::{
 };
 
 use super::protocols::{Commit, FIRST, Party};
-use super::{CRASH, recovers, require, summary};
+use super::{CRASH, HOLDS, INCONCLUSIVE, VIOLATED, pin_verdict, recovers, require};
+use crate::golden::pin;
 
 /// The two phases of Paxos without values. Acceptors come first, and proposers start at once.
 #[data(Saved)]
@@ -154,9 +155,9 @@ fn duelling_proposers_livelock_without_any_fault() {
         let scenario = proposers(acceptors, 2, timer).links(links).invariant(chosen());
         let checked = scenario.explore();
         let file = checked.assert_violates("chosen");
-        assert!(file.reason.starts_with("after faults stop, a run can loop"), "{}", file.reason);
+        pin(&file.reason);
         let rendered = checked.render().expect("a counterexample").steps_in_words().join("\n");
-        assert!(rendered.contains("and again from step"), "{rendered}");
+        pin(&rendered);
         assert!(!rendered.contains("timeout") && !rendered.contains("drop"), "{rendered}");
     }
 }
@@ -164,13 +165,15 @@ fn duelling_proposers_livelock_without_any_fault() {
 #[test]
 fn a_lone_proposer_recovers_unless_the_scenario_loses_too_much() {
     let lone = |drops| proposers(3, 1, false).faults(Faults { drops, ..Faults::NONE });
-    let covered = |scenario: Scenario<Duel>| scenario.explore().verdict.to_string();
-    let verdict = covered(lone(0).invariant(chosen()));
-    assert!(verdict.starts_with("holds") && verdict.ends_with("in flight delivered"), "{verdict}");
-    let verdict = covered(lone(1).invariant(chosen()));
-    assert!(verdict.starts_with("holds") && verdict.ends_with("budget of drops"), "{verdict}");
-    let verdict = covered(proposers(3, 1, true).invariant(chosen_despite_loss()));
-    assert!(verdict.starts_with("holds") && verdict.ends_with("or all lost"), "{verdict}");
+    for scenario in [
+        lone(0).invariant(chosen()),
+        lone(1).invariant(chosen()),
+        proposers(3, 1, true).invariant(chosen_despite_loss()),
+    ] {
+        let verdict = scenario.explore().verdict;
+        assert!(verdict.holds(), "{verdict}");
+        pin(&verdict);
+    }
 
     let losses = [
         (lone(2).invariant(chosen()), 2),
@@ -275,24 +278,17 @@ fn ping_pong(declared: bool, counts_from_zero: bool) -> Scenario<PingPong> {
 
 #[test]
 fn a_term_of_zero_hides_no_loop_and_every_search_ends() {
-    let found = summary(&ping_pong(true, false));
-    assert_eq!(found, "behind 0: after faults stop, a run loops for ever (2 steps): it goes on");
-    let pinned = summary(&ping_pong(true, true));
-    assert!(pinned.contains("after 3000 steps") && pinned.contains("term of 0"), "{pinned}");
-    let undeclared = summary(&ping_pong(false, false));
-    assert!(undeclared.ends_with("name them in Protocol::terms_in_state"), "{undeclared}");
+    assert_eq!(pin_verdict("declared", &ping_pong(true, false)), VIOLATED);
+    assert_eq!(pin_verdict("from zero", &ping_pong(true, true)), INCONCLUSIVE);
+    assert_eq!(pin_verdict("undeclared", &ping_pong(false, false)), INCONCLUSIVE);
 }
 
 #[test]
 fn a_loop_that_ends_at_a_higher_term_is_no_violation() {
     let mut scenario = ping_pong(true, false);
     scenario.invariants.clear();
-    let answer =
-        summary(&recovers(scenario, |_, nodes| require(nodes[0].state >= 50, "it is low")));
-    assert!(
-        answer.contains("within at most") || answer.contains("their absolute values"),
-        "{answer}"
-    );
+    let scenario = recovers(scenario, |_, nodes| require(nodes[0].state >= 50, "it is low"));
+    assert!(matches!(pin_verdict("high", &scenario), HOLDS | INCONCLUSIVE));
 }
 
 #[test]

@@ -19,6 +19,7 @@ use splitbrain::{
     Verdict, violated,
 };
 
+use crate::golden::{pin, pin_case};
 use crate::threads::explore_on_any_threads;
 
 const CRASH: Faults = Faults { crashes: 1, ..Faults::NONE };
@@ -52,20 +53,17 @@ fn explore_and_compare<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     fast
 }
 
-/// Summarizes whether the scenario recovers.
-fn summary<P: Protocol>(scenario: &Scenario<P>) -> String {
+const HOLDS: u8 = 0;
+const VIOLATED: u8 = 1;
+const INCONCLUSIVE: u8 = 3;
+
+/// Pins the scenario's verdict and the length of its counterexample. Returns the exit code.
+#[track_caller]
+fn pin_verdict<P: Protocol>(name: impl std::fmt::Display, scenario: &Scenario<P>) -> u8 {
     let explored = explore_and_compare(scenario);
-    match explored.verdict {
-        Verdict::Holds { covered } => {
-            let (_, within) = covered.split_once("after faults stop: ").expect("it is said");
-            within.split(", with the messages").next().expect("a first part").to_string()
-        }
-        Verdict::Violated { reason, .. } => {
-            format!("behind {}: {reason}", explored.found[0].trace.len())
-        }
-        Verdict::Inconclusive { why: error, .. } => error,
-        Verdict::Vacuous { missing } => missing.join(", "),
-    }
+    let steps = explored.found.first().map(|it| format!("after step {}: ", it.trace.len()));
+    pin_case(&name, &format!("{}{}", steps.unwrap_or_default(), explored.verdict));
+    explored.verdict.exit_code()
 }
 
 fn recovers<P: Protocol>(
@@ -84,13 +82,6 @@ fn require(holds: bool, reason: &str) -> InvariantResult {
     if holds { Ok(()) } else { violated(reason) }
 }
 
-/// Compares the summaries with those expected, one per line.
-fn assert_summaries(summary: &[(String, String)], expected: &[&str]) {
-    let summary: Vec<String> =
-        summary.iter().map(|(name, summary)| format!("{name}: {summary}")).collect();
-    assert_eq!(summary, expected, "\n{}", summary.join("\n"));
-}
-
 #[test]
 fn a_lock_that_favors_the_lowest_client_starves_the_last_of_three() {
     let locks = [
@@ -100,16 +91,8 @@ fn a_lock_that_favors_the_lowest_client_starves_the_last_of_three() {
         ("lowest first, 3 clients", lock::scenario(Lock::Lowest, 3)),
         ("by coin, 3 clients", lock::scenario(Lock::Drawn, 3)),
     ];
-    assert_summaries(
-        &locks.map(|(name, lock)| (name.to_string(), summary(&lock))),
-        &[
-            "first come, 2 clients: `last-is-served` within at most 1 timeout",
-            "first come, 3 clients: `last-is-served` within at most 3 timeouts",
-            "lowest first, 2 clients: `last-is-served` within at most 1 timeout",
-            "lowest first, 3 clients: behind 2: after faults stop, a run can loop for ever (10 steps): the last client waits; it could recover, but nothing forces it to",
-            "by coin, 3 clients: behind 2: after faults stop, a run can loop for ever (10 steps): the last client waits; it could recover, but nothing forces it to",
-        ],
-    );
+    let verdicts = locks.map(|(name, lock)| pin_verdict(name, &lock));
+    assert_eq!(verdicts, [HOLDS, HOLDS, HOLDS, VIOLATED, VIOLATED]);
 }
 
 #[test]
@@ -120,15 +103,8 @@ fn a_token_ring_recovers_unless_the_token_is_lost() {
             require(!nodes[2].state.wants || nodes[2].state.has, "n2 waits for the token")
         })
     };
-    let all = [Faults::NONE, CRASH_AND_RESTART]
-        .map(|faults| (faults.to_string(), summary(&ring(faults))));
-    assert_summaries(
-        &all,
-        &[
-            "no faults: `well` within at most 4 timeouts",
-            "1 crash, 1 restart: behind 5: after faults stop, a run ends: n2 waits for the token",
-        ],
-    );
+    let verdicts = [Faults::NONE, CRASH_AND_RESTART].map(|it| pin_verdict(it, &ring(it)));
+    assert_eq!(verdicts, [HOLDS, VIOLATED]);
 }
 
 #[test]
@@ -143,14 +119,7 @@ fn two_phase_commit_blocks_while_its_coordinator_is_down() {
         })
     };
     let all = [Faults::NONE, CRASH, CRASH_AND_RESTART];
-    assert_summaries(
-        &all.map(|faults| (faults.to_string(), summary(&commit(faults)))),
-        &[
-            "no faults: `well` within at most 0 timeouts",
-            "1 crash: behind 2: after faults stop, a run ends: n1 is prepared, and told nothing",
-            "1 crash, 1 restart: `well` within at most 0 timeouts",
-        ],
-    );
+    assert_eq!(all.map(|it| pin_verdict(it, &commit(it))), [HOLDS, VIOLATED, HOLDS]);
 }
 
 const GOOD: Vote = Vote { odd_only: false, once: false, behind: StaleLog::No, shows: true };
@@ -182,35 +151,24 @@ fn elections_recover_or_loop_forever() {
         ),
         ("odd terms only", votes(Vote { odd_only: true, ..GOOD }, 2, Faults::NONE)),
     ];
-    assert_summaries(
-        &all.map(|(name, votes)| (name.to_string(), summary(&votes))),
-        &[
-            "2 nodes: `well` within at most 1 timeout",
-            "3 nodes: `well` within at most 1 timeout",
-            "3 nodes, a crash and a restart: `well` within at most 1 timeout",
-            "candidates never retry: behind 2: after faults stop, a run ends: nobody leads",
-            "n1 is behind, others wait on: `well` within at most 4 timeouts",
-            "n1 is behind, others reset their timers: behind 0: after faults stop, a run can loop for ever (3 steps): nobody leads; it could recover, but nothing forces it to",
-            "the same, terms unknown: recovery is undecided: `well`: a run has not recovered after 30 timeouts (Calm::timeouts); if terms or counters grow for ever, name them in Protocol::terms_in_state",
-            "odd terms only: recovery is undecided: `well`: the protocol does more with terms than compare and increment them: `n1: deliver Ask(1) from n0` behaves differently in Voter { term: 0, votes: {}, leads: false, follows: false } with higher terms",
-        ],
-    );
+    let expected = [HOLDS, HOLDS, HOLDS, VIOLATED, HOLDS, VIOLATED, INCONCLUSIVE, INCONCLUSIVE];
+    assert_eq!(all.map(|(name, votes)| pin_verdict(name, &votes)), expected);
 }
 
 #[test]
 fn known_traps_for_liveness_checkers_are_avoided() {
     let stalled = Scenario::new("ill", Ill, 2).timer("timeouts", |_| true, TimerBound::Times(2));
     let stalled = recovers(stalled, |_, nodes| require(nodes[1].state, "n1 has not taken over"));
-    let mut all = vec![("a timer that heartbeats reset".to_string(), summary(&stalled))];
-    for (trap, nodes, links) in [
-        (Trap::Joins, 1, Links::Unordered),
-        (Trap::Cycles, 1, Links::Unordered),
-        (Trap::Chatters, 2, Links::Fifo),
-        (Trap::OnlyChatters, 2, Links::Fifo),
-        (Trap::CallsOnce, 2, Links::Fifo),
-        (Trap::CallsOnce, 2, Links::Set),
-        (Trap::AsksAgain, 2, Links::Unordered),
-        (Trap::AsksAgain, 2, Links::Set),
+    assert_eq!(pin_verdict("a timer that heartbeats reset", &stalled), VIOLATED);
+    for (trap, nodes, links, expected) in [
+        (Trap::Joins, 1, Links::Unordered, HOLDS),
+        (Trap::Cycles, 1, Links::Unordered, VIOLATED),
+        (Trap::Chatters, 2, Links::Fifo, INCONCLUSIVE),
+        (Trap::OnlyChatters, 2, Links::Fifo, VIOLATED),
+        (Trap::CallsOnce, 2, Links::Fifo, VIOLATED),
+        (Trap::CallsOnce, 2, Links::Set, VIOLATED),
+        (Trap::AsksAgain, 2, Links::Unordered, HOLDS),
+        (Trap::AsksAgain, 2, Links::Set, HOLDS),
     ] {
         let name = format!("{trap:?}, {links:?}");
         let scenario = Scenario::new("trap", trap, nodes).links(links);
@@ -219,22 +177,8 @@ fn known_traps_for_liveness_checkers_are_avoided() {
             let goal = if matches!(trap, Trap::Cycles | Trap::Chatters) { 1 } else { 3 };
             require(nodes.iter().any(|node| node.state == goal), "nobody is there")
         });
-        all.push((name, summary(&scenario)));
+        assert_eq!(pin_verdict(&name, &scenario), expected, "{name}");
     }
-    assert_summaries(
-        &all,
-        &[
-            "a timer that heartbeats reset: behind 0: after faults stop, a run loops for ever (2 steps): n1 has not taken over",
-            "Joins, Unordered: `well` within at most 2 timeouts",
-            "Cycles, Unordered: behind 0: after faults stop, a run loops for ever (2 steps): nobody is there",
-            "Chatters, Fifo: recovery is undecided: `well`: messages can flow for ever while a timer stays set, and timers fire only when no message is in flight",
-            "OnlyChatters, Fifo: behind 0: after faults stop, a run loops for ever (2 steps): nobody is there",
-            "CallsOnce, Fifo: behind 0: after faults stop, a run ends: nobody is there",
-            "CallsOnce, Set: behind 0: after faults stop, a run ends: nobody is there",
-            "AsksAgain, Unordered: `well` within at most 0 timeouts",
-            "AsksAgain, Set: `well` within at most 1 timeout",
-        ],
-    );
 }
 
 /// A client that waits forever, because the others take turns.
@@ -281,6 +225,5 @@ fn fingerprints_cannot_check_recovery() {
     let limits =
         Limits { fingerprint: Some(Fingerprint::BITS_64), at_least_bits: 65, ..Limits::default() };
     let explored = explore(&lock::scenario(Lock::FirstCome, 2), &limits, &mut NoObserver);
-    let verdict = explored.expect("a valid scenario").verdict.to_string();
-    assert!(verdict.contains("only fingerprints of the states are kept"), "{verdict}");
+    pin(&explored.expect("a valid scenario").verdict);
 }

@@ -10,7 +10,8 @@ use splitbrain::{
 };
 
 use super::protocols::{FIRST, Trap};
-use super::{CRASH, CRASH_AND_RESTART, recovers, require, summary};
+use super::{CRASH, CRASH_AND_RESTART, INCONCLUSIVE, pin_verdict, recovers, require};
+use crate::golden::pin;
 use crate::threads::explore_on_any_threads;
 
 /// Keeps timers from firing before faults stop, so that only the recovery search sees their
@@ -32,8 +33,9 @@ fn simulated<P: Protocol>(scenario: &Scenario<P>, runs: u64) -> String {
 }
 
 #[track_caller]
-fn assert_verdict(verdict: &str, start: &str, part: &str) {
-    assert!(verdict.starts_with(start) && verdict.contains(part), "{verdict}");
+fn assert_verdict(verdict: &str, start: &str) {
+    assert!(verdict.starts_with(start), "{verdict}");
+    pin(verdict);
 }
 
 /// Counts its timeouts forever, starting at 1.
@@ -85,21 +87,21 @@ fn counts_to(last: u32) -> Scenario<Counter> {
 #[test]
 fn every_recovery_invariant_is_checked() {
     let scenario = recovers(counts_to(3), |_, _| require(false, "it never recovers"));
-    assert_verdict(&explore_verdict(&scenario, &Limits::default()), "inconclusive", "`well`");
+    assert_verdict(&explore_verdict(&scenario, &Limits::default()), "inconclusive");
 }
 
 #[test]
 fn a_limit_that_ends_the_recovery_search_is_inconclusive() {
     let verdict =
         explore_verdict(&counts_to(5_000), &Limits { states: Some(100), ..Limits::default() });
-    assert_verdict(&verdict, "inconclusive", "`done`: state limit reached");
+    assert_verdict(&verdict, "inconclusive");
 }
 
 /// The search first looks for a failing run after 32,768 states.
 #[test]
 fn the_recovery_search_continues_after_its_first_analysis() {
     let verdict = explore_verdict(&counts_to(33_001), &Limits::default());
-    assert_verdict(&verdict, "holds", "within at most 33000 timeouts");
+    assert_verdict(&verdict, "holds");
 }
 
 #[test]
@@ -109,11 +111,7 @@ fn terms_are_not_merged_if_the_invariant_reads_their_values() {
     // Term 3 never recovers, but term 1, with which it would be merged, does.
     let scenario =
         recovers(scenario, |it, nodes| require(nodes[0].state == it.last, "it is not 2"));
-    assert!(
-        summary(&scenario).contains("depends on their absolute values"),
-        "{}",
-        summary(&scenario)
-    );
+    assert_eq!(pin_verdict("counter", &scenario), INCONCLUSIVE);
 }
 
 /// Sends itself rising terms, two at a time, until one overtakes the other.
@@ -158,11 +156,7 @@ fn a_loop_that_renumbers_its_messages_is_fair() {
     let scenario = Scenario::new("leapfrog", Leapfrog, 1)
         .node_constraint("terms up to 2", |_, _, node| node.state <= Some(2));
     let scenario = recovers(scenario, |_, nodes| require(nodes[0].state.is_none(), "it goes on"));
-    assert_verdict(
-        &explore_verdict(&scenario, &Limits::default()),
-        "violated",
-        "can loop for ever",
-    );
+    assert_verdict(&explore_verdict(&scenario, &Limits::default()), "violated");
 }
 
 #[test]
@@ -174,11 +168,7 @@ fn recovering_after_loss_does_not_excuse_the_case_without_loss() {
         |_, nodes| require(nodes[0].state == 1, "the timer has not fired"),
     );
     let scenario = Scenario::new("chatter", Trap::Chatters, 2).invariant(recovered);
-    assert_verdict(
-        &explore_verdict(&scenario, &Limits::default()),
-        "inconclusive",
-        "a timer stays set",
-    );
+    assert_verdict(&explore_verdict(&scenario, &Limits::default()), "inconclusive");
 }
 
 /// Ways in which node 1 wrongly claims to ignore the message `false`. When the timer of node 0
@@ -237,14 +227,14 @@ impl Protocol for FalseClaim {
 
 #[test]
 fn false_claims_about_obsolete_messages_decide_no_verdict() {
-    for (claim, start, part) in [
-        (FalseClaim::ActsAtOnce, "holds", "within at most 1 timeout"),
-        (FalseClaim::ActsLater, "violated", "a run ends"),
-        (FalseClaim::Lapses, "inconclusive", "n1 ignores a message in false, but no longer in"),
+    for (claim, start) in [
+        (FalseClaim::ActsAtOnce, "holds"),
+        (FalseClaim::ActsLater, "violated"),
+        (FalseClaim::Lapses, "inconclusive"),
     ] {
         let scenario = without_timeouts(Scenario::new("claim", claim, 2));
         let scenario = recovers(scenario, |_, nodes| require(nodes[0].state, "n0 waits"));
-        assert_verdict(&explore_verdict(&scenario, &Limits::default()), start, part);
+        assert_verdict(&explore_verdict(&scenario, &Limits::default()), start);
     }
 }
 
@@ -260,7 +250,7 @@ fn chatter(trap: Trap) -> Scenario<Trap> {
 #[test]
 fn a_simulation_with_a_starved_timer_is_inconclusive() {
     let scenario = recovers(chatter(Trap::Chatters), |_, nodes| require(nodes[0].state == 1, "no"));
-    assert_verdict(&simulated(&scenario, 1), "inconclusive", "recovery is undecided");
+    assert_verdict(&simulated(&scenario, 1), "inconclusive");
 }
 
 #[test]
@@ -268,7 +258,7 @@ fn a_simulation_that_never_evaluates_an_invariant_is_vacuous() {
     let unchecked =
         Invariant::quiescent("unchecked", "Nothing.", |_, _| require(false, "it is checked"));
     let verdict = simulated(&chatter(Trap::OnlyChatters).invariant(unchecked), 1);
-    assert_verdict(&verdict, "vacuous", "`unchecked`");
+    assert_verdict(&verdict, "vacuous");
 }
 
 #[test]
@@ -279,8 +269,8 @@ fn a_simulation_leaves_no_more_nodes_down_than_may_crash() {
         SimulationConfig::default().lasts(200.ms(), 1.s()).fault_kinds(crashes).repeats(false),
     );
     let scenario = recovers(scenario, |_, nodes| require(nodes[0].up, "n0 is down"));
-    assert_verdict(&simulated(&scenario.clone().faults(Faults::NONE), 50), "holds", "");
-    assert_verdict(&simulated(&scenario.faults(CRASH), 50), "violated", "n0 is down");
+    assert_verdict(&simulated(&scenario.clone().faults(Faults::NONE), 50), "holds");
+    assert_verdict(&simulated(&scenario.faults(CRASH), 50), "violated");
 }
 
 /// Node 0 sends one message to node 1 after 50 ms. Node 2 does nothing.
@@ -344,11 +334,11 @@ fn a_message_to_a_node_that_is_down_is_lost_only_where_loss_is_allowed() {
         .faults(CRASH_AND_RESTART)
         .may_crash([NodeId(1)]);
     let verdict = explore_verdict(&recovers(scenario.clone(), has_received), &Limits::default());
-    assert_verdict(&verdict, "holds", "");
+    assert_verdict(&verdict, "holds");
     let lossy =
         Invariant::recovers_despite_loss("well", "It is.", RecoveryConfig::default(), has_received);
     let verdict = explore_verdict(&scenario.invariant(lossy), &Limits::default());
-    assert_verdict(&verdict, "violated", "a run ends: n1 waits");
+    assert_verdict(&verdict, "violated");
 }
 
 #[test]
@@ -366,6 +356,6 @@ fn a_simulation_delivers_messages_that_wait_at_a_deferring_or_paused_node() {
                     .repeats(false),
             );
         let scenario = recovers(scenario, has_received);
-        assert_verdict(&simulated(&scenario, 300), "holds", "");
+        assert_verdict(&simulated(&scenario, 300), "holds");
     }
 }

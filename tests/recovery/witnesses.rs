@@ -1,7 +1,5 @@
 //! A pass covers the real runs, and a violation comes with a fair run that replays.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
-
 use splitbrain::engine::{NoObserver, Replay, replay};
 use splitbrain::explore::{Limits, explore};
 use splitbrain::settings::TimerBound;
@@ -11,7 +9,8 @@ use splitbrain::{
     Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Terms, Units, data,
 };
 
-use super::{explore_and_compare, recovers, require, summary};
+use super::{HOLDS, VIOLATED, explore_and_compare, pin_verdict, recovers, require};
+use crate::golden::pin_panic;
 
 /// How a bidder gets to a term that does not follow from a current one.
 #[data(Copy)]
@@ -78,9 +77,8 @@ fn terms_are_not_lowered_to_where_a_stale_bid_wins() {
     for origin in [Origin::Undeclared, Origin::Forgotten, Origin::Recorded] {
         let scenario =
             Scenario::new("bid", origin, 2).timer("bids", |()| true, TimerBound::Times(0));
-        let found =
-            summary(&recovers(scenario, |_, nodes| require(nodes[1].state.2, "no bid won")));
-        assert!(found.ends_with("a run ends: no bid won"), "{origin:?}: {found}");
+        let scenario = recovers(scenario, |_, nodes| require(nodes[1].state.2, "no bid won"));
+        assert_eq!(pin_verdict(format!("{origin:?}"), &scenario), VIOLATED);
     }
 }
 
@@ -146,20 +144,17 @@ fn a_message_that_is_accepted_only_sometimes_is_not_withheld_forever() {
     let found = |open: &[u8], timed, shortcut, echoes| {
         let window = Window { open: open.to_vec(), timed, shortcut, echoes };
         let scenario = Scenario::new("window", window, 2);
-        summary(&recovers(scenario, |_, nodes| require(nodes[0].state == TAKEN, "it waits")))
+        pin_verdict(
+            format!("open at {open:?}, timed: {timed}"),
+            &recovers(scenario, |_, nodes| require(nodes[0].state == TAKEN, "it waits")),
+        )
     };
-    assert_eq!(found(&[2], false, false, false), "`well` within at most 0 timeouts");
-    assert!(found(&[2], true, false, false).contains("timers can fire any number of times"));
+    assert_eq!(found(&[2], false, false, false), HOLDS);
+    assert_ne!(found(&[2], true, false, false), VIOLATED);
     for timed in [false, true] {
-        // The window never opens, a loop avoids it, or the message does not help.
-        let loops = [
-            (found(&[], timed, false, false), "(3 steps)"),
-            (found(&[2], timed, true, false), "(2 steps)"),
-            (found(&[2], timed, false, true), "(5 steps)"),
-        ];
-        for (found, steps) in loops {
-            assert!(found.contains(&format!("for ever {steps}")), "timed: {timed}: {found}");
-        }
+        assert_eq!(found(&[], timed, false, false), VIOLATED);
+        assert_eq!(found(&[2], timed, true, false), VIOLATED);
+        assert_eq!(found(&[2], timed, false, true), VIOLATED);
     }
 }
 
@@ -259,10 +254,7 @@ fn a_sample_that_was_cut_off_does_not_make_a_livelock_fixed() {
     let checked = endless(true).explore();
     checked.assert_violates("well").save(&folder.path().join("rally.json")).expect("it is saved");
     let effort = Recheck::QUICK.accept_sample();
-    let check = || assert_fixed_with(folder.path(), &[endless(false)], effort);
-    let failure = catch_unwind(AssertUnwindSafe(check)).expect_err("the livelock is still there");
-    let message = failure.downcast_ref::<String>().expect("a message");
-    assert!(message.contains("recovery is undecided"), "{message}");
+    pin_panic(|| assert_fixed_with(folder.path(), &[endless(false)], effort));
 }
 
 /// At its timeout, node 0 gives work to two workers, which finish it at theirs. The worker with

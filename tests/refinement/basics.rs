@@ -9,6 +9,7 @@ use splitbrain::{
 };
 
 use super::{NAME, explored};
+use crate::golden::{pin, pin_lines, pin_panic};
 
 /// Counts from 0 to `limit`, by any of `steps` at a time.
 #[data(Saved)]
@@ -93,16 +94,13 @@ fn a_pass_says_what_it_covers_and_which_reductions_are_off() {
     let scenario = greeters().refines(counter(&[1], 6), total());
     let limits = Limits { by_name: Some(0), ..Limits::default() };
     let explored = explored(&scenario, &limits);
-    let verdict = explored.verdict.to_string();
-    assert!(
-        verdict.starts_with("holds") && verdict.contains("`refinement`: safety only"),
-        "{verdict}"
-    );
-    assert!(verdict.ends_with("turns off symmetry reduction and sleep sets"), "{verdict}");
+    assert!(explored.verdict.holds(), "{}", explored.verdict);
+    pin(&explored.verdict);
     assert!(matches!(explored.searched.symmetry, Symmetry::None { .. }));
     assert_eq!((explored.states, &explored.untested[..]), (125, &[][..]));
-    let verdict = scenario.simulate(5, 1).verdict.to_string();
-    assert!(verdict.starts_with("holds") && verdict.ends_with("safety only"), "{verdict}");
+    let verdict = scenario.simulate(5, 1).verdict;
+    assert!(verdict.holds(), "{verdict}");
+    pin(&verdict);
 }
 
 #[test]
@@ -118,35 +116,23 @@ fn a_mapping_of_messages_keeps_obsolete_ones() {
 
 #[test]
 fn a_constant_mapping_is_vacuous() {
-    let missing = vec!["a step that changes the abstract state of `refinement`".to_string()];
     for mapping in [Mapping::nodes(|_, _| 0), Mapping::events(|_| None, |_| true)] {
         let scenario = greeters().refines(counter(&[1], 6), mapping);
-        assert_eq!(scenario.explore().verdict, Verdict::Vacuous { missing: missing.clone() });
-        assert_eq!(scenario.simulate(5, 1).verdict, Verdict::Vacuous { missing: missing.clone() });
+        for verdict in [scenario.explore().verdict, scenario.simulate(5, 1).verdict] {
+            let Verdict::Vacuous { missing } = verdict else { panic!("{verdict}") };
+            pin_lines(&missing);
+        }
     }
 }
 
 #[test]
 fn a_failure_shows_both_states_and_the_closest_steps() {
     let scenario = Scenario::of("seven", counter(&[7], 7));
-    assert_eq!(
-        reason(&scenario.clone().refines(counter(&[1, 2], 9), Mapping::state(|_, it| *it))),
-        "the last step changes the abstract state from 0 to 7, which the specification does not \
-         allow; closest allowed steps: Add(1) to 1; Add(2) to 2"
-    );
-    assert_eq!(
-        reason(&scenario.clone().refines(counter(&[1], 9), Mapping::state(|_, it| it + 1))),
-        "the initial state maps to 1, which is not an initial state of the specification; closest \
-         initial states: 0"
-    );
-    assert_eq!(
-        reason(
-            &scenario
-                .refines(counter(&[1, 2, 3, 4], 9), Mapping::actions(|it| Some(*it), |_| true))
-        ),
-        "the last step stands for Add(7), which the specification does not allow in the abstract \
-         state 0; closest allowed steps: Add(1); Add(2); Add(3) (and 1 more)"
-    );
+    pin(&reason(&scenario.clone().refines(counter(&[1, 2], 9), Mapping::state(|_, it| *it))));
+    pin(&reason(&scenario.clone().refines(counter(&[1], 9), Mapping::state(|_, it| it + 1))));
+    pin(&reason(
+        &scenario.refines(counter(&[1, 2, 3, 4], 9), Mapping::actions(|it| Some(*it), |_| true)),
+    ));
 }
 
 #[test]
@@ -170,7 +156,7 @@ fn a_step_into_a_known_state_is_found_shrunk_and_replayed() {
         let found = checked.assert_violates(NAME);
         // A greeting is sent and received, and its receiver crashes and restarts.
         assert_eq!(found.steps.len(), 4);
-        assert!(found.reason.contains("from 1 to 0"), "{}", found.reason);
+        pin(&found.reason);
         assert!(matches!(found.replay(&scenario), Replay::Breaks { steps: 4, .. }));
     }
 }
@@ -192,10 +178,7 @@ fn two_refinements_are_checked_separately() {
     scenario(5).simulate(5, 1).assert_violates("at-most-five");
     let same_name =
         greeters().refines(counter(&[1], 6), total()).refines(counter(&[1], 6), total());
-    assert_eq!(
-        same_name.validate().unwrap_err(),
-        "two invariants are called `refinement`: rename one"
-    );
+    pin(&same_name.validate().unwrap_err());
 }
 
 #[test]
@@ -203,7 +186,7 @@ fn a_panic_in_the_mapping_is_a_violation() {
     let mapping = Mapping::<Greeters, _>::nodes(|_, nodes| [0, 1][nodes[0].state as usize]);
     let scenario = greeters().refines(counter(&[1], 6), mapping);
     for checked in [scenario.explore(), scenario.simulate(5, 1)] {
-        assert!(checked.assert_violates(NAME).reason.starts_with("its check panicked: index out"));
+        pin(&checked.assert_violates(NAME).reason);
     }
 }
 
@@ -223,20 +206,18 @@ fn a_checkpoint_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let limits = Limits { checkpoint: Some(folder.path().to_path_buf()), ..Limits::default() };
     let refused = explore(&greeters().refines(counter(&[1], 6), total()), &limits, &mut NoObserver);
-    assert!(refused.unwrap_err().contains("refinement mapping"));
+    pin(&refused.unwrap_err());
 }
 
 #[test]
-#[should_panic(expected = "more than 100000 states at once: bound its hidden actions")]
 fn unbounded_hidden_actions_are_an_error() {
-    let _ = greeters().refines(counter(&[1], u32::MAX), Mapping::events(|_| None, |_| false));
+    pin_panic(|| greeters().refines(counter(&[1], u32::MAX), Mapping::events(|_| None, |_| false)));
 }
 
 #[test]
-#[should_panic(expected = "returns the action 1, which its `is_visible` calls hidden")]
 fn an_event_for_a_hidden_action_is_an_error() {
     let crash =
         |observed: &Observed<'_, Greeters>| matches!(observed, Observed::Crash { .. }).then_some(1);
     let scenario = greeters().faults(Faults { crashes: 1, ..Faults::NONE });
-    let _ = scenario.refines(counter(&[1], 6), Mapping::events(crash, |_| false)).explore();
+    pin_panic(|| scenario.refines(counter(&[1], 6), Mapping::events(crash, |_| false)).explore());
 }

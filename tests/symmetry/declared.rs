@@ -11,6 +11,8 @@ use splitbrain::{
 };
 use splitbrain::{data, violated};
 
+use crate::golden::pin;
+
 /// Each node pings its peers and remembers who has answered.
 #[data(Copy)]
 enum Ping {
@@ -187,17 +189,13 @@ fn symmetric_nodes_without_a_proof_are_inconclusive() {
 
 #[test]
 fn nodes_that_behave_differently_are_a_violation_with_a_run_that_shows_it() {
-    for (ping, expected) in [
-        (Ping::NeverPicksLast, "timeout Any (choosing ["),
-        (Ping::IgnoresOnePeer, "deliver Ping from n"),
-    ] {
+    for ping in [Ping::NeverPicksLast, Ping::IgnoresOnePeer] {
         let verdict = declared(&pings(ping, 3)).verdict;
         let Verdict::Violated { invariant, reason } = verdict else {
             panic!("{ping:?}: {verdict}")
         };
         assert_eq!(invariant, "interchangeable");
-        let evidence = reason.split(';').next().expect("a first part");
-        assert!(evidence.contains("behave differently") && evidence.contains(expected), "{reason}");
+        pin(&reason);
     }
 }
 

@@ -15,6 +15,8 @@ use splitbrain::{Act, NodeId, Scenario, Step, Temporal, Transitions};
 
 use graph::{Edge, Fair, Graph, Property};
 
+use crate::golden::{pin, pin_panic};
+
 /// Action 0 leads into a loop of the states 1 and 2. Action 1 leaves it, but only from state 2.
 const LOOP: [Edge; 4] = [(0, 0, 1), (1, 0, 2), (2, 0, 1), (2, 1, 3)];
 /// Action 0 counts from 0 to 3.
@@ -34,33 +36,26 @@ fn steps(actions: &[u8]) -> Vec<Step<Graph>> {
 }
 
 #[track_caller]
-fn assert_verdict(verdict: impl ToString, start: &str, part: &str) {
+fn assert_verdict(verdict: impl ToString, start: &str) {
     let text = verdict.to_string();
-    assert!(text.starts_with(start) && text.contains(part), "{text}");
+    assert!(text.starts_with(start), "{text}");
+    pin(&text);
 }
 
 #[test]
 fn an_action_that_is_enabled_only_at_times_needs_strong_fairness() {
-    assert_verdict(
-        looping(Fair::strong(1)).explore().verdict,
-        "holds",
-        "; `p` under WF(f0), SF(f1)",
-    );
+    assert_verdict(looping(Fair::strong(1)).explore().verdict, "holds");
     let checked = looping(Fair::weak(1)).explore();
     let file = checked.assert_violates("p");
     assert_eq!((&file.steps, &file.minimality), (&steps(&[0, 0, 0]), &Minimality::AsFound));
-    assert_eq!(
-        file.reason,
-        "the condition never holds: steps 2 to 3 repeat forever; fair actions taken: WF(f0); \
-         disabled at times: WF(f1)"
-    );
+    pin(&file.reason);
 }
 
 #[test]
 fn a_step_that_changes_nothing_neither_enables_nor_takes_a_fair_action() {
     let idle = Graph::new(&[(0, 0, 0), (0, 1, 1)], &[Fair::weak(0)], 1);
     let verdict = idle.scenario(&Property::Eventually).explore().verdict;
-    assert_verdict(verdict, "violated", "in the initial state; fair actions disabled: WF(f0)");
+    assert_verdict(verdict, "violated");
     let moves = Graph::new(&[(0, 0, 0), (0, 0, 1)], &[Fair::weak(0)], 1);
     moves.scenario(&Property::Eventually).explore().assert_holds();
     assert_eq!(moves.successors(&0), [(0, 0), (0, 1)]);
@@ -90,11 +85,8 @@ fn a_saved_lasso_reproduces_until_it_is_fixed() {
     // The saved loop is unfair here, but the behaviour can stutter in a new dead end.
     let mut moved = looping(Fair::strong(1));
     moved.protocol.edges.push((1, 2, 4));
-    for (scenario, message) in [(buggy, "still violates `p`"), ([moved], "another run of 2 steps")]
-    {
-        let fixed = std::panic::AssertUnwindSafe(|| assert_fixed(folder.path(), &scenario));
-        let panic = std::panic::catch_unwind(fixed).expect_err("it is not fixed");
-        assert_verdict(panic.downcast_ref::<String>().expect("a message"), "", message);
+    for scenario in [buggy, [moved]] {
+        pin_panic(|| assert_fixed(folder.path(), &scenario));
     }
 }
 
@@ -131,16 +123,16 @@ fn a_lasso_is_rendered_played_and_exported_with_its_loop() {
 fn a_property_that_nothing_tests_is_vacuous() {
     let line = Graph::new(&LINE, &[Fair::weak(0)], 3);
     let never = Graph { left: 0, ..line.clone() }.scenario(&Property::LeadsTo);
-    assert_verdict(never.explore().verdict, "vacuous", "the left side of `p`");
+    assert_verdict(never.explore().verdict, "vacuous");
     let none = Scenario::of("line", line.clone()).temporal("p", "P.", |_| Vec::new());
-    assert_verdict(none.explore().verdict, "vacuous", "any formula of `p`");
+    assert_verdict(none.explore().verdict, "vacuous");
     let per_state = Scenario::of("line", line).temporal("p", "P.", |_| {
         let from = |first: u8| {
             Temporal::leads_to(move |it| *it == first, |it| *it == 3).labelled(format!("{first}"))
         };
         vec![from(5), from(6)]
     });
-    assert_verdict(per_state.explore().verdict, "vacuous", "the left side of `p`");
+    assert_verdict(per_state.explore().verdict, "vacuous");
 }
 
 #[test]
@@ -153,13 +145,13 @@ fn a_bound_neither_adds_nor_silently_hides_stuttering() {
     };
     let with_exit = [&LINE[..], &[(0, 0, 4)]].concat();
     let exits_always = [&with_exit[..], &[(1, 0, 4)]].concat();
-    for (edges, fair, good, start, part) in [
-        (&LINE[..], &[Fair::weak(0)][..], 3, "vacuous", "a fair behaviour within the bounds"),
-        (&LINE, &[], 3, "violated", "stutters forever"),
-        (&with_exit, &[Fair::weak(0)], 4, "inconclusive", "cuts off a behaviour"),
-        (&exits_always, &[Fair::weak(0)], 4, "holds", "never leave the bounds (some do)"),
+    for (edges, fair, good, start) in [
+        (&LINE[..], &[Fair::weak(0)][..], 3, "vacuous"),
+        (&LINE, &[], 3, "violated"),
+        (&with_exit, &[Fair::weak(0)], 4, "inconclusive"),
+        (&exits_always, &[Fair::weak(0)], 4, "holds"),
     ] {
-        verdicts(edges, fair, good).iter().for_each(|verdict| assert_verdict(verdict, start, part));
+        verdicts(edges, fair, good).iter().for_each(|verdict| assert_verdict(verdict, start));
     }
     // A loop whose last step starts at the depth limit is within it.
     looping(Fair::weak(1)).depth(2).explore().assert_violates("p");
@@ -168,18 +160,17 @@ fn a_bound_neither_adds_nor_silently_hides_stuttering() {
 #[test]
 fn a_check_that_cannot_decide_liveness_is_inconclusive() {
     let scenario = looping(Fair::strong(1));
-    let undecided = "the liveness property `p` is undecided";
-    assert_verdict(scenario.simulate(5, 1).verdict, "inconclusive", undecided);
+    assert_verdict(scenario.simulate(5, 1).verdict, "inconclusive");
     for limits in [
         Limits { plain: true, ..Limits::default() },
         Limits { coverage: true, ..Limits::default() },
     ] {
-        assert_verdict(explored(&scenario, limits).verdict, "inconclusive", undecided);
+        assert_verdict(explored(&scenario, limits).verdict, "inconclusive");
     }
     let bounded = scenario.clone().timer("steps", |_| true, TimerBound::Times(9));
-    assert_verdict(bounded.explore().verdict, "inconclusive", undecided);
+    assert_verdict(bounded.explore().verdict, "inconclusive");
     let low_limit = Limits { states: Some(3), ..Limits::default() };
-    assert_verdict(explored(&scenario, low_limit).verdict, "inconclusive", "state limit");
+    assert_verdict(explored(&scenario, low_limit).verdict, "inconclusive");
     assert!(
         distinct_counterexamples(&scenario, "p", 2, &Limits::default(), &mut NoObserver).is_err()
     );
@@ -194,7 +185,7 @@ fn a_check_that_cannot_decide_liveness_is_inconclusive() {
         }
     }
     let stopped = explore(&scenario, &Limits::default(), &mut StopsLate).expect("it is valid");
-    assert_verdict(stopped.verdict, "inconclusive", "undecided: time");
+    assert_verdict(stopped.verdict, "inconclusive");
 }
 
 #[test]
@@ -203,7 +194,7 @@ fn a_search_that_stops_early_still_finds_a_lasso_in_what_it_has_seen() {
     scenario.protocol.edges.push((3, 0, 4));
     let stopped = explored(&scenario, Limits { states: Some(4), ..Limits::default() });
     assert!(!stopped.exhausted);
-    assert_verdict(stopped.verdict, "violated", "steps 2 to 3 repeat forever");
+    assert_verdict(stopped.verdict, "violated");
 }
 
 #[test]
@@ -225,7 +216,7 @@ fn a_predicate_that_panics_violates_its_property() {
     });
     let checked = scenario.explore();
     let file = checked.assert_violates("q");
-    assert_verdict(&file.reason, "its check panicked", "two");
+    pin(&file.reason);
     assert!(matches!(file.replay(&scenario), Replay::Breaks { steps: 2, .. }));
     let only = explored(&scenario, Limits { only: Some("p".to_string()), ..Limits::default() });
     assert!(only.verdict.holds(), "{}", only.verdict);
@@ -244,11 +235,11 @@ fn every_engine_checks_a_predicate_on_steps() {
     for checked in [bad.explore(), bad.simulate(20, 1)] {
         let file = checked.assert_violates("grows");
         assert_eq!(file.steps, steps(&[0, 0, 0]));
-        assert_eq!(file.reason, "it is false of the step from 2 to 1");
+        pin(&file.reason);
     }
     let plain = explored(&bad, Limits { plain: true, ..Limits::default() });
     assert_eq!(plain.found[0].trace, steps(&[0, 0, 0]));
-    assert_verdict(grows(&[(0, 0, 0)]).explore().verdict, "vacuous", "`grows`");
+    assert_verdict(grows(&[(0, 0, 0)]).explore().verdict, "vacuous");
 }
 
 #[test]
@@ -261,21 +252,17 @@ fn a_refinement_must_keep_the_fairness_of_its_specification() {
     };
     let (fair, unfair) = (refines(Fair::strong(1), &LINE[..1]), refines(Fair::weak(1), &LINE[..1]));
     let verdict = fair.explore().verdict;
-    assert!(verdict.holds() && !verdict.to_string().contains("safety only"), "{verdict}");
+    assert_verdict(verdict, "holds");
     let checked = unfair.explore();
     let file = checked.assert_violates("p");
-    assert_verdict(&file.reason, "the specification's WF(f0) stays enabled", "steps 2 to 3 repeat");
+    pin(&file.reason);
     assert!(matches!(file.replay(&unfair), Replay::Breaks { steps: 3, .. }));
-    assert_verdict(unfair.simulate(20, 1).verdict, "holds", "`p`: safety only");
+    assert_verdict(unfair.simulate(20, 1).verdict, "holds");
     let plain = Limits { plain: true, ..Limits::default() };
-    assert_verdict(explored(&unfair, plain).verdict, "inconclusive", "`p` is undecided");
+    assert_verdict(explored(&unfair, plain).verdict, "inconclusive");
     // A forbidden step is reported as that, although the trace is a lasso too.
     let unsafe_step = refines(Fair::weak(1), &[(0, 0, 2), (1, 0, 2)]).explore();
-    assert_verdict(
-        &unsafe_step.assert_violates("p").reason,
-        "the last step changes",
-        "from 0 to 1",
-    );
+    pin(&unsafe_step.assert_violates("p").reason);
     assert!(unsafe_step.render().expect("a trace").remarks.is_empty());
 }
 
@@ -284,7 +271,7 @@ fn a_refinement_checks_a_step_back_from_the_depth_limit() {
     let spec = Graph::new(&LINE[..1], &[Fair::weak(0)], 0);
     let back = Graph::new(&[(0, 0, 1), (1, 0, 0)], &[Fair::weak(0)], 0);
     let verdict = back.scenario(&Property::Refines(spec)).depth(1).explore().verdict;
-    assert_verdict(verdict, "violated", "from 1 to 0");
+    assert_verdict(verdict, "violated");
 }
 
 #[test]
@@ -299,10 +286,6 @@ fn a_sample_does_not_show_that_a_lasso_is_fixed() {
         checked.assert_violates("p").save(&folder.path().join("lasso.json")).expect("it is saved");
         // The dead end has only moved beyond the limit on states.
         let effort = Recheck::default().states(3).accept_sample();
-        let fixed = || assert_fixed_with(folder.path(), &[line(6).scenario(&property)], effort);
-        let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(fixed));
-        let panic = panic.expect_err("it is not fixed");
-        let message = panic.downcast_ref::<String>().expect("a message");
-        assert_verdict(message, "", "a sample cannot check liveness");
+        pin_panic(|| assert_fixed_with(folder.path(), &[line(6).scenario(&property)], effort));
     }
 }

@@ -12,6 +12,8 @@ use splitbrain_async::tokio::task::{spawn, spawn_blocking, yield_now};
 use splitbrain_async::tokio::time::{Duration, sleep, timeout};
 use splitbrain_async::{Async, Net, Service};
 
+use crate::golden::{pin, pin_lines};
+
 #[data(Copy, Saved)]
 enum Worker {
     /// Handles two messages, each with every kind of await that can pause, and saves its count.
@@ -130,12 +132,7 @@ fn a_simulation_that_never_checks_a_quiescent_invariant_is_vacuous() {
 
 #[test]
 fn a_simulation_prints_its_assumptions() {
-    let printed = scenario(Worker::Pauses).runs_in_words().join("; ");
-    assert!(
-        printed.contains("tasks do not run in parallel, that a poll takes no time"),
-        "{printed}"
-    );
-    assert!(!printed.contains("preemption"), "{printed}");
+    pin_lines(&scenario(Worker::Pauses).runs_in_words());
 }
 
 #[test]
@@ -158,12 +155,7 @@ fn limits_on_timeouts_do_not_apply_to_pauses() {
 #[test]
 fn each_bound_enlarges_the_search_and_is_printed() {
     let mut previous = 0;
-    for (delays, preemptions, expected) in [
-        (0, 0, "no delays at yields"),
-        (1, 0, "at most 1 delay per node"),
-        (2, 0, "no preemption at an await that is ready"),
-        (2, 1, "at most 1 preemption per node"),
-    ] {
+    for (delays, preemptions) in [(0, 0), (1, 0), (2, 0), (2, 1)] {
         let mut scenario = scenario(Worker::Pauses);
         (scenario.protocol.delays, scenario.protocol.preemptions) = (delays, preemptions);
         let explored = scenario.explore();
@@ -171,9 +163,7 @@ fn each_bound_enlarges_the_search_and_is_printed() {
         assert!(
             std::mem::replace(&mut previous, explored.covered.states) < explored.covered.states
         );
-        let printed = scenario.in_words().join("; ");
-        assert!(printed.contains(expected), "{printed}");
-        assert!(printed.contains("assuming that tasks do not run in parallel"), "{printed}");
+        pin_lines(&scenario.in_words());
     }
 }
 
@@ -205,14 +195,12 @@ fn a_loop_that_a_search_cuts_off_is_not_quiescent() {
 fn code_that_polls_a_channel_once_needs_preemption_at_ready_awaits_turned_off() {
     let mut scenario = finishes(Worker::PollsOnce);
     scenario.protocol.preemptions = 1;
-    let trace = scenario.explore().render().expect("a violation").steps_in_words().concat();
-    assert!(trace.contains("(choosing to preempt run at a ready await)"), "{trace}");
+    pin(&scenario.explore().render().expect("a violation").steps_in_words().concat());
 
     scenario.protocol.preempt_ready_awaits = false;
     scenario.explore().assert_holds();
     scenario.simulate(200, 1).assert_holds();
-    let printed = scenario.runs_in_words().concat();
-    assert!(printed.contains("no task is preempted at an await that is ready"), "{printed}");
+    pin_lines(&scenario.runs_in_words());
 }
 
 #[test]
@@ -220,7 +208,7 @@ fn a_loop_that_no_event_can_end_is_reported() {
     let mut scenario = scenario(Worker::YieldsForever);
     scenario.protocol.delays = 0;
     let explored = scenario.explore();
-    assert!(explored.assert_violates(NO_PANIC).reason.contains("polled 100000 times"));
+    pin(&explored.assert_violates(NO_PANIC).reason);
 }
 
 #[test]

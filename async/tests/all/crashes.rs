@@ -3,6 +3,8 @@
 use splitbrain::{Faults, Invariant, Nothing, Observed, Scenario, To, data, violated};
 use splitbrain_async::{Async, Net, Service};
 
+use crate::golden::pin_lines;
+
 /// Saves a number, and acknowledges it before or after the save.
 #[data(Copy, Saved)]
 pub enum AckOrder {
@@ -110,5 +112,5 @@ fn a_verdict_says_when_crash_points_are_off() {
     let mut scenario = scenario(AckOrder::BeforeAndMore);
     scenario.protocol.crash_points = false;
     scenario.explore().assert_holds();
-    assert!(scenario.in_words().concat().contains("no crash before a save that outputs follow"));
+    pin_lines(&scenario.in_words());
 }

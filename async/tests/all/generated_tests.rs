@@ -9,6 +9,8 @@ use splitbrain::{Faults, NodeId, Nothing, Outbox, Protocol, Scenario, Units, dat
 use splitbrain_async::tokio::time::timeout;
 use splitbrain_async::{Async, Ends, Net, Service};
 
+use crate::golden::pin;
+
 const SENDER: NodeId = NodeId(0);
 const RECEIVER: NodeId = NodeId(1);
 
@@ -116,7 +118,5 @@ fn generated_tests_fail_only_the_buggy_service() {
     suite.assert_passes(|_| system(false));
 
     let failures = suite.replay(|_| system(true));
-    let report = failures.first().expect("a test fails").to_string();
-    assert!(report.contains("n0: receive {\"Ack\":{\"number\":0}} from n1"), "{report}");
-    assert!(report.contains("one of events is 1 in the system, nothing in the model"), "{report}");
+    pin(&failures.first().expect("a test fails"));
 }

@@ -7,6 +7,8 @@ mod crashes;
 mod differential;
 mod exercise;
 mod generated_tests;
+#[path = "../../../tests/golden.rs"]
+mod golden;
 mod merging;
 mod order;
 mod real;

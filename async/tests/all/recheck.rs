@@ -7,6 +7,8 @@ use splitbrain::{Invariant, Nothing, Observed, Scenario, To, data, violated};
 use splitbrain_async::tokio::task::{JoinSet, yield_now};
 use splitbrain_async::{Async, Net, Service};
 
+use crate::golden::pin;
+
 #[data(Copy, Saved)]
 enum Race {
     /// Fails if its second task finishes first.
@@ -74,8 +76,7 @@ fn a_file_is_rechecked_with_the_bounds_that_found_it() {
 #[test]
 fn no_search_proves_a_bug_fixed_that_only_a_simulation_can_find() {
     let file = scenario(Race::Buggy).simulate(100, 1).assert_violates("succeeds").to_json();
-    let error = recheck(&file, Race::Fixed, Recheck::QUICK).unwrap_err();
-    assert!(error.contains("random choices that no search makes"), "{error}");
+    pin(&recheck(&file, Race::Fixed, Recheck::QUICK).unwrap_err());
     assert_eq!(recheck(&file, Race::Fixed, Recheck::QUICK.accept_sample()), Ok(()));
 }
 

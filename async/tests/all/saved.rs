@@ -14,6 +14,7 @@ use splitbrain_async::tokio::{select, sync::Mutex};
 use splitbrain_async::{Async, Net, Service};
 
 use crate::crashes::{self, AckOrder};
+use crate::golden::pin;
 use crate::tickets::shop::{self, Tickets};
 
 #[data(Copy, Saved)]
@@ -113,18 +114,14 @@ fn an_old_counterexample_that_needs_other_orders_is_not_fixed() {
 
 #[test]
 fn an_old_counterexample_that_tokio_cannot_produce_says_so() {
-    for (name, program, reason) in [
-        ("short-sleep.json", Program::ShortSleep, "cannot end before the sleep at saved.rs:"),
-        ("endless-timeout.json", Program::EndlessTimeout, "never ends"),
+    for (name, program) in [
+        ("short-sleep.json", Program::ShortSleep),
+        ("endless-timeout.json", Program::EndlessTimeout),
     ] {
         let file = Counterexample::load(&fixture_dir("impossible").join(name)).unwrap();
         let replayed = file.replay(&file.restore(scenario(program)));
         let Replay::WentAnotherWay(divergence) = replayed else { panic!("{name}: {replayed:?}") };
-        let error = divergence.why;
-        assert!(
-            error.contains("on tokio, the timeout at saved.rs:") && error.contains(reason),
-            "{error}"
-        );
+        pin(&divergence.why);
     }
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
+use super::golden::{golden, pin, pin_case};
 use super::{CommandOutput, as_uninterrupted, toy_in};
 
 fn run(dir: &Path, arguments: &str) -> CommandOutput {
@@ -42,20 +43,20 @@ fn a_campaign_ends_by_the_clock_or_by_virtual_time_and_holds() {
 
 #[test]
 fn invalid_and_conflicting_flags_are_rejected() {
-    for (arguments, expected) in [
-        ("--for 10", "such as 90s, 10m, 2h or 30d"),
-        ("--for 0s", "such as 90s, 10m, 2h or 30d"),
-        ("--virtual-time soon", "such as 90s, 10m, 2h or 30d"),
-        ("--virtual-time 99999999999999d", "such as 90s, 10m, 2h or 30d"),
-        ("--for 1s --runs 3", "cannot be used with"),
-        ("--virtual-time 1h --runs 3", "cannot be used with"),
-        ("--for 1s --virtual-time 1h", "cannot be used with"),
-        ("--for 1s --time 1s", "cannot be used with"),
-        ("--failures 0", "invalid value '0'"),
+    for arguments in [
+        "--for 10",
+        "--for 0s",
+        "--virtual-time soon",
+        "--virtual-time 99999999999999d",
+        "--for 1s --runs 3",
+        "--virtual-time 1h --runs 3",
+        "--for 1s --virtual-time 1h",
+        "--for 1s --time 1s",
+        "--failures 0",
     ] {
         let (code, out, err) = run(Path::new("none"), &format!("simulate toy {arguments}"));
         assert_eq!((code, out.as_str()), (2, ""), "{arguments}: {err}");
-        assert!(err.contains(expected), "{arguments}: {err}");
+        pin_case(&arguments, &err);
     }
 }
 
@@ -70,7 +71,7 @@ fn failures_of_one_kind_are_counted_and_reported_once() {
     assert_eq!(report["runs"], 200, "it went on");
     let (code, out, _) = run(folder.path(), command);
     assert_eq!(code, 1);
-    assert!(!out.contains("kinds of failure"), "{out}");
+    pin(&out);
 }
 
 #[test]
@@ -125,60 +126,47 @@ fn foreign_and_damaged_campaign_files_are_rejected() {
     let args = "simulate toy --runs 50 --campaign DIR/campaign.json";
     assert_eq!(run(folder.path(), args).0, 0);
     let valid = std::fs::read_to_string(&path).expect("a campaign file");
-    let assert_rejected = |arguments: &str, expected: &[&str]| {
+    let assert_rejected = |arguments: &str| {
         let (code, out, err) = run(folder.path(), arguments);
         assert_eq!((code, out.as_str()), (2, ""), "{arguments}: {err}");
         assert_eq!(err.lines().count(), 1, "{arguments}: {err}");
-        for word in expected {
-            assert!(err.contains(word), "{arguments}: no `{word}` in {err}");
-        }
+        pin_case(&arguments, &err);
     };
-    for (flags, expected) in [
-        ("--seed 2", ["`seed` is 1", "not 2"]),
-        ("--clients 3", ["`parameters.clients` is 2", "not 3"]),
-        ("--bug always-grants", ["`bug` is nothing", "not `always-grants`"]),
-        ("--preset flaky", ["`plans` is nothing", "flaky"]),
-        ("--first-run 1", ["`first_run` is 0", "not 1"]),
-        ("--keep-going", ["`keep_going` is false", "not true"]),
-        ("--check-determinism", ["`twice` is false", "not true"]),
+    for flags in [
+        "--seed 2",
+        "--clients 3",
+        "--bug always-grants",
+        "--preset flaky",
+        "--first-run 1",
+        "--keep-going",
+        "--check-determinism",
     ] {
-        assert_rejected(&format!("{args} {flags}"), &expected);
-        assert_rejected(&format!("{args} {flags}"), &["campaign.json belongs to another campaign"]);
+        assert_rejected(&format!("{args} {flags}"));
     }
     let other = "simulate toy --campaign DIR/campaign.json";
-    assert_rejected(
-        &format!("{other} --runs 49"),
-        &["of 50 runs", "of 49 runs", "as much or more"],
-    );
-    assert_rejected(
-        &format!("{other} --virtual-time 2h"),
-        &["of 50 runs", "of 7200 s in virtual time"],
-    );
+    assert_rejected(&format!("{other} --runs 49"));
+    assert_rejected(&format!("{other} --virtual-time 2h"));
     let edited = |from: &str, to: &str| {
         assert!(valid.contains(from), "{from} is in {valid}");
         valid.replacen(from, to, 1)
     };
-    for (text, expected) in [
-        (String::new(), ["line 1, column 0", "delete it to start over"]),
-        (valid[..valid.len() / 2].to_string(), ["is the file cut off?", "delete it to start over"]),
-        ("{}".to_string(), ["is not a campaign file", "`splitbrain-campaign`"]),
-        (edited("splitbrain-campaign", "diary"), ["is not a campaign file", "says diary"]),
-        (edited("\"version\": 1", "\"version\": 9"), ["version 9", "reads version 1"]),
-        (edited("\"runs\": 50", "\"runs\": \"many\""), ["line ", "expected u64"]),
-        (edited("\"failures\": 0", "\"failures\": 9"), ["9 runs failed", "keeps 0"]),
-        (
-            edited("\"digest\": \"", "\"digest\": \"no"),
-            ["not a hexadecimal number", "campaign.json"],
-        ),
+    for text in [
+        String::new(),
+        valid[..valid.len() / 2].to_string(),
+        "{}".to_string(),
+        edited("splitbrain-campaign", "diary"),
+        edited("\"version\": 1", "\"version\": 9"),
+        edited("\"runs\": 50", "\"runs\": \"many\""),
+        edited("\"failures\": 0", "\"failures\": 9"),
+        edited("\"digest\": \"", "\"digest\": \"no"),
     ] {
         std::fs::write(&path, text).expect("a file");
-        assert_rejected(args, &expected);
-        assert_rejected(args, &["campaign.json"]);
+        assert_rejected(args);
     }
     let (code, out, err) =
         run(folder.path(), "simulate toy --runs 50 --campaign DIR/campaign.json/no");
     assert_eq!(code, 2, "{out}");
-    assert!(err.contains("cannot"), "{err}");
+    pin(&err);
 }
 
 #[test]
@@ -215,7 +203,7 @@ fn html_report_is_self_contained_and_complete() {
     let (code, out, err) =
         run(folder.path(), "simulate toy --runs 5 --report DIR/r.html/inside.html");
     assert_eq!((code, out.as_str()), (2, ""));
-    assert!(err.contains("cannot write"), "{err}");
+    pin(&err);
 }
 
 #[test]
@@ -232,15 +220,10 @@ fn a_campaign_of_a_changed_model_is_reported_without_resuming() {
     let valid = std::fs::read_to_string(&path).expect("a campaign file");
     let first = valid.split_once("\"first_digest\": \"").expect("that of its first run").1;
     let first = &first[..16];
-    for (case, from, to, reason) in [
-        ("an invariant", "\"one-inside\"", "\"nobody-waits\"", "`one-inside` was added to toy"),
-        ("a goal", "\"entered\"", "\"left\"", "`entered` was added to toy"),
-        (
-            "a handler",
-            first,
-            "0123456789abcdef",
-            "run 0 gave a different result when it was repeated",
-        ),
+    for (case, from, to) in [
+        ("an invariant", "\"one-inside\"", "\"nobody-waits\""),
+        ("a goal", "\"entered\"", "\"left\""),
+        ("a handler", first, "0123456789abcdef"),
     ] {
         assert!(valid.contains(from), "{from} is in {valid}");
         let older = valid.replace(from, to);
@@ -249,13 +232,7 @@ fn a_campaign_of_a_changed_model_is_reported_without_resuming() {
         for runs in [50, 60] {
             let (exit_code, out, err) = simulate(runs, "--report DIR/r.html");
             assert_eq!((exit_code, err.as_str()), (3, ""), "{case}: {out}");
-            let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
-            assert!(line.contains("simulated: inconclusive"), "{case}: {out}");
-            assert_eq!(line.matches("name another file").count(), 1, "{case}: {out}");
-            assert!(
-                line.contains(reason) && !line.contains(&format!("{reason} {reason}")),
-                "{case}: {out}"
-            );
+            pin_case(&case, &out);
             for label in ["  faults", "  fingerprint"] {
                 let find_line = |text: &str| {
                     text.lines().find(|line| line.starts_with(label)).map(String::from)
@@ -312,11 +289,10 @@ fn campaign_files_of_the_first_release_still_open() {
 #[test]
 fn a_resumed_or_merged_campaign_says_what_it_assumes() {
     let folder = dir();
-    let is_noted = |flags: &str| {
-        let (_, _, err) = toy_in(folder.path(), &format!("simulate toy --runs 20 {flags}"));
-        err.contains("assumed to be of the same code")
-    };
-    let (uninterrupted, shard) = ("--campaign DIR/all.json", "--shard 1/1 --campaign DIR/1.json");
-    let noted = [uninterrupted, uninterrupted, shard, "--merge DIR/1.json"].map(is_noted);
-    assert_eq!(noted, [false, true, false, true]);
+    let notes = |flags: &str| toy_in(folder.path(), &format!("simulate toy --runs 20 {flags}")).2;
+    assert_eq!(notes("--campaign DIR/all.json"), "");
+    let resumed = notes("--campaign DIR/all.json");
+    golden("cli/tests/goldens/resumed-note.txt", &resumed);
+    assert!(!notes("--shard 1/1 --campaign DIR/1.json").contains(&resumed));
+    assert!(notes("--merge DIR/1.json").contains(&resumed));
 }

@@ -6,6 +6,7 @@ use std::process::{Command, Output};
 use serde_json::Value;
 use splitbrain_models::catalog;
 
+use super::golden::pin;
 use super::{run_cli_in, splitbrain};
 
 #[test]
@@ -37,29 +38,16 @@ fn a_generated_test_replays_and_its_log_conforms() {
         assert_eq!(code, expected, "{line}:\n{out}{err}");
         out + &err
     };
-    let output = run("gen-tests raft --scenario rivals,retry --states 300 --out DIR", 0);
-    for part in [
-        "there may be more cases",
-        "left out      retry:",
-        "receive append",
-        "play DIR/runs/001.json",
-    ] {
-        assert!(output.contains(part), "{part} is not in:\n{output}");
-    }
+    pin(&run("gen-tests raft --scenario rivals,retry --states 300 --out DIR", 0));
     run("replay DIR/runs/002.json", 0);
     run("explain DIR/runs/002.json --format log --out DIR/log", 0);
     let output = run("check-log raft DIR/log --always-logged all --save DIR", 0);
     assert!(output.contains("play DIR/raft-storm-followed.json"), "{output}");
     run("replay DIR/raft-storm-followed.json", 0);
 
-    assert!(
-        run("check-log raft DIR/log --nodes 2", 2)
-            .contains("DIR/log, line 3: there is no node \"n2\"")
-    );
-    assert!(run("check-log raft DIR/none", 2).contains("cannot read DIR/none"));
-    assert!(
-        run("gen-tests raft --scenario rival --out DIR", 2).contains("perhaps you mean `rivals`")
-    );
+    pin(&run("check-log raft DIR/log --nodes 2", 2));
+    pin(&run("check-log raft DIR/none", 2));
+    pin(&run("gen-tests raft --scenario rival --out DIR", 2));
 }
 
 #[test]
@@ -70,7 +58,8 @@ fn default_scenarios_that_cannot_run_are_left_out_and_named_ones_are_an_error() 
         run_cli_in(dir.path(), "splitbrain", &catalog, &line)
     };
     let (code, out, err) = gen_tests("--nodes 5");
-    assert!(code == 0 && out.contains("left out      rivals: it cannot run"), "{out}{err}");
+    assert_eq!(code, 0, "{out}{err}");
+    pin(&out);
     let (code, out, _) = gen_tests("--nodes 5 --json");
     let report: Value = serde_json::from_str(&out).expect("JSON");
     assert_eq!(
@@ -78,7 +67,8 @@ fn default_scenarios_that_cannot_run_are_left_out_and_named_ones_are_an_error() 
         (0, &serde_json::json!(["rivals", "figure-8", "stale-ack"]))
     );
     let (code, _, err) = gen_tests("--nodes 5 --scenario election,rivals");
-    assert!(code == 2 && err.contains("`rivals` cannot run"), "{err}");
+    assert_eq!(code, 2, "{err}");
+    pin(&err);
 }
 
 #[test]
@@ -93,10 +83,8 @@ fn a_format_problem_exits_with_2_and_its_advice_works() {
         run_cli_in(dir.path(), "splitbrain", &catalog, &line)
     };
     let (code, _, err) = check_log("");
-    assert!(
-        code == 2 && err.contains("line 11") && err.contains("--ignore timeout=150ms"),
-        "{err}"
-    );
+    assert_eq!(code, 2, "{err}");
+    pin(&err);
     assert_eq!(check_log("--ignore timeout=150ms").0, 0);
 }
 
@@ -177,7 +165,8 @@ fn a_raft_leader_may_step_down_in_its_own_term() {
     let campaigns = include_str!("../logs/leader-steps-down.jsonl");
     assert_eq!(check(campaigns).0, 0);
     let (code, out, _) = run("replay DIR/raft_textbook-storm-followed.json");
-    assert!(code == 0 && out.contains("all of 4 steps"), "{out}");
+    assert_eq!(code, 0, "{out}");
+    pin(&out);
 
     let elected = campaigns.lines().take(9).collect::<Vec<_>>().join("\n");
     let steps_down = r#"{"node":"n0","timeout":"election","state":{"role":"follower","term":1}}"#;

@@ -6,6 +6,7 @@ use splitbrain::Scenario;
 use splitbrain::catalog::{BugInfo, Catalog, Model, Parameter, ScenarioInfo, ScenarioRequest};
 use tempfile::{TempDir, tempdir};
 
+use super::golden::pin;
 use super::model::{Lock, LockModel};
 use super::{run_cli_in, toy, toy_in};
 
@@ -63,21 +64,24 @@ fn with_counterexample() -> TempDir {
 fn a_shard_with_truncated_runs_is_inconclusive_like_its_merge() {
     let (dir, campaign) = (tempdir().expect("a folder"), "simulate truncated --runs 4");
     let (code, out) = truncated(&dir, &format!("{campaign} --shard 1/1 --campaign DIR/1"));
-    assert!(code == 3 && out.contains("4 runs reached the limit on steps"), "{code}: {out}");
+    assert_eq!(code, 3, "{out}");
+    pin(&out);
     let (code, out) = truncated(&dir, &format!("{campaign} --merge DIR/1"));
-    assert!(code == 3 && out.contains("4 runs were cut short"), "{code}: {out}");
+    assert_eq!(code, 3, "{out}");
+    pin(&out);
 }
 
 #[test]
 fn bugs_is_vacuous_without_a_known_bug() {
     let (code, out) = truncated(&tempdir().expect("a folder"), "bugs");
-    assert!(code == 4 && out.contains("no known bugs"), "{code}: {out}");
+    assert_eq!(code, 4, "{out}");
+    pin(&out);
 }
 
 #[test]
 fn a_later_check_does_not_hide_a_violation() {
     let (code, out, _) = toy("check toy --bug forgets-holder --runs 1 --seed 2 --no-save");
-    assert!(out.contains("2 checks: 1 violated, 1 inconclusive"), "{out}");
+    pin(&out);
     assert_eq!(code, 1);
 }
 

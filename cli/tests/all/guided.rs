@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use super::golden::{pin, pin_case};
 use super::toy as answer;
 
 fn files(dir: &Path) -> Vec<String> {
@@ -64,21 +65,21 @@ fn a_corpus_is_saved_and_reused() {
     fs::write(corpus.join("99999.toml"), "stormy = \"2s\"\n").expect("written");
     let (code, _, err) = answer(&args);
     assert_eq!(code, 2);
-    assert!(err.contains("99999.toml: line 1: expected `# run 17 of seed 1`"), "{err}");
+    pin(&err);
 }
 
 #[test]
 fn conflicting_flags_are_rejected() {
-    for (arguments, expected) in [
-        ("simulate toy --corpus x", "--guided"),
-        ("simulate toy --guided --corpus x --no-save", "--no-save"),
-        ("simulate toy --guided --plan x", "--plan"),
-        ("bugs --hits x --guidance y", "cannot be used with"),
-        ("bugs --seeds 3", "--guidance"),
+    for arguments in [
+        "simulate toy --corpus x",
+        "simulate toy --guided --corpus x --no-save",
+        "simulate toy --guided --plan x",
+        "bugs --hits x --guidance y",
+        "bugs --seeds 3",
     ] {
         let (code, out, err) = answer(arguments);
         assert_eq!(code, 2, "{arguments}");
-        assert!(format!("{out}{err}").contains(expected), "{arguments}: {out}{err}");
+        pin_case(&arguments, &(out + &err));
     }
 }
 

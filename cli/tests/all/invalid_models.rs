@@ -1,10 +1,10 @@
 //! Errors in a model's catalog entry.
 
-use std::panic::catch_unwind;
-
 use super::model::{Lock, LockModel};
 use splitbrain::Scenario;
 use splitbrain::catalog::{BugInfo, Catalog, Model, Parameter, ScenarioInfo, ScenarioRequest};
+
+use super::golden::{pin, pin_panic};
 
 /// The toy with something wrong in its catalog entry.
 struct Faulty {
@@ -54,8 +54,7 @@ fn a_panic_while_building_a_scenario_is_an_error() {
     for arguments in [["explore", "faulty"], ["check", "faulty"], ["show", "faulty"]] {
         let (code, stderr) = run(&[], &arguments);
         assert_eq!(code, 2, "{stderr}");
-        assert!(stderr.contains("declares no parameter `users`"), "{stderr}");
-        assert!(stderr.contains("the program or the model panicked"), "{stderr}");
+        pin(&stderr);
     }
 }
 
@@ -68,9 +67,6 @@ fn parameter_that_clashes_with_a_flag_panics() {
         &[Parameter { name: "help", about: "Help.", default: 0, range: 0..=1 }],
     ];
     for parameters in CLASHING {
-        let result = catch_unwind(|| run(parameters, &["list"]));
-        let message = result.expect_err("a name clash panics");
-        let message = message.downcast_ref::<String>().expect("a sentence");
-        assert!(message.contains("rename the parameter"), "{message}");
+        pin_panic(|| run(parameters, &["list"]));
     }
 }

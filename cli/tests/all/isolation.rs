@@ -8,7 +8,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use splitbrain::catalog::Catalog;
 
-use super::golden::golden;
+use super::golden::{golden, pin, pin_case};
 use super::{CommandOutput, run_cli_in};
 
 fn run(dir: &Path, arguments: &str) -> CommandOutput {
@@ -25,7 +25,7 @@ fn check(text: &str, flags: &str) -> (u8, String) {
     std::fs::write(dir.path().join("history"), text).expect("written");
     let (code, out, err) = run(dir.path(), &format!("check-isolation DIR/history {flags}"));
     assert_eq!(err.is_empty(), code != 2, "{text}: {err}");
-    (code, (out + &err).split_whitespace().collect::<Vec<_>>().join(" "))
+    (code, out + &err)
 }
 
 #[test]
@@ -52,78 +52,61 @@ fn histories_are_interpreted_as_documented() {
     let skew = "0 :ok :txn [[:w :x 1] [:w :y 1]]\n1 :ok :txn [[:r :x 1] [:r :y nil]]";
     let zero = "0 :ok :txn [[:r :x 0] [:w :x 1]]";
     let single_record = r#"{"client": 0, "op": "txn", "start": 1, "end": 2, "value": [["r", 1, null]], "output": [["r", 1, 7]]}"#;
-    let cases: Vec<(&str, String, &str, u8, &str)> = vec![
-        ("an end without a value", writes("0 :ok :txn"), "", 0, "2 transactions"),
-        ("one that failed", writes("0 :fail :txn"), "", 1, "aborted read (G1a)"),
-        ("one that may have committed", writes("0 :info :txn nil"), "", 0, "1 of unknown"),
-        ("one without an end", writes(""), "", 0, "1 of unknown"),
-        ("tried again", writes("0 :fail :txn\n0 :ok :txn [[:w :x 1]]"), "", 0, "1 that aborted"),
-        ("the nemesis", writes(":nemesis :info :kill [1]"), "", 0, "1 other event skipped"),
-        ("a remark of a client", writes("5 :info :log \"hello\""), "", 0, "1 other event skipped"),
-        (
-            "a value that is computed",
-            "0 :invoke :txn [[:read :x] [:write :x nil]]\n0 :ok :txn [[:read :x nil] [:write :x 1]]"
-                .into(),
-            "",
-            0,
-            "1 read",
-        ),
-        ("the gravest anomaly", skew.into(), "", 1, "violated · read committed: holds"),
-        ("a level that allows it", skew.into(), "--as read-committed", 0, "holds"),
-        ("nothing read", "0 :ok :txn [[:w :x 1]]".into(), "", 4, "nothing can be wrong"),
-        ("nothing committed", "0 :info :txn [[:r :x 1]]".into(), "", 4, "nothing can be wrong"),
-        ("another first value", zero.into(), "", 1, "--initial"),
-        ("which is said", zero.into(), "--initial 0", 0, "holds"),
-        ("whole operations", single_record.into(), "", 1, "T1 read 7 in key 1, which nobody wrote"),
-        (
-            "all in one line",
-            "[{:process 0 :type :fail :value [[:w 1 1]]} {:process 0 :type :ok :value [[:r 1 1]]}]"
-                .into(),
-            "",
-            1,
-            "T2 process 0, ok (line 1:45): r 1 → 1",
-        ),
-        (
-            "logs of two clients put together",
-            "{:process 0 :type :ok :time 9 :value [[:r 1 [1]]] :shard 2}\n\
+    let cases: Vec<(&str, String, &str, u8)> = vec![
+        ("an end without a value", writes("0 :ok :txn"), "", 0),
+        ("one that failed", writes("0 :fail :txn"), "", 1),
+        ("one that may have committed", writes("0 :info :txn nil"), "", 0),
+        ("one without an end", writes(""), "", 0),
+        ("tried again", writes("0 :fail :txn\n0 :ok :txn [[:w :x 1]]"), "", 0),
+        ("the nemesis", writes(":nemesis :info :kill [1]"), "", 0),
+        ("a remark of a client", writes("5 :info :log \"hello\""), "", 0),
+        ("a value that is computed", "0 :invoke :txn [[:read :x] [:write :x nil]]\n0 :ok :txn [[:read :x nil] [:write :x 1]]"
+                .into(), "", 0),
+        ("the gravest anomaly", skew.into(), "", 1),
+        ("a level that allows it", skew.into(), "--as read-committed", 0),
+        ("nothing read", "0 :ok :txn [[:w :x 1]]".into(), "", 4),
+        ("nothing committed", "0 :info :txn [[:r :x 1]]".into(), "", 4),
+        ("another first value", zero.into(), "", 1),
+        ("which is said", zero.into(), "--initial 0", 0),
+        ("whole operations", single_record.into(), "", 1),
+        ("all in one line", "[{:process 0 :type :fail :value [[:w 1 1]]} {:process 0 :type :ok :value [[:r 1 1]]}]"
+                .into(), "", 1),
+        ("logs of two clients put together", "{:process 0 :type :ok :time 9 :value [[:r 1 [1]]] :shard 2}\n\
              {:process 1 :type :ok :time 1 :value [[:append 1 1]]}"
-                .into(),
-            "",
-            0,
-            "ignored fields: shard",
-        ),
+                .into(), "", 0),
     ];
-    for (name, text, flags, code, expected) in cases {
+    for (name, text, flags, code) in cases {
         let (exit_code, message) = check(&text, flags);
-        assert!(exit_code == code && message.contains(expected), "{name}: {exit_code}, {message}");
+        assert_eq!(exit_code, code, "{name}: {message}");
+        pin_case(name, &message);
     }
 }
 
 #[test]
 fn each_level_forbids_what_elle_forbids() {
-    for (file, level, code, expected) in [
-        ("no-process", "serializable", 0, "strongest strict serializable"),
-        ("independent", "strict-serializable", 0, "on 2 keys"),
-        ("session-cycle", "serializable", 0, "does not consider real time or sessions"),
-        ("session-cycle", "strong-session-serializable", 1, "G1c-process"),
-        ("session-cycle", "strong-session-snapshot-isolation", 1, "T2 ─process→ T3"),
-        ("session-cycle", "strong-snapshot-isolation", 1, "strongest serializable"),
-        ("session-cycle", "strict-serializable", 1, "G1c-process"),
-        ("every-read-empty", "serializable", 0, "strongest serializable"),
-        ("every-read-empty", "strong-session-serializable", 1, "G-single-process"),
-        ("every-read-empty", "strict-serializable", 1, "G-single"),
-        ("interleaved-writes", "read-uncommitted", 0, "G0 can be found only in lists"),
-        ("interleaved-writes", "read-committed", 1, "G1b"),
-        ("buffered-writes", "read-committed", 0, "holds"),
-        ("buffered-writes", "repeatable-read", 0, "holds"),
-        ("buffered-writes", "read-atomic", 1, "internal"),
-        ("own-write-rc", "read-committed", 0, "holds"),
-        ("own-write-rc", "snapshot-isolation", 1, "internal"),
+    for (file, level, code) in [
+        ("no-process", "serializable", 0),
+        ("independent", "strict-serializable", 0),
+        ("session-cycle", "serializable", 0),
+        ("session-cycle", "strong-session-serializable", 1),
+        ("session-cycle", "strong-session-snapshot-isolation", 1),
+        ("session-cycle", "strong-snapshot-isolation", 1),
+        ("session-cycle", "strict-serializable", 1),
+        ("every-read-empty", "serializable", 0),
+        ("every-read-empty", "strong-session-serializable", 1),
+        ("every-read-empty", "strict-serializable", 1),
+        ("interleaved-writes", "read-uncommitted", 0),
+        ("interleaved-writes", "read-committed", 1),
+        ("buffered-writes", "read-committed", 0),
+        ("buffered-writes", "repeatable-read", 0),
+        ("buffered-writes", "read-atomic", 1),
+        ("own-write-rc", "read-committed", 0),
+        ("own-write-rc", "snapshot-isolation", 1),
     ] {
         let args = format!("check-isolation DIR/transactions/{file}.edn --as {level}");
         let (exit_code, out, err) = run(histories(), &args);
-        let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(exit_code == code && line.contains(expected), "{args}: {exit_code}, {out}{err}");
+        assert_eq!(exit_code, code, "{args}: {out}{err}");
+        pin_case(&args, &out);
         let (_, out, _) = run(histories(), &format!("{args} --json"));
         let report: serde_json::Value = serde_json::from_str(&out).expect("JSON");
         assert_eq!(
@@ -136,12 +119,10 @@ fn each_level_forbids_what_elle_forbids() {
 #[test]
 fn a_check_that_was_not_done_is_inconclusive() {
     let completions = "0 :ok :txn [[:w :x 1]]\n1 :ok :txn [[:r :x nil]]";
-    for (flags, expected) in [
-        ("--as strict-serializable", "the invoke is missing in 2 of 2 transactions"),
-        ("--memory 1K", "out of memory (--memory 1K), while reading"),
-    ] {
+    for flags in ["--as strict-serializable", "--memory 1K"] {
         let (code, message) = check(completions, flags);
-        assert!(code == 3 && message.contains(expected), "{flags}: {message}");
+        assert_eq!(code, 3, "{message}");
+        pin(&message);
     }
 }
 
@@ -183,36 +164,30 @@ fn json_numbers_keep_full_precision() {
 fn invalid_transactions_are_rejected_with_a_location_and_advice() {
     let invoked = |end: &str| format!("0 :invoke :txn [[:w :x 1] [:r :y nil]]\n{end}");
     let completed = |value: &str| format!("0 :ok :txn {value}");
-    let cases: Vec<(String, &str, &[&str])> = vec![
-        (String::new(), "", &["there is no transaction in it"]),
-        (":nemesis :info :kill".into(), "", &["only 1 events of the nemesis"]),
-        ("{:process 0}".into(), "", &["no `type`", "\"append\""]),
-        ("0 :invoke :write 1".into(), "", &["line 1", "found 1", "`linearize`"]),
-        ("0 :invoke :cas [1 2]".into(), "", &["found 1", "`linearize`"]),
-        ("{:process 0 :type :ok :f :read :key 1}".into(), "", &["`key`", "`linearize`"]),
-        (completed("[[:cas :x [1 2]]]"), "", &["[append key value]; found [cas x [1 2]]"]),
-        (completed("[[:r :x]]"), "", &["found [r x]"]),
-        (completed("[[:w :x [1]]]"), "", &["a list that is written"]),
-        (completed("[[:w :x nil]]"), "", &["nil is written to key x", "a unique value"]),
-        (
-            completed("[[:w :x 0]]"),
-            "--initial 0",
-            &["0 is written to key x, but is its initial value"],
-        ),
-        (completed("[[:w :x 1]]"), "--initial [", &["--initial:"]),
-        (completed("[[:w :x 1] [:append :x 2]]"), "", &["a list to T1, and a register to T1"]),
-        (invoked("1 :ok :txn [[:w :x 1]]"), "", &["writes 1 to key x", "a unique value"]),
-        (invoked("0 :invoke :txn []"), "", &["line 2", "that of line 1 has not ended"]),
-        ("{:process 0 :type :ok :f :txn :ops [[:r 1 1]]}".into(), "", &["no `value` says"]),
-        (invoked("0 :ok :txn"), "", &["line 2", "other operations", "line 1"]),
-        (completed("[[:r :x nil]]"), "--as linearizable", &["snapshot-isolation"]),
+    let cases: Vec<(String, &str)> = vec![
+        (String::new(), ""),
+        (":nemesis :info :kill".into(), ""),
+        ("{:process 0}".into(), ""),
+        ("0 :invoke :write 1".into(), ""),
+        ("0 :invoke :cas [1 2]".into(), ""),
+        ("{:process 0 :type :ok :f :read :key 1}".into(), ""),
+        (completed("[[:cas :x [1 2]]]"), ""),
+        (completed("[[:r :x]]"), ""),
+        (completed("[[:w :x [1]]]"), ""),
+        (completed("[[:w :x nil]]"), ""),
+        (completed("[[:w :x 0]]"), "--initial 0"),
+        (completed("[[:w :x 1]]"), "--initial ["),
+        (completed("[[:w :x 1] [:append :x 2]]"), ""),
+        (invoked("1 :ok :txn [[:w :x 1]]"), ""),
+        (invoked("0 :invoke :txn []"), ""),
+        ("{:process 0 :type :ok :f :txn :ops [[:r 1 1]]}".into(), ""),
+        (invoked("0 :ok :txn"), ""),
+        (completed("[[:r :x nil]]"), "--as linearizable"),
     ];
-    for (text, flags, expected) in cases {
+    for (text, flags) in cases {
         let (code, message) = check(&text, flags);
-        assert!(
-            code == 2 && expected.iter().all(|it| message.contains(it)),
-            "{text}: {code}, {message}"
-        );
+        assert_eq!(code, 2, "{text}: {message}");
+        pin_case(&text, &message);
     }
 }
 
@@ -224,7 +199,8 @@ fn a_gzipped_history_is_found_in_a_test_directory() {
     let file = dir.path().join("history.edn.gz");
     std::fs::write(file, gzipped.finish().expect("packed")).expect("written");
     let (code, out, _) = run(dir.path(), "check-isolation DIR");
-    assert!(code == 1 && out.starts_with("✗ DIR/history.edn.gz, serializable"), "{out}");
+    assert_eq!(code, 1, "{out}");
+    pin(&out);
 }
 
 #[test]

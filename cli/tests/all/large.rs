@@ -5,6 +5,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
+use super::golden::pin;
 use super::splitbrain;
 
 const SEARCH: &str = "explore raft --scenario deep --keep-obsolete --no-save";
@@ -35,7 +36,8 @@ fn a_search_that_is_killed_ten_times_has_the_same_totals() {
     let dir = tempfile::tempdir().expect("a folder");
     let (path, search) = (dir.path().display(), format!("{SEARCH} --no-symmetry"));
     let (code, _, stderr) = splitbrain(&format!("{search} --resume {path}"));
-    assert!(code == 2 && stderr.contains("has no checkpoint"), "{stderr}");
+    assert_eq!(code, 2, "{stderr}");
+    pin(&stderr);
     for kill in 1..=10 {
         let flags =
             format!("--checkpoint {path} --checkpoint-every 1ms --threads {}", 1 + kill % 2);

@@ -10,7 +10,7 @@ use flate2::write::GzEncoder;
 use splitbrain::catalog::Catalog;
 use splitbrain_cli::inside::Stopwatch;
 
-use super::golden::golden;
+use super::golden::{golden, pin, pin_case};
 use super::{CommandOutput, run_cli_in};
 
 /// Runs a command with an empty catalog.
@@ -46,46 +46,31 @@ fn reports_of_histories_match_their_goldens() {
 
 #[test]
 fn verdict_is_independent_of_history_format() {
-    for (arguments, code, expected) in [
-        (
-            "drain-loses.edn",
-            1,
-            "end of drain → nil (lines 5 and 6) cannot be linearized: 2 would be valid",
-        ),
-        (
-            "drain-backwards.edn",
-            1,
-            "dequeue → 2 (lines 5 and 6) cannot be linearized: 1 would be valid",
-        ),
-        ("empty-error.jsonl", 1, "2 would be valid"),
-        ("refused-compare-and-set.jsonl", 1, "cas 1 to 2 → refused"),
-        ("refused-compare-and-set.jsonl --ok-false failed", 1, "read → 2"),
-        ("refused-cas.jsonl", 1, "it holds; if that is what it is: --ok-false failed"),
-        ("refused-cas.jsonl --ok-false failed", 0, "1 checked; 1 answer ignored: field `ok`"),
-        ("only-nil-reads.edn --nil-is-unknown", 4, "0 checked; 1 answer ignored"),
-        ("cas-timed-out.jsonl", 0, "1 checked; 1 answer ignored: field `error` is set"),
-        ("touching.jsonl", 0, "2 checked, none ignored"),
-        ("edn-floats.edn", 0, "holds"),
-        ("edn-inst.edn", 0, "holds"),
-        (
-            "edn-char.edn",
-            1,
-            r#"read → \a (lines 3 and 4) cannot be linearized: "a" would be valid"#,
-        ),
-        ("no-client-ids.jsonl", 0, "1 checked"),
-        ("etcd.jsonl", 3, "it is violated; if that is what it is: --ok-false unused"),
-        ("etcd.jsonl --ok-false unused", 1, "read → 1"),
-        ("failed-cas.edn", 0, "--fail-is-refusal"),
-        ("failed-cas.edn --fail-is-refusal", 1, "swapped would be valid"),
-        ("touching.jsonl --memory 1K", 3, "out of memory (--memory 1K), while reading the history"),
+    for (arguments, code) in [
+        ("drain-loses.edn", 1),
+        ("drain-backwards.edn", 1),
+        ("empty-error.jsonl", 1),
+        ("refused-compare-and-set.jsonl", 1),
+        ("refused-compare-and-set.jsonl --ok-false failed", 1),
+        ("refused-cas.jsonl", 1),
+        ("refused-cas.jsonl --ok-false failed", 0),
+        ("only-nil-reads.edn --nil-is-unknown", 4),
+        ("cas-timed-out.jsonl", 0),
+        ("touching.jsonl", 0),
+        ("edn-floats.edn", 0),
+        ("edn-inst.edn", 0),
+        ("edn-char.edn", 1),
+        ("no-client-ids.jsonl", 0),
+        ("etcd.jsonl", 3),
+        ("etcd.jsonl --ok-false unused", 1),
+        ("failed-cas.edn", 0),
+        ("failed-cas.edn --fail-is-refusal", 1),
+        ("touching.jsonl --memory 1K", 3),
     ] {
         let args = format!("linearize DIR/operations/{arguments}");
         let (exit_code, out, err) = run(histories(), &args);
-        let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(
-            exit_code == code && line.contains(expected),
-            "{arguments}: {exit_code}, {out}{err}"
-        );
+        assert_eq!(exit_code, code, "{arguments}: {out}{err}");
+        pin_case(arguments, &out);
         let (exit_code, out, _) = run(histories(), &format!("{args} --json"));
         let report: serde_json::Value = serde_json::from_str(&out).expect("JSON");
         assert!(exit_code == code && report["exit_code"] == code, "{arguments}: {out}");
@@ -93,7 +78,6 @@ fn verdict_is_independent_of_history_format() {
 }
 
 /// The errors for a truncated last event, in JSON and in EDN.
-const TRUNCATED: &str = "the value that begins here has no `}` at its end; is the file cut off?";
 
 const EVENTS: &str = "{:process 0, :type :invoke, :f :write, :value 1}\n\
                       {:process 0, :type :ok, :f :write, :value 1}";
@@ -104,42 +88,22 @@ fn invalid_histories_are_rejected_with_a_location_and_advice() {
     let ok = r#"{"process": 0, "type": "ok", "f": "write"}"#;
     let read = r#"{"process": 0, "type": "invoke", "f": "read"}"#;
     let join_lines = |one: &str, other: &str| format!("{one}\n{other}\n");
-    let cases: Vec<(&str, String, &str, &[&str])> = vec![
-        ("empty", String::new(), "", &["there is no operation in it", "one a line"]),
-        ("no history", "hello".into(), "", &["line 1, column 1", "expected a map, found hello"]),
-        ("a JSON array", "[[1]]".into(), "", &["line 1, column 2", "expected a map, found [1]"]),
-        (
-            "JSON cut off",
-            join_lines(invoke, "{\"process\": 0,"),
-            "",
-            &["line 2, column 1:", TRUNCATED],
-        ),
-        (
-            "in a text",
-            join_lines(invoke, "{\"process\": 0, \"f\": \"re"),
-            "",
-            &["line 2", TRUNCATED],
-        ),
-        ("EDN cut off", EVENTS[..EVENTS.len() - 1].into(), "", &["line 2, column 1:", TRUNCATED]),
-        ("in a value", EVENTS[..EVENTS.len() - 3].into(), "", &["line 2", "is the file cut off?"]),
-        ("broken JSON", join_lines(invoke, "{\"process\" 0}"), "", &["line 2, column 12", "`:`"]),
-        (
-            "broken EDN",
-            "{:process 0, :type".into(),
-            "",
-            &["line 1, column 19", "and the text ends"],
-        ),
-        ("trailing text", "[] {}".into(), "", &["line 1, column 4", "nothing after the vector"]),
-        ("no process", "{\"type\": \"ok\"}".into(), "", &["line 1", "no `process`", "write one"]),
-        ("no type", "{:process 0}".into(), "", &["line 1, column 1", "no `type`"]),
-        ("no f", "{:process 0 :type :ok}".into(), "", &["no `f`"]),
-        (
-            "a process that is a list",
-            invoke.replace("0", "[0]"),
-            "",
-            &["the process is [0]", "a number from 0 or a name"],
-        ),
-        ("an array cut off", format!("[{invoke},"), "", &["no `]` at its end"]),
+    let cases: Vec<(&str, String, &str)> = vec![
+        ("empty", String::new(), ""),
+        ("no history", "hello".into(), ""),
+        ("a JSON array", "[[1]]".into(), ""),
+        ("JSON cut off", join_lines(invoke, "{\"process\": 0,"), ""),
+        ("in a text", join_lines(invoke, "{\"process\": 0, \"f\": \"re"), ""),
+        ("EDN cut off", EVENTS[..EVENTS.len() - 1].into(), ""),
+        ("in a value", EVENTS[..EVENTS.len() - 3].into(), ""),
+        ("broken JSON", join_lines(invoke, "{\"process\" 0}"), ""),
+        ("broken EDN", "{:process 0, :type".into(), ""),
+        ("trailing text", "[] {}".into(), ""),
+        ("no process", "{\"type\": \"ok\"}".into(), ""),
+        ("no type", "{:process 0}".into(), ""),
+        ("no f", "{:process 0 :type :ok}".into(), ""),
+        ("a process that is a list", invoke.replace("0", "[0]"), ""),
+        ("an array cut off", format!("[{invoke},"), ""),
         (
             "logs put together",
             join_lines(
@@ -147,47 +111,29 @@ fn invalid_histories_are_rejected_with_a_location_and_advice() {
                 &ok.replace("\"ok\"", "\"ok\", \"time\": 10"),
             ),
             "",
-            &["line 2", "by its `time`", "line 1", "--sort"],
         ),
         (
             "numbers out of order",
             "{:process 0 :type :invoke :f :read :index 1}{:process 0 :type :ok :f :read :index 0}"
                 .into(),
             "--as register",
-            &["by its `index`"],
         ),
-        ("nothing to sort by", invoke.into(), "--sort", &["no `index` or no `time`"]),
-        ("transactions", invoke.replace("write", "txn"), "", &["`check-isolation`"]),
-        ("another type", invoke.replace("invoke", "start"), "", &["the type is \"start\"", "info"]),
-        ("a number as f", invoke.replace("\"write\"", "7"), "", &["the f is 7"]),
-        ("another f", invoke.replace("write", "fly"), "", &["`fly`", "enqueue, dequeue and drain"]),
-        ("mixed fs", join_lines(invoke, &ok.replace("write", "release")), "", &["line 2", "--as"]),
-        (
-            "only reads",
-            join_lines(read, &read.replace("0", "1")),
-            "",
-            &["cannot infer the object", "--as"],
-        ),
-        ("an end of nothing", ok.into(), "", &["line 1", "without invoking it"]),
-        (
-            "another end",
-            join_lines(invoke, &ok.replace("write", "cas")),
-            "",
-            &["line 2", "in line 1"],
-        ),
-        (
-            "two at once",
-            join_lines(invoke, invoke),
-            "",
-            &["line 2", "write of line 1 has not ended"],
-        ),
-        ("a write without a value", invoke.replace("value", "val"), "", &["needs a value"]),
-        ("a cas of one", invoke.replace("write", "cas"), "", &["[expected new], found 1"]),
+        ("nothing to sort by", invoke.into(), "--sort"),
+        ("transactions", invoke.replace("write", "txn"), ""),
+        ("another type", invoke.replace("invoke", "start"), ""),
+        ("a number as f", invoke.replace("\"write\"", "7"), ""),
+        ("another f", invoke.replace("write", "fly"), ""),
+        ("mixed fs", join_lines(invoke, &ok.replace("write", "release")), ""),
+        ("only reads", join_lines(read, &read.replace("0", "1")), ""),
+        ("an end of nothing", ok.into(), ""),
+        ("another end", join_lines(invoke, &ok.replace("write", "cas")), ""),
+        ("two at once", join_lines(invoke, invoke), ""),
+        ("a write without a value", invoke.replace("value", "val"), ""),
+        ("a cas of one", invoke.replace("write", "cas"), ""),
         (
             "another value than was written",
             join_lines(invoke, &ok.replace("\"write\"", "\"write\", \"value\": 2")),
             "",
-            &["line 2", "the write of 1 is ok with 2"],
         ),
         (
             "a cas that was refused and is ok",
@@ -196,27 +142,19 @@ fn invalid_histories_are_rejected_with_a_location_and_advice() {
                 &ok.replace("\"write\"", "\"cas\", \"value\": false"),
             ),
             "",
-            &["line 2", "if it was refused, write fail"],
         ),
         (
             "a read of nothing known",
             join_lines(read, &ok.replace("write", "read")),
             "--as register",
-            &["line 2", "nil if there was nothing"],
         ),
-        ("a write to a queue", invoke.into(), "--as queue", &["line 1", "enqueue, dequeue"]),
-        ("no keys", invoke.into(), "--as key-value", &["expected a key", "--as register"]),
-        (
-            "keys of one register",
-            invoke.replace("1}", "1, \"key\": 2}"),
-            "--as register",
-            &["expected one register", "--as key-value"],
-        ),
+        ("a write to a queue", invoke.into(), "--as queue"),
+        ("no keys", invoke.into(), "--as key-value"),
+        ("keys of one register", invoke.replace("1}", "1, \"key\": 2}"), "--as register"),
         (
             "a key here and none there",
             join_lines(&invoke.replace("1}", "1, \"key\": 2}"), &invoke.replace("0", "1")),
             "",
-            &["line 2", "that of line 1 has one"],
         ),
         (
             "another key at the end",
@@ -224,7 +162,6 @@ fn invalid_histories_are_rejected_with_a_location_and_advice() {
              {:process 0 :type :ok :f :read :value [2 7]}"
                 .into(),
             "--as key-value",
-            &["line 2", "begins with key 1 and ends with key 2"],
         ),
         (
             "no key at the end",
@@ -232,7 +169,6 @@ fn invalid_histories_are_rejected_with_a_location_and_advice() {
              {:process 0 :type :ok :f :read :value 7}"
                 .into(),
             "--as key-value",
-            &["line 2", "expected [key value]", "found 7"],
         ),
         (
             "a fencing token",
@@ -241,75 +177,44 @@ fn invalid_histories_are_rejected_with_a_location_and_advice() {
                 &ok.replace("\"write\"", "\"acquire\", \"value\": 33"),
             ),
             "",
-            &["line 2", "ok with 33", "leave them out"],
         ),
-        (
-            "an addition of text",
-            invoke.replace("write", "add").replace("1}", "\"x\"}"),
-            "",
-            &["found \"x\""],
-        ),
+        ("an addition of text", invoke.replace("write", "add").replace("1}", "\"x\"}"), ""),
         (
             "a count of text",
             join_lines(read, &ok.replace("\"write\"", "\"read\", \"value\": \"x\"")),
             "--as counter",
-            &["line 2", "a whole number as its value, found \"x\""],
         ),
         (
             "a dequeue of nothing known",
             join_lines(&read.replace("read", "dequeue"), &ok.replace("write", "dequeue")),
             "",
-            &["line 2", "nil if it was empty"],
         ),
-        (
-            "a transaction of two operations",
-            "0 :invoke :txn [[:append 1 5] [:r 2 nil]]".into(),
-            "",
-            &["a transaction of 2 operations", "`check-isolation`"],
-        ),
-        (
-            "a bank without balances",
-            "0 :invoke :transfer {:from 0, :to 1, :amount 5}".into(),
-            "",
-            &["--initial '{0 10, 1 10}'"],
-        ),
-        (
-            "a drain of one",
-            "0 :invoke :drain nil\n0 :ok :drain 5".into(),
-            "",
-            &["dequeued values; found 5"],
-        ),
+        ("a transaction of two operations", "0 :invoke :txn [[:append 1 5] [:r 2 nil]]".into(), ""),
+        ("a bank without balances", "0 :invoke :transfer {:from 0, :to 1, :amount 5}".into(), ""),
+        ("a drain of one", "0 :invoke :drain nil\n0 :ok :drain 5".into(), ""),
         (
             "a number after a string",
             "0 :invoke :append \"a\"\n0 :ok :append \"a\"\n0 :invoke :append 5".into(),
             "",
-            &["line 3", "values must be strings, found 5"],
         ),
-        (
-            "a write without a version",
-            "0 :invoke :write 5".into(),
-            "--as versioned-register",
-            &["[nil value]; found 5"],
-        ),
-        ("an initial lock", read.replace("read", "acquire"), "--initial 1", &["begins free"]),
-        ("an initial text", invoke.replace("write", "add"), "--initial x", &["an integer"]),
-        ("no initial value", invoke.into(), "--initial ]", &["--initial: line 1, column 1"]),
+        ("a write without a version", "0 :invoke :write 5".into(), "--as versioned-register"),
+        ("an initial lock", read.replace("read", "acquire"), "--initial 1"),
+        ("an initial text", invoke.replace("write", "add"), "--initial x"),
+        ("no initial value", invoke.into(), "--initial ]"),
     ];
     let dir = tempfile::tempdir().expect("a folder");
-    for (case, text, flags, expected) in cases {
+    for (case, text, flags) in cases {
         std::fs::write(dir.path().join("history"), text).expect("a file");
         let (code, out, err) = run(dir.path(), &format!("linearize DIR/history {flags}"));
         assert_eq!((code, out.as_str()), (2, ""), "{case}: {err}");
         let prefix = if flags.contains("--initial ]") { "error: " } else { "error: DIR/history: " };
         assert!(err.starts_with(prefix), "{case}: {err}");
         assert_eq!(err.lines().count(), 1, "{case}: {err}");
-        for word in expected {
-            assert!(err.contains(word), "{case}: no `{word}` in {err}");
-        }
+        pin_case(&case, &err);
     }
     let (code, _, err) = run(dir.path(), "linearize DIR/none.edn");
     assert_eq!(code, 2);
-    assert!(err.contains("cannot read DIR/none.edn"), "{err}");
+    pin(&err);
 }
 
 /// Valid and invalid results for each kind of object, in sequential histories.
@@ -330,69 +235,33 @@ fn each_object_is_checked_against_its_specification() {
     let queue = [echo_op("enqueue", "1"), echo_op("enqueue", "2")].concat();
     let bank = echo_op("transfer", "{:from 0, :to 1, :amount 5}");
     let single = echo_op("txn", "[[:w 1 5]]");
-    for (case, history, last, flags, code, expected) in [
-        ("texts", &texts, query_op("read", r#""ab""#), "", 0, "as a register"),
-        ("a text twice", &texts, query_op("read", r#""abb""#), "", 1, r#""ab" would be valid"#),
-        ("lists", &lists, query_op("read", "[5 6]"), "", 0, "holds"),
-        ("a list that lacks one", &lists, query_op("read", "[5]"), "", 1, "[5 6] would be valid"),
-        ("a delete", &deleted, query_op("read", "nil"), "", 0, "holds"),
-        ("what was deleted", &deleted, query_op("read", "1"), "", 1, "nil would be valid"),
-        ("versions", &versions, op("read", "[nil nil]", "[2 8]"), "", 0, "with versions"),
-        (
-            "an old version",
-            &versions,
-            op("read", "[nil nil]", "[1 8]"),
-            "",
-            1,
-            "[2 8] would be valid",
-        ),
-        ("a key", &keyed, op("read", "[k [nil nil]]", "[k [1 7]]"), "", 0, "on 1 key"),
-        (
-            "a lock",
-            &acquired,
-            query_op("release", "nil"),
-            "",
-            0,
-            "is violated; if that is what it is: --as mutex",
-        ),
-        (
-            "a mutex",
-            &acquired,
-            query_op("release", "nil"),
-            "--as mutex",
-            1,
-            "refused would be valid",
-        ),
-        ("no order", &queue, query_op("dequeue", "2"), "", 1, "--as unordered-queue"),
-        ("none asked for", &queue, query_op("dequeue", "2"), "--as unordered-queue", 0, "holds"),
-        (
-            "nothing",
-            &queue,
-            query_op("dequeue", "3"),
-            "--as unordered-queue",
-            1,
-            "another one would be valid",
-        ),
-        ("a drain", &queue, query_op("drain", "[1 2]"), "", 0, "4 operations"),
-        ("a drain of more", &queue, query_op("drain", "[1 2 3]"), "", 1, "dequeue → 3"),
-        ("a bank", &bank, query_op("read", "{0 5, 1 5}"), "--initial {0,10,1,0}", 0, "as a bank"),
-        (
-            "lost money",
-            &bank,
-            query_op("read", "{0 5, 1 0}"),
-            "--initial {0,10,1,0}",
-            1,
-            "(total 5)",
-        ),
-        ("one operation", &single, op("txn", "[[:r 1 nil]]", "[[:r 1 5]]"), "", 0, "on 1 key"),
-        ("another", &single, op("txn", "[[:r 1 nil]]", "[[:r 1 6]]"), "", 1, "5 would be valid"),
+    for (case, history, last, flags, code) in [
+        ("texts", &texts, query_op("read", r#""ab""#), "", 0),
+        ("a text twice", &texts, query_op("read", r#""abb""#), "", 1),
+        ("lists", &lists, query_op("read", "[5 6]"), "", 0),
+        ("a list that lacks one", &lists, query_op("read", "[5]"), "", 1),
+        ("a delete", &deleted, query_op("read", "nil"), "", 0),
+        ("what was deleted", &deleted, query_op("read", "1"), "", 1),
+        ("versions", &versions, op("read", "[nil nil]", "[2 8]"), "", 0),
+        ("an old version", &versions, op("read", "[nil nil]", "[1 8]"), "", 1),
+        ("a key", &keyed, op("read", "[k [nil nil]]", "[k [1 7]]"), "", 0),
+        ("a lock", &acquired, query_op("release", "nil"), "", 0),
+        ("a mutex", &acquired, query_op("release", "nil"), "--as mutex", 1),
+        ("no order", &queue, query_op("dequeue", "2"), "", 1),
+        ("none asked for", &queue, query_op("dequeue", "2"), "--as unordered-queue", 0),
+        ("nothing", &queue, query_op("dequeue", "3"), "--as unordered-queue", 1),
+        ("a drain", &queue, query_op("drain", "[1 2]"), "", 0),
+        ("a drain of more", &queue, query_op("drain", "[1 2 3]"), "", 1),
+        ("a bank", &bank, query_op("read", "{0 5, 1 5}"), "--initial {0,10,1,0}", 0),
+        ("lost money", &bank, query_op("read", "{0 5, 1 0}"), "--initial {0,10,1,0}", 1),
+        ("one operation", &single, op("txn", "[[:r 1 nil]]", "[[:r 1 5]]"), "", 0),
+        ("another", &single, op("txn", "[[:r 1 nil]]", "[[:r 1 6]]"), "", 1),
     ] {
         let dir = tempfile::tempdir().expect("a folder");
         std::fs::write(dir.path().join("history"), format!("{history}{last}")).expect("a file");
         let (result, out, err) = run(dir.path(), &format!("linearize DIR/history {flags}"));
         assert_eq!(result, code, "{case}: {out}{err}");
-        let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(line.contains(expected), "{case}: no `{expected}` in {out}");
+        pin_case(&case, &out);
     }
 }
 
@@ -401,7 +270,7 @@ fn a_jepsen_directory_is_read_even_if_gzipped() {
     let dir = tempfile::tempdir().expect("a folder");
     let (code, _, err) = run(dir.path(), "linearize DIR");
     assert_eq!(code, 2);
-    assert!(err.contains("DIR is a folder without history.edn and history.txt"), "{err}");
+    pin(&err);
     let log = "0 :invoke :read nil\n0 :ok :read nil\n0 :invoke :write 1\n0 :ok :write 1\n";
     let mut gzipped = GzEncoder::new(Vec::new(), Compression::fast());
     gzipped.write_all(log.as_bytes()).expect("memory");
@@ -415,12 +284,12 @@ fn a_jepsen_directory_is_read_even_if_gzipped() {
         std::fs::write(dir.path().join(name), bytes).expect("a file");
         let (code, out, err) = run(dir.path(), "linearize DIR --as register");
         assert_eq!((code, err.as_str()), (0, ""), "{name}: {out}");
-        assert!(out.starts_with(&format!("✓ DIR/{name}, as a register")), "{out}");
+        pin(&out);
     }
     std::fs::write(dir.path().join("half.gz"), &gzipped[..gzipped.len() / 2]).expect("a file");
     let (code, _, err) = run(dir.path(), "linearize DIR/half.gz");
     assert_eq!(code, 2);
-    assert!(err.contains("an incomplete gzip file") && err.contains("copy it again"), "{err}");
+    pin(&err);
 }
 
 #[test]
@@ -466,61 +335,48 @@ fn common_history_formats_are_read() {
         .replace("\"value\": 1, \"time\": 40", "\"value\": null, \"time\": 40");
     let named_clients = lines.replace("\"process\": ", "\"client\": \"a\", \"n\": ");
     let skewed = format!("{lines}\n{}", events[2].replace("30", "9000")).replace("20}", "31}");
-    let cases: Vec<(&str, Vec<u8>, &str, u8, &str)> = vec![
-        ("a line each", lines.clone().into(), "", 0, "2 operations of 2 processes"),
-        ("an array", format!("[{}]", events.join(",\n")).into(), "", 0, "2 operations"),
-        ("over several lines", lines.replace(", ", ",\n  ").into(), "", 0, "2 operations"),
-        ("with a mark", format!("\u{feff}{lines}").into(), "", 0, "2 operations"),
-        ("UTF-16", utf_16(&lines), "", 0, "2 operations"),
-        ("history.txt", jepsen_log.into(), "", 0, "1 other event skipped"),
+    let cases: Vec<(&str, Vec<u8>, &str, u8)> = vec![
+        ("a line each", lines.clone().into(), "", 0),
+        ("an array", format!("[{}]", events.join(",\n")).into(), "", 0),
+        ("over several lines", lines.replace(", ", ",\n  ").into(), "", 0),
+        ("with a mark", format!("\u{feff}{lines}").into(), "", 0),
+        ("UTF-16", utf_16(&lines), "", 0),
+        ("history.txt", jepsen_log.into(), "", 0),
         (
             "a console",
             jepsen_log.replace("0\t:", "INFO  jepsen.util - 0\t:").replace('\t', " ").into(),
             "",
             0,
-            "2 operations",
         ),
-        ("clients by name", named_clients.into(), "", 0, "of 1 process"),
-        ("whole operations", single_records.into(), "", 0, "on 1 key"),
-        ("a cas that is done", with_cas(r#""status": "ok""#), "", 0, "holds"),
-        ("a cas that was refused", with_cas(r#""output": {"ok": false}"#), "", 1, "read → 2"),
-        ("one that failed", with_cas(r#""status": "failed""#), "", 1, "read → 2"),
-        ("one of unknown outcome", with_cas(r#""output": {"unknown": true}"#), "", 0, "1 of unk"),
-        ("an error", after("write", "2", r#""error": "lost""#).into(), "", 0, "1 of unknown"),
-        ("another status", with_cas(r#""status": "blue""#), "", 2, ""),
-        ("dates that go back", dated.into(), "", 2, ""),
-        ("times that touch", touching.into(), "--sort", 0, "holds"),
-        (
-            "a field of one's own",
-            lines.replace("10}", "10, \"room\": 3}").into(),
-            "",
-            0,
-            "ignored fields: room",
-        ),
-        ("to be sorted", unsorted.into(), "--sort", 0, "2 operations"),
-        ("sets", edn("#{1 2}", "#{2 1}").into(), "", 0, "2 operations"),
-        ("maps", edn("{:a 1 :b 2}", "{:b 2 :a 1}").into(), "", 0, "2 operations"),
-        ("lists", edn("[1 2]", "[2 1]").into(), "", 1, "violated"),
-        ("text for a number", edn("1", "\"1\"").into(), "", 1, "the same way"),
-        ("nil for anything", edn("1", "nil").into(), "", 1, "--nil-is-unknown"),
-        (
-            "nil, which is unknown",
-            edn("1", "nil").into(),
-            "--nil-is-unknown",
-            4,
-            "1 answer ignored",
-        ),
-        ("only writes", events[..2].join("\n").into(), "", 4, "nothing was read"),
-        ("a set", edn("1", "#{1}").replace("write", "add").into(), "", 0, "as a set"),
-        ("a set that lacks one", edn("1", "#{}").replace("write", "add").into(), "", 1, "#{1}"),
-        ("clocks that differ", skewed.into(), "", 0, "times go back by up to 1 (line 3)"),
+        ("clients by name", named_clients.into(), "", 0),
+        ("whole operations", single_records.into(), "", 0),
+        ("a cas that is done", with_cas(r#""status": "ok""#), "", 0),
+        ("a cas that was refused", with_cas(r#""output": {"ok": false}"#), "", 1),
+        ("one that failed", with_cas(r#""status": "failed""#), "", 1),
+        ("one of unknown outcome", with_cas(r#""output": {"unknown": true}"#), "", 0),
+        ("an error", after("write", "2", r#""error": "lost""#).into(), "", 0),
+        ("another status", with_cas(r#""status": "blue""#), "", 2),
+        ("dates that go back", dated.into(), "", 2),
+        ("times that touch", touching.into(), "--sort", 0),
+        ("a field of one's own", lines.replace("10}", "10, \"room\": 3}").into(), "", 0),
+        ("to be sorted", unsorted.into(), "--sort", 0),
+        ("sets", edn("#{1 2}", "#{2 1}").into(), "", 0),
+        ("maps", edn("{:a 1 :b 2}", "{:b 2 :a 1}").into(), "", 0),
+        ("lists", edn("[1 2]", "[2 1]").into(), "", 1),
+        ("text for a number", edn("1", "\"1\"").into(), "", 1),
+        ("nil for anything", edn("1", "nil").into(), "", 1),
+        ("nil, which is unknown", edn("1", "nil").into(), "--nil-is-unknown", 4),
+        ("only writes", events[..2].join("\n").into(), "", 4),
+        ("a set", edn("1", "#{1}").replace("write", "add").into(), "", 0),
+        ("a set that lacks one", edn("1", "#{}").replace("write", "add").into(), "", 1),
+        ("clocks that differ", skewed.into(), "", 0),
     ];
     let dir = tempfile::tempdir().expect("a folder");
-    for (case, bytes, flags, code, expected) in cases {
+    for (case, bytes, flags, code) in cases {
         std::fs::write(dir.path().join("history"), bytes).expect("a file");
         let (exit_code, out, err) = run(dir.path(), &format!("linearize DIR/history {flags}"));
         assert_eq!(exit_code, code, "{case}: {out}{err}");
-        assert!(out.contains(expected), "{case}: no `{expected}` in {out}");
+        pin_case(&case, &(out + &err));
     }
 }
 
@@ -532,31 +388,23 @@ fn a_pass_notes_faults_during_which_nothing_succeeded() {
     let few = "1 :invoke :read nil\n1 :fail :read nil\n".repeat(10);
     let lost = &format!("{few}2 :invoke :write 2\n2 :info :write 2\n");
     let dir = tempfile::tempdir().expect("a folder");
-    for (case, history, code, note) in [
-        (
-            "all lost",
-            [write, fault, fault, lost, fault, read].concat(),
-            0,
-            "lines 4 and 27 no operation was ok (11 ended):",
-        ),
+    for (case, history, code) in [
+        ("all lost", [write, fault, fault, lost, fault, read].concat(), 0),
         (
             "twice",
             [write, fault, lost, fault, &lost.replace("2 :", "3 :"), fault, read].concat(),
             0,
-            "nor in 1 other such time",
         ),
-        ("one was ok", [write, fault, lost, read, fault].concat(), 0, ""),
-        ("a few lost", [write, fault, &few, fault, read].concat(), 0, ""),
-        ("nobody asked", [write, fault, fault, read].concat(), 0, ""),
-        ("no end of the faults", [write, read, fault, lost].concat(), 0, ""),
-        ("it is wrong", [write, fault, lost, fault, &read.replace('1', "7")].concat(), 1, ""),
+        ("one was ok", [write, fault, lost, read, fault].concat(), 0),
+        ("a few lost", [write, fault, &few, fault, read].concat(), 0),
+        ("nobody asked", [write, fault, fault, read].concat(), 0),
+        ("no end of the faults", [write, read, fault, lost].concat(), 0),
+        ("it is wrong", [write, fault, lost, fault, &read.replace('1', "7")].concat(), 1),
     ] {
         std::fs::write(dir.path().join("history"), history).expect("a file");
         let (exit_code, out, err) = run(dir.path(), "linearize DIR/history");
         assert_eq!(exit_code, code, "{case}: {out}{err}");
-        let line = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(line.contains("no operation was ok"), !note.is_empty(), "{case}: {out}");
-        assert!(line.contains(note), "{case}: no `{note}` in {out}");
+        pin_case(&case, &out);
     }
 }
 
@@ -584,26 +432,20 @@ fn a_violation_lists_the_undecided_keys() {
     let wrong = |key: usize| format!("0 :invoke :read [{key} nil]\n0 :ok :read [{key} 77]\n");
     let dir = tempfile::tempdir().expect("a folder");
     let write = |history| std::fs::write(dir.path().join("history"), history).expect("a file");
-    let one_line = |out: &str| out.split_whitespace().collect::<Vec<_>>().join(" ");
     // Without a limit, a violated key is found after one that is slow to check.
     write([hard(1), wrong(8)].concat());
     let (code, out, err) = run(dir.path(), "linearize DIR/history --as key-value");
     assert_eq!(code, 1, "{out}{err}");
-    assert!(one_line(&out).contains("besides 1 key was not decided"), "{out}");
-    for (history, violated, undecided, expected) in [
-        ([wrong(1), hard(8)].concat(), 0, 1, "besides 1 key was not decided"),
-        (
-            [wrong(1), wrong(2), hard(8), hard(9)].concat(),
-            1,
-            2,
-            "besides 1 other key is violated, too; 2 keys were not decided",
-        ),
+    pin(&out);
+    for (history, violated, undecided) in [
+        ([wrong(1), hard(8)].concat(), 0, 1),
+        ([wrong(1), wrong(2), hard(8), hard(9)].concat(), 1, 2),
     ] {
         write(history);
         let args = "linearize DIR/history --as key-value --states 5000";
         let (code, out, err) = run(dir.path(), args);
         assert_eq!(code, 1, "{out}{err}");
-        assert!(one_line(&out).contains(expected), "no `{expected}` in {out}");
+        pin(&out);
         let (_, out, _) = run(dir.path(), &format!("{args} --json"));
         let report: serde_json::Value = serde_json::from_str(&out).expect("JSON");
         assert_eq!(report["other_keys_violated"], violated);

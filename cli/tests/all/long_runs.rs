@@ -6,6 +6,8 @@ use splitbrain::conformance::{Log, LogReport, ProgressCallback};
 use splitbrain::play::{Play, PossibleStep};
 use splitbrain_models::catalog;
 
+use super::golden::pin;
+
 /// Returns the log of a Raft leader that commits `commands` commands, in four steps each.
 fn leader_log(commands: usize) -> String {
     let mut log = r#"{"node":"n0","life":"start"}
@@ -88,8 +90,7 @@ fn a_streamed_file_has_the_result_of_its_text_unless_it_changes() {
         assert_eq!(json!(streamed), json!(whole));
     }
     let mut overwrite = |_, _| std::fs::write(&path, &bad).err().map(|error| error.to_string());
-    let error = check(&Log::read([&path]).expect("a file"), &mut overwrite).expect_err("an error");
-    assert!(error.to_string().contains("changed during the check"), "{error}");
+    pin(&check(&Log::read([&path]).expect("a file"), &mut overwrite).expect_err("an error"));
 }
 
 #[test]

@@ -79,7 +79,7 @@ fn toy_in(dir: &Path, arguments: &str) -> CommandOutput {
 
 /// Removes the one line by which a resumed or merged campaign differs from an uninterrupted one.
 fn as_uninterrupted((code, out, err): CommandOutput) -> CommandOutput {
-    (code, out, err.replace("note: the saved runs are assumed to be of the same code\n", ""))
+    (code, out, err.replace(include_str!("../goldens/resumed-note.txt"), ""))
 }
 
 /// Runs the binary in the repository's root.

@@ -4,6 +4,7 @@ use splitbrain::Scenario;
 use splitbrain::catalog::{Catalog, Listed, ModelInfo, Parameter, ScenarioRequest};
 use splitbrain::catalog::{Engine, ScenarioInfo};
 
+use super::golden::pin;
 use super::scenarios::example::{Counter, scenario};
 use super::{run_cli, toy, toy_in};
 
@@ -92,6 +93,6 @@ fn a_parameter_keeps_its_name_and_the_flag_gets_a_prefix() {
     for line in
         ["follow clashing none --follow-names a", "check-log clashing none --check-log-names a"]
     {
-        assert!(run(line).2.contains("cannot read none"), "{line}");
+        pin(&run(line).2);
     }
 }

@@ -127,7 +127,8 @@ fn assert_html(page: &str, steps: usize) {
     let (_, run) = page.split_once("id=\"recording\">").expect("a recording");
     let run: Value = serde_json::from_str(run.split('<').next().expect("JSON")).expect("JSON");
     assert_eq!(run["menus"].as_array().map(Vec::len), Some(steps));
-    assert_ne!(run["steps"][steps - 1]["violated"], Value::Array(Vec::new()));
+    let violated = run["steps"][steps - 1]["broken"].as_array().expect("violated invariants");
+    assert!(!violated.is_empty());
 }
 
 /// Each line is one of the few statements that are used, and no text ends its line early.

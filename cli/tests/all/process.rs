@@ -4,6 +4,8 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
+use super::golden::pin;
+
 fn splitbrain(arguments: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
     command.args(arguments.split(' ')).env_remove("RUST_LOG");
@@ -36,7 +38,7 @@ fn bench_forwards_its_arguments_to_cargo() {
     let missing = bench("no/cargo");
     let reason = String::from_utf8_lossy(&missing.stderr);
     assert_eq!(missing.status.code(), Some(2), "{reason}");
-    assert!(reason.contains("install Rust from https://rustup.rs"), "{reason}");
+    pin(&reason);
     if cfg!(unix) {
         let out = bench("echo").stdout;
         let out = String::from_utf8_lossy(&out);

@@ -10,6 +10,8 @@ use splitbrain::catalog::{Catalog, Request, Scenarios};
 use super::run_cli_in;
 use example::scenario;
 
+use super::golden::pin;
+
 fn catalog() -> Catalog {
     let duplicates = scenario("duplicates").faults(Faults { duplicates: 1, ..Faults::NONE });
     Catalog::new().with(Scenarios::new("counter").check(scenario("reliable")).check(duplicates))
@@ -27,7 +29,7 @@ fn every_command_works_and_so_do_the_commands_that_it_prints() {
         assert!(run(line, 0).contains("reliable"), "{line}");
     }
     let out = run("check counter --save DIR", 1);
-    assert!(out.contains("4 checks: 2 violated, 2 passed") && !out.contains("meant for"), "{out}");
+    pin(&out);
     let commands = |label: &str| -> Vec<&str> {
         let rows = out.lines().filter_map(|line| line.strip_prefix(label));
         rows.filter_map(|row| row.trim().strip_prefix("counter ")).collect()
@@ -36,7 +38,7 @@ fn every_command_works_and_so_do_the_commands_that_it_prints() {
     assert_eq!((replays.len(), reruns.len()), (2, 1), "{out}");
     run(&format!("{} --no-save", reruns[0]), 1);
     for replay in replays {
-        assert!(run(replay, 1).contains("exactly as recorded"));
+        pin(&run(replay, 1));
         let file = replay.trim_start_matches("replay ");
         assert!(run(&format!("explain {file}"), 0).contains("counted 3 times"));
         assert!(run(&format!("explain {file} --format html"), 0).contains("id=\"recording\""));
@@ -55,7 +57,8 @@ fn a_file_saved_by_a_test_replays() {
     let path = dir.path().join("found.json");
     result.assert_violates("at-most-once").save(&path).expect("a file");
     let (code, out, err) = run_cli_in(dir.path(), "counter", &catalog(), "replay DIR/found.json");
-    assert!(code == 1 && out.contains("exactly as recorded"), "{out}{err}");
+    assert_eq!(code, 1, "{out}{err}");
+    pin(&out);
 }
 
 #[test]
@@ -64,9 +67,7 @@ fn each_scenario_is_checked_by_its_own_engine() {
     let catalog = Catalog::new().with(model.explore_deep(scenario("c")));
     let (code, out, _) = super::run_cli("counter", &catalog, "check counter --runs 5");
     assert_eq!(code, 0, "{out}");
-    for part in ["counter a, explored", "counter b, simulated", "2 checks", "1 large scenario"] {
-        assert!(out.contains(part), "{part}: {out}");
-    }
+    pin(&out);
 }
 
 #[test]

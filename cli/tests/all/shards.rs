@@ -9,6 +9,7 @@ use splitbrain::engine::NoObserver;
 use splitbrain::simulate::Campaign;
 use tempfile::tempdir;
 
+use super::golden::{pin, pin_case};
 use super::model::LockModel;
 use super::{CommandOutput, run_cli_in};
 
@@ -27,10 +28,10 @@ fn run_shards(dir: &Path, campaign: &str, shards: u16) -> String {
     })
 }
 
-fn assert_rejected(dir: &Path, arguments: &str, expected: &str) {
+fn assert_rejected(dir: &Path, arguments: &str) {
     let (code, out, err) = simulate(dir, arguments);
     assert_eq!((code, out.as_str()), (2, ""), "{arguments}: {err}");
-    assert!(err.contains(expected), "{arguments}: {err}");
+    pin_case(&arguments, &err);
 }
 
 #[test]
@@ -70,8 +71,8 @@ fn a_failure_that_ends_the_campaign_needs_no_later_shard() {
     run_shards(dir.path(), campaign, 2);
     let (code, out, err) = simulate(dir.path(), &format!("{campaign} --merge DIR/1"));
     assert_eq!((code, out), (1, simulate(dir.path(), campaign).1));
-    assert!(err.contains("later shards do not count"), "{err}");
-    assert_rejected(dir.path(), &format!("{campaign} --merge DIR/2"), "shard 1/2 is missing");
+    pin(&err);
+    assert_rejected(dir.path(), &format!("{campaign} --merge DIR/2"));
 }
 
 #[test]
@@ -80,7 +81,7 @@ fn an_unfinished_shard_cannot_be_merged_but_resumes() {
     let (dir, merge) = (dir.path(), "toy --runs 40 --merge DIR/1");
     let shard = "toy --runs 40 --shard 1/1 --campaign DIR/1";
     assert_eq!(simulate(dir, &format!("{shard} --memory 1")).0, 3);
-    assert_rejected(dir, merge, "shard 1/1 (DIR/1) has finished 32 of 40 runs");
+    assert_rejected(dir, merge);
     assert_eq!(simulate(dir, shard).0, 0);
     assert_eq!(super::as_uninterrupted(simulate(dir, merge)), simulate(dir, "toy --runs 40"));
 }
@@ -92,32 +93,32 @@ fn mismatched_shards_and_flags_are_rejected() {
     run_shards(dir, "toy --runs 6", 3);
     simulate(dir, "toy --runs 6 --shard 2/2 --campaign DIR/half");
     simulate(dir, "toy --runs 6 --campaign DIR/whole");
-    for (flags, expected) in [
-        ("--merge DIR/2", "shard 1/3 is missing, shard 3/3 is missing"),
-        ("--merge DIR/1 DIR/2 DIR/3 DIR/2", "are both shard 2/3"),
-        ("--merge DIR/1 DIR/half", "DIR/1 is shard 1/3, and DIR/half is shard 2/2"),
-        ("--merge DIR/whole", "not a shard"),
-        ("--merge DIR/none", "DIR/none"),
-        ("--merge DIR/1 --seed 2", "`seed` is 1"),
-        ("--merge DIR/1 --campaign DIR/new", "writes no campaign file"),
-        ("--merge DIR/1 --shard 1/3", "give one of them"),
-        ("--merge DIR/1 --print-plan", "makes no runs"),
-        ("--campaign DIR/1", "resume it with --shard 1/3"),
-        ("--shard 1/3 --campaign DIR/2", "a file of its own"),
-        ("--shard 1/3 --campaign DIR/whole", "not a shard"),
-        ("--shard 1/3 --campaign DIR/1 --report DIR/page", "give --report to --merge"),
-        ("--shard 1/3", "give --campaign"),
-        ("--shard 1/3 --guided", "after a corpus"),
-        ("--shard 1/7", "more shards than runs"),
-        ("--shard 0/3", "counts from 1"),
-        ("--shard 4/3", "counts from 1"),
-        ("--shard 3", "write K/N"),
+    for flags in [
+        "--merge DIR/2",
+        "--merge DIR/1 DIR/2 DIR/3 DIR/2",
+        "--merge DIR/1 DIR/half",
+        "--merge DIR/whole",
+        "--merge DIR/none",
+        "--merge DIR/1 --seed 2",
+        "--merge DIR/1 --campaign DIR/new",
+        "--merge DIR/1 --shard 1/3",
+        "--merge DIR/1 --print-plan",
+        "--campaign DIR/1",
+        "--shard 1/3 --campaign DIR/2",
+        "--shard 1/3 --campaign DIR/whole",
+        "--shard 1/3 --campaign DIR/1 --report DIR/page",
+        "--shard 1/3",
+        "--shard 1/3 --guided",
+        "--shard 1/7",
+        "--shard 0/3",
+        "--shard 4/3",
+        "--shard 3",
     ] {
-        assert_rejected(dir, &format!("toy --runs 6 {flags}"), expected);
+        assert_rejected(dir, &format!("toy --runs 6 {flags}"));
     }
-    assert_rejected(dir, "toy --runs 7 --merge DIR/1", "request the same");
-    assert_rejected(dir, "toy --for 1s --shard 1/3", "give --runs");
-    assert_rejected(dir, "toy --virtual-time 1h --merge DIR/1", "give --runs");
+    assert_rejected(dir, "toy --runs 7 --merge DIR/1");
+    assert_rejected(dir, "toy --for 1s --shard 1/3");
+    assert_rejected(dir, "toy --virtual-time 1h --merge DIR/1");
 
     let valid = fs::read_to_string(dir.join("2")).expect("a shard");
     let with_field = |field: &str, value: Value| {
@@ -125,16 +126,16 @@ fn mismatched_shards_and_flags_are_rejected() {
         *file.pointer_mut(field).expect("a field") = value;
         file.to_string()
     };
-    for (text, expected) in [
-        (with_field("/books/tally/steps", json!(1)), "damaged"),
-        (with_field("/part/digests", json!("00")), "damaged"),
-        (with_field("/part/shard", json!("3/3")), "damaged"),
-        (with_field("/part/shard", json!("0/0")), "counts from 1"),
-        (with_field("/campaign", json!(7)), "is not an object"),
-        (valid[..valid.len() / 2].to_string(), "DIR/2, line"),
+    for text in [
+        with_field("/books/tally/steps", json!(1)),
+        with_field("/part/digests", json!("00")),
+        with_field("/part/shard", json!("3/3")),
+        with_field("/part/shard", json!("0/0")),
+        with_field("/campaign", json!(7)),
+        valid[..valid.len() / 2].to_string(),
     ] {
         fs::write(dir.join("2"), text).expect("written");
-        assert_rejected(dir, "toy --runs 6 --merge DIR/1 DIR/2 DIR/3", expected);
+        assert_rejected(dir, "toy --runs 6 --merge DIR/1 DIR/2 DIR/3");
     }
 }
 
@@ -151,6 +152,6 @@ fn a_shard_whose_runs_differ_here_is_rejected() {
         merged.map_err(|error| error.to_string())
     };
     assert_eq!(append(1, &digests).as_ref(), Ok(&results));
-    assert!(append(2, &digests).is_err_and(|reason| reason.contains("different result")));
-    assert!(append(1, &[1, 2]).is_err_and(|reason| reason.contains("do not match")));
+    pin(&append(2, &digests).unwrap_err());
+    pin(&append(1, &[1, 2]).unwrap_err());
 }

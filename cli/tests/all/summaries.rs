@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::golden::golden;
+use super::golden::{golden, pin};
 use super::{splitbrain, toy};
 
 /// The short forms in the JSON report of `check raft`, and what its text says instead.
@@ -29,7 +29,6 @@ fn check_raft_takes_at_most_34_lines_and_has_every_bound_and_note() {
     // The program `check-raft` must print the same.
     golden("cli/tests/goldens/check-raft.txt", &summary);
     assert!(summary.lines().count() <= 34, "{summary}");
-    assert!(summary.contains("\n9 checks: 9 passed\n") && summary.contains("--deep"), "{summary}");
     let summary = unwrapped(&summary);
     let report: Value =
         serde_json::from_str(&splitbrain("check raft --runs 20 --json").1).expect("JSON");
@@ -45,10 +44,6 @@ fn check_raft_takes_at_most_34_lines_and_has_every_bound_and_note() {
             }
         }
     }
-    assert!(
-        summary.contains("in every scenario but `crash`: links may reorder, lose or duplicate"),
-        "{summary}"
-    );
 }
 
 #[test]
@@ -95,8 +90,7 @@ fn the_reason_of_a_simulated_failure_is_that_of_its_shrunk_trace() {
 #[test]
 fn a_simulation_warns_of_parameters_that_bound_only_exploration() {
     let (_, out, _) = splitbrain("simulate raft --runs 1 --crashes 2 --check-quorum 1 --nodes 5");
-    assert!(out.contains("--crashes 2 is a bound for exploration"), "{out}");
-    assert_eq!(out.matches("is a bound for exploration").count(), 1, "{out}");
+    pin(&out);
 }
 
 #[test]
@@ -104,5 +98,5 @@ fn a_pass_with_fingerprints_states_the_odds_of_a_missed_state() {
     let (code, out, err) =
         splitbrain("explore raft --nodes 7 --depth 5 --elections 1 --fingerprint 64");
     assert_ne!(code, 2, "{err}");
-    assert!(unwrapped(&out).contains("the odds that one was missed are at most 1 in"), "{out}");
+    pin(&out);
 }

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use super::golden::golden;
+use super::golden::{golden, pin, pin_case};
 use super::toy_in;
 
 /// The result of a command.
@@ -262,27 +262,21 @@ fn printed_plan_reproduces_its_run() {
     assert!(rerun.contains("--plan DIR/plan.toml"), "{rerun}");
     assert_eq!(run_toy(dir.path(), &format!("simulate {rerun} --no-save")).code, 1);
     // A plan that does not fit the scenario names its line.
-    for (fault, word) in [("isolate = \"n9\"", "no node n9"), ("crash = \"n1\"", "let n1 crash")] {
+    for fault in ["isolate = \"n9\"", "crash = \"n1\""] {
         let text = format!(
             "stormy = \"1s\"\n[[faults]]\nat = \"0s\"\nlasts = \"1s\"\nfault = {{ {fault} }}"
         );
         std::fs::write(&plan, text).expect("a file");
-        assert_rejected(
-            dir.path(),
-            "simulate toy --plan DIR/plan.toml",
-            &["DIR/plan.toml: line 2", word],
-        );
+        assert_rejected(dir.path(), "simulate toy --plan DIR/plan.toml");
     }
 }
 
 /// Asserts that a command line is refused in one paragraph that says these words.
-fn assert_rejected(dir: &Path, arguments: &str, expected: &[&str]) {
+fn assert_rejected(dir: &Path, arguments: &str) {
     let output = run_toy(dir, arguments);
     assert_eq!(output.code, 2, "{arguments}: {}{}", output.out, output.err);
     assert!(output.err.starts_with("error: "), "{arguments}: {}", output.err);
-    for word in expected {
-        assert!(output.err.contains(word), "{arguments}: no `{word}` in {}", output.err);
-    }
+    pin_case(&arguments, &output.err);
     assert_eq!(output.out, "", "{arguments}");
 }
 
@@ -312,39 +306,36 @@ fn a_stalled_run_is_rendered_in_every_format() {
 #[test]
 fn invalid_requests_are_rejected_in_one_line() {
     let dir = with_counterexamples();
-    let cases: &[(&str, &[&str])] = &[
-        ("show nothing", &["no model `nothing`", "toy"]),
-        ("check nothing", &["no model `nothing`"]),
-        ("check toy --bug none", &["no bug `none`", "always-grants, forgets-holder"]),
-        ("explore toy --scenario none", &["no scenario `none`", "small, large, storm"]),
-        ("simulate toy --scenario none", &["no scenario `none`"]),
-        ("show toy --scenario none", &["no scenario `none`"]),
-        ("explore toy --nodes 3", &["`--nodes`", "clients, crashes", "toy show toy"]),
-        ("explore toy --clients 9", &["out of range", "1 to 3"]),
-        ("check toy --clients 9", &["out of range", "1 to 3"]),
-        ("explore toy --clients 3 --crashes 2", &["more than a toy explores"]),
-        ("explore toy --only none", &["no invariant `none`", "one-inside"]),
-        ("simulate toy --only none", &["no invariant `none`", "one-inside"]),
-        (
-            "simulate toy --progress 1 --only enters-agin",
-            &["no invariant `enters-agin`", "`enters-again`"],
-        ),
-        ("explore toy --progress 1 --only enters-again", &["no invariant `enters-again`"]),
-        ("simulate toy --runs 2 --first-run 18446744073709551615", &["run numbers end at"]),
-        ("simulate toy --plan DIR/none.toml", &["cannot read", "DIR/none.toml"]),
-        ("simulate toy --plan DIR/GRANTS", &["DIR/", "line 1 of the plan", "--print-plan"]),
-        ("explore toy --web BUSY", &["cannot listen on 127.0.0.1:"]),
-        ("replay DIR/none.json", &["cannot read", "DIR/none.json"]),
-        ("shrink DIR/none.json", &["cannot read", "DIR/none.json"]),
-        ("explain DIR/none.json", &["cannot read", "DIR/none.json"]),
-        ("explain DIR/GRANTS --out DIR/GRANTS/one.txt", &["cannot write", "nothing was written"]),
-        ("shrink DIR/GRANTS --out DIR/GRANTS/one.json", &["cannot write", "nothing was written"]),
+    let cases: &[&str] = &[
+        "show nothing",
+        "check nothing",
+        "check toy --bug none",
+        "explore toy --scenario none",
+        "simulate toy --scenario none",
+        "show toy --scenario none",
+        "explore toy --nodes 3",
+        "explore toy --clients 9",
+        "check toy --clients 9",
+        "explore toy --clients 3 --crashes 2",
+        "explore toy --only none",
+        "simulate toy --only none",
+        "simulate toy --progress 1 --only enters-agin",
+        "explore toy --progress 1 --only enters-again",
+        "simulate toy --runs 2 --first-run 18446744073709551615",
+        "simulate toy --plan DIR/none.toml",
+        "simulate toy --plan DIR/GRANTS",
+        "explore toy --web BUSY",
+        "replay DIR/none.json",
+        "shrink DIR/none.json",
+        "explain DIR/none.json",
+        "explain DIR/GRANTS --out DIR/GRANTS/one.txt",
+        "shrink DIR/GRANTS --out DIR/GRANTS/one.json",
     ];
     let busy = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let busy_address = busy.local_addr().expect("an address").to_string();
-    for (arguments, expected) in cases {
+    for arguments in cases {
         let arguments = arguments.replace("GRANTS", GRANTS).replace("BUSY", &busy_address);
-        assert_rejected(dir.path(), &arguments, expected);
+        assert_rejected(dir.path(), &arguments);
         let output = run_toy(dir.path(), &arguments);
         assert_eq!(output.err.lines().count(), 1, "{arguments}: {}", output.err);
     }
@@ -353,39 +344,33 @@ fn invalid_requests_are_rejected_in_one_line() {
 #[test]
 fn invalid_flags_are_rejected() {
     let dir = tempfile::tempdir().expect("a folder");
-    for (arguments, expected) in [
-        ("check", "<MODEL>"),
-        ("check toy --all", "cannot be used with"),
-        ("explore toy --depth deep", "invalid value 'deep'"),
-        ("explore toy --time 1d", "500ms, 60s, 5m or 2h"),
-        ("explore toy --memory lots", "512M or 8G"),
-        ("explore toy --clients two", "invalid value 'two'"),
-        ("simulate toy --runs 0", "invalid value '0'"),
-        ("simulate toy --threads 0", "invalid value '0'"),
-        ("check toy --threads 0", "invalid value '0'"),
-        (
-            "check tory",
-            "the catalog has no model `tory`; perhaps you mean `toy`; choose one of: toy",
-        ),
-        ("simulate toy --preset tornado", "choose one of: calm, flaky, partitions"),
-        ("simulate toy --preset calm --plan plan.toml", "cannot be used with"),
-        ("explore toy --web nowhere", "invalid value 'nowhere'"),
-        ("explore toy --fingerprint 63", "fingerprints have 64 bits or 128, not 63"),
-        ("explore toy --fingerprint wide", "write 64 or 128"),
-        ("explore toy --fingerprint 64 --web 127.0.0.1:3000", "cannot be used with"),
-        (
-            "explore toy --fingerprint 64 --reference",
-            "use only one of --reference and --fingerprint",
-        ),
-        ("explore toy --coverage --reference", "cannot be used with"),
-        ("explore toy --coverage --web 127.0.0.1:3000", "cannot be used with"),
-        ("explain one.json --format png", "text, svg"),
-        ("bench --short --long", "cannot be used with"),
-        ("bench --repeat 0", "invalid value '0'"),
-        ("completions cmd", "bash"),
-        ("frobnicate", "unrecognized subcommand"),
+    for arguments in [
+        "check",
+        "check toy --all",
+        "explore toy --depth deep",
+        "explore toy --time 1d",
+        "explore toy --memory lots",
+        "explore toy --clients two",
+        "simulate toy --runs 0",
+        "simulate toy --threads 0",
+        "check toy --threads 0",
+        "check tory",
+        "simulate toy --preset tornado",
+        "simulate toy --preset calm --plan plan.toml",
+        "explore toy --web nowhere",
+        "explore toy --fingerprint 63",
+        "explore toy --fingerprint wide",
+        "explore toy --fingerprint 64 --web 127.0.0.1:3000",
+        "explore toy --fingerprint 64 --reference",
+        "explore toy --coverage --reference",
+        "explore toy --coverage --web 127.0.0.1:3000",
+        "explain one.json --format png",
+        "bench --short --long",
+        "bench --repeat 0",
+        "completions cmd",
+        "frobnicate",
     ] {
-        assert_rejected(dir.path(), arguments, &[expected]);
+        assert_rejected(dir.path(), arguments);
     }
 }
 
@@ -400,8 +385,8 @@ fn a_counterexample_that_cannot_be_saved_changes_no_verdict() {
         let arguments = arguments.replace("GRANTS", GRANTS);
         let output = run_toy(dir.path(), &arguments);
         assert_eq!(output.code, 1, "{arguments}");
-        assert!(output.out.contains("violated"), "{}", output.out);
-        assert!(output.err.contains("warning: cannot write DIR/"), "{}", output.err);
+        pin(&without_diagrams(&output.out));
+        pin(&output.err);
         let json_output = run_toy(dir.path(), &format!("{arguments} --json"));
         let value: serde_json::Value = serde_json::from_str(&json_output.out).expect("JSON");
         assert_eq!((json_output.code, &value["exit_code"]), (1, &1.into()), "{arguments}");
@@ -422,7 +407,7 @@ fn output_paths_are_checked_before_the_work() {
         "list --markdown DIR/GRANTS/models.md",
     ] {
         let arguments = arguments.replace("GRANTS", GRANTS);
-        assert_rejected(dir.path(), &arguments, &["cannot write", "nothing was written"]);
+        assert_rejected(dir.path(), &arguments);
     }
     let before = std::fs::read_dir(dir.path()).expect("a folder").count();
     assert_eq!(before, 2, "nothing is left behind");
@@ -462,26 +447,26 @@ fn invalid_files_are_rejected_with_a_location() {
         assert!(valid.contains(from), "{from} is in {valid}");
         valid.replacen(from, to, 1)
     };
-    let cases: Vec<(&str, String, &[&str])> = vec![
-        ("empty", String::new(), &["line 1", "column 0"]),
-        ("no JSON", "one, two".to_string(), &["line 1", "column 1"]),
-        ("truncated", valid[..valid.len() / 2].to_string(), &["line ", "is the file cut off?"]),
-        ("a wrong type", edited("\"nodes\": 3", "\"nodes\": \"three\""), &["line 8", "usize"]),
-        ("a field too many", edited("\"nodes\"", "\"colour\": 1, \"nodes\""), &["`colour`"]),
-        ("a missing field", edited("  \"nodes\": 3,\n", ""), &["missing field `nodes`"]),
-        ("another format", edited("splitbrain-counterexample", "trace"), &["`trace`"]),
-        ("another version", edited("\"version\": 1", "\"version\": 7"), &["version 7"]),
-        ("another model", edited("\"model\": \"toy\"", "\"model\": \"x\""), &["no model `x`"]),
-        ("another scenario", edited("\"small\"", "\"tiny\""), &["no scenario `tiny`"]),
-        ("another bug", edited("\"always-grants\"", "\"grants\""), &["no bug `grants`"]),
-        ("another parameter", edited("\"clients\"", "\"users\""), &["no parameter `users`"]),
-        ("a value too large", edited("\"clients\":2", "\"clients\":7"), &["out of range"]),
-        ("another invariant", edited("\"one-inside\"", "\"two\""), &["no invariant `two`"]),
-        ("no such node", edited("\"node\":\"n0\"", "\"node\":\"n7\""), &["no n7", "step "]),
-        ("no node at all", edited("\"node\":\"n0\"", "\"node\":\"x\""), &["`x` is not a node"]),
-        ("no nodes", edited("\"nodes\": 3", "\"nodes\": 0"), &["line 8", "not 0"]),
+    let cases: Vec<(&str, String)> = vec![
+        ("empty", String::new()),
+        ("no JSON", "one, two".to_string()),
+        ("truncated", valid[..valid.len() / 2].to_string()),
+        ("a wrong type", edited("\"nodes\": 3", "\"nodes\": \"three\"")),
+        ("a field too many", edited("\"nodes\"", "\"colour\": 1, \"nodes\"")),
+        ("a missing field", edited("  \"nodes\": 3,\n", "")),
+        ("another format", edited("splitbrain-counterexample", "trace")),
+        ("another version", edited("\"version\": 1", "\"version\": 7")),
+        ("another model", edited("\"model\": \"toy\"", "\"model\": \"x\"")),
+        ("another scenario", edited("\"small\"", "\"tiny\"")),
+        ("another bug", edited("\"always-grants\"", "\"grants\"")),
+        ("another parameter", edited("\"clients\"", "\"users\"")),
+        ("a value too large", edited("\"clients\":2", "\"clients\":7")),
+        ("another invariant", edited("\"one-inside\"", "\"two\"")),
+        ("no such node", edited("\"node\":\"n0\"", "\"node\":\"n7\"")),
+        ("no node at all", edited("\"node\":\"n0\"", "\"node\":\"x\"")),
+        ("no nodes", edited("\"nodes\": 3", "\"nodes\": 0")),
     ];
-    for (case, text, expected) in cases {
+    for (case, text) in cases {
         let path = dir.path().join("edited.json");
         std::fs::write(&path, text).expect("a file");
         for command in ["replay", "explain", "shrink"] {
@@ -489,9 +474,7 @@ fn invalid_files_are_rejected_with_a_location() {
             let output = run_toy(dir.path(), &arguments);
             assert_eq!(output.code, 2, "{case}: {}{}", output.out, output.err);
             assert_eq!(output.err.lines().count(), 1, "{case}: {}", output.err);
-            for word in expected {
-                assert!(output.err.contains(word), "{case}: no `{word}` in {}", output.err);
-            }
+            pin_case(&format!("{command}: {case}"), &output.err);
         }
     }
 }
@@ -503,14 +486,13 @@ fn a_valid_file_whose_trace_diverges_gets_a_verdict() {
     let valid = std::fs::read_to_string(&path).expect("the file");
     let reason = valid.replace("while n1 is inside", "as it likes");
     let lines: Vec<&str> = valid.lines().filter(|line| !line.contains("\"Ask\"")).collect();
-    for (case, text, code, expected) in [
-        ("another reason", reason, 1, "not as recorded"),
-        ("steps left out", lines.join("\n"), 3, "is stale"),
-    ] {
+    for (case, text, code) in
+        [("another reason", reason, 1), ("steps left out", lines.join("\n"), 3)]
+    {
         std::fs::write(&path, text).expect("a file");
         let output = run_toy(dir.path(), &format!("replay DIR/{GRANTS}"));
         assert_eq!(output.code, code, "{case}: {}", output.out);
-        assert!(output.out.contains(expected), "{case}: {}", output.out);
+        pin(&output.out);
     }
     let output = run_toy(dir.path(), &format!("shrink DIR/{GRANTS}"));
     assert_eq!(output.code, 2, "there is nothing to shrink: {}", output.out);
@@ -521,14 +503,10 @@ fn a_valid_file_whose_trace_diverges_gets_a_verdict() {
 fn a_replay_that_violates_nothing_passes_only_with_a_proof_or_an_accepted_sample() {
     let dir = with_counterexamples();
     let without_bug = format!("replay DIR/{GRANTS} --without-bug");
-    for (flags, code, expected) in [
-        ("", 0, "exhaustively within the whole scenario"),
-        ("--states 3", 3, "--accept-sample accepts a sample"),
-        ("--states 3 --runs 7 --accept-sample", 0, "in 7 sampled runs"),
-    ] {
+    for (flags, code) in [("", 0), ("--states 3", 3), ("--states 3 --runs 7 --accept-sample", 0)] {
         let output = run_toy(dir.path(), &format!("{without_bug} {flags}"));
         assert_eq!(output.code, code, "{flags}: {}{}", output.out, output.err);
-        assert!(output.out.contains(expected), "{flags}: {}", output.out);
+        pin(&output.out);
     }
     // Without its last step the trace runs to its end, and the bug is still there.
     let path = dir.path().join(GRANTS);
@@ -538,11 +516,7 @@ fn a_replay_that_violates_nothing_passes_only_with_a_proof_or_an_accepted_sample
     std::fs::write(&path, file.to_string()).expect("a file");
     let output = run_toy(dir.path(), &format!("replay DIR/{GRANTS}"));
     assert_eq!(output.code, 1, "{}", output.out);
-    assert!(
-        output.out.contains("still violates its invariant, with another trace"),
-        "{}",
-        output.out
-    );
+    pin(&output.out);
 }
 
 #[test]
@@ -603,20 +577,14 @@ fn simulating_a_scenario_meant_for_exploration_warns_on_failure() {
         run_toy(dir.path(), &args).out
     };
     let shown = simulated("small", "--progress 1");
-    for line in [
-        "  meant for     exploration only: ",
-        "  instead       toy explore toy --scenario small\n",
-        "                toy simulate toy\n",
-    ] {
-        assert!(shown.contains(line), "no `{line}` in {shown}");
-    }
+    pin(&without_diagrams(&shown));
     let page = simulated("small", "--progress 1 --report DIR/report.html");
     assert!(page.contains("DIR/report.html"), "{page}");
     let page = std::fs::read_to_string(dir.path().join("report.html")).expect("a page");
     assert!(page.contains("meant for exploration only"), "{page}");
     let shown = simulated("small", "--bug always-grants");
-    assert!(shown.contains("  instead       toy explore toy --bug always-grants\n"), "{shown}");
+    pin(&without_diagrams(&shown));
     for shown in [simulated("small", ""), simulated("storm", "--progress 1")] {
-        assert!(!shown.contains("meant for"), "{shown}");
+        pin(&without_diagrams(&shown));
     }
 }

@@ -2,6 +2,7 @@
 
 use splitbrain_models::catalog;
 
+use super::golden::pin;
 use super::{run_cli_in, toy};
 
 fn printed_plan(plan: &str) -> (u8, String) {
@@ -36,12 +37,10 @@ fn the_error_for_a_fraction_gives_a_value_that_works() {
     ] {
         let plan_with =
             |value| printed_plan(&format!("stormy = \"5s\"\n{}", line.replace('P', value)));
-        for (value, advice) in [("0.08", "for 0.08, write 80000"), ("\"8%\"", "10000 for 1%")] {
+        for value in ["0.08", "\"8%\""] {
             let (code, error) = plan_with(value);
-            assert!(
-                code == 2 && error.contains("per million") && error.contains(advice),
-                "{error}"
-            );
+            assert_eq!(code, 2, "{error}");
+            pin(&error);
         }
         let (code, output) = plan_with("80000");
         assert!(code == 0 && output.contains("= 80000"), "{output}");
@@ -56,6 +55,7 @@ fn every_seed_may_be_hexadecimal() {
     assert_ne!(plan("0xDEADBEEF"), plan("1"));
     for command in ["simulate toy", "check toy", "bugs"] {
         let (code, _, err) = toy(&format!("{command} --seed 0xG"));
-        assert!(code == 2 && err.contains("such as 7 or 0xDEADBEEF"), "{err}");
+        assert_eq!(code, 2, "{err}");
+        pin(&err);
     }
 }

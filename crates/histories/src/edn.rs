@@ -354,6 +354,7 @@ pub(super) fn unclosed(start: Position, end: char) -> ParseError {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin;
 
     fn read(text: &str) -> Result<Vec<String>, String> {
         let mut reader = Reader::new(text);
@@ -392,23 +393,22 @@ mod tests {
 
     #[test]
     fn invalid_edn_is_rejected_with_position() {
-        for (text, expected) in [
-            ("]", "line 1, column 1: expected a value, found `]`"),
-            ("\n [1 2", "line 2, column 2: the value that begins here has no `]` at its end"),
-            ("{:a 1", "line 1, column 1: the value that begins here has no `}` at its end"),
-            ("{:a}", "line 1, column 4: expected a value for a, found `}`"),
-            ("{:a 1 :a 2}", "line 1, column 7: the key a appears twice"),
-            ("[1 }", "line 1, column 4: expected a value, found `}`"),
-            ("\"abc", "line 1, column 1: the value that begins here has no `\"` at its end"),
-            (r#""\q""#, "line 1, column 2: unknown escape `\\q`"),
-            (r#""\u00z0""#, "line 1, column 2: expected four hexadecimal digits"),
-            ("# 1", "line 1, column 1: expected a tag or a set after `#`"),
-            ("#inst", "line 1, column 6: expected a value after #inst, and the text ends"),
-            ("[:]", "line 1, column 2: expected a keyword after `:`"),
-            (&"[".repeat(200), "line 1, column 129: values are nested more than 128 deep"),
+        for text in [
+            "]",
+            "\n [1 2",
+            "{:a 1",
+            "{:a}",
+            "{:a 1 :a 2}",
+            "[1 }",
+            "\"abc",
+            r#""\q""#,
+            r#""\u00z0""#,
+            "# 1",
+            "#inst",
+            "[:]",
+            &"[".repeat(200),
         ] {
-            let error = read(text).expect_err(text);
-            assert!(error.starts_with(expected), "{text}: {error}");
+            pin(&read(text).expect_err(text));
         }
     }
 }

@@ -10,6 +10,8 @@ use super::Isolation::{ReadCommitted, Serializable, SnapshotIsolation};
 use super::*;
 use definition::{Definition, apply};
 
+use crate::golden::pin;
+
 type Txn = Transaction<usize, char, u32>;
 /// Each key is a list. A read of a register sees its last value.
 type Store = BTreeMap<char, Vec<u32>>;
@@ -100,40 +102,24 @@ fn anomalies_violate_their_level_and_stronger_ones() {
 
 #[test]
 fn reasons_name_the_transactions_and_their_values() {
-    for (text, reason) in [
-        ("! wx1 | rx1", "aborted read (G1a): 2 read 1 in key 'x', which 1 wrote, and that aborted"),
-        ("ax1 ax2 lx2", "internal inconsistency: 1 wrote [1 2] to key 'x', and then read 2 there"),
-        (
-            "ax1 | ax2 | lx12 | lx2",
-            "incompatible orders: in place 1 of key 'x', 3 read 1 and 4 read 2",
-        ),
-        (
-            "ax1 ly5 | ax2 ay5 | lx12",
-            "circular information flow (G1c): 1 → 2 → 1: 1 appended 1 to key 'x', before 2 \
-             appended 2; 2 appended 5, and 1 read key 'y' up to 5",
-        ),
-        (
-            "wx7 wy8 | rx ry8",
-            "cycle with one anti-dependency (G-single): 1 → 2 → 1: 1 wrote 8, and 2 read key 'y' \
-             as 8; 2 read key 'x' as empty, before 1 wrote 7",
-        ),
+    for text in [
+        "! wx1 | rx1",
+        "ax1 ax2 lx2",
+        "ax1 | ax2 | lx12 | lx2",
+        "ax1 ly5 | ax2 ay5 | lx12",
+        "wx7 wy8 | rx ry8",
     ] {
         let Serialization::Violated(anomaly) = check(&history(text), Serializable) else {
             panic!("{text} holds");
         };
-        assert_eq!(anomaly.to_string(), reason);
+        pin(&anomaly);
     }
 }
 
 #[test]
 fn ambiguous_history_is_rejected() {
-    for (text, reason) in [
-        ("wx1 | wy1 | ? wx1", "1 writes 1 to key 'x', and 3 does so again"),
-        ("ax1 ax1", "1 writes 1 to key 'x', and 1 does so again"),
-        ("wx1 | lx1", "key 'x' is a list to 2, and a register to 1"),
-    ] {
-        let error = serialize(&history(text), ReadCommitted, &mut |_| true).expect_err(text);
-        assert_eq!(error.to_string(), reason);
+    for text in ["wx1 | wy1 | ? wx1", "ax1 ax1", "wx1 | lx1"] {
+        pin(&serialize(&history(text), ReadCommitted, &mut |_| true).expect_err(text));
     }
 }
 
@@ -155,7 +141,7 @@ fn monitor_keeps_latest_record_and_ignores_order() {
     };
     assert_eq!(monitor_after("? ry wx1 | wy1", [0, 1]), monitor_after("? ry1 wx1 | wy1", [1, 0]));
     let aborted = monitor_after("? wx1 | rx1", [0, 1]).record(history("! wx1").remove(0));
-    assert!(aborted.unwrap_err().reason().starts_with("aborted read"));
+    pin(&aborted.unwrap_err().reason());
 }
 
 /// A deterministic random number generator.

@@ -105,6 +105,7 @@ mod tests {
     use super::*;
     use crate::Counter;
     use crate::CounterOperation::{Increment, Read};
+    use crate::golden::pin;
 
     fn counter() -> LinearizableRequests<Counter> {
         LinearizableRequests::default()
@@ -143,9 +144,9 @@ mod tests {
         let mut counter = counter();
         counter.invoke(0, 0, Increment)?;
         let reused = counter.invoke(0, 0, Read).unwrap_err();
-        assert!(reused.reason().starts_with("0, request 0: the number was used for Increment"));
+        pin(&reused.reason());
         let unknown = counter.respond(0, 1, 1).unwrap_err();
-        assert_eq!(unknown.reason(), "0, request 1: the response is 1, but it was never invoked");
+        pin(&unknown.reason());
         Ok(())
     }
 }

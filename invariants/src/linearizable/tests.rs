@@ -14,6 +14,8 @@ enum Event<S: Specification> {
 }
 use Event::{Abandon, Invoke, Respond};
 
+use crate::golden::{pin, pin_case};
+
 fn observe<S: Specification>(monitor: &mut Linearizable<S>, event: &Event<S>) -> InvariantResult {
     match event.clone() {
         Invoke(client, operation) => monitor.invoke(client, operation),
@@ -316,7 +318,7 @@ fn counters_agree_with_the_definition() {
 }
 
 type RegisterEvent = Event<Register<u32>>;
-type RegisterRow<'a> = (&'a str, &'a [RegisterEvent], Option<&'a str>);
+type RegisterRow<'a> = (&'a str, &'a [RegisterEvent], bool);
 type Pair<'a> = (&'a str, &'a [RegisterEvent], &'a [RegisterEvent]);
 
 #[test]
@@ -324,16 +326,16 @@ fn register_histories() {
     use RegisterOperation::{Read, Write};
     use RegisterOutput::{Holds, Written};
     let table: &[RegisterRow<'_>] = &[
-        ("the initial value is read", &[Invoke(1, Read), Respond(1, Holds(0))], None),
+        ("the initial value is read", &[Invoke(1, Read), Respond(1, Holds(0))], true),
         (
             "a pending write may be seen",
             &[Invoke(0, Write(1)), Invoke(1, Read), Respond(1, Holds(1))],
-            None,
+            true,
         ),
         (
             "a pending write may be missed",
             &[Invoke(0, Write(1)), Invoke(1, Read), Respond(0, Written), Respond(1, Holds(0))],
-            None,
+            true,
         ),
         (
             "an abandoned write may be seen late",
@@ -345,30 +347,27 @@ fn register_histories() {
                 Invoke(0, Read),
                 Respond(0, Holds(1)),
             ],
-            None,
+            true,
         ),
         (
             "a second invocation abandons the first",
             &[Invoke(0, Write(1)), Invoke(0, Read), Respond(0, Holds(1))],
-            None,
+            true,
         ),
         (
             "what answers nothing is ignored",
             &[Respond(0, Holds(9)), Invoke(0, Read), Abandon(0), Respond(0, Holds(9))],
-            None,
+            true,
         ),
         (
             "a finished write is missed",
             &[Invoke(0, Write(1)), Respond(0, Written), Invoke(1, Read), Respond(1, Holds(0))],
-            Some("1: Read → Holds(0) cannot be placed: the only answer possible here is Holds(1)"),
+            false,
         ),
         (
             "a value comes from nowhere",
             &[Invoke(0, Write(1)), Invoke(1, Read), Respond(1, Holds(2))],
-            Some(
-                "1: Read → Holds(2) cannot be placed: \
-                 the answers possible here are Holds(0), Holds(1)",
-            ),
+            false,
         ),
         (
             "reads go back in time",
@@ -379,7 +378,7 @@ fn register_histories() {
                 Invoke(2, Read),
                 Respond(2, Holds(0)),
             ],
-            Some("2: Read → Holds(0) cannot be placed: the only answer possible here is Holds(1)"),
+            false,
         ),
         (
             "an abandoned write takes effect twice",
@@ -393,21 +392,21 @@ fn register_histories() {
                 Invoke(0, Read),
                 Respond(0, Holds(1)),
             ],
-            Some("0: Read → Holds(1) cannot be placed: the only answer possible here is Holds(2)"),
+            false,
         ),
         (
             "what took effect was answered otherwise",
             &[Invoke(0, Write(1)), Invoke(1, Read), Respond(1, Holds(1)), Respond(0, Holds(1))],
-            Some(
-                "0: Holds(1) for what has taken effect cannot be placed: \
-                 the only answer possible here is Written",
-            ),
+            false,
         ),
     ];
-    for (description, history, expected) in table {
+    for (description, history, holds) in table {
         let mut monitor = Linearizable::new(Register::new(0));
         let result = history.iter().try_for_each(|event| observe(&mut monitor, event));
-        assert_eq!(result.as_ref().err().map(|b| b.reason()), *expected, "{description}");
+        assert_eq!(result.is_ok(), *holds, "{description}");
+        if let Err(error) = result {
+            pin_case(description, &error);
+        }
     }
 }
 
@@ -517,7 +516,7 @@ fn handles_sixteen_concurrent_clients() {
     }
     monitor.invoke(0, Read);
     let error = monitor.clone().respond(0, count + 1).expect_err("nobody counted further");
-    assert!(error.reason().starts_with("0: Read → 1601 cannot be placed: "), "{error}");
+    pin(&error.reason());
     assert_eq!(monitor.respond(0, count), Ok(()));
     monitor.invoke(0, Read);
     assert!(monitor.respond(0, count - 1).is_err(), "it has been counted further");

@@ -309,6 +309,7 @@ pub use self::{
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin;
 
     fn summary(distinct: usize, parts: &[(&str, usize)]) -> ValueSummary {
         let part = |(name, without): &(&str, usize)| Part {
@@ -364,7 +365,7 @@ mod tests {
             Coverage { nodes, ..Coverage::default() }.growth_hint().expect("something varies")
         };
         assert!(growth_hint(39).contains("`term`"));
-        assert!(growth_hint(4_000).contains("do not print: 4000 states have only 10 distinct"));
+        pin(&growth_hint(4_000));
     }
 
     #[test]

@@ -161,6 +161,7 @@ impl Plan {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin;
     use crate::protocol::time::Units;
     use crate::simulate::{Network, Topology};
 
@@ -236,7 +237,7 @@ mod tests {
         let (index, why) =
             plan(1_500.ms()).first_excess_fault(MinAvailable::Majority, 3).expect("too many");
         assert_eq!(index, 1);
-        assert!(why.starts_with("n1 is down: from 1.5s on, no 2 of the 3 nodes"), "{why}");
+        pin(&why);
     }
 
     #[test]

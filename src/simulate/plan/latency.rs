@@ -238,6 +238,7 @@ impl fmt::Display for Latency {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin;
     use crate::protocol::time::Units;
     use crate::random::{Purpose, stream};
 
@@ -320,35 +321,21 @@ mod tests {
 
     #[test]
     fn each_kind_is_displayed_and_validated() {
-        let expected = [
-            "1ms",
-            "1ms to 9ms, uniform",
-            "1ms plus an exponential delay of 4ms on average",
-            "2ms on average, one in ten 40ms",
-            "10ms ± 4ms (normal), at least 5ms",
-            "10ms (median), log-normal with sigma 0.5",
-            "10ms or more, Pareto with shape 3",
-            "as measured, 0 % within 1ms, 50 % within 3ms, 99 % within 20ms, 100 % within 100ms",
-        ];
-        for (latency, expected) in each_kind().iter().zip(expected) {
-            assert_eq!(latency.to_string(), expected);
+        for latency in each_kind() {
+            pin(&latency);
             assert_eq!(latency.error(), None, "{latency}");
         }
-        for (latency, error) in [
-            (Latency::Constant(3_601.s()), "3601s is too long; write at most 3600s"),
-            (
-                Latency::Uniform { least: 2.s(), most: 1.s() },
-                "least 2s is more than most 1s; swap them",
-            ),
-            (Latency::Pareto { least: 2.s(), shape: 0 }, "write at least 1"),
-            (Latency::LogNormal { median: 2.s(), spread: 20_000 }, "write at most 10000"),
-            (Latency::measured(&[]), "rows in rising order"),
-            (Latency::measured(&[(5, 2.s()), (5, 2.s())]), "rows in rising order"),
-            (Latency::measured(&[(5, 2.s()), (6, 1.s())]), "rows in rising order"),
-            (Latency::measured(&[(1_001, 2.s())]), "permille at most 1000"),
+        for latency in [
+            Latency::Constant(3_601.s()),
+            Latency::Uniform { least: 2.s(), most: 1.s() },
+            Latency::Pareto { least: 2.s(), shape: 0 },
+            Latency::LogNormal { median: 2.s(), spread: 20_000 },
+            Latency::measured(&[]),
+            Latency::measured(&[(5, 2.s()), (5, 2.s())]),
+            Latency::measured(&[(5, 2.s()), (6, 1.s())]),
+            Latency::measured(&[(1_001, 2.s())]),
         ] {
-            let found = latency.error().expect("it is wrong");
-            assert!(found.contains(error), "{latency}: {found}");
+            pin(&latency.error().expect("it is wrong"));
         }
     }
 

@@ -85,21 +85,17 @@ fn regions() -> Vec<Vec<Span>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin_case;
 
     #[test]
     fn each_preset_is_valid_and_described() {
         for name in Network::PRESETS {
             let network = Network::preset(name).expect("it is listed");
             assert_eq!(network.error(), None, "{name}");
-            assert!(network.to_string().contains("a link takes"), "{network}");
+            pin_case(&name, &network);
             let json = serde_json::to_string(&network).expect("plain data");
             assert_eq!(serde_json::from_str::<Network>(&json).expect("as written"), network);
         }
         assert_eq!(Network::preset("carrier-pigeon"), None);
-        let satellite = Network::preset("satellite").expect("it is listed").to_string();
-        let expected = "a full mesh; a link takes 300ms ± 20ms (normal), at least 250ms, \
-                        loss 0.2 %, in bursts 50 % (bursts begin with 0.1 %, end with 10 % of \
-                        messages), 500 messages a second";
-        assert_eq!(satellite, expected);
     }
 }

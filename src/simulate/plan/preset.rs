@@ -171,15 +171,14 @@ pub fn plan_under<P: Protocol>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin;
 
     #[test]
     fn a_preset_is_parsed_from_its_name() {
         for preset in Preset::ALL {
             assert_eq!(preset.to_string().parse(), Ok(preset));
         }
-        let unknown = "tornado".parse::<Preset>().expect_err("there is none");
-        assert!(unknown.contains("no preset `tornado`"), "{unknown}");
-        assert!(unknown.contains("calm, flaky, partitions"), "{unknown}");
+        pin(&"tornado".parse::<Preset>().expect_err("there is none"));
     }
 
     #[test]

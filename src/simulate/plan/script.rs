@@ -314,6 +314,7 @@ fn inline(value: &impl Serialize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin_case;
     use crate::protocol::NodeId;
     use crate::protocol::time::Units;
     use crate::simulate::{Link, Loss, SpecialLink, Topology};
@@ -469,128 +470,62 @@ mod tests {
         let fault = |fault: &str| {
             format!("stormy = \"9s\"\n\n[[faults]]\nat = \"1s\"\nlasts = \"1s\"\nfault = {fault}\n")
         };
-        let table: [(String, Option<usize>, &[&str]); 33] = [
-            ("".into(), Some(1), &["missing field `stormy`", "--print-plan"]),
-            ("stormy = ".into(), Some(1), &["--print-plan"]),
-            ("stormy = \"9 s\"".into(), Some(1), &["not a duration", "write \"150ms\""]),
-            ("stormy = true".into(), Some(1), &["expected a duration such as"]),
-            ("stormy = -5".into(), Some(1), &["-5 has no unit"]),
-            ("stormy = 20".into(), Some(1), &["20 has no unit", "write \"20ms\", \"20s\""]),
-            ("stormy = \"9s\"\nfault = 1".into(), Some(2), &["unknown field `fault`, expected"]),
-            ("stormy = \"9s\"\nloss = -1".into(), Some(2), &["-1"]),
-            ("stormy = \"9s\"\nloss = 2000000".into(), None, &["2000000 in a million", "write"]),
-            (
-                "stormy = \"9s\"\nlatency = { sometimes = \"1ms\" }".into(),
-                Some(2),
-                &["unknown variant `sometimes`", "`constant`"],
-            ),
+        let table: [(String, Option<usize>); 33] = [
+            ("".into(), Some(1)),
+            ("stormy = ".into(), Some(1)),
+            ("stormy = \"9 s\"".into(), Some(1)),
+            ("stormy = true".into(), Some(1)),
+            ("stormy = -5".into(), Some(1)),
+            ("stormy = 20".into(), Some(1)),
+            ("stormy = \"9s\"\nfault = 1".into(), Some(2)),
+            ("stormy = \"9s\"\nloss = -1".into(), Some(2)),
+            ("stormy = \"9s\"\nloss = 2000000".into(), None),
+            ("stormy = \"9s\"\nlatency = { sometimes = \"1ms\" }".into(), Some(2)),
             (
                 "stormy = \"9s\"\n\nlatency = { uniform = { least = \"9ms\", most = \"1ms\" } }"
                     .into(),
                 Some(3),
-                &["swap them"],
             ),
-            (
-                "stormy = \"9s\"\nnetwork = \"pigeon\"".into(),
-                Some(2),
-                &["no network `pigeon`", "satellite"],
-            ),
-            (
-                "stormy = \"9s\"\nnetwork = { topology = \"ring\" }".into(),
-                Some(2),
-                &["missing field `link`"],
-            ),
+            ("stormy = \"9s\"\nnetwork = \"pigeon\"".into(), Some(2)),
+            ("stormy = \"9s\"\nnetwork = { topology = \"ring\" }".into(), Some(2)),
             (
                 "stormy = \"9s\"\nnetwork = { topology = { tree = 0 }, link = { latency = { \
                  constant = \"1ms\" } } }"
                     .into(),
                 Some(2),
-                &["at least 1 child"],
             ),
             (
                 "stormy = \"9s\"\n[network.link]\nlatency = { constant = \"1ms\" }\n[workload]\n\
                  think = \"5\"\n[network]\ntopology = \"ring\""
                     .into(),
                 Some(5),
-                &["`5` is not a duration"],
             ),
-            (
-                "stormy = \"9s\"\n[[clocks]]\ndrift = 5\nnode = \"1\"".into(),
-                Some(4),
-                &["`1` is not a node: write n0"],
-            ),
-            (fault("{}"), Some(6), &["expected a name, or one `name = …`"]),
-            (
-                fault("{ isolate = \"n0\", pause = \"n1\" }"),
-                Some(6),
-                &["expected a name, or one `name = …`"],
-            ),
-            (fault("{ isolat = \"n0\" }"), Some(6), &["unknown variant `isolat`", "`isolate`"]),
-            (fault("{ isolate = \"0\" }"), Some(6), &["`0` is not a node: write n0"]),
-            (fault("{ one_way = { from = \"n0\" } }"), Some(6), &["missing field `to`"]),
-            (
-                fault("{ one_way = { from = \"n0\", to = \"n0\" } }"),
-                Some(3),
-                &["no link from n0 to itself"],
-            ),
-            (
-                fault("{ slow_node = { node = \"n0\", times = 0 } }"),
-                Some(3),
-                &["0 times as long", "write 2 or more"],
-            ),
-            (
-                fault("{ jump = { node = \"n0\", by = \"soon\" } }"),
-                Some(6),
-                &["`soon` is not a duration", "-3ms"],
-            ),
-            (
-                fault("{ jump = { node = \"n0\", by = \"-90m\" } }"),
-                Some(3),
-                &["5400s is too far; write at most 3600s"],
-            ),
-            (
-                "stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"\ndrift = -1000000".into(),
-                Some(2),
-                &["a drift of -1000000 is too much"],
-            ),
-            (
-                "stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"\noffset = \"2w\"".into(),
-                Some(4),
-                &["not a duration"],
-            ),
-            (fault("{ pause = \"n0\" }\nrepeat = 3"), Some(7), &["expected struct Repeat"]),
-            (
-                fault("{ pause = \"n0\" }").replace("at = \"1s", "at = \"9s"),
-                Some(3),
-                &["over at 9s"],
-            ),
-            (
-                fault("{ pause = \"n0\" }").replace("lasts = \"1", "lasts = \"0"),
-                Some(3),
-                &["no time"],
-            ),
-            (
-                fault("{ pause = \"n0\" }\nrepeat = { times = 0, every = \"1s\" }"),
-                Some(3),
-                &["0 times; leave it out"],
-            ),
-            (
-                fault("{ pause = \"n0\" }\nrepeat = { times = 20000, every = \"1ms\" }"),
-                Some(3),
-                &["at most 10000 faults"],
-            ),
+            ("stormy = \"9s\"\n[[clocks]]\ndrift = 5\nnode = \"1\"".into(), Some(4)),
+            (fault("{}"), Some(6)),
+            (fault("{ isolate = \"n0\", pause = \"n1\" }"), Some(6)),
+            (fault("{ isolat = \"n0\" }"), Some(6)),
+            (fault("{ isolate = \"0\" }"), Some(6)),
+            (fault("{ one_way = { from = \"n0\" } }"), Some(6)),
+            (fault("{ one_way = { from = \"n0\", to = \"n0\" } }"), Some(3)),
+            (fault("{ slow_node = { node = \"n0\", times = 0 } }"), Some(3)),
+            (fault("{ jump = { node = \"n0\", by = \"soon\" } }"), Some(6)),
+            (fault("{ jump = { node = \"n0\", by = \"-90m\" } }"), Some(3)),
+            ("stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"\ndrift = -1000000".into(), Some(2)),
+            ("stormy = \"9s\"\n[[clocks]]\nnode = \"n0\"\noffset = \"2w\"".into(), Some(4)),
+            (fault("{ pause = \"n0\" }\nrepeat = 3"), Some(7)),
+            (fault("{ pause = \"n0\" }").replace("at = \"1s", "at = \"9s"), Some(3)),
+            (fault("{ pause = \"n0\" }").replace("lasts = \"1", "lasts = \"0"), Some(3)),
+            (fault("{ pause = \"n0\" }\nrepeat = { times = 0, every = \"1s\" }"), Some(3)),
+            (fault("{ pause = \"n0\" }\nrepeat = { times = 20000, every = \"1ms\" }"), Some(3)),
             (
                 "stormy = \"9s\"\n[[faults]]\nat = \"1s\"\nfault = { pause = \"n0\" }".into(),
                 Some(2),
-                &["missing field `lasts`"],
             ),
         ];
-        for (text, line, parts) in table {
+        for (text, line) in table {
             let error = Plan::from_toml(&text).expect_err(&text);
             assert_eq!(error.line, line, "{text}\n{error}");
-            for part in parts {
-                assert!(error.to_string().contains(part), "{text}\n{error}\nlacks {part}");
-            }
+            pin_case(&text, &error);
         }
     }
 }

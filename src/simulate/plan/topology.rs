@@ -369,6 +369,7 @@ impl Link {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin;
     use crate::protocol::time::Units;
 
     fn with(topology: Topology) -> Network {
@@ -458,15 +459,14 @@ mod tests {
     fn invalid_networks_are_reported() {
         let ragged = Topology::Regions(vec![vec![0.ms()], vec![0.ms(), 1.ms()]]);
         let link = Link { duplication: 1_000_001, ..Link::with_latency(Latency::Constant(1.ms())) };
-        for (network, error) in [
-            (with(Topology::Tree(0)), "at least 1 child"),
-            (with(Topology::Regions(vec![])), "there is no region"),
-            (with(ragged), "a row of 1 durations for 2 regions"),
-            (with(Topology::Regions(vec![vec![3_601.s()]])), "too long"),
-            (Network { link, ..with(Topology::Mesh) }, "1000001 in a million is too many"),
+        for network in [
+            with(Topology::Tree(0)),
+            with(Topology::Regions(vec![])),
+            with(ragged),
+            with(Topology::Regions(vec![vec![3_601.s()]])),
+            Network { link, ..with(Topology::Mesh) },
         ] {
-            let found = network.error().expect("it is wrong");
-            assert!(found.contains(error), "{found}");
+            pin(&network.error().expect("it is wrong"));
         }
     }
 }

@@ -381,6 +381,7 @@ impl fmt::Display for Spacing {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::{pin, pin_case};
     use crate::simulate::Plan;
 
     fn parse(workload: &str) -> Result<Plan, crate::simulate::PlanError> {
@@ -389,8 +390,8 @@ mod tests {
 
     #[test]
     fn a_workload_round_trips_and_is_displayed() {
-        for (text, expected, display) in [
-            ("", Workload::default(), "never giving up\n"),
+        for (text, expected) in [
+            ("", Workload::default()),
             (
                 "gives_up = 3, waits = \"1.5s\", retries = \"never\"",
                 Workload {
@@ -399,7 +400,6 @@ mod tests {
                     retries: Some(Retries::Never),
                     ..Workload::default()
                 },
-                "giving up 3 times after 1.5s\nno retries\n",
             ),
             (
                 "arrivals = { constant = { every = \"10ms\", outstanding = 2 } }, \
@@ -411,9 +411,6 @@ mod tests {
                     retries: Some(Retries::Same(Spacing::Fixed(1.s()))),
                     ..Workload::default()
                 },
-                "requests arrive every 10ms, 2 outstanding per client\n\
-                 100 keys by Zipf's law, exponent 900 thousandths\n\
-                 the same request is retried after 1s\n",
             ),
             (
                 "gives_up = 9, arrivals = { poisson = { every = \"10ms\", outstanding = 2 } }, \
@@ -427,56 +424,46 @@ mod tests {
                     retries: Some(Retries::Anew(Spacing::Backoff { first: 1.ms(), most: 1.s() })),
                     ..Workload::default()
                 },
-                "requests arrive every 10ms on average, 2 outstanding per client\n\
-                 5 keys, 90 % for the first\n\
-                 operations: read 9, write 1\n\
-                 a request is retried as a new one after 1ms, then twice as long each time, at \
-                 most 1s\n",
             ),
             (
                 "keys = { uniform = { of = 7 } }",
                 Workload { keys: Some(Keys::Uniform { of: 7 }), ..Workload::default() },
-                "7 keys, uniform\n",
             ),
-            (
-                "keys = \"one\"",
-                Workload { keys: Some(Keys::One), ..Workload::default() },
-                "one key\n",
-            ),
+            ("keys = \"one\"", Workload { keys: Some(Keys::One), ..Workload::default() }),
         ] {
             let plan = parse(text).unwrap_or_else(|error| panic!("{error}: {text}"));
             assert_eq!(plan.workload, expected, "{text}");
-            assert!(plan.workload.to_string().ends_with(display), "{}", plan.workload);
+            pin(&plan.workload);
             assert_eq!(Plan::from_toml(&plan.to_toml()).as_ref(), Ok(&plan), "{}", plan.to_toml());
         }
     }
 
     #[test]
     fn each_error_has_its_line_and_a_remedy() {
-        for (text, why) in [
-            ("waits = 5", "5 has no unit"),
-            ("waits = \"5s\"", "gives_up is 0; say how many"),
-            ("gives_up = 1, waits = \"0s\"", "gives up at once"),
-            ("gives_up = 1, waits = \"2m\", retries = \"always\"", "unknown variant `always`"),
-            ("retries = \"never\"", "say how long it waits"),
-            ("retries = { anew = { fixed = \"1s\" } }", "gives_up is 0"),
-            ("retries = { same = { fixed = \"0s\" } }", "0us apart; write 1us or more"),
-            ("retries = { same = { backoff = { first = \"2s\", most = \"1s\" } } }", "swap them"),
-            ("retries = { same = { fixed = \"61m\" } }", "too long; write at most 3600s"),
-            ("gives_up = 1, waits = \"61m\"", "3660s is too long"),
-            ("arrivals = { poisson = { every = \"1s\" } }", "missing field `outstanding`"),
-            ("arrivals = { poisson = { every = \"0s\", outstanding = 1 } }", "every 0us"),
-            ("arrivals = { constant = { every = \"1s\", outstanding = 0 } }", "0 requests out"),
-            ("keys = { uniform = { of = 0 } }", "0 keys; write 1 or more"),
-            ("keys = { uniform = { of = 70000 } }", "write at most 65536"),
-            ("keys = { zipf = { of = 9, exponent = 20000 } }", "write at most 10000"),
-            ("keys = { hot = { of = 9, share = 2000000 } }", "write at most 1000000"),
-            ("keys = \"two\"", "unknown variant `two`"),
-            ("mix = { read = 0, write = 0 }", "all weights of the mix are 0"),
-            ("mix = { read = -1 }", "-1"),
+        for text in [
+            "waits = 5",
+            "waits = \"5s\"",
+            "gives_up = 1, waits = \"0s\"",
+            "gives_up = 1, waits = \"2m\", retries = \"always\"",
+            "retries = \"never\"",
+            "retries = { anew = { fixed = \"1s\" } }",
+            "retries = { same = { fixed = \"0s\" } }",
+            "retries = { same = { backoff = { first = \"2s\", most = \"1s\" } } }",
+            "retries = { same = { fixed = \"61m\" } }",
+            "gives_up = 1, waits = \"61m\"",
+            "arrivals = { poisson = { every = \"1s\" } }",
+            "arrivals = { poisson = { every = \"0s\", outstanding = 1 } }",
+            "arrivals = { constant = { every = \"1s\", outstanding = 0 } }",
+            "keys = { uniform = { of = 0 } }",
+            "keys = { uniform = { of = 70000 } }",
+            "keys = { zipf = { of = 9, exponent = 20000 } }",
+            "keys = { hot = { of = 9, share = 2000000 } }",
+            "keys = \"two\"",
+            "mix = { read = 0, write = 0 }",
+            "mix = { read = -1 }",
         ] {
             let error = parse(text).expect_err(text);
-            assert!(error.why.contains(why), "{text}: {error}");
+            pin_case(&text, &error.why);
             assert_eq!(error.line, Some(2), "{text}: {error}");
         }
     }

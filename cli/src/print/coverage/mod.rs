@@ -87,6 +87,8 @@ mod tests {
     use splitbrain::explore::coverage::Coverage;
     use splitbrain::report::SystemReport;
 
+    use crate::golden::pin;
+
     fn render(coverage: Option<Coverage>) -> String {
         let system = SystemReport {
             model: "toy".to_string(),
@@ -128,19 +130,12 @@ mod tests {
 
     #[test]
     fn the_reference_search_has_no_coverage() {
-        let page = render(None);
-        assert!(page.contains("not available: only the packed search"), "{page}");
-        assert!(!page.contains("handler calls"), "{page}");
+        pin(&render(None));
     }
 
     #[test]
     fn empty_coverage_is_reported() {
-        let page = render(Some(Coverage::default()));
-        for expected in
-            ["none: nothing happened", "nothing: every part is small", "0 to 0        █"]
-        {
-            assert!(page.contains(expected), "no `{expected}` in {page}");
-        }
+        pin(&render(Some(Coverage::default())));
     }
 
     #[test]

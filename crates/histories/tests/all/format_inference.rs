@@ -3,6 +3,7 @@
 use splitbrain_histories::objects::{Options, check};
 
 use super::{checked, verdict};
+use crate::golden::pin;
 
 fn assert_result(text: &str, expected: &str, note: &str) {
     let result = checked(text, &Options::default());
@@ -10,9 +11,8 @@ fn assert_result(text: &str, expected: &str, note: &str) {
     assert!(result.notes.join("; ").contains(note), "{:?}\n{text}", result.notes);
 }
 
-fn assert_rejected(text: &str, expected: &str) {
-    let error = check(text, &Options::default(), &mut |_| true).expect_err(text).to_string();
-    assert!(error.contains(expected), "{error}\n{text}");
+fn assert_rejected(text: &str) {
+    pin(&check(text, &Options::default(), &mut |_| true).expect_err(text));
 }
 
 #[test]
@@ -56,8 +56,8 @@ fn an_operation_that_succeeded_has_returned() {
     let text = r#"
         {"client":0,"op":"put","value":"a","call":10,"return":0,"outcome":"ok"}
         {"client":1,"op":"get","value":null,"call":30,"return":40,"outcome":"ok"}"#;
-    assert_rejected(text, "an end after its start 10, found 0");
-    assert_rejected(&text.replace(r#""outcome":"ok""#, r#""ok":true"#), "an end after its start");
+    assert_rejected(text);
+    assert_rejected(&text.replace(r#""outcome":"ok""#, r#""ok":true"#));
     assert_result(&text.replacen(r#""ok""#, r#""unknown""#, 1), "holds", "");
 }
 
@@ -77,8 +77,8 @@ fn a_named_process_that_invokes_an_operation_is_a_client() {
         {"process":0,"type":"ok","f":"read","value":[1]}
         {"process":"main","type":"invoke","f":"final-read","value":null}
         {"process":"main","type":"ok","f":"final-read","value":[]}"#;
-    assert_rejected(update, "no object has an operation `clear`");
-    assert_rejected(read, "no object has an operation `final-read`");
+    assert_rejected(update);
+    assert_rejected(read);
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn multi_client_process_is_not_a_lock_holder() {
     let text = r#"
         {"process":7,"client":"a","op":"acquire","start":1,"end":2}
         {"process":7,"client":"b","op":"acquire","start":3,"end":4}"#;
-    assert_rejected(text, "keep only one of `process` and `client`");
+    assert_rejected(text);
     assert_result(&text.replace(r#""process":7,"#, ""), "violated", "");
 }
 
@@ -128,7 +128,7 @@ fn null_set_is_rejected_with_hint() {
         {"Input":{"Op":"read"},"Call":1,"Output":{"Value":null},"Return":2}
         {"Input":{"Op":"add","Value":1},"Call":3,"Output":{"Value":null},"Return":4}
         {"Input":{"Op":"read"},"Call":5,"Output":{"Value":[1]},"Return":6}"#;
-    assert_rejected(text, "record an empty set as []");
+    assert_rejected(text);
     assert_result(&text.replacen("null", "[]", 1), "holds", "");
 }
 
@@ -143,5 +143,5 @@ fn bare_zero_output_of_update_is_ignored() {
     let text = text.replace("false", r#""put""#).replace("true", r#""get""#);
     assert_result(&text.replace(r#""Output":0"#, r#""Output":"""#), "holds", "");
     assert_result(&text.replace(r#""Output":100"#, r#""Output":0"#), "violated", "");
-    assert_rejected(&text.replace(r#""Output":0"#, r#""Output":7"#), "is ok with 7");
+    assert_rejected(&text.replace(r#""Output":0"#, r#""Output":7"#));
 }

@@ -5,6 +5,7 @@ use splitbrain_histories::record::{OkFalse, Records, Unchecked};
 use splitbrain_histories::{MAX_DEPTH, value};
 
 use super::{checked, verdict};
+use crate::golden::{pin, pin_lines};
 
 fn completed(f: &str, input: &str, output: &str) -> String {
     format!("0 :invoke :{f} {input}\n0 :ok :{f} {output}\n")
@@ -168,26 +169,25 @@ fn sorting_orders_only_the_events_of_one_process_at_one_time() {
 #[test]
 fn ignored_interval_fields_are_reported() {
     let result = checked(&intervals(&[(CAS, r#""applied": false"#)]), &Options::default());
-    assert_eq!(result.notes, ["ignored fields: applied"]);
+    pin_lines(&result.notes);
 }
 
 #[test]
 fn malformed_records_are_rejected() {
     let locks = r#"{"op": "lock", "start": 1, "end": 2} {"op": "lock", "start": 3, "end": 4}"#;
-    for (text, expected) in [
-        (locks.to_string(), "the holder of the lock is unknown"),
-        (intervals(&[(CAS, r#""ok": "false""#)]), "true or false as `ok`"),
-        (intervals(&[(CAS, r#""unknown": 1"#)]), "true or false as `unknown`"),
-        (completed("enqueue", "1", "false"), "if it was refused, write fail"),
-        (completed("increment", "nil", "false"), "if it was refused, write fail"),
-        (completed("write", "1", "1").replace('\n', " "), "two events are in one line"),
-        (completed("drain", "nil", ""), "found no value"),
-        (completed("drain", "nil", "[nil]"), "nil means empty"),
-        ("{:process 0 :type :invoke :f :w :value 1} {:type :ok :f :w}".into(), "no `process`"),
-        (intervals(&[(PUT, "")]) + r#"{"process": 1, "type": "invoke", "f": "get"}"#, "no `time`"),
+    for text in [
+        locks.to_string(),
+        intervals(&[(CAS, r#""ok": "false""#)]),
+        intervals(&[(CAS, r#""unknown": 1"#)]),
+        completed("enqueue", "1", "false"),
+        completed("increment", "nil", "false"),
+        completed("write", "1", "1").replace('\n', " "),
+        completed("drain", "nil", ""),
+        completed("drain", "nil", "[nil]"),
+        "{:process 0 :type :invoke :f :w :value 1} {:type :ok :f :w}".into(),
+        intervals(&[(PUT, "")]) + r#"{"process": 1, "type": "invoke", "f": "get"}"#,
     ] {
-        let error = check(&text, &Options::default(), &mut |_| true).expect_err(&text).to_string();
-        assert!(error.contains(expected), "{text}: {error}");
+        pin(&check(&text, &Options::default(), &mut |_| true).expect_err(&text));
     }
 }
 
@@ -228,8 +228,7 @@ fn every_reader_has_the_same_depth_limit() {
         texts.extend([edn(&deep), format!("0 :invoke :w {deep}"), deep]);
     }
     for text in texts {
-        let error = Records::read(&text).expect_err(&text[..60]).to_string();
-        assert!(error.contains("nested more than 128 deep"), "{}: {error}", &text[..60]);
+        pin(&Records::read(&text).expect_err(&text[..60]));
     }
 }
 
@@ -252,9 +251,8 @@ fn a_check_that_is_stopped_at_any_point_does_not_pass() {
 }
 
 #[track_caller]
-fn assert_rejected(text: &str, options: &Options, reason: &str) {
-    let error = check(text, options, &mut |_| true).expect_err(text).to_string();
-    assert!(error.contains(reason), "{error}");
+fn assert_rejected(text: &str, options: &Options) {
+    pin(&check(text, options, &mut |_| true).expect_err(text));
 }
 
 #[test]
@@ -266,16 +264,16 @@ fn contradictory_record_is_rejected() {
     let (mut options, keyed) =
         (Options::default(), |key| read(&format!(r#""value": null, "key": {key}"#)));
     options.object = Some(Object::Register);
-    for (text, reason) in [
-        (read(r#""value": 7, "value": null"#), "\"value\" appears twice"),
-        (read(r#""value": [{"a": 1.5, "a": 2.5}]"#), "\"a\" appears twice"),
-        (read(r#""value": 7, "Value": null"#), "are one field"),
-        (intervals(&[(GET, r#""value": 7, "Value": null"#)]), "are one field"),
-        (intervals(&[(PUT, r#""status": "ok", "outcome": "fail""#)]), "one status"),
-        (intervals(&[(CAS, r#""ok": false, "swapped": true"#)]), "one outcome"),
-        (keyed(1) + &keyed(2), "different keys"),
+    for text in [
+        read(r#""value": 7, "value": null"#),
+        read(r#""value": [{"a": 1.5, "a": 2.5}]"#),
+        read(r#""value": 7, "Value": null"#),
+        intervals(&[(GET, r#""value": 7, "Value": null"#)]),
+        intervals(&[(PUT, r#""status": "ok", "outcome": "fail""#)]),
+        intervals(&[(CAS, r#""ok": false, "swapped": true"#)]),
+        keyed(1) + &keyed(2),
     ] {
-        assert_rejected(&text, &options, reason);
+        assert_rejected(&text, &options);
     }
     assert_eq!(verdict(&checked(&read(r#""value": null, "value": null"#), &options)), "holds");
 }
@@ -297,7 +295,7 @@ fn indices_that_repeat_do_not_order_events() {
             let mut options = Options::default();
             options.sort = sort;
             assert_eq!(verdict(&checked(&text, &options)), expected, "{text}");
-            assert_rejected(&text.replace(":time", ":other"), &options, "indices repeat");
+            assert_rejected(&text.replace(":time", ":other"), &options);
         }
     }
 }

@@ -3,6 +3,8 @@
 mod collections;
 mod format_inference;
 mod formats;
+#[path = "../../../../tests/golden.rs"]
+mod golden;
 mod linearize;
 mod transactions;
 mod workloads;

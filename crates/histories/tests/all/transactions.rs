@@ -4,6 +4,8 @@ use splitbrain_histories::record::Records;
 use splitbrain_histories::transactions::{Finding, Transactions};
 use splitbrain_invariants::Isolation::{self, *};
 
+use crate::golden::pin;
+
 fn history(text: &str) -> Transactions {
     Transactions::of(Records::read_transactions(text).expect(text), None).expect(text)
 }
@@ -176,7 +178,7 @@ fn multi_client_process_is_checked_under_both_interpretations() {
         {"process":4242,"type":"ok","f":"txn","value":[["r","x",[1]]],"client":"a"}"#,
         StrongSessionSerializable,
     );
-    assert!(result(text, level).ends_with("keep only one of `process` and `client`"));
+    pin(&result(text, level));
     assert!(history(text).check_level(level, &mut |_| true).is_err());
     assert_eq!(result(text, Serializable), "holds");
     assert_eq!(result(&text.replace(r#""process":4242,"#, ""), level), "holds");

@@ -5,6 +5,8 @@ use std::process::{Command, Stdio};
 use splitbrain::{NodeId, RawNode, To, Verdict, data};
 use splitbrain_process::{Host, Process, Program};
 
+use crate::golden::pin;
+
 /// JSON has `null` for both `None` and `Some(())`.
 type Lossy = Option<()>;
 
@@ -38,11 +40,10 @@ fn a_value_that_json_changes_is_not_checked_in_place_of_the_original() {
     for (node, input) in [(Node::Configured(Some(())), None), (Node::Configured(None), Some(()))] {
         let verdict = check(node, input).verdict;
         let Verdict::Inconclusive { why, .. } = verdict else { panic!("{verdict}") };
-        assert!(why.contains("would reach a node through JSON"), "{why}");
+        pin(&why);
     }
     let checked = check(Node::Emits, None);
-    let reason = &checked.assert_violates("no-panic").reason;
-    assert!(reason.contains("Some(()) would reach the test through JSON as None"), "{reason}");
+    pin(&checked.assert_violates("no-panic").reason);
 }
 
 #[test]

@@ -7,6 +7,8 @@ mod determinism;
 mod failures;
 #[allow(unsafe_code, reason = "mappings, C functions and `rdtsc` have no safe interface")]
 mod ffi;
+#[path = "../../../../tests/golden.rs"]
+mod golden;
 mod isolation;
 mod pitfalls;
 mod planted;

@@ -16,6 +16,8 @@ use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Faults, Invariant, NodeId, Nothing, Scenario, Units, data, violated};
 use splitbrain_process::{Host, Process, Program};
 
+use crate::golden::{pin, pin_lines};
+
 const BUFFER: usize = 8;
 
 #[data(Copy, Saved)]
@@ -341,7 +343,7 @@ fn simulations_merge_writes_and_searches_say_that_they_do_not() {
     let scenario = case(Case::ReaderPerLine);
     scenario.simulate(100, 1).assert_violates("correct");
     scenario.explore().assert_holds();
-    assert!(scenario.in_words().concat().contains("never merged for a waiting reader"));
+    pin_lines(&scenario.in_words());
 }
 
 #[test]
@@ -399,8 +401,7 @@ fn concurrent_syncs_complete_in_any_order() {
     let scenario = |awaits_both| server_only(Case::OtherSync { awaits_both }).faults(ONE_CRASH);
     let checked = scenario(false).explore();
     checked.assert_violates("correct");
-    let text = crate::rendered_steps(&checked);
-    assert!(text.contains("choosing the fsync of /log"), "{text}");
+    pin(&crate::rendered_steps(&checked));
     scenario(true).explore().assert_holds();
 }
 
@@ -460,24 +461,6 @@ fn a_busy_loop_on_any_call_or_on_the_clock_makes_progress() {
 fn unsimulated_behavior_is_printed_as_an_assumption() {
     let scenario = case(Case::Assumed);
     scenario.explore().assert_holds();
-    let gaps = [
-        "a reset",
-        "`SO_REUSEADDR`",
-        "ICMP",
-        "all its threads wait",
-        "panic hook",
-        "pipe",
-        "start at once",
-        "pid",
-        "permissions",
-        "disk errors",
-        "accept queues",
-        "buffers of 8 bytes",
-    ];
-    for lines in [scenario.in_words(), scenario.runs_in_words()] {
-        let assumptions = lines.iter().find(|it| it.starts_with("assuming")).unwrap();
-        for gap in gaps {
-            assert!(assumptions.contains(gap), "{assumptions}");
-        }
-    }
+    pin_lines(&scenario.in_words());
+    pin_lines(&scenario.runs_in_words());
 }

@@ -17,6 +17,8 @@ use splitbrain::{
 use splitbrain_process::{Host, Output, Process, Program};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use crate::golden::{pin, pin_lines};
+
 #[data(Copy, Saved)]
 enum Case {
     Echo,
@@ -229,11 +231,10 @@ fn searches_deliver_late_by_default_and_say_so() {
     let mut scenario = case(Case::TwoSleeps).timer("timeouts", |_| true, TimerBound::Times(2));
     let checked = scenario.explore();
     assert_eq!(checked.assert_violates("correct").length(), 2);
-    let text = crate::rendered_steps(&checked);
-    assert!(text.contains("udp Ping(7) from client (choosing to delay it until"), "{text}");
+    pin(&crate::rendered_steps(&checked));
     scenario.protocol.late_deliveries(0);
     scenario.explore().assert_holds();
-    assert!(scenario.in_words().concat().contains("late deliveries per process: at most 0"));
+    pin_lines(&scenario.in_words());
 }
 
 #[test]

@@ -51,6 +51,7 @@ mod tests {
         Arm, BoundTarget, Category, Coverage, MOST, Unreached, ValueSummary,
     };
     use crate::explore::{Limits, explore};
+    use crate::golden::pin_lines;
     use crate::invariants::InvariantResult;
     use crate::observer::NoObserver;
     use crate::protocol::step::{Act, Step};
@@ -208,21 +209,11 @@ mod tests {
         // Node 0 has a message in flight only while busy: 10 slots without one, and 4 with one.
         assert_eq!((n0.slots, n0.locals.count, n0.mails.count, n0.most_letters), (14, 10, 2, 1));
         assert_eq!((n0.locals.looked_at, n0.locals.different), (10, 10));
-        assert_eq!(
-            parts(&n0.locals),
-            [
-                "asked 3 values, 4 without: 0 to 2",
-                "its timers 2 values, 5 without: up to 1 long",
-                "role 2 values, 6 without: Busy, Free",
-            ]
-        );
-        assert_eq!(parts(&n0.mails), ["Pong 1 values, 1 without: up to 1 at once"]);
+        pin_lines(&parts(&n0.locals));
+        pin_lines(&parts(&n0.mails));
         assert_eq!((n1.slots, n1.locals.count, n1.mails.count), (2, 1, 2));
         assert_eq!(parts(&n1.locals), Vec::<String>::new());
-        assert_eq!(
-            parts(&found.budgets),
-            ["inputs of c0 3 values, 2 without: 0 to 2", "retries 2 values, 3 without: 0 to 1",]
-        );
+        pin_lines(&parts(&found.budgets));
         assert_eq!(parts(&found.monitors), ["count 3 values, 1 without: -"]);
         let hints = found.bound_hints();
         let first: Vec<_> = hints.iter().map(|one| (one.of, one.name.as_str())).take(3).collect();
@@ -255,7 +246,7 @@ mod tests {
         let lines = kinds(&found);
         assert!(lines.contains(&"Fault crash 1/0 [n1] 1/0 0/0".to_string()), "{lines:?}");
         assert!(lines.contains(&"Fault restart 1/0 [n1] 1/0 0/0".to_string()), "{lines:?}");
-        assert_eq!(parts(&found.nodes[1].locals), ["up or down 2 values, 1 without: down, up"]);
+        pin_lines(&parts(&found.nodes[1].locals));
     }
 
     #[test]
@@ -268,22 +259,8 @@ mod tests {
             .may_crash([])
             .faults(Faults { crashes: 1, drops: 1, ..Faults::NONE });
         let found = coverage(&scenario);
-        let name = |Unreached { sort: category, name, why: reason }: &Unreached| {
-            format!("{category:?} {name}: {reason}")
-        };
-        assert_eq!(
-            found.never.iter().map(name).collect::<Vec<_>>(),
-            [
-                "Message Ping: sent, and never delivered",
-                "Timer Retry: set, and never fired",
-                "Timer never set: has a rule, and was never set",
-                "Input Ask of c0: never sent by its client",
-                "Input Ask of c1: never sent by its client",
-                "Fault crash: allowed, and never happened",
-                "Fault drop: allowed, and never happened",
-                "Goal done: never reached",
-            ]
-        );
+        let name = |it: &Unreached| format!("{:?} {}: {}", it.sort, it.name, it.why);
+        pin_lines(&found.never.iter().map(name).collect::<Vec<_>>());
         assert_eq!(kinds(&found), ["Input Ask 1/0 [n0] 1/0 0/0"]);
     }
 

@@ -156,13 +156,14 @@ fn settings_checksum(scenario: &AnyScenario) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin;
 
     #[test]
     fn lock_is_released_despite_an_inherited_handle() {
         let dir = tempfile::tempdir().expect("a folder");
         let claim = || Identity("a search\n".to_string()).claim(dir.path());
         let lock = claim().expect("nobody has it");
-        assert!(claim().is_err_and(|reason| reason.starts_with("another search is using")));
+        pin(&claim().err().expect("it is in use"));
         let _inherited = lock.0.try_clone().expect("the same open file");
         drop(lock);
         assert_eq!(claim().err(), None);

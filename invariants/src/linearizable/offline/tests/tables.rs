@@ -1,6 +1,7 @@
 //! Tables of valid and invalid histories.
 
 use super::*;
+use crate::golden::{pin, pin_panic};
 
 /// An operation: its process, the operation, its invocation event and its completion.
 type Row<S> = (
@@ -369,19 +370,19 @@ fn invalid_orders_are_rejected() {
     let read = history.invoke(0, Read);
     history.answer(read, Holds(2));
     let initial = Register::new(0);
-    for (order, expected) in [
-        (vec![write, unknown, read], None),
-        (
-            vec![write, read],
-            Some("operation 3 answered Holds(2), and in this order it is Holds(1)"),
-        ),
-        (vec![unknown, read, write], Some("operation 0 comes behind one that began after its end")),
-        (vec![unknown, read], Some("operation 0 ended and is not in the order")),
-        (vec![write, write], Some("operation 0 is in the order twice")),
-        (vec![failed], Some("operation 1 never happened")),
+    for (order, holds) in [
+        (vec![write, unknown, read], true),
+        (vec![write, read], false),
+        (vec![unknown, read, write], false),
+        (vec![unknown, read], false),
+        (vec![write, write], false),
+        (vec![failed], false),
     ] {
         let result = history.is_explained_by(&initial, &order);
-        assert_eq!(result.as_ref().err().map(|error| error.reason()), expected, "{order:?}");
+        assert_eq!(result.is_ok(), holds, "{order:?}");
+        if let Err(error) = result {
+            pin(&error);
+        }
     }
 }
 
@@ -402,10 +403,9 @@ fn stopped_search_reports_progress() {
 }
 
 #[test]
-#[should_panic(expected = "operation 0 has an outcome already")]
 fn an_operation_ends_once() {
     let mut history = History::new();
     let read = history.invoke(0, RegisterOperation::<u8>::Read);
     history.answer(read, RegisterOutput::Holds(1));
-    history.end(read);
+    pin_panic(|| history.end(read));
 }
