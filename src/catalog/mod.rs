@@ -5,9 +5,13 @@
 //! implement [`Listed`] or [`Model`].
 
 mod any;
+#[doc(hidden)]
+pub mod digits;
 mod listed;
 mod operations;
 mod scenarios;
+#[doc(hidden)]
+pub mod tables;
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;

@@ -69,13 +69,14 @@ fn a_leader_without_an_entry_of_its_own_term_changes_nothing() {
 }
 
 #[test]
-fn simulations_name_only_existing_servers() {
+fn invalid_sets_of_servers_are_rejected() {
     common::assert_refused(
         &RaftMembershipModel,
         &[
             ("storm", &[("nodes", 3)], "set `nodes` accordingly"),
             ("storm-joint", &[("nodes", 4)], "set `nodes` accordingly"),
             ("add", &[("members", 4)], "4 of 3 servers"),
+            ("joint", &[("joint", 223)], "`joint`"),
         ],
     );
 }

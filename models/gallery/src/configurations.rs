@@ -4,8 +4,9 @@
 use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 
+use splitbrain::Scenario;
 use splitbrain::catalog::{
-    BugInfo, Catalog, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
+    BugInfo, Catalog, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest, tables,
 };
 use splitbrain::engine::Saved;
 
@@ -61,6 +62,7 @@ fn entry<P>() -> Entry<P> {
     Entry(PhantomData)
 }
 
+type Builder<P, Constants = P> = fn(Constants) -> Scenario<P>;
 type Text = &'static str;
 type Settings = &'static [(Text, u64)];
 
@@ -76,6 +78,25 @@ const fn large(name: Text, settings: Settings, about: Text) -> ScenarioInfo {
     ScenarioInfo { name, about, engine: Engine::ExploreDeep, settings }
 }
 
+/// Returns the catalog entries of a table that pairs each scenario with a builder or a variant.
+const fn entries<T, const N: usize>(rows: &[(ScenarioInfo, T); N]) -> [ScenarioInfo; N] {
+    let mut entries = [const { small("", &[], "") }; N];
+    let mut index = 0;
+    while index < N {
+        entries[index] = ScenarioInfo { ..rows[index].0 };
+        index += 1;
+    }
+    entries
+}
+
+/// Returns the builder or variant of the requested scenario.
+fn variant<'a, T, const N: usize>(
+    rows: &'a [(ScenarioInfo, T); N],
+    request: &ScenarioRequest<'_>,
+) -> &'a T {
+    &rows[tables::row(&entries(rows), request)].1
+}
+
 fn get<T: TryFrom<u64>>(request: &ScenarioRequest<'_>, name: &str) -> T {
     T::try_from(request.get(name)).ok().expect("its range fits its type")
 }
@@ -87,6 +108,11 @@ fn is_on(request: &ScenarioRequest<'_>, name: &str) -> bool {
 const SYMMETRY: Parameter =
     constant("symmetry", 1, 0..=1, "SYMMETRY: 1 renames the servers after each step.");
 
+const CHANG_ROBERTS: [(ScenarioInfo, Builder<ChangRoberts>); 2] = [
+    (small("small", &[], "MCChangRoberts.cfg."), chang_roberts::scenario),
+    (small("temporal", &[], "The same, with Liveness under fairness."), chang_roberts::temporal),
+];
+
 impl Published for ChangRoberts {
     const INFO: ModelInfo<Self> = ModelInfo {
         name: "chang-roberts",
@@ -94,19 +120,21 @@ impl Published for ChangRoberts {
         source: "ChangRoberts in github.com/tlaplus/Examples",
         prose: include_str!("chang_roberts.rs"),
         parameters: &[constant("nodes", 3, 1..=8, "N: the nodes of the ring.")],
-        scenarios: &[
-            small("small", &[], "MCChangRoberts.cfg."),
-            small("temporal", &[], "The same, with Liveness under fairness."),
-        ],
+        scenarios: &entries(&CHANG_ROBERTS),
         ..ModelInfo::new(|request| {
             let election = Self { nodes: get(request, "nodes") };
-            Ok(match request.scenario {
-                "temporal" => chang_roberts::temporal(election),
-                _ => chang_roberts::scenario(election),
-            })
+            Ok(variant(&CHANG_ROBERTS, request)(election))
         })
     };
 }
+
+const EWD840: [(ScenarioInfo, Builder<Ewd840>); 2] = [
+    (small("small", &[], "EWD840.cfg."), ewd840::scenario),
+    (
+        small("temporal", &[], "The same, with Liveness and the refinement TDSpec."),
+        ewd840::temporal,
+    ),
+];
 
 impl Published for Ewd840 {
     const INFO: ModelInfo<Self> = ModelInfo {
@@ -115,19 +143,23 @@ impl Published for Ewd840 {
         source: "EWD840 in github.com/tlaplus/Examples",
         prose: include_str!("ewd840.rs"),
         parameters: &[constant("nodes", 3, 1..=4, "N: the nodes of the ring.")],
-        scenarios: &[
-            small("small", &[], "EWD840.cfg."),
-            small("temporal", &[], "The same, with Liveness and the refinement TDSpec."),
-        ],
+        scenarios: &entries(&EWD840),
         ..ModelInfo::new(|request| {
             let ring = Self { nodes: get(request, "nodes") };
-            Ok(match request.scenario {
-                "temporal" => ewd840::temporal(ring),
-                _ => ewd840::scenario(ring),
-            })
+            Ok(variant(&EWD840, request)(ring))
         })
     };
 }
+
+const EWD998: [(ScenarioInfo, Builder<Ring, usize>); 4] = [
+    (small("small", &[], "Two machines."), ewd998::scenario),
+    (large("large", &[("nodes", 3)], "EWD998Small.cfg."), ewd998::scenario),
+    (
+        small("temporal", &[], "Two machines, with Liveness and the refinement TDSpec."),
+        ewd998::temporal,
+    ),
+    (large("large-liveness", &[("nodes", 3)], "EWD998Small.cfg with Liveness."), ewd998::liveness),
+];
 
 impl Published for Ring {
     const INFO: ModelInfo<Self> = ModelInfo {
@@ -136,19 +168,10 @@ impl Published for Ring {
         source: "EWD998 in github.com/tlaplus/Examples",
         prose: include_str!("ewd998.rs"),
         parameters: &[constant("nodes", 2, 1..=4, "N: the machines of the ring.")],
-        scenarios: &[
-            small("small", &[], "Two machines."),
-            large("large", &[("nodes", 3)], "EWD998Small.cfg."),
-            small("temporal", &[], "Two machines, with Liveness and the refinement TDSpec."),
-            large("large-liveness", &[("nodes", 3)], "EWD998Small.cfg with Liveness."),
-        ],
+        scenarios: &entries(&EWD998),
         ..ModelInfo::new(|request| {
             let machines = get(request, "nodes");
-            Ok(match request.scenario {
-                "temporal" => ewd998::temporal(machines),
-                "large-liveness" => ewd998::liveness(machines),
-                _ => ewd998::scenario(machines),
-            })
+            Ok(variant(&EWD998, request)(machines))
         })
     };
 }
@@ -253,6 +276,25 @@ impl Published for Broadcast {
     };
 }
 
+const COMMIT_POINT: [(ScenarioInfo, Learns); 3] = [
+    (
+        small("heartbeat", &[], "1_LearnCommitPoint_noinv.cfg: all states, and no invariant."),
+        Learns::ByHeartbeat,
+    ),
+    (
+        small("sync-source", &[], "1_LearnCommitPointFromSyncSource_3_node.cfg."),
+        Learns::FromSyncSource,
+    ),
+    (
+        large(
+            "large",
+            &[("last", 4), ("symmetry", 0)],
+            "As `heartbeat`, with one more term and entry.",
+        ),
+        Learns::ByHeartbeat,
+    ),
+];
+
 impl Published for Mongo {
     const INFO: ModelInfo<Self> = ModelInfo {
         name: "commit-point",
@@ -264,15 +306,7 @@ impl Published for Mongo {
             constant("last", 3, 1..=6, "StateConstraint: the last term, and the longest log."),
             SYMMETRY,
         ],
-        scenarios: &[
-            small("heartbeat", &[], "1_LearnCommitPoint_noinv.cfg: all states, and no invariant."),
-            small("sync-source", &[], "1_LearnCommitPointFromSyncSource_3_node.cfg."),
-            large(
-                "large",
-                &[("last", 4), ("symmetry", 0)],
-                "As `heartbeat`, with one more term and entry.",
-            ),
-        ],
+        scenarios: &entries(&COMMIT_POINT),
         bugs: &[BugInfo {
             name: "learns-by-heartbeat",
             about: "A server takes the commit point of any other one.",
@@ -282,7 +316,8 @@ impl Published for Mongo {
             simulated: ("sync-source", &[("symmetry", 0)]),
         }],
         ..ModelInfo::new(|request| {
-            let is_fixed = request.scenario == "sync-source" && request.bug.is_none();
+            let is_fixed = matches!(variant(&COMMIT_POINT, request), Learns::FromSyncSource)
+                && request.bug.is_none();
             let learns = if is_fixed { Learns::FromSyncSource } else { Learns::ByHeartbeat };
             let (servers, last) = (get(request, "servers"), get(request, "last"));
             let mongo = Self { servers, last, learns, symmetry: is_on(request, "symmetry") };
@@ -291,6 +326,15 @@ impl Published for Mongo {
         })
     };
 }
+
+const PAXOS_COMMIT: [(ScenarioInfo, Builder<PaxosCommit>); 3] = [
+    (small("small", &[], "One ballot."), paxos_commit::scenario),
+    (large("large", &[("ballots", 2)], "PaxosCommit.cfg."), paxos_commit::scenario),
+    (
+        small("refinement", &[], "One ballot, with the refinement of TCommit."),
+        paxos_commit::refinement,
+    ),
+];
 
 impl Published for PaxosCommit {
     const INFO: ModelInfo<Self> = ModelInfo {
@@ -302,20 +346,26 @@ impl Published for PaxosCommit {
             constant("managers", 2, 1..=4, "RM: the resource managers."),
             constant("ballots", 1, 1..=4, "Ballot: how many there are."),
         ],
-        scenarios: &[
-            small("small", &[], "One ballot."),
-            large("large", &[("ballots", 2)], "PaxosCommit.cfg."),
-            small("refinement", &[], "One ballot, with the refinement of TCommit."),
-        ],
+        scenarios: &entries(&PAXOS_COMMIT),
         ..ModelInfo::new(|request| {
             let (managers, ballots) = (get(request, "managers"), get(request, "ballots"));
-            Ok(match request.scenario {
-                "refinement" => paxos_commit::refinement(Self { managers, ballots }),
-                _ => paxos_commit::scenario(Self { managers, ballots }),
-            })
+            Ok(variant(&PAXOS_COMMIT, request)(Self { managers, ballots }))
         })
     };
 }
+
+/// Each scenario, and whether its participants forward the decision.
+const NONBLOCKING_COMMIT: [(ScenarioInfo, bool); 2] = [
+    (small("small", &[], "ACP_NB_TLC.cfg."), true),
+    (
+        small(
+            "blocking",
+            &[("participants", 3)],
+            "ACP_SB_TLC.cfg: nobody forwards, and some may wait forever.",
+        ),
+        false,
+    ),
+];
 
 impl Published for AtomicCommit {
     const INFO: ModelInfo<Self> = ModelInfo {
@@ -324,14 +374,7 @@ impl Published for AtomicCommit {
         source: "ACP_NB and ACP_SB in github.com/tlaplus/Examples",
         prose: include_str!("nonblocking_commit.rs"),
         parameters: &[constant("participants", 2, 1..=5, "participants: how many there are.")],
-        scenarios: &[
-            small("small", &[], "ACP_NB_TLC.cfg."),
-            small(
-                "blocking",
-                &[("participants", 3)],
-                "ACP_SB_TLC.cfg: nobody forwards, and some may wait forever.",
-            ),
-        ],
+        scenarios: &entries(&NONBLOCKING_COMMIT),
         bugs: &[BugInfo {
             name: "simple-broadcast",
             about: "A participant decides without forwarding the decision.",
@@ -341,7 +384,7 @@ impl Published for AtomicCommit {
             simulated: ("small", &[]),
         }],
         ..ModelInfo::new(|request| {
-            let forwards = request.scenario != "blocking" && request.bug.is_none();
+            let forwards = *variant(&NONBLOCKING_COMMIT, request) && request.bug.is_none();
             let commit = Self { participants: get(request, "participants"), forwards };
             let must_terminate = forwards || request.bug.is_some();
             Ok(if must_terminate {

@@ -57,7 +57,6 @@ mod invariants;
 mod log;
 mod members;
 pub mod membership;
-mod model;
 pub mod parts;
 mod refinement;
 mod replication;
@@ -85,8 +84,8 @@ pub use invariants::{
 pub use log::{Base, Entry, Index, Log, Payload};
 pub use members::Configuration;
 pub use membership::{Change, RaftMembershipModel};
-pub use model::RaftModel;
 pub use refinement::{CommandLog, LogAction, refining_log};
+pub use scenarios::RaftModel;
 pub use state::{Event, Input, Leader, Message, Progress, Role, State, Term, Timer, Wait};
 
 /// The Raft protocol, replicating the state machine `S`.

@@ -1,22 +1,135 @@
 //! The scenarios for Raft.
 
 use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, MinAvailable, SimulationConfig};
 use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
 
+use super::bugs::BUGS;
 use super::extensions::no_unheard_leader;
-use super::invariants;
+use super::invariants::{
+    command_committed, command_twice_in_log, leader_elected, second_leader, suffix_replaced,
+};
 use super::log::Index;
 use super::state::{Event, Input, Message, Term, Timer};
-use super::{Bug, Options, Raft};
+use super::{Bug, Options, Raft, invariants};
 use crate::parts::machine::{Add, Request, Serial, Total};
 use crate::parts::named;
+
+model! {
+    /// Raft, replicating a counter.
+    pub struct RaftModel for Raft<Total>;
+
+    name: "raft",
+    about: "A replicated log with one elected leader at a time: leader election, log replication, \
+            commitment, crash recovery from disk, and client retries.",
+    source: "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (Extended \
+             Version), 2014; sessions: Ongaro, Consensus: Bridging Theory and Practice, 2014, §6.3",
+    prose: include_str!("lib.rs"),
+    picture: Some(("rivals", "suffix-replaced")),
+}
+
+parameters! {
+    /// Servers.
+    nodes = 3 in 1..=9,
+    /// Election timeouts, in total over all servers. Ignored if `turns` is set.
+    elections = 2 in 0..=20,
+    /// One digit per election timeout, naming its server (1 = n0, 2 = n1). For example, `121` means
+    /// n0, then n1, then n0. `0` allows any order.
+    turns = [] in []..=[9; 9],
+    /// Heartbeat timeouts.
+    heartbeats = 0 in 0..=20,
+    /// Commands, each from a separate client.
+    commands = 0 in 0..=9,
+    /// One digit per command, naming its server (1 = n0, 2 = n1). For example, `12` sends the first
+    /// command to n0 and the second to n1. `0` sends them to any leader.
+    at = [] in []..=[9; 9],
+    /// Retries by the first client.
+    retries = 0 in 0..=5,
+    /// Crashes, and as many restarts.
+    crashes = 0 in 0..=5,
+    /// Lost messages.
+    drops = 0 in 0..=5,
+    /// Duplicated messages.
+    duplicates = 0 in 0..=5,
+    /// 1: sent messages stay in the network, which models any loss and any duplication; 0: each
+    /// message arrives at most once.
+    set-links = 1 in 0..=1,
+    /// 1: a leader steps down if no majority responds for an election timeout; 0: it leads until it
+    /// sees a later term.
+    check-quorum = 0 in 0..=1,
+}
+
+scenarios! {
+    struct Setup {
+        /// Whether to check recovery after faults stop.
+        recovery: bool = false,
+        /// Builds the simulation settings.
+        simulation: fn() -> SimulationConfig<Counter> = simulation,
+        /// The steps that precede the scenario.
+        prefix: Option<Prefix> = None,
+        /// The goals besides those of every scenario.
+        goals: &'static [fn() -> Goal<Counter>] = &[command_committed],
+    }
+
+    /// Two elections and a crash: split votes, competing candidates in one term, and a superseded
+    /// leader.
+    explore "election" { elections: 2, crashes: 1 } => { recovery: true, goals: &[second_leader] },
+    /// Two elections and a crash at any time: persistent state prevents a double vote. Each message
+    /// arrives at most once.
+    explore "crash" { elections: 2, crashes: 1, set-links: 0 } => { goals: &[second_leader] },
+    /// n0 leads and replicates two commands; messages overtake each other.
+    explore "replication" { turns: [1], commands: 2 },
+    /// n0 may lead, then n1; a command that n0 committed is not lost.
+    explore "takeover" { turns: [1, 2], commands: 1 }
+        => { goals: &[second_leader, command_committed] },
+    /// n0 leads term 1 and n1 term 2, each with its own entry; one is overwritten.
+    explore "rivals" { turns: [1, 2], commands: 2, at: [1, 2] } => {
+        prefix: Some(Prefix::Rivals), goals: &[second_leader, command_committed, suffix_replaced],
+    },
+    /// One client retries at n0 while another sends a command; no command is applied twice. Two
+    /// servers are enough.
+    explore "retry" { nodes: 2, turns: [1], commands: 2, retries: 1 }
+        => { goals: &[command_committed, command_twice_in_log] },
+    // Nothing is committed, because there is no entry of the leader's term.
+    /// Figure 8 on three servers, starting at (c): n0 leads again and replicates an entry of an
+    /// older term, which is never committed.
+    deep "figure-8" { turns: [1, 2, 1, 2], commands: 2, at: [1, 2] }
+        => { prefix: Some(Prefix::Figure8), goals: &[second_leader, suffix_replaced] },
+    /// Two elections at any servers and a command.
+    deep "deep" { elections: 2, commands: 1 } => { goals: &[second_leader, command_committed] },
+    /// Two elections at any servers, a command and a crash.
+    deep "deep-crash" { elections: 2, commands: 1, crashes: 1 }
+        => { goals: &[second_leader, command_committed] },
+    /// Two elections at any servers and two commands at any leaders; an entry is overwritten.
+    deep "any-rivals" { elections: 2, commands: 2 }
+        => { goals: &[second_leader, command_committed, suffix_replaced] },
+    /// Any of three servers leads. One client retries while another sends a command.
+    deep "any-retry" { elections: 1, commands: 2, retries: 1 }
+        => { goals: &[command_committed, command_twice_in_log] },
+    /// Five servers, as in the paper: any of them leads and accepts a command, and any may crash.
+    deep "five" { nodes: 5, elections: 1, commands: 1, crashes: 1 },
+    /// Three servers and up to three clients under every kind of fault.
+    simulate "storm" => { recovery: true },
+    /// Five servers and up to three clients under every kind of fault.
+    simulate "storm-5" { nodes: 5 },
+    /// Three servers, at least two of them up, with varied clients: some do not wait for answers,
+    /// and some retry as a new client.
+    simulate "storm-busy" => { recovery: true, simulation: busy_simulation },
+}
+
+/// A scripted start of a scenario. [`prefix`] has the steps.
+#[derive(Clone, Copy, PartialEq)]
+enum Prefix {
+    Rivals,
+    Figure8,
+}
 
 type Counter = Raft<Total>;
 
 /// Builds the requested scenario.
-pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
     let options = Options { check_quorum: request.get("check-quorum") == 1, ..Options::default() };
     let bug = request.bug.and_then(Bug::named);
     let protocol = Raft { options, bug, ..Raft::new(Total(0)) };
@@ -36,11 +149,7 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, 
             ..Faults::NONE
         })
         .shrinks_to(nodes.min(3))
-        .simulation(if request.scenario == "storm-busy" {
-            busy_simulation()
-        } else {
-            simulation()
-        });
+        .simulation((Setup::of(request).simulation)());
     if request.get("set-links") == 1 {
         scenario = scenario.links(Links::Set);
     }
@@ -50,35 +159,34 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, 
     for invariant in invariants::all(Total(0)) {
         scenario = scenario.invariant(invariant);
     }
-    if ["election", "storm", "storm-busy"].contains(&request.scenario) {
+    if Setup::of(request).recovery {
         scenario = scenario.invariant(invariants::leader_after_recovery());
     }
     if request.get("check-quorum") == 1 {
         scenario = scenario.invariant(no_unheard_leader());
     }
-    if let Some((name, steps)) = prefix(request.scenario) {
+    if let Some((name, steps)) = Setup::of(request).prefix.map(prefix) {
         scenario = scenario.after(name, steps);
     }
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
 /// Returns the steps that precede a scenario, with their description.
-fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<Counter>>)> {
+fn prefix(prefix: Prefix) -> (&'static str, Vec<Step<Counter>>) {
     let empty = (Index(0), Term(0));
     let (n0, n1, n2) = (NodeId(0), NodeId(1), NodeId(2));
     let first = election_steps(n0, n1, Term(1), empty);
     let second = election_steps(n1, n2, Term(2), empty);
     let rivals = [first, vec![command_step(0, n0)], second, vec![command_step(1, n1)]].concat();
-    match scenario {
-        "rivals" => Some(("n0 leads term 1, n1 term 2, each with an entry of its own", rivals)),
-        "figure-8" => {
+    match prefix {
+        Prefix::Rivals => ("n0 leads term 1, n1 term 2, each with an entry of its own", rivals),
+        Prefix::Figure8 => {
             let term_update =
                 Step::new(n0, Act::Deliver { from: n1, message: vote_request(Term(2), empty) });
             let third = election_steps(n0, n2, Term(3), (Index(1), Term(1)));
             let name = "n0 leads term 1, n1 term 2, each with an entry of its own, and n0 term 3";
-            Some((name, [rivals, vec![term_update], third].concat()))
+            (name, [rivals, vec![term_update], third].concat())
         }
-        _ => None,
     }
 }
 
@@ -153,27 +261,8 @@ pub(super) fn scripts(request: &ScenarioRequest<'_>) -> Result<Vec<Script>, Stri
 
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
-    let mut goals = vec![invariants::leader_elected()];
-    match request.scenario {
-        "election" | "crash" => goals.push(invariants::second_leader()),
-        "replication" => goals.push(invariants::command_committed()),
-        "takeover" | "deep" | "deep-crash" => {
-            goals.extend([invariants::second_leader(), invariants::command_committed()]);
-        }
-        "rivals" | "any-rivals" => goals.extend([
-            invariants::second_leader(),
-            invariants::command_committed(),
-            invariants::suffix_replaced(),
-        ]),
-        // The point of this scenario: nothing is committed without an entry of the leader's term.
-        "figure-8" => {
-            goals.extend([invariants::second_leader(), invariants::suffix_replaced()]);
-        }
-        "retry" | "any-retry" => {
-            goals.extend([invariants::command_committed(), invariants::command_twice_in_log()])
-        }
-        _ => goals.push(invariants::command_committed()),
-    }
+    let mut goals = vec![leader_elected()];
+    goals.extend(Setup::of(request).goals.iter().map(|goal| goal()));
     goals
 }
 

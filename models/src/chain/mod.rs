@@ -55,7 +55,6 @@
 
 mod bugs;
 mod invariants;
-mod model;
 mod repair;
 mod scenarios;
 mod state;
@@ -63,7 +62,7 @@ mod state;
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
-pub use model::ChainModel;
+pub use scenarios::ChainModel;
 pub use state::{Event, Input, Master, Message, Server, Standing, State, Timer};
 
 pub use crate::parts::counted::Request;

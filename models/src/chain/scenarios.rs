@@ -1,21 +1,113 @@
 //! The scenarios: chains, workloads, faults and bounds under which they are checked.
 
 use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
 
+use super::bugs::BUGS;
 use super::{Bug, Chain, Event, Input, MASTER, Request, Timer, invariants};
 use crate::parts::counted;
 use crate::parts::detector::Suspect;
 use crate::parts::machine::Serial;
+
+model! {
+    /// Chain replication and CRAQ in the catalog.
+    pub struct ChainModel for Chain;
+
+    name: "chain",
+    about: "Chain replication: updates from head to tail, failure of each role, joining as the \
+            tail; and CRAQ, where every server answers queries.",
+    source: "van Renesse & Schneider, Chain Replication for Supporting High Throughput and \
+             Availability (OSDI 2004); Terrace & Freedman, Object Storage on CRAQ (USENIX ATC \
+             2009)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("crash", "middle-bridged")),
+    highlights: Highlights { epochs: &["layout"], roles: &["standing"], ..Highlights::USUAL },
+}
+
+parameters! {
+    /// Servers in the initial chain.
+    members = 3 in 1..=8,
+    /// Servers that ask to join.
+    spares = 0 in 0..=3,
+    /// Whether every member answers queries, as in CRAQ.
+    apportioned = 0 in 0..=1,
+    /// Updates, each from a separate client.
+    updates = 2 in 0..=8,
+    /// Sequential queries by one client.
+    queries = 1 in 0..=8,
+    /// Servers that crash.
+    crashes = 0 in 0..=8,
+    /// Servers that restart.
+    restarts = 0 in 0..=8,
+    /// Duplicated messages.
+    duplicates = 0 in 0..=5,
+    /// Retransmissions of messages that may be lost.
+    repeats = 0 in 0..=8,
+}
+
+scenarios! {
+    struct Setup {
+        /// Whether to check quiescent states, if no message is lost.
+        quiescence: bool = true,
+        /// Whether an exploration checks recovery after faults stop, as every simulation does.
+        recovery: bool = false,
+        /// Whether to check that every server eventually rejoins the chain.
+        rejoins: bool = false,
+        /// Whether a simulation loses messages and partitions the network.
+        lossy: bool = false,
+    }
+
+    /// Two updates and two queries, without failures.
+    explore "small" { queries: 2 },
+    /// Two updates, and queries at any server.
+    explore "craq" { apportioned: 1, queries: 2 },
+    /// Any one server fails: the head, the middle or the tail.
+    explore "crash" { crashes: 1, queries: 2 },
+    /// A spare server joins a chain of two during updates.
+    explore "join" { members: 2, spares: 1 },
+    /// One of two servers fails, restarts and rejoins.
+    explore "return" { members: 2, crashes: 1, restarts: 1 } => { rejoins: true },
+    /// Both servers of a chain fail, and restart one by one.
+    explore "last" { members: 2, updates: 1, queries: 0, crashes: 2, restarts: 2 },
+    /// A message arrives twice, while queries go to any server.
+    explore "copies" { apportioned: 1, duplicates: 1, updates: 1, queries: 2 },
+    /// Two spares join one server in turn, and a message arrives twice.
+    explore "joins" { members: 1, spares: 2, updates: 1, duplicates: 1 }
+        => { quiescence: false, recovery: true, rejoins: true },
+    /// A spare joins a chain of two; one of the three fails, and restarts.
+    explore "join-return" { members: 2, spares: 1, updates: 1, crashes: 1, restarts: 1 }
+        => { quiescence: false },
+    /// Any one server fails, and queries go to any running server.
+    deep "craq-crash" { apportioned: 1, queries: 2, crashes: 1 },
+    /// A chain of four, of which any two fail, one after the other or at once.
+    explore "four" { members: 4, updates: 1, crashes: 2 },
+    /// Like `four`, with two updates.
+    deep "four-deep" { members: 4, crashes: 2 },
+    /// A spare joins a chain of two, one of the three fails, and all work completes.
+    deep "join-crash" { members: 2, spares: 1, updates: 1, crashes: 1 },
+    /// A spare joins a chain of two; two fail, and restart.
+    deep "join-returns" { members: 2, spares: 1, updates: 1, crashes: 2, restarts: 2 }
+        => { quiescence: false },
+    /// Three servers lose messages, are partitioned, pause, crash and restart.
+    simulate "storm" { crashes: 1, restarts: 1 } => { rejoins: true, lossy: true },
+    /// Like `storm`, and every server answers queries.
+    simulate "storm-craq" { crashes: 1, restarts: 1, apportioned: 1 } => { lossy: true },
+    /// Like `storm`, with a chain of two and two spares that ask to join.
+    simulate "storm-join" { crashes: 1, restarts: 1, members: 2, spares: 2 } => { lossy: true },
+    /// Servers crash and restart on reliable links, and all work completes.
+    simulate "storm-fail-stop" { crashes: 1, restarts: 1, apportioned: 1 },
+}
 
 /// The display names of the nodes.
 const NAMES: [&str; 12] =
     ["master", "n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9", "n10", "n11"];
 
 /// Builds a scenario.
-pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Chain>, String> {
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Chain>, String> {
     let (members, spares) = (request.get("members") as u8, request.get("spares") as u8);
     if request.get("restarts") > request.get("crashes") {
         return Err("only a crashed node can restart: set `crashes` to `restarts` at least".into());
@@ -85,36 +177,31 @@ fn scripts(request: &ScenarioRequest<'_>, servers: u8) -> Vec<Vec<(To, Input)>> 
 /// both join and fail, because obsolete messages can then be dropped, which leaves one state in a
 /// hundred.
 fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Chain>> {
-    let simulated = request.scenario.starts_with("storm");
+    let simulated = is_simulation(request);
     let mut all = vec![
         invariants::update_propagation(),
         invariants::clean_is_everywhere(),
         invariants::durability(),
         counted::linearizability(),
     ];
-    let skip_quiescence = ["joins", "join-return", "join-returns"].contains(&request.scenario);
-    if is_reliable(request) && !skip_quiescence {
+    let setup = Setup::of(request);
+    if setup.quiescence && !setup.lossy {
         all.extend([invariants::all_pass_on(), invariants::all_clean()]);
     }
-    if simulated || request.scenario == "joins" {
+    if simulated || setup.recovery {
         all.push(invariants::recovers());
     }
     // A server that stays down never rejoins the chain.
     let all_restart = request.get("crashes") == 0 || request.get("restarts") > 0;
-    if all_restart && ["joins", "return", "storm"].contains(&request.scenario) {
+    if all_restart && setup.rejoins {
         all.push(invariants::whole_in_the_end());
     }
     all
 }
 
-/// Returns whether links between running servers are reliable.
-fn is_reliable(request: &ScenarioRequest<'_>) -> bool {
-    !request.scenario.starts_with("storm") || request.scenario == "storm-fail-stop"
-}
-
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Chain>> {
-    let simulated = request.scenario.starts_with("storm");
+    let simulated = is_simulation(request);
     let (members, spares) = (request.get("members"), request.get("spares"));
     let nonzero = |parameter| request.get(parameter) > 0;
     let (updates, queries) = (nonzero("updates") || simulated, nonzero("queries") || simulated);
@@ -142,7 +229,7 @@ const CLIENTS: u8 = 3;
 
 /// The simulation settings.
 fn simulation(params: &ScenarioRequest<'_>) -> SimulationConfig<Chain> {
-    let lossy = !is_reliable(params);
+    let lossy = Setup::of(params).lossy;
     SimulationConfig::default()
         .lasts(60.s(), 60.s())
         .fault_kinds(FaultKinds { loss: lossy, partitions: lossy, ..FaultKinds::ALL })

@@ -53,7 +53,6 @@
 pub mod broadcast;
 mod bugs;
 mod invariants;
-mod model;
 mod scenarios;
 mod state;
 
@@ -65,7 +64,7 @@ use crate::parts::clocks::{
 use crate::parts::version_vector::{Causality, VersionVector};
 
 pub use bugs::Bug;
-pub use model::ClocksModel;
+pub use scenarios::ClocksModel;
 pub use state::{Clock, Event, EventId, Input, Message, Process, Stamp, State};
 
 /// The protocol that each process runs.

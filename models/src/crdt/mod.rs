@@ -79,7 +79,6 @@ mod bug_effects;
 mod bugs;
 mod invariants;
 mod lists;
-mod model;
 mod scenarios;
 mod state;
 
@@ -92,7 +91,7 @@ use crate::parts::crdt::{Change, Due, Kind};
 use crate::parts::dots::ReplicaId;
 
 pub use bugs::Bug;
-pub use model::CrdtModel;
+pub use scenarios::CrdtModel;
 pub use state::{Copy, State};
 
 /// The protocol that each replica runs.

@@ -1,18 +1,111 @@
 //! The scenarios in which replicated types are checked.
 
 use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
 
+use super::bugs::BUGS;
 use super::{Bug, Exchange, Memory, Replication, Timer, invariants, lists};
 use crate::parts::crdt::{Change, Kind};
 
-/// The scenario in which two words are inserted at one position.
-const INTERLEAVING: &str = "interleaving";
+model! {
+    /// Replicated data types in the catalog.
+    pub struct CrdtModel for Replication;
+
+    name: "crdt",
+    about: "Data types that converge by merging: counters, registers, a flag, a set, a map and a \
+            sequence, sent as whole states or as deltas.",
+    source: "Shapiro, Preguiça, Baquero, Zawirski, Conflict-free Replicated Data Types (2011); \
+             Almeida, Shoker, Baquero, Delta State Replicated Data Types (2018); Burckhardt, \
+             Gotsman, Yang, Zawirski, Replicated Data Types: Specification, Verification, \
+             Optimality (2014)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("or-set", "add-wins")),
+}
+
+parameters! {
+    /// Replicas.
+    replicas = 2 in 2..=5,
+    /// Updates at each replica.
+    updates = 2 in 1..=5,
+    /// The total number of times that a replica gossips to a peer.
+    gossips = 5 in 0..=20,
+    /// 1: replicas send deltas; 0: they send their full state.
+    deltas = 0 in 0..=1,
+    /// 1: copies survive a crash; 0: a replica restarts empty, under a new id.
+    disk = 1 in 0..=1,
+    /// Crashes of n0 unless the scenario says otherwise, and as many restarts.
+    crashes = 0 in 0..=3,
+}
+
+scenarios! {
+    struct Setup {
+        /// The replicated type.
+        kind: Kind = Kind::OrSet,
+        /// Whether each client inserts all its characters at the front.
+        backwards: bool = false,
+        /// Whether any replica may crash in an exploration, instead of only n0.
+        any_may_crash: bool = false,
+    }
+
+    /// Two replicas increment a counter.
+    explore "g-counter" => { kind: Kind::GCounter },
+    /// Two replicas decrement and increment a counter.
+    explore "pn-counter" => { kind: Kind::PnCounter },
+    /// Two replicas write a register concurrently, and the later write wins.
+    explore "lww-register" => { kind: Kind::LwwRegister },
+    /// Two replicas write a register at the same time, and it keeps both values.
+    explore "mv-register" => { kind: Kind::MvRegister },
+    /// One replica disables a flag while the other enables it, and enabling wins.
+    explore "flag" => { kind: Kind::Flag },
+    /// One replica removes an element while the other adds it, and the addition wins.
+    explore "or-set" { updates: 3 },
+    /// Two replicas put and delete the same key.
+    explore "lww-map" { updates: 3, gossips: 4 } => { kind: Kind::LwwMap },
+    /// One replica erases a character while the other inserts after it.
+    explore "sequence" { updates: 4 } => { kind: Kind::Sequence },
+    /// Two replicas each insert a word at the same position, back to front, and the characters
+    /// interleave.
+    explore "interleaving" => { kind: Kind::Sequence, backwards: true },
+    /// Three replicas of a set, which may learn of each other's updates through the third.
+    explore "three" { replicas: 3, updates: 1, gossips: 4 },
+    /// A replica of a counter crashes, restarts empty, and continues under a new id.
+    explore "amnesia" { disk: 0, crashes: 1, gossips: 4 } => { kind: Kind::GCounter },
+    /// Two replicas of a set exchange unacknowledged deltas, and one crashes.
+    explore "deltas" { deltas: 1, crashes: 1, gossips: 3 },
+    /// Three replicas of a set relay deltas.
+    deep "deltas-three" { deltas: 1, replicas: 3, updates: 1, gossips: 4 },
+    /// Three replicas of a set, each of which adds and removes an element.
+    deep "deep" { replicas: 3, gossips: 4 },
+    /// Like `amnesia`, but any replica may crash.
+    deep "any-amnesia" { disk: 0, crashes: 1, gossips: 4 }
+        => { kind: Kind::GCounter, any_may_crash: true },
+    /// Three replicas of a counter under every fault.
+    simulate "storm-g-counter" { replicas: 3 } => { kind: Kind::GCounter },
+    /// Three replicas of a counter that goes up and down.
+    simulate "storm-pn-counter" { replicas: 3 } => { kind: Kind::PnCounter },
+    /// Three replicas of a last-writer-wins register.
+    simulate "storm-lww-register" { replicas: 3 } => { kind: Kind::LwwRegister },
+    /// Three replicas of a register that keeps concurrent values.
+    simulate "storm-mv-register" { replicas: 3 } => { kind: Kind::MvRegister },
+    /// Three replicas of a flag.
+    simulate "storm-flag" { replicas: 3 } => { kind: Kind::Flag },
+    /// Three replicas of a set.
+    simulate "storm-or-set" { replicas: 3 },
+    /// Three replicas of a map.
+    simulate "storm-lww-map" { replicas: 3 } => { kind: Kind::LwwMap },
+    /// Three replicas of a sequence.
+    simulate "storm-sequence" { replicas: 3 } => { kind: Kind::Sequence },
+    /// Three replicas of a counter that restart empty from every crash.
+    simulate "storm-amnesia" { replicas: 3, disk: 0 } => { kind: Kind::GCounter },
+    /// Three replicas of a set that send deltas.
+    simulate "storm-deltas" { replicas: 3, deltas: 1 },
+}
 
 /// Builds the requested scenario.
-pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replication>, String> {
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replication>, String> {
     let protocol = protocol(request)?;
     let replicas = request.get("replicas") as u8;
     let mut scenario = Scenario::new(request.scenario, protocol.clone(), usize::from(replicas))
@@ -33,9 +126,12 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replicatio
         .invariant(invariants::heals(replicas));
     for client in 0..replicas {
         let updates = 0..request.get("updates") as u32;
-        let change = |k| match request.scenario {
-            INTERLEAVING => typed_backwards(client, k),
-            _ => change(protocol.kind, client, k),
+        let change = |k| {
+            if Setup::of(request).backwards {
+                typed_backwards(client, k)
+            } else {
+                change(protocol.kind, client, k)
+            }
         };
         let script = updates.map(|k| (To::Node(NodeId(client)), change(k)));
         scenario = scenario.client(script);
@@ -46,7 +142,7 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replicatio
     if protocol.memory == Memory::Disk {
         scenario = scenario.invariant(invariants::remembers());
     }
-    if is_simulation(request) || request.scenario == "any-amnesia" {
+    if is_simulation(request) || Setup::of(request).any_may_crash {
         scenario.may_crash = None;
     }
     if is_simulation(request) {
@@ -55,17 +151,8 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replicatio
     Ok(goals(request, &protocol).into_iter().fold(scenario, Scenario::goal))
 }
 
-fn is_simulation(request: &ScenarioRequest<'_>) -> bool {
-    request.scenario.starts_with("storm-")
-}
-
 fn protocol(request: &ScenarioRequest<'_>) -> Result<Replication, String> {
-    let name = request.scenario.trim_start_matches("storm-");
-    let kind = Kind::ALL.into_iter().find(|kind| kind.name() == name).unwrap_or(match name {
-        "amnesia" | "any-amnesia" => Kind::GCounter,
-        INTERLEAVING => Kind::Sequence,
-        _ => Kind::OrSet,
-    });
+    let kind = Setup::of(request).kind;
     let exchange = if request.get("deltas") == 1 { Exchange::Deltas } else { Exchange::States };
     let memory = if request.get("disk") == 1 { Memory::Disk } else { Memory::Nothing };
     if exchange == Exchange::Deltas && memory == Memory::Nothing {
@@ -131,7 +218,7 @@ fn goals(request: &ScenarioRequest<'_>, protocol: &Replication) -> Vec<Goal<Repl
         (request.get("replicas") > 2, invariants::relayed()),
         (deltas, invariants::acknowledged()),
         (adds_win, invariants::add_wins()),
-        (request.scenario == INTERLEAVING && request.get("updates") > 1, invariants::interleaved()),
+        (Setup::of(request).backwards && request.get("updates") > 1, invariants::interleaved()),
         (volatile && crashes && request.get("updates") > 1, invariants::reborn()),
     ];
     reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()

@@ -55,7 +55,6 @@
 mod bugs;
 mod check_cache;
 mod invariants;
-mod model;
 mod scenarios;
 mod state;
 
@@ -70,7 +69,7 @@ use crate::parts::dots::{Dot, DotContext, ReplicaId};
 
 pub use bugs::Bug;
 pub use invariants::all as invariants_of;
-pub use model::CrdtStoreModel;
+pub use scenarios::CrdtStoreModel;
 pub use state::{Entries, Entry, Key, Store};
 
 /// The protocol that each replica runs.

@@ -1,12 +1,94 @@
 //! The scenarios in which stores are checked.
 
 use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
 
+use super::bugs::BUGS;
 use super::{Bug, Gossip, Key, Replica, Timer, Update, invariants};
 use crate::parts::crdt::{Change, Kind};
+
+model! {
+    /// A gossiping store of replicated types in the catalog.
+    pub struct CrdtStoreModel for Replica;
+
+    name: "crdt_store",
+    about: "A keyed store of values that converge by merging, spread by direct mail and by \
+            anti-entropy: push, pull and push-pull with digests.",
+    source: "Demers et al., Epidemic Algorithms for Replicated Database Maintenance (1987); \
+             DeCandia et al., Dynamo (2007), §4.7; Almeida, Shoker, Baquero, Delta State \
+             Replicated Data Types (2018)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("push-pull", "in-step")),
+}
+
+parameters! {
+    /// Replicas.
+    replicas = 2 in 2..=5,
+    /// Keys, each of a different type, in this order: G-counter, set, LWW register, multi-value
+    /// register, PN-counter, flag, map, sequence.
+    keys = 2 in 1..=8,
+    /// The type of the first key, as an index into that list.
+    first = 0 in 0..=7,
+    /// Updates at each replica, cycling through the keys.
+    updates = 2 in 1..=8,
+    /// The total number of anti-entropy exchanges.
+    gossips = 3 in 0..=20,
+    /// 1: an update is sent to all others at once (direct mail); 0: it is not.
+    mail = 0 in 0..=1,
+    /// 1: stores survive a crash; 0: a replica restarts empty, under a new id.
+    disk = 1 in 0..=1,
+    /// Crashes of n0 unless the scenario says otherwise, and as many restarts.
+    crashes = 0 in 0..=3,
+}
+
+scenarios! {
+    struct Setup {
+        /// The direction of anti-entropy.
+        gossip: Gossip = Gossip::PushPull,
+        /// Whether a simulation samples its requests.
+        busy: bool = false,
+        /// Whether any replica may crash in an exploration, instead of only n0.
+        any_may_crash: bool = false,
+    }
+
+    /// Two replicas of a counter and a set send each other their whole stores.
+    explore "push" { gossips: 4 } => { gossip: Gossip::Push },
+    /// Two replicas exchange digests and receive the missing updates.
+    explore "pull" => { gossip: Gossip::Pull },
+    /// Two replicas synchronize in both directions by push-pull.
+    explore "push-pull" { gossips: 2 },
+    /// Updates are sent by direct mail, and a replica pulls those that were lost.
+    explore "mail" { mail: 1, gossips: 2 } => { gossip: Gossip::Pull },
+    /// Three replicas of a counter, which may learn of each other's updates through the third.
+    explore "three" { replicas: 3, keys: 1, updates: 1, gossips: 4 } => { gossip: Gossip::Push },
+    /// Two replicas of a set add an element and remove it, while the other may do either.
+    explore "removes" { keys: 1, first: 1 } => { gossip: Gossip::Push },
+    /// A replica crashes, restarts empty under a new id, and pulls all updates again.
+    explore "amnesia" { disk: 0, crashes: 1, keys: 1, gossips: 2 } => { gossip: Gossip::Pull },
+    /// Three replicas of a counter synchronize by push-pull.
+    deep "three-push-pull" { replicas: 3, keys: 1, updates: 1 },
+    /// Two replicas of two keys send updates by lossy direct mail, and run push-pull.
+    deep "deep" { mail: 1, gossips: 2 },
+    /// Like `amnesia`, but any replica may crash.
+    deep "any-amnesia" { disk: 0, crashes: 1, keys: 1, gossips: 2 }
+        => { gossip: Gossip::Pull, any_may_crash: true },
+    /// Three replicas of four keys under every fault, by push.
+    simulate "storm-push" { replicas: 3, keys: 4 } => { gossip: Gossip::Push },
+    /// Three replicas of four keys under every fault, by direct mail and pull.
+    simulate "storm-pull" { replicas: 3, keys: 4, mail: 1 } => { gossip: Gossip::Pull },
+    /// Five replicas of four keys under every fault, by direct mail and push-pull.
+    simulate "storm-push-pull" { replicas: 5, keys: 4, mail: 1 },
+    /// Three replicas of eight keys, one of each type, under every fault, by push-pull.
+    simulate "storm-all" { replicas: 3, keys: 8 },
+    /// Three replicas of three keys under every fault, by push-pull; some keys are updated more
+    /// often than others.
+    simulate "storm-busy" { replicas: 3, keys: 3 } => { busy: true },
+    /// Three replicas that restart empty from every crash.
+    simulate "storm-amnesia" { replicas: 3, disk: 0 } => { gossip: Gossip::Pull },
+}
 
 /// The types of the keys. The first key has the type at index `first`, and the list wraps around.
 const KINDS: [Kind; 8] = [
@@ -21,7 +103,7 @@ const KINDS: [Kind; 8] = [
 ];
 
 /// Builds the requested scenario.
-pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replica>, String> {
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replica>, String> {
     let protocol = protocol(request);
     let replicas = request.get("replicas") as u8;
     let crashes = request.count("crashes");
@@ -39,27 +121,19 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replica>, 
         let script = updates.map(|k| (To::Node(NodeId(client)), update(&protocol, client, k)));
         scenario = scenario.client(script);
     }
-    scenario = match is_simulation(request) {
-        true if request.scenario == "storm-busy" => {
-            scenario.simulation(busy_simulation(replicas, request.get("keys") as u32))
-        }
-        true => scenario.simulation(simulation(replicas)),
-        false if request.scenario == "any-amnesia" => scenario,
-        false => scenario.may_crash([NodeId(0)]),
-    };
+    let setup = Setup::of(request);
+    if setup.busy {
+        scenario = scenario.simulation(busy_simulation(replicas, request.get("keys") as u32));
+    } else if is_simulation(request) {
+        scenario = scenario.simulation(simulation(replicas));
+    } else if !setup.any_may_crash {
+        scenario = scenario.may_crash([NodeId(0)]);
+    }
     Ok(goals(request, &protocol).into_iter().fold(scenario, Scenario::goal))
 }
 
-fn is_simulation(request: &ScenarioRequest<'_>) -> bool {
-    request.scenario.starts_with("storm-")
-}
-
 fn protocol(request: &ScenarioRequest<'_>) -> Replica {
-    let gossip = match request.scenario.trim_start_matches("storm-") {
-        "push" | "three" | "removes" => Gossip::Push,
-        "pull" | "mail" | "amnesia" | "any-amnesia" => Gossip::Pull,
-        _ => Gossip::PushPull,
-    };
+    let gossip = Setup::of(request).gossip;
     let (first, keys) = (request.get("first") as usize, request.get("keys") as usize);
     Replica {
         kinds: KINDS.into_iter().cycle().skip(first).take(keys).collect(),
@@ -135,7 +209,7 @@ fn goals(request: &ScenarioRequest<'_>, protocol: &Replica) -> Vec<Goal<Replica>
     let set = protocol.kinds.iter().position(|kind| *kind == Kind::OrSet);
     let updated_twice = |index| request.get("updates") as usize > protocol.kinds.len() + index;
     // With random requests, few runs remove everything.
-    let randomized = request.scenario == "storm-busy";
+    let randomized = Setup::of(request).busy;
     let removes = !randomized && set.is_some_and(|index| simulated || updated_twice(index));
     let reachable = [
         (removes, invariants::removed()),

@@ -60,7 +60,6 @@
 mod bugs;
 pub mod bully;
 mod invariants;
-mod model;
 pub mod randomized;
 pub mod ring;
 mod scenarios;
@@ -74,7 +73,7 @@ use crate::parts::detector::Suspect;
 
 pub use bugs::Bug;
 pub use invariants::Passed;
-pub use model::ElectionModel;
+pub use scenarios::ElectionModel;
 
 /// The protocol that each node of an election runs.
 #[data(Saved)]

@@ -44,6 +44,7 @@
 //! discards the lower one's id. This depends on the failure detector but not on timing: if a live
 //! node were suspected, two halves of the ring could each elect a leader.
 
+use splitbrain::catalog::digits;
 use splitbrain::{NodeId, Outbox, data};
 
 use super::{Algorithm, Bug, Election, Epoch, Event, Standing};
@@ -268,8 +269,7 @@ impl Election {
     fn node_at(&self, position: usize, nodes: usize) -> NodeId {
         match self.algorithm {
             Algorithm::RingInOrder { order } => {
-                let digits_after = (nodes - 1 - position) as u32;
-                NodeId((order / 10_u32.pow(digits_after) % 10) as u8 - 1)
+                NodeId(digits::item(order.into(), nodes, position) - 1)
             }
             Algorithm::Ring | Algorithm::Bully | Algorithm::Randomized { .. } => {
                 NodeId::at(position)

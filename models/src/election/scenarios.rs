@@ -1,18 +1,120 @@
 //! The scenarios in which elections are checked.
 
 use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Faults, Goal, Links, NodeId, Scenario, To, Units};
+use splitbrain::{Faults, Goal, Links, Node, NodeId, Scenario, To, Units};
 
-use super::bully::{self, Timer};
+use super::bugs::BUGS;
+use super::bully::Timer;
 use super::randomized::Stance;
-use super::{Algorithm, Bug, Election, Event, Input, Message, State, invariants};
+use super::{Algorithm, Bug, Election, Event, Input, Message, State, bully, invariants};
 use crate::parts::detector::Suspect;
 use crate::parts::named::nodes_named;
 
+model! {
+    /// Leader election in the catalog.
+    pub struct ElectionModel for Election;
+
+    name: "election",
+    about: "Leader election with one interface: the bully algorithm, a ring with unique ids, and \
+            an anonymous ring with random ids.",
+    source: "Garcia-Molina, Elections in a Distributed Computing System (1982); Chang & Roberts, \
+             An Improved Algorithm for Decentralized Extrema-Finding (1979); Itai & Rodeh, \
+             Symmetry Breaking in Distributed Networks (1990), and Fokkink & Pang (2006)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("bully", "leader-replaced")),
+    highlights: Highlights { roles: &["stance"], ..Highlights::USUAL },
+}
+
+parameters! {
+    /// Nodes.
+    nodes = 3 in 2..=9,
+    /// Nodes that call an election, starting from n0.
+    callers = 0 in 0..=9,
+    /// Elections per caller.
+    calls = 1 in 1..=10_000,
+    /// Crashes.
+    crashes = 0 in 0..=9,
+    /// Restarts.
+    restarts = 0 in 0..=9,
+    /// Nodes that may crash, from the highest down.
+    mortal = 9 in 0..=9,
+    /// Crash reports that a node can receive.
+    reports = 1 in 0..=1_000,
+    /// Timeouts while waiting for a coordinator (bully).
+    retries = 0 in 0..=9,
+    /// 1: a timeout implies a crash, as the bully algorithm assumes; 0: the node may just be slow.
+    synchrony = 1 in 0..=1,
+    /// The order of the ring, one digit per node: 321 is n2, n1, n0. 0: ascending ids.
+    order = [] in []..=[9, 8, 7, 6, 5, 4, 3, 2, 1],
+    /// The number of random ids on the anonymous ring.
+    ids = 2 in 1..=9,
+    /// The maximum number of rounds explored on the anonymous ring.
+    rounds = 2 in 1..=100,
+}
+
+scenarios! {
+    struct Setup {
+        /// The algorithm.
+        family: Family = Family::Bully,
+    }
+
+    /// The leader crashes, and the next lower node takes over.
+    explore "bully" { crashes: 1, mortal: 1 },
+    /// Two nodes call elections although the leader is alive, and it stays leader.
+    explore "bully-calls" { callers: 2 },
+    /// The leader crashes, restarts, and takes over from the current leader.
+    explore "bully-return" { crashes: 1, restarts: 1, mortal: 1 },
+    /// The leader crashes, and so does its successor.
+    explore "bully-crashes" { crashes: 2, retries: 1, mortal: 2 },
+    /// All nodes call an election at once, and one id completes the ring.
+    explore "ring" { callers: 3 } => { family: Family::Ring },
+    /// Ids descend along the ring: they are forwarded until they meet a higher one, and are
+    /// discarded.
+    explore "ring-falling" { callers: 3, order: [3, 2, 1] } => { family: Family::Ring },
+    /// A node crashes during an election, perhaps the one that called it.
+    explore "ring-crash" { callers: 3, crashes: 1 } => { family: Family::Ring },
+    /// A node crashes and restarts, so the ring changes twice.
+    explore "ring-return" { callers: 1, crashes: 1, restarts: 1 } => { family: Family::Ring },
+    /// All nodes call an election and choose one of two random ids.
+    explore "randomized" { callers: 3 } => { family: Family::Randomized },
+    /// Two nodes call two elections each, and choose one of three random ids.
+    explore "randomized-twice" { callers: 2, calls: 2, ids: 3 } => { family: Family::Randomized },
+    /// Two crashes and two restarts of any nodes.
+    deep "bully-deep" { crashes: 2, restarts: 2, retries: 1 },
+    /// Four nodes, one of which crashes and restarts.
+    deep "ring-deep" { nodes: 4, callers: 1, crashes: 1, restarts: 1 } => { family: Family::Ring },
+    /// Two of three nodes crash.
+    deep "ring-crashes" { callers: 1, crashes: 2 } => { family: Family::Ring },
+    /// Two nodes crash, and one restarts, possibly with no other node up.
+    deep "ring-returns" { callers: 1, crashes: 2, restarts: 1, mortal: 2 }
+        => { family: Family::Ring },
+    /// Four nodes all call an election and choose one of three random ids.
+    deep "randomized-deep" { nodes: 4, callers: 4, ids: 3, rounds: 3 }
+        => { family: Family::Randomized },
+    /// Four nodes crash, restart and pause; a timeout implies a crash, however long it takes.
+    simulate "storm-bully" { nodes: 4, callers: 4, calls: 6_000, reports: 100 },
+    /// Four nodes crash, restart and pause, on a slow ring.
+    simulate "storm-ring" { nodes: 4, callers: 4, calls: 6_000, reports: 100 }
+        => { family: Family::Ring },
+    /// Four anonymous nodes pause, on a slow ring.
+    simulate "storm-randomized" { nodes: 4, callers: 4, calls: 6_000, ids: 4 }
+        => { family: Family::Randomized },
+}
+
+/// An [`Algorithm`] without its parameters.
+#[derive(Clone, Copy, PartialEq)]
+enum Family {
+    Bully,
+    Ring,
+    Randomized,
+}
+
 /// Builds the requested scenario.
-pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>, String> {
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>, String> {
     let nodes = request.get("nodes");
     let callers = request.get("callers");
     if callers > nodes {
@@ -47,13 +149,10 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>,
 
 /// Returns the algorithm that a scenario's name selects.
 fn algorithm(request: &ScenarioRequest<'_>) -> Result<Algorithm, String> {
-    let has_prefix = |name: &str| request.scenario.trim_start_matches("storm-").starts_with(name);
-    if has_prefix("bully") {
-        Ok(Algorithm::Bully)
-    } else if has_prefix("ring") {
-        ring(request)
-    } else {
-        Ok(Algorithm::Randomized { ids: request.get("ids") as u8 })
+    match Setup::of(request).family {
+        Family::Bully => Ok(Algorithm::Bully),
+        Family::Ring => ring(request),
+        Family::Randomized => Ok(Algorithm::Randomized { ids: request.get("ids") as u8 }),
     }
 }
 
@@ -97,7 +196,7 @@ fn crashable(request: &ScenarioRequest<'_>) -> Vec<NodeId> {
 fn faults(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> Faults {
     let crashes = request.count("crashes");
     let drops = match algorithm {
-        Algorithm::Bully if crashes > 0 || request.scenario.starts_with("storm-") => Faults::ANY,
+        Algorithm::Bully if crashes > 0 || is_simulation(request) => Faults::ANY,
         Algorithm::Bully
         | Algorithm::Ring
         | Algorithm::RingInOrder { .. }
@@ -141,15 +240,21 @@ fn randomized(
         return Err("an anonymous ring survives no crash: set `crashes` to 0".to_string());
     }
     let scenario = scenario.links(Links::Fifo).may_crash([]);
-    Ok(match request.get("rounds") {
-        _ if request.scenario.starts_with("storm-") => scenario,
-        1 => scenario.node_constraint("rounds ≤ 1", |_, _, node| round(&node.state) <= 1),
-        2 => scenario.node_constraint("rounds ≤ 2", |_, _, node| round(&node.state) <= 2),
-        3 => scenario.node_constraint("rounds ≤ 3", |_, _, node| round(&node.state) <= 3),
-        rounds => {
-            return Err(format!("{rounds} rounds make too many states: set `rounds` to 3 at most"));
-        }
-    })
+    if is_simulation(request) {
+        return Ok(scenario);
+    }
+    let rounds = request.get("rounds");
+    // A constraint cannot capture its bound, and the saved protocol has no field for it.
+    let bounds = [within_rounds::<1>, within_rounds::<2>, within_rounds::<3>];
+    let Some(&within) = bounds.get(rounds as usize - 1) else {
+        let max = bounds.len();
+        return Err(format!("{rounds} rounds make too many states: set `rounds` to {max} at most"));
+    };
+    Ok(scenario.node_constraint(&format!("rounds ≤ {rounds}"), within))
+}
+
+fn within_rounds<const MAX: u8>(_: &Election, _: NodeId, node: &Node<Election>) -> bool {
+    round(&node.state) <= MAX
 }
 
 /// Returns a node's round on the anonymous ring.
@@ -165,7 +270,7 @@ fn round(state: &State) -> u8 {
 
 /// Returns the callers, and for the detector one client per pair of reporting and reported node.
 fn scripts(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> Vec<Vec<(To, Input)>> {
-    let simulated = request.scenario.starts_with("storm-");
+    let simulated = is_simulation(request);
     let times = |parameter: &str, to: NodeId, input: Input| {
         vec![(To::Node(to), input); usize::from(request.count(parameter))]
     };
@@ -210,7 +315,7 @@ fn simulation(algorithm: Algorithm) -> SimulationConfig<Election> {
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> Vec<Goal<Election>> {
     let nonzero = |parameter| request.get(parameter) > 0;
-    let simulated = request.scenario.starts_with("storm-");
+    let simulated = is_simulation(request);
     let reachable = match algorithm {
         Algorithm::Bully => [
             (nonzero("crashes") || simulated, invariants::replaced()),

@@ -34,8 +34,6 @@
 //! - What `multi_paxos` leaves out: reconfiguration, compaction, reads that bypass the slots,
 //!   batching, disks that fail.
 
-mod bugs;
-mod model;
 mod scenarios;
 
-pub use model::FlexiblePaxosModel;
+pub use scenarios::FlexiblePaxosModel;

@@ -1,8 +1,7 @@
 //! The scenarios: clusters, workloads, faults and bounds under which the lock is checked.
 
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::{Clocks, TimerBound};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
@@ -12,36 +11,92 @@ use super::bugs::BUGS;
 use super::state::Event;
 use super::{Bug, Input, Lock, SERVICE, Timer, invariants, store_invariants};
 
-/// The lock service in the catalog.
-#[derive(Clone, Copy, Debug)]
-pub struct LockModel;
+model! {
+    /// The lock service in the catalog.
+    pub struct LockModel for Lock;
 
-impl Listed for LockModel {
-    type Protocol = Lock;
+    name: "lock",
+    about: "A lock service that hands out leases, and a store that checks their fencing tokens.",
+    source: "Gray & Cheriton, Leases (SOSP 1989); Burrows, The Chubby Lock Service (OSDI 2006), \
+             §2.4; Kleppmann, How to do distributed locking (2016-02-08)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("small", "write-fenced")),
+    highlights: Highlights {
+        epochs: &["token", "issued"],
+        roles: &["stance"],
+        leading: &["Holding"],
+    },
+}
 
-    const INFO: ModelInfo<Lock> = ModelInfo {
-        name: "lock",
-        about: "A lock service that hands out leases, and a store that checks their fencing \
-                tokens.",
-        source: "Gray & Cheriton, Leases (SOSP 1989); Burrows, The Chubby Lock Service (OSDI \
-                 2006), §2.4; Kleppmann, How to do distributed locking (2016-02-08)",
-        prose: include_str!("mod.rs"),
-        picture: Some(("small", "write-fenced")),
-        highlights: Highlights {
-            epochs: &["token", "issued"],
-            roles: &["stance"],
-            leading: &["Holding"],
-        },
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
+parameters! {
+    /// Clients of the lock.
+    clients = 2 in 1..=4,
+    /// The length of a lease, in ticks.
+    lease = 2 in 1..=1_000,
+    /// The maximum clock skew, and the clients' safety margin, in ticks.
+    skew = 1 in 1..=1_000,
+    /// The number of ticks that clocks advance in exploration.
+    ticks = 2 in 0..=100,
+    /// Lock requests per client.
+    acquires = 1 in 1..=10,
+    /// Renewals per holder.
+    renews = 0 in 0..=10,
+    /// Writes per holder.
+    writes = 1 in 0..=10,
+    /// Reads per holder before its writes, and again after them.
+    reads = 0 in 0..=10,
+    /// 1: holders release the lock.
+    releases = 0 in 0..=1,
+    /// Client retries.
+    retries = 0 in 0..=10,
+    /// Crashes.
+    crashes = 0 in 0..=10,
+    /// Restarts.
+    restarts = 0 in 0..=10,
+    /// Duplicated messages.
+    duplicates = 0 in 0..=10,
+}
 
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
+// No scenario has a loss budget: on unordered links a message may stay in flight forever, which is
+// equivalent to loss.
+scenarios! {
+    struct Setup {
+        /// The nodes that may crash.
+        may_crash: MayCrash = MayCrash::Any,
     }
+
+    /// Two clients with skewed clocks write under leases that expire.
+    explore "small",
+    /// A holder crashes, and the lock passes on when its lease has expired.
+    explore "crash" { crashes: 1, restarts: 1, acquires: 2, ticks: 3 }
+        => { may_crash: MayCrash::Clients },
+    /// The service crashes and restarts with its token and lease.
+    explore "restart" { crashes: 1, restarts: 1, releases: 1, retries: 1 }
+        => { may_crash: MayCrash::Service },
+    /// Two clients take turns, and may release an expired lease.
+    explore "release" { acquires: 2, writes: 0, releases: 1 },
+    /// Holders renew their leases, some of them too late.
+    explore "renewal" { renews: 1, writes: 0, ticks: 3 },
+    /// A message arrives twice.
+    explore "copies" { duplicates: 1, releases: 1 },
+    /// Holders read and overwrite each other's values, and no update is lost.
+    explore "reads" { reads: 1 },
+    /// Three clients compete for the lock, with clocks that may be two ticks apart.
+    explore "three" { clients: 3, lease: 3, skew: 2, ticks: 3 },
+    /// Holders write, release and ask again, under leases that may expire.
+    deep "rounds" { acquires: 2, releases: 1, ticks: 3 },
+    /// Holders renew, write and release while a message arrives twice.
+    deep "deep" { renews: 1, releases: 1, duplicates: 1, ticks: 3 },
+    /// Three clients under loss, duplication, pauses, crashes and clock skew.
+    simulate "storm" { clients: 3, lease: 8, skew: 2, reads: 1, renews: 1, releases: 1 },
+}
+
+/// The nodes that may crash.
+#[derive(Clone, Copy, PartialEq)]
+enum MayCrash {
+    Any,
+    Service,
+    Clients,
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
@@ -69,128 +124,14 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
         let to = To::Node(NodeId(client));
         scenario = scenario.client(workload(request).into_iter().map(|input| (to, input)));
     }
-    scenario = match request.scenario {
-        "restart" => scenario.may_crash([SERVICE]),
-        "crash" => scenario.may_crash((1..=clients).map(NodeId)),
-        _ => scenario,
+    scenario = match Setup::of(request).may_crash {
+        MayCrash::Service => scenario.may_crash([SERVICE]),
+        MayCrash::Clients => scenario.may_crash((1..=clients).map(NodeId)),
+        MayCrash::Any => scenario,
     };
     let scenario = invariants_of(request).into_iter().fold(scenario, Scenario::invariant);
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
-
-const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "clients", about: "Clients of the lock.", default: 2, range: 1..=4 },
-    Parameter {
-        name: "lease",
-        about: "The length of a lease, in ticks.",
-        default: 2,
-        range: 1..=1_000,
-    },
-    Parameter {
-        name: "skew",
-        about: "The maximum clock skew, and the clients' safety margin, in ticks.",
-        default: 1,
-        range: 1..=1_000,
-    },
-    Parameter {
-        name: "ticks",
-        about: "The number of ticks that clocks advance in exploration.",
-        default: 2,
-        range: 0..=100,
-    },
-    Parameter { name: "acquires", about: "Lock requests per client.", default: 1, range: 1..=10 },
-    Parameter { name: "renews", about: "Renewals per holder.", default: 0, range: 0..=10 },
-    Parameter { name: "writes", about: "Writes per holder.", default: 1, range: 0..=10 },
-    Parameter {
-        name: "reads",
-        about: "Reads per holder before its writes, and again after them.",
-        default: 0,
-        range: 0..=10,
-    },
-    Parameter { name: "releases", about: "1: holders release the lock.", default: 0, range: 0..=1 },
-    Parameter { name: "retries", about: "Client retries.", default: 0, range: 0..=10 },
-    Parameter { name: "crashes", about: "Crashes.", default: 0, range: 0..=10 },
-    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=10 },
-    Parameter { name: "duplicates", about: "Duplicated messages.", default: 0, range: 0..=10 },
-];
-
-/// No scenario has a loss budget: on unordered links a message may stay in flight forever, which is
-/// equivalent to loss.
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "small",
-        about: "Two clients with skewed clocks write under leases that expire.",
-        engine: Engine::Explore,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "crash",
-        about: "A holder crashes, and the lock passes on when its lease has expired.",
-        engine: Engine::Explore,
-        settings: &[("crashes", 1), ("restarts", 1), ("acquires", 2), ("ticks", 3)],
-    },
-    ScenarioInfo {
-        name: "restart",
-        about: "The service crashes and restarts with its token and lease.",
-        engine: Engine::Explore,
-        settings: &[("crashes", 1), ("restarts", 1), ("releases", 1), ("retries", 1)],
-    },
-    ScenarioInfo {
-        name: "release",
-        about: "Two clients take turns, and may release an expired lease.",
-        engine: Engine::Explore,
-        settings: &[("acquires", 2), ("writes", 0), ("releases", 1)],
-    },
-    ScenarioInfo {
-        name: "renewal",
-        about: "Holders renew their leases, some of them too late.",
-        engine: Engine::Explore,
-        settings: &[("renews", 1), ("writes", 0), ("ticks", 3)],
-    },
-    ScenarioInfo {
-        name: "copies",
-        about: "A message arrives twice.",
-        engine: Engine::Explore,
-        settings: &[("duplicates", 1), ("releases", 1)],
-    },
-    ScenarioInfo {
-        name: "reads",
-        about: "Holders read and overwrite each other's values, and no update is lost.",
-        engine: Engine::Explore,
-        settings: &[("reads", 1)],
-    },
-    ScenarioInfo {
-        name: "three",
-        about: "Three clients compete for the lock, with clocks that may be two ticks apart.",
-        engine: Engine::Explore,
-        settings: &[("clients", 3), ("lease", 3), ("skew", 2), ("ticks", 3)],
-    },
-    ScenarioInfo {
-        name: "rounds",
-        about: "Holders write, release and ask again, under leases that may expire.",
-        engine: Engine::ExploreDeep,
-        settings: &[("acquires", 2), ("releases", 1), ("ticks", 3)],
-    },
-    ScenarioInfo {
-        name: "deep",
-        about: "Holders renew, write and release while a message arrives twice.",
-        engine: Engine::ExploreDeep,
-        settings: &[("renews", 1), ("releases", 1), ("duplicates", 1), ("ticks", 3)],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "Three clients under loss, duplication, pauses, crashes and clock skew.",
-        engine: Engine::Simulate,
-        settings: &[
-            ("clients", 3),
-            ("lease", 8),
-            ("skew", 2),
-            ("reads", 1),
-            ("renews", 1),
-            ("releases", 1),
-        ],
-    },
-];
 
 /// Returns the nodes' names: the service, the clients, the store.
 fn names(clients: usize) -> Vec<&'static str> {
@@ -243,7 +184,10 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Lock>> {
         store_invariants::mutual_exclusion(),
     ];
     // A service that stays down serves nobody.
-    if request.get("crashes") == 0 || request.get("restarts") > 0 || request.scenario == "crash" {
+    if request.get("crashes") == 0
+        || request.get("restarts") > 0
+        || Setup::of(request).may_crash == MayCrash::Clients
+    {
         all.push(invariants::eventually_served());
     }
     if request.get("reads") > 0 {
@@ -257,10 +201,10 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Lock>> {
     let nonzero = |parameter| request.get(parameter) > 0;
     let contested = request.get("clients") > 1;
     // In simulation, clocks advance for the whole run.
-    let expires = request.scenario == "storm" || request.get("ticks") >= request.get("lease");
+    let expires = is_simulation(request) || request.get("ticks") >= request.get("lease");
     let passed_on = contested && (expires || nonzero("releases"));
     let duplicated = nonzero("duplicates") && request.get("writes") > 1;
-    let crashes = |name: &str| request.scenario == name && nonzero("crashes");
+    let crashes = |nodes| Setup::of(request).may_crash == nodes && nonzero("crashes");
     let reachable = [
         (true, store_invariants::acquired()),
         (contested && expires, invariants::lease_expired()),
@@ -268,8 +212,8 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Lock>> {
         (nonzero("writes") && passed_on || duplicated, store_invariants::write_fenced()),
         (nonzero("renews") && (expires || nonzero("ticks")), store_invariants::renewed()),
         (nonzero("reads") && nonzero("writes") && passed_on, store_invariants::handed_over()),
-        (crashes("crash") && contested && expires, invariants::passed_on_after_crash()),
-        (crashes("restart") && nonzero("restarts"), invariants::lease_survives_restart()),
+        (crashes(MayCrash::Clients) && contested && expires, invariants::passed_on_after_crash()),
+        (crashes(MayCrash::Service) && nonzero("restarts"), invariants::lease_survives_restart()),
     ];
     reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
 }

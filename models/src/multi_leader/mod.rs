@@ -50,7 +50,6 @@
 
 mod bugs;
 mod invariants;
-mod model;
 mod scenarios;
 mod state;
 
@@ -61,7 +60,7 @@ use crate::parts::version_vector::VersionVector;
 
 pub use bugs::Bug;
 pub use invariants::{Accounts, Shown};
-pub use model::MultiLeaderModel;
+pub use scenarios::MultiLeaderModel;
 pub use state::{
     Draft, Event, Input, Leader, Message, Timer, Update, Values, Version, is_in, shown, union,
 };

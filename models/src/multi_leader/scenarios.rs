@@ -1,11 +1,87 @@
 //! The scenarios for multi-leader replication.
 
 use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
 
+use super::bugs::BUGS;
 use super::{Bug, Input, MultiLeader, Resolution, Timer, invariants};
+
+model! {
+    /// Multi-leader replication in the catalog.
+    pub struct MultiLeaderModel for MultiLeader;
+
+    name: "multi_leader",
+    about: "Multi-leader replication with anti-entropy. Version vectors detect conflicts, which \
+            are kept, merged, or resolved by a rule or by the last writer.",
+    source: "Parker et al., Detection of Mutual Inconsistency (1983); Demers et al., Epidemic \
+             Algorithms (1987); DeCandia et al., Dynamo (SOSP 2007); Preguiça et al., Dotted \
+             Version Vectors (2010)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("siblings", "conflict-shown")),
+}
+
+parameters! {
+    /// Leaders.
+    leaders = 3 in 2..=9,
+    /// Keys.
+    keys = 1 in 1..=9,
+    /// Leaders that have users, starting from n0.
+    writers = 3 in 1..=9,
+    /// Users per leader.
+    editors = 1 in 1..=9,
+    /// The number of times that each user opens and saves a key.
+    saves = 1 in 1..=100,
+    /// Anti-entropy exchanges.
+    exchanges = 0 in 0..=9,
+    /// Leaders that crash.
+    crashes = 0 in 0..=9,
+    /// Leaders that restart.
+    restarts = 0 in 0..=9,
+}
+
+scenarios! {
+    struct Setup {
+        /// How conflicts are resolved.
+        resolution: Resolution = Resolution::Siblings,
+        /// Whether an exploration checks convergence, as every simulation does.
+        converges: bool = false,
+    }
+
+    /// Two of three leaders accept writes to one key; versions are kept until replaced.
+    explore "siblings" { writers: 2, saves: 2 },
+    /// Two users of one leader open a key before either saves it.
+    explore "editors" { leaders: 2, writers: 2, editors: 2 },
+    /// Three leaders accept writes to one key, and the last writer wins.
+    explore "last-writer" => { resolution: Resolution::LastWriter },
+    /// Three leaders accept writes to one key, whose values are sets.
+    explore "merge" => { resolution: Resolution::Merge },
+    /// Three leaders accept writes to one key; the first leader's users have priority, and the next
+    /// user builds on their write.
+    explore "custom" => { resolution: Resolution::Custom },
+    /// A write to one key depends on a write to another, and overtakes it.
+    explore "causes" { keys: 2, writers: 2 },
+    /// Two leaders lose messages, one crashes, and they run anti-entropy.
+    explore "repair" { leaders: 2, writers: 2, exchanges: 2, crashes: 1, restarts: 1 }
+        => { converges: true },
+    /// Three leaders whose users write one key, and one anti-entropy exchange.
+    deep "siblings-deep" { exchanges: 1 },
+    /// Two keys, each written by two leaders' users in turn.
+    deep "causes-deep" { keys: 2, writers: 2, saves: 2, exchanges: 1 },
+    /// The users of two leaders write twice, with last-writer-wins and anti-entropy.
+    deep "last-writer-deep" { writers: 2, saves: 2, exchanges: 1 }
+        => { resolution: Resolution::LastWriter },
+    /// Versions are kept side by side, under every kind of fault except disk loss.
+    simulate "storm-siblings" { keys: 2 },
+    /// The last writer wins, under every kind of fault except disk loss.
+    simulate "storm-last-writer" { keys: 2 } => { resolution: Resolution::LastWriter },
+    /// Values are merged, under every kind of fault except disk loss.
+    simulate "storm-merge" { keys: 2 } => { resolution: Resolution::Merge },
+    /// An application rule picks the winner, under every kind of fault except disk loss.
+    simulate "storm-custom" { keys: 2 } => { resolution: Resolution::Custom },
+}
 
 /// The number of leaders in a simulation.
 const SIMULATED_NODES: u64 = 3;
@@ -13,14 +89,14 @@ const SIMULATED_NODES: u64 = 3;
 const SAVES: u32 = 12;
 
 /// Builds the scenario, with the resolution that its name implies.
-pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<MultiLeader>, String> {
-    let simulated = request.scenario.starts_with("storm-");
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<MultiLeader>, String> {
+    let simulated = is_simulation(request);
     if simulated && request.get("leaders") != SIMULATED_NODES {
         return Err(format!(
             "simulations have {SIMULATED_NODES} leaders: set `leaders` to {SIMULATED_NODES}"
         ));
     }
-    let resolution = resolution(request);
+    let resolution = Setup::of(request).resolution;
     let bug = request.bug.and_then(Bug::named);
     let keys = request.get("keys") as u8;
     let leaders = usize::from(request.count("leaders"));
@@ -47,20 +123,6 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<MultiLeade
     }
     let scenario = invariants_of(request).into_iter().fold(scenario, Scenario::invariant);
     Ok(goals(request, resolution).into_iter().fold(scenario, Scenario::goal))
-}
-
-/// Returns the resolution that a scenario's name selects.
-fn resolution(request: &ScenarioRequest<'_>) -> Resolution {
-    let has_prefix = |name: &str| request.scenario.trim_start_matches("storm-").starts_with(name);
-    if has_prefix("last-writer") {
-        Resolution::LastWriter
-    } else if has_prefix("merge") {
-        Resolution::Merge
-    } else if has_prefix("custom") {
-        Resolution::Custom
-    } else {
-        Resolution::Siblings
-    }
 }
 
 /// Returns the client scripts. Each user opens and saves one key after another, and each leader's
@@ -102,7 +164,7 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<MultiLeader>> {
         invariants::no_silent_loss(),
         invariants::causal_order(usize::from(request.count("leaders"))),
     ];
-    if request.scenario.starts_with("storm-") || request.scenario == "repair" {
+    if is_simulation(request) || Setup::of(request).converges {
         all.push(invariants::converges());
     }
     all
@@ -110,7 +172,7 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<MultiLeader>> {
 
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>, resolution: Resolution) -> Vec<Goal<MultiLeader>> {
-    let simulated = request.scenario.starts_with("storm-");
+    let simulated = is_simulation(request);
     let several = |parameter| simulated || request.get(parameter) > 1;
     let same_key = request.get("keys") == 1 || several("saves");
     let contested = simulated || several("writers") && same_key;

@@ -49,10 +49,9 @@
 //! - Leaders that step down when no quorum responds: a leader that can send but not receive stays
 //!   leader, and its clients wait.
 
-mod bugs;
+pub(crate) mod bugs;
 pub(crate) mod invariants;
 mod leader;
-pub(crate) mod model;
 pub(crate) mod scenarios;
 mod state;
 
@@ -67,7 +66,7 @@ pub use invariants::{
     Executions, Votes, agreement, durability, is_led_by, linearizability, one_leader_per_ballot,
     prefix_order,
 };
-pub use model::MultiPaxosModel;
+pub use scenarios::MultiPaxosModel;
 pub use state::{Event, Message, Pending, Proposal, Role, Slot, Slots, State, Timer, Value};
 
 /// The minimum election timeout: several round trips to all replicas on a slow network.

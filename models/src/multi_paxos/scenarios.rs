@@ -1,10 +1,17 @@
 //! The scenarios in which Multi-Paxos is checked.
 
-use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::{ScenarioRequest, digits};
+use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
 
+use super::bugs::BUGS;
+use super::invariants::{
+    answered, caught_up, chosen_out_of_order, chosen_twice, forwarded_answered, gap_filled, leads,
+    restarted, second_leader, taken_over,
+};
 use super::state::{Event, Message, Proposal, Slot, Slots, Timer, Value};
 use super::{Bug, MultiPaxos, invariants};
 use crate::parts::ballot::Ballot;
@@ -12,26 +19,127 @@ use crate::parts::machine::{Add, Request, Serial, Total};
 use crate::parts::named::nodes_named;
 use crate::parts::quorum::Phases;
 
+model! {
+    /// Multi-Paxos with majorities, replicating a counter.
+    pub struct MultiPaxosModel for MultiPaxos<Total>;
+
+    name: "multi_paxos",
+    about: "A replicated state machine in which Paxos decides every command, with a leader that \
+            runs phase 1 once for all slots: takeovers, gaps, catch-up and forwarding.",
+    source: "Lamport, Paxos Made Simple, 2001, §3; van Renesse and Altinbuken, Paxos Made \
+             Moderately Complex, 2015; Chandra, Griesemer and Redstone, Paxos Made Live, 2007",
+    prose: include_str!("mod.rs"),
+    picture: Some(("takeover", "taken-over")),
+    highlights: Highlights { epochs: &["promised", "ballot"], ..Highlights::USUAL },
+}
+
+parameters! {
+    /// Replicas.
+    nodes = 3 in 1..=9,
+    /// Election timeouts, in total over all replicas. Ignored if `turns` is set.
+    elections = 2 in 0..=20,
+    /// The replicas whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is any
+    /// replica.
+    turns = [] in []..=[9; 9],
+    /// Heartbeat timeouts.
+    heartbeats = 0 in 0..=20,
+    /// Commands, each from a separate client.
+    commands = 0 in 0..=9,
+    /// The replicas that receive the commands, one digit each: 12 is n0, n1. 0 is any replica that
+    /// knows a leader.
+    at = [] in []..=[9; 9],
+    /// Retries by the first client.
+    retries = 0 in 0..=5,
+    /// Crashes, and as many restarts.
+    crashes = 0 in 0..=5,
+    /// Lost messages.
+    drops = 0 in 0..=5,
+    /// Duplicated messages.
+    duplicates = 0 in 0..=5,
+    /// 1: sent messages stay in the network, which models any loss and any duplication; 0: each
+    /// message arrives at most once.
+    set-links = 1 in 0..=1,
+}
+
+scenarios! {
+    struct Setup {
+        /// Whether to check recovery after faults stop. In the larger scenarios it takes too long.
+        recovery: bool = false,
+        /// Whether the goal is the response to a forwarded command.
+        forwards: bool = false,
+        /// The steps that precede the scenario.
+        prefix: Option<Prefix> = None,
+        /// The goals besides those of every scenario.
+        goals: &'static [fn() -> Goal<Counter>] = &[answered],
+    }
+
+    /// Two candidates at any replicas, without commands: one preempts the other.
+    explore "election" { elections: 2 } => { recovery: true, goals: &[second_leader] },
+    /// n0 leads and has two slots chosen, in any order; they are executed in order.
+    explore "slots" { turns: [1], commands: 2, at: [1, 1] }
+        => { goals: &[answered, chosen_out_of_order] },
+    /// n0 may lead, then n1, which takes over any value that n0 got chosen.
+    explore "takeover" { turns: [1, 2], commands: 1, at: [1] }
+        => { recovery: true, goals: &[answered, second_leader, taken_over] },
+    /// n0 leads, then n1, which has not seen n0's command; both propose a command for slot 1.
+    explore "rivals" { turns: [1, 2], commands: 2, at: [1, 2] }
+        => { recovery: true, prefix: Some(Prefix::Rivals), goals: &[answered, second_leader] },
+    /// n1 leads and has seen only n0's second command, so it fills the gap before it.
+    explore "gap" { turns: [1, 2], commands: 2, at: [1, 1] } => {
+        recovery: true, prefix: Some(Prefix::Gap),
+        goals: &[taken_over, chosen_out_of_order, gap_filled],
+    },
+    /// n0 leads, and n1 forwards a command to it.
+    explore "forward" { turns: [1], commands: 1, at: [2] } => { recovery: true, forwards: true },
+    /// n0 leads, and a replica that missed a chosen value catches up after a heartbeat.
+    explore "catch-up" { turns: [1], commands: 1, at: [1], heartbeats: 1 }
+        => { recovery: true, goals: &[answered, caught_up] },
+    /// A replica crashes and restarts with its promises and accepted values while n0 leads, then
+    /// n1. Each message arrives at most once.
+    explore "crash" { turns: [1, 2], commands: 1, at: [1], crashes: 1, set-links: 0 }
+        => { recovery: true, goals: &[answered, taken_over, restarted] },
+    /// Two candidates at any replicas and two commands.
+    deep "deep" { elections: 2, commands: 2 } => { goals: &[answered, second_leader, taken_over] },
+    /// n0 leads and then n1, each with a command, and a replica crashes and restarts.
+    deep "deep-crash" { turns: [1, 2], commands: 2, at: [1, 2], crashes: 1 }
+        => { goals: &[answered, taken_over, restarted] },
+    /// n0 leads, then n1, then n0 again, which learns of two values for a slot. The one with the
+    /// higher ballot may be chosen.
+    deep "three-ballots" { turns: [1, 2, 1], commands: 2, at: [1, 2] }
+        => { goals: &[answered, second_leader, taken_over] },
+    /// n0 proposes a command in slot 2, and n1 proposes its retry in slot 1. Whatever n0 does when
+    /// it leads again, the command is applied once.
+    deep "retry" { turns: [1, 2, 1], commands: 3, at: [1, 1, 1], retries: 1 }
+        => { prefix: Some(Prefix::Retry), goals: &[taken_over, chosen_twice] },
+    /// Three replicas and up to three clients under every kind of fault.
+    simulate "storm" => { recovery: true },
+    /// Five replicas and up to three clients under every kind of fault.
+    simulate "storm-5" { nodes: 5 },
+}
+
+/// A scripted start of a scenario. [`prefix`] has the steps.
+#[derive(Clone, Copy, PartialEq)]
+enum Prefix {
+    Rivals,
+    Gap,
+    Retry,
+}
+
 type Counter = MultiPaxos<Total>;
 
 /// Builds the requested scenario.
-pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
     let nodes = request.get("nodes");
     let mut scenario =
         base_scenario(request, Phases::majority(nodes as u8))?.shrinks_to(nodes.min(3) as usize);
-    if let Some((name, steps)) = prefix(request.scenario) {
+    if let Some((name, steps)) = Setup::of(request).prefix.map(prefix) {
         scenario = scenario.after(name, steps);
     }
-    if RECOVERY_SCENARIOS.contains(&request.scenario) {
+    if Setup::of(request).recovery {
         scenario = scenario.invariant(invariants::eventually_executed());
     }
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
-
-/// The scenarios in which recovery is checked on every schedule: all small ones except `slots`,
-/// which would take too long, and the simulation of three replicas.
-const RECOVERY_SCENARIOS: [&str; 8] =
-    ["election", "takeover", "rivals", "gap", "forward", "catch-up", "crash", "storm"];
 
 /// Builds a scenario with these quorums, without its goals.
 pub(crate) fn base_scenario(
@@ -67,13 +175,13 @@ pub(crate) fn base_scenario(
 }
 
 /// Returns the steps that precede a scenario, with their description.
-fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<Counter>>)> {
+fn prefix(prefix: Prefix) -> (&'static str, Vec<Step<Counter>>) {
     let (n0, n1, n2) = (NodeId(0), NodeId(1), NodeId(2));
     let (first, second) = (Ballot::first_of(n0), Ballot::first_of(n1));
     let elected =
         |ballot| [vec![timeout_step(ballot)], promise_steps(ballot, n2, Slots::new())].concat();
-    match scenario {
-        "rivals" => {
+    match prefix {
+        Prefix::Rivals => {
             let steps = [
                 elected(first),
                 vec![command_step(0, n0)],
@@ -81,18 +189,18 @@ fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<Counter>>)> {
                 vec![command_step(1, n1)],
             ]
             .concat();
-            Some(("n0 leads and has proposed a command, then n1, who has heard of none", steps))
+            ("n0 leads and has proposed a command, then n1, who has heard of none", steps)
         }
-        "gap" => {
+        Prefix::Gap => {
             let partial =
                 vec![command_step(0, n0), command_step(1, n0), accept_step(first, Slot(2), n1, 1)];
             let taken_over = vec![accept_step(second, Slot(2), n2, 1)];
             let steps = [elected(first), partial, elected(second), taken_over].concat();
             let name = "n0 has proposed for slots 1 and 2, n1 has heard of slot 2 only, leads, and \
                         has n2 accept there again";
-            Some((name, steps))
+            (name, steps)
         }
-        "retry" => {
+        Prefix::Retry => {
             let retried = [
                 vec![command_step(1, n0), command_step(0, n0)],
                 elected(second),
@@ -100,9 +208,8 @@ fn prefix(scenario: &str) -> Option<(&'static str, Vec<Step<Counter>>)> {
             ];
             let name = "n0 has proposed c1's command and then c0's, n1 c0's for slot 1; nobody else \
                         has accepted any";
-            Some((name, [elected(first), retried.concat()].concat()))
+            (name, [elected(first), retried.concat()].concat())
         }
-        _ => None,
     }
 }
 
@@ -116,11 +223,11 @@ pub(crate) fn timeout_step(ballot: Ballot) -> Step<Counter> {
 pub(crate) fn promise_steps(
     ballot: Ballot,
     acceptor: NodeId,
-    accepted_step: Slots<Proposal<Add>>,
+    accepted: Slots<Proposal<Add>>,
 ) -> Vec<Step<Counter>> {
     let candidate = ballot.proposer;
     let prepare = Message::Prepare { ballot, first: Slot(1) };
-    let promise = Message::Promise { ballot, accepted: accepted_step };
+    let promise = Message::Promise { ballot, accepted };
     vec![
         Step::new(acceptor, Act::Deliver { from: candidate, message: prepare }),
         Step::new(candidate, Act::Deliver { from: acceptor, message: promise }),
@@ -189,35 +296,20 @@ fn scripts(request: &ScenarioRequest<'_>, nodes: u8) -> Result<Vec<Script>, Stri
 
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
-    let mut goals = vec![invariants::leads()];
-    let more = match request.scenario {
-        "election" => vec![invariants::second_leader()],
-        "slots" => vec![invariants::answered(), invariants::chosen_out_of_order()],
-        "takeover" | "deep" | "three-ballots" => {
-            vec![invariants::answered(), invariants::second_leader(), invariants::taken_over()]
-        }
-        "rivals" => vec![invariants::answered(), invariants::second_leader()],
-        "gap" => vec![
-            invariants::taken_over(),
-            invariants::chosen_out_of_order(),
-            invariants::gap_filled(),
-        ],
-        // Only n0 leads, and only n1 receives commands.
-        "forward" if only_forwarded(request) => vec![invariants::forwarded_answered()],
-        "catch-up" => vec![invariants::answered(), invariants::caught_up()],
-        "retry" => vec![invariants::taken_over(), invariants::chosen_twice()],
-        "crash" | "deep-crash" => {
-            vec![invariants::answered(), invariants::taken_over(), invariants::restarted()]
-        }
-        _ => vec![invariants::answered()],
-    };
-    goals.extend(more);
+    // Only n0 leads, and only n1 receives commands.
+    if Setup::of(request).forwards && only_forwarded(request) {
+        return vec![leads(), forwarded_answered()];
+    }
+    let mut goals = vec![leads()];
+    goals.extend(Setup::of(request).goals.iter().map(|goal| goal()));
     goals
 }
 
 /// Returns whether every command must be forwarded by n1.
 fn only_forwarded(request: &ScenarioRequest<'_>) -> bool {
-    ["turns", "at", "commands", "retries"].map(|parameter| request.get(parameter)) == [1, 2, 1, 0]
+    let list = |parameter| digits::decode(request.get(parameter));
+    let one_attempt = request.get("commands") == 1 && request.get("retries") == 0;
+    one_attempt && list("turns") == [1] && list("at") == [2]
 }
 
 /// Simulation settings: three clients that add, retrying until answered, under every fault except
@@ -225,7 +317,7 @@ fn only_forwarded(request: &ScenarioRequest<'_>) -> bool {
 fn simulation() -> SimulationConfig<Counter> {
     SimulationConfig::default()
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
-        .clients(3, |_, client, command_step| Some((To::Any, client_request(client, command_step))))
+        .clients(3, |_, client, serial| Some((To::Any, client_request(client, serial))))
         .answered(|event| match event {
             Event::Replied { client, serial, .. } => Some((*client, serial.0)),
             Event::Leads { .. }

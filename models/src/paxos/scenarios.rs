@@ -1,8 +1,7 @@
 //! The scenarios: acceptors, proposers, quorums, retries and crashes under which Paxos is checked.
 
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
@@ -14,30 +13,90 @@ use crate::parts::ballot::Ballot;
 use crate::parts::named::nodes_named;
 use crate::parts::quorum::{Phases, QuorumSystem};
 
-/// Single-decree Paxos in the catalog.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct PaxosModel;
+model! {
+    /// Single-decree Paxos in the catalog.
+    pub struct PaxosModel for Paxos;
 
-impl Listed for PaxosModel {
-    type Protocol = Paxos;
+    name: "paxos",
+    about: "Single-decree Paxos: competing proposers and a set of acceptors choose one value.",
+    source: "Lamport, Paxos Made Simple (2001); The Part-Time Parliament (1998)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("race", "value-adopted")),
+    highlights: Highlights { epochs: &["promised", "ballot"], ..Highlights::USUAL },
+}
 
-    const INFO: ModelInfo<Paxos> = ModelInfo {
-        name: "paxos",
-        about: "Single-decree Paxos: competing proposers and a set of acceptors choose one value.",
-        source: "Lamport, Paxos Made Simple (2001); The Part-Time Parliament (1998)",
-        prose: include_str!("mod.rs"),
-        picture: Some(("race", "value-adopted")),
-        highlights: Highlights { epochs: &["promised", "ballot"], ..Highlights::USUAL },
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
+parameters! {
+    /// Acceptors.
+    acceptors = 3 in 1..=7,
+    /// Proposers, each with its own values.
+    proposers = 2 in 1..=4,
+    /// Requests per proposer, each with a new value.
+    asks = 1 in 1..=9,
+    /// The size of a phase 1 quorum; 0 is a majority.
+    prepare = 0 in 0..=7,
+    /// The size of a phase 2 quorum; 0 is a majority.
+    accept = 0 in 0..=7,
+    /// 1: acceptors send a nack when they refuse; 0: they stay silent.
+    nacks = 0 in 0..=1,
+    /// Retries with a new ballot, by any proposer; `turns` overrides it.
+    retries = 0 in 0..=9,
+    /// The proposers that retry, in order, one digit each: 12 is the first proposer, then the
+    /// second. 0 is any.
+    turns = [] in []..=[9; 6],
+    /// Crashes of one node, the first acceptor unless the scenario says otherwise, and as many
+    /// restarts.
+    crashes = 0 in 0..=5,
+    /// 1: sent messages stay in the network, which models any loss and any duplication; 0: each
+    /// message arrives at most once.
+    set-links = 1 in 0..=1,
+}
 
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
+scenarios! {
+    struct Setup {
+        /// Whether to check recovery after faults stop.
+        recovery: bool = false,
+        /// The nodes that may crash.
+        may_crash: MayCrash = MayCrash::Acceptor,
+        /// Whether the scenario starts with two competing proposals.
+        rivals: bool = false,
     }
+
+    /// Two proposers run one ballot each; at most one of their values is chosen.
+    explore "race" => { recovery: true },
+    /// Two values are proposed, and the first proposer retries with a third, higher ballot.
+    explore "rivals" { turns: [1] } => { rivals: true },
+    /// A proposer is rejected, and retries above the ballot that preempted it.
+    explore "nacks" { acceptors: 2, nacks: 1, turns: [1], set-links: 0 } => { recovery: true },
+    /// An acceptor crashes and restarts with its promise and its vote.
+    explore "restart" { crashes: 1 } => { recovery: true },
+    /// All three must promise, so one is enough to accept.
+    explore "flexible" { prepare: 3, accept: 1 },
+    /// A proposer crashes, restarts, and receives a different value.
+    explore "reborn" { proposers: 1, asks: 2, crashes: 1 } => { may_crash: MayCrash::Proposer },
+    /// Three ballots: the first proposer retries, with or without overtaking the second.
+    deep "retry" { turns: [1] },
+    /// Three of four must promise, so two are enough to accept.
+    deep "two-of-four" { acceptors: 4, prepare: 3, accept: 2 },
+    /// Four ballots and a crash: the proposers retry in any order.
+    deep "duel" { retries: 2, crashes: 1 },
+    /// Three ballots, and acceptors that send nacks.
+    deep "refused" { nacks: 1, retries: 1 },
+    /// Three proposers and four ballots.
+    deep "three" { proposers: 3, turns: [1] },
+    /// Five acceptors and two proposers, with one ballot each.
+    deep "five" { acceptors: 5 },
+    /// Five acceptors and two proposers. Any of them crashes and restarts.
+    deep "five-crash" { acceptors: 5, crashes: 1 } => { may_crash: MayCrash::Any },
+    /// Three proposers with repeated requests, under every kind of fault.
+    simulate "storm" { proposers: 3, nacks: 1 } => { recovery: true, may_crash: MayCrash::Any },
+}
+
+/// The nodes that may crash: all, or the first of one role.
+#[derive(Clone, Copy, PartialEq)]
+enum MayCrash {
+    Any,
+    Acceptor,
+    Proposer,
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Paxos>, String> {
@@ -56,177 +115,28 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Paxos>, String> {
         .faults(Faults { crashes, restarts: crashes, ..Faults::NONE })
         .simulation(simulation(proposers));
     // Acceptors are symmetric, and so are proposers, so it does not matter which one crashes.
-    scenario = match request.scenario {
-        "storm" | "five-crash" => scenario,
-        "reborn" => scenario.may_crash([NodeId(acceptors)]),
-        _ => scenario.may_crash([NodeId(0)]),
+    scenario = match Setup::of(request).may_crash {
+        MayCrash::Any => scenario,
+        MayCrash::Proposer => scenario.may_crash([NodeId(acceptors)]),
+        MayCrash::Acceptor => scenario.may_crash([NodeId(0)]),
     };
     for client in 0..proposers {
         let to = To::Node(NodeId(acceptors + client));
         let values = (0..request.get("asks") as u8).map(|k| Value(1 + client + k * proposers));
         scenario = scenario.client(values.map(|value| (to, Propose(value))));
     }
-    if request.scenario == "rivals" {
+    if Setup::of(request).rivals {
         scenario = scenario.after(
             "p1 proposes v1 with the promises of a1 and a2, p2 v2 with those of a2 and a3",
             rivals(acceptors, proposers)?,
         );
     }
     scenario = invariants.into_iter().fold(scenario, Scenario::invariant);
-    if ["race", "nacks", "restart", "storm"].contains(&request.scenario) {
+    if Setup::of(request).recovery {
         scenario = scenario.invariant(invariants::eventually_learned());
     }
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
-
-const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "acceptors", about: "Acceptors.", default: 3, range: 1..=7 },
-    Parameter {
-        name: "proposers",
-        about: "Proposers, each with its own values.",
-        default: 2,
-        range: 1..=4,
-    },
-    Parameter {
-        name: "asks",
-        about: "Requests per proposer, each with a new value.",
-        default: 1,
-        range: 1..=9,
-    },
-    Parameter {
-        name: "prepare",
-        about: "The size of a phase 1 quorum; 0 is a majority.",
-        default: 0,
-        range: 0..=7,
-    },
-    Parameter {
-        name: "accept",
-        about: "The size of a phase 2 quorum; 0 is a majority.",
-        default: 0,
-        range: 0..=7,
-    },
-    Parameter {
-        name: "nacks",
-        about: "1: acceptors send a nack when they refuse; 0: they stay silent.",
-        default: 0,
-        range: 0..=1,
-    },
-    Parameter {
-        name: "retries",
-        about: "Retries with a new ballot, by any proposer; `turns` overrides it.",
-        default: 0,
-        range: 0..=9,
-    },
-    Parameter {
-        name: "turns",
-        about: "The proposers that retry, in order, one digit each: 12 is the first proposer, then \
-                the second. 0 is any.",
-        default: 0,
-        range: 0..=999_999,
-    },
-    Parameter {
-        name: "crashes",
-        about: "Crashes of one node, the first acceptor unless the scenario says otherwise, and as \
-                many restarts.",
-        default: 0,
-        range: 0..=5,
-    },
-    Parameter {
-        name: "set-links",
-        about: "1: sent messages stay in the network, which models any loss and any duplication; \
-                0: each message arrives at most once.",
-        default: 1,
-        range: 0..=1,
-    },
-];
-
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "race",
-        about: "Two proposers run one ballot each; at most one of their values is chosen.",
-        engine: Engine::Explore,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "rivals",
-        about: "Two values are proposed, and the first proposer retries with a third, higher \
-                ballot.",
-        engine: Engine::Explore,
-        settings: &[("turns", 1)],
-    },
-    ScenarioInfo {
-        name: "nacks",
-        about: "A proposer is rejected, and retries above the ballot that preempted it.",
-        engine: Engine::Explore,
-        settings: &[("acceptors", 2), ("nacks", 1), ("turns", 1), ("set-links", 0)],
-    },
-    ScenarioInfo {
-        name: "restart",
-        about: "An acceptor crashes and restarts with its promise and its vote.",
-        engine: Engine::Explore,
-        settings: &[("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "flexible",
-        about: "All three must promise, so one is enough to accept.",
-        engine: Engine::Explore,
-        settings: &[("prepare", 3), ("accept", 1)],
-    },
-    ScenarioInfo {
-        name: "reborn",
-        about: "A proposer crashes, restarts, and receives a different value.",
-        engine: Engine::Explore,
-        settings: &[("proposers", 1), ("asks", 2), ("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "retry",
-        about: "Three ballots: the first proposer retries, with or without overtaking the second.",
-        engine: Engine::ExploreDeep,
-        settings: &[("turns", 1)],
-    },
-    ScenarioInfo {
-        name: "two-of-four",
-        about: "Three of four must promise, so two are enough to accept.",
-        engine: Engine::ExploreDeep,
-        settings: &[("acceptors", 4), ("prepare", 3), ("accept", 2)],
-    },
-    ScenarioInfo {
-        name: "duel",
-        about: "Four ballots and a crash: the proposers retry in any order.",
-        engine: Engine::ExploreDeep,
-        settings: &[("retries", 2), ("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "refused",
-        about: "Three ballots, and acceptors that send nacks.",
-        engine: Engine::ExploreDeep,
-        settings: &[("nacks", 1), ("retries", 1)],
-    },
-    ScenarioInfo {
-        name: "three",
-        about: "Three proposers and four ballots.",
-        engine: Engine::ExploreDeep,
-        settings: &[("proposers", 3), ("turns", 1)],
-    },
-    ScenarioInfo {
-        name: "five",
-        about: "Five acceptors and two proposers, with one ballot each.",
-        engine: Engine::ExploreDeep,
-        settings: &[("acceptors", 5)],
-    },
-    ScenarioInfo {
-        name: "five-crash",
-        about: "Five acceptors and two proposers. Any of them crashes and restarts.",
-        engine: Engine::ExploreDeep,
-        settings: &[("acceptors", 5), ("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "Three proposers with repeated requests, under every kind of fault.",
-        engine: Engine::Simulate,
-        settings: &[("proposers", 3), ("nacks", 1)],
-    },
-];
 
 /// Returns the requested quorums.
 fn phases(request: &ScenarioRequest<'_>) -> Result<Phases, String> {
@@ -288,22 +198,17 @@ fn names(acceptors: u8, proposers: u8) -> Vec<&'static str> {
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Paxos>> {
     let nonzero = |parameter| request.get(parameter) > 0;
-    let is_simulation = request.scenario == "storm";
+    let is_simulation = is_simulation(request);
     let retried = nonzero("retries") || nonzero("turns") || is_simulation;
     let contested = request.get("proposers") > 1 || request.get("asks") > 1;
     let crashes = nonzero("crashes");
+    let at_proposer = Setup::of(request).may_crash == MayCrash::Proposer;
     let reachable = [
         (true, invariants::learned()),
         (contested, invariants::adopted()),
         (contested && nonzero("nacks") && retried, invariants::retried_after_nack()),
-        (
-            crashes && request.scenario != "reborn" || is_simulation,
-            invariants::vote_survives_restart(),
-        ),
-        (
-            crashes && request.scenario == "reborn" || is_simulation,
-            invariants::ballot_survives_restart(),
-        ),
+        (crashes && !at_proposer || is_simulation, invariants::vote_survives_restart()),
+        (crashes && at_proposer || is_simulation, invariants::ballot_survives_restart()),
     ];
     reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
 }

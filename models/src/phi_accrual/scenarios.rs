@@ -1,8 +1,7 @@
 //! The detector in the catalog: parameters, scenarios and known bugs by name.
 
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::{Clocks, TimerBound};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
@@ -11,30 +10,69 @@ use super::bugs::BUGS;
 use super::{Bug, Detection, Input, TICK, Timer, WATCHER, invariants};
 use crate::parts::phi_accrual::{Phi, Settings};
 
-/// The detector in the catalog.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct PhiAccrualModel;
+model! {
+    /// The detector in the catalog.
+    pub struct PhiAccrualModel for Detection;
 
-impl Listed for PhiAccrualModel {
-    type Protocol = Detection;
+    name: "phi_accrual",
+    about: "The φ accrual failure detector: a suspicion level that rises with silence, computed \
+            from recent heartbeats.",
+    source: "Hayashibara, Défago, Yared & Katayama, The φ Accrual Failure Detector (SRDS 2004)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("small", "trusted-again")),
+}
 
-    const INFO: ModelInfo<Detection> = ModelInfo {
-        name: "phi_accrual",
-        about: "The φ accrual failure detector: a suspicion level that rises with silence, \
-                computed from recent heartbeats.",
-        source: "Hayashibara, Défago, Yared & Katayama, The φ Accrual Failure Detector (SRDS 2004)",
-        prose: include_str!("mod.rs"),
-        picture: Some(("small", "trusted-again")),
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
+parameters! {
+    /// Nodes, including the watcher.
+    nodes = 2 in 2..=9,
+    /// The suspicion threshold.
+    threshold = 1 in 1..=100,
+    /// Intervals in the sampling window.
+    window = 2 in 1..=1_000,
+    /// The estimated interval before the first sample, in ticks.
+    estimate = 2 in 1..=1_000,
+    /// The minimum standard deviation, in ticks.
+    deviation = 2 in 1..=1_000,
+    /// The acceptable heartbeat delay, in ticks.
+    pause = 0 in 0..=1_000,
+    /// The longest interval that counts as a sample instead of an outage, in ticks.
+    longest = 4 in 1..=10_000,
+    /// The heartbeat interval, in ticks.
+    period = 2 in 1..=1_000,
+    /// Heartbeats sent in exploration.
+    beats = 2 in 0..=20,
+    /// The number of ticks that clocks advance in exploration.
+    ticks = 8 in 0..=100,
+    /// Crashes.
+    crashes = 1 in 0..=9,
+    /// Restarts.
+    restarts = 0 in 0..=9,
+    /// Duplicated heartbeats.
+    duplicates = 0 in 0..=9,
+    /// The number of times that the clock is set back by two ticks.
+    set-backs = 0 in 0..=9,
+}
 
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
-    }
+// On unordered links a heartbeat may stay in flight forever, which is equivalent to loss.
+scenarios! {
+    /// A node sends two heartbeats with arbitrary delays, and may crash.
+    explore "small",
+    /// A node crashes and restarts, and a heartbeat may arrive twice.
+    explore "restart" { restarts: 1, duplicates: 1 },
+    /// The watcher's clock is set back by two ticks.
+    explore "set-back" { set-backs: 1, ticks: 10 },
+    /// A silence so long that its probability rounds to 0 at six digits.
+    explore "long" { beats: 1, ticks: 20, pause: 1 },
+    /// Two nodes are watched, and one of them may crash.
+    deep "three" { nodes: 3, ticks: 7 },
+    /// Four heartbeats, a restart, and a clock that is set back.
+    deep "deep" { beats: 4, restarts: 1, set-backs: 1, ticks: 12, window: 3 },
+    /// Three nodes send a heartbeat every second, under loss, duplication, partitions, pauses and
+    /// crashes. The clock is occasionally set back.
+    simulate "storm" {
+        nodes: 4, threshold: 3, window: 10, estimate: 10, deviation: 4, pause: 5, longest: 20,
+        period: 10,
+    },
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Detection>, String> {
@@ -74,124 +112,6 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Detection>, String> {
     Ok(goals(request, &settings).into_iter().fold(scenario, Scenario::goal))
 }
 
-const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "nodes", about: "Nodes, including the watcher.", default: 2, range: 2..=9 },
-    Parameter { name: "threshold", about: "The suspicion threshold.", default: 1, range: 1..=100 },
-    Parameter {
-        name: "window",
-        about: "Intervals in the sampling window.",
-        default: 2,
-        range: 1..=1_000,
-    },
-    Parameter {
-        name: "estimate",
-        about: "The estimated interval before the first sample, in ticks.",
-        default: 2,
-        range: 1..=1_000,
-    },
-    Parameter {
-        name: "deviation",
-        about: "The minimum standard deviation, in ticks.",
-        default: 2,
-        range: 1..=1_000,
-    },
-    Parameter {
-        name: "pause",
-        about: "The acceptable heartbeat delay, in ticks.",
-        default: 0,
-        range: 0..=1_000,
-    },
-    Parameter {
-        name: "longest",
-        about: "The longest interval that counts as a sample instead of an outage, in ticks.",
-        default: 4,
-        range: 1..=10_000,
-    },
-    Parameter {
-        name: "period",
-        about: "The heartbeat interval, in ticks.",
-        default: 2,
-        range: 1..=1_000,
-    },
-    Parameter {
-        name: "beats",
-        about: "Heartbeats sent in exploration.",
-        default: 2,
-        range: 0..=20,
-    },
-    Parameter {
-        name: "ticks",
-        about: "The number of ticks that clocks advance in exploration.",
-        default: 8,
-        range: 0..=100,
-    },
-    Parameter { name: "crashes", about: "Crashes.", default: 1, range: 0..=9 },
-    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=9 },
-    Parameter { name: "duplicates", about: "Duplicated heartbeats.", default: 0, range: 0..=9 },
-    Parameter {
-        name: "set-backs",
-        about: "The number of times that the clock is set back by two ticks.",
-        default: 0,
-        range: 0..=9,
-    },
-];
-
-/// On unordered links a heartbeat may stay in flight forever, which is equivalent to loss.
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "small",
-        about: "A node sends two heartbeats with arbitrary delays, and may crash.",
-        engine: Engine::Explore,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "restart",
-        about: "A node crashes and restarts, and a heartbeat may arrive twice.",
-        engine: Engine::Explore,
-        settings: &[("restarts", 1), ("duplicates", 1)],
-    },
-    ScenarioInfo {
-        name: "set-back",
-        about: "The watcher's clock is set back by two ticks.",
-        engine: Engine::Explore,
-        settings: &[("set-backs", 1), ("ticks", 10)],
-    },
-    ScenarioInfo {
-        name: "long",
-        about: "A silence so long that its probability rounds to 0 at six digits.",
-        engine: Engine::Explore,
-        settings: &[("beats", 1), ("ticks", 20), ("pause", 1)],
-    },
-    ScenarioInfo {
-        name: "three",
-        about: "Two nodes are watched, and one of them may crash.",
-        engine: Engine::ExploreDeep,
-        settings: &[("nodes", 3), ("ticks", 7)],
-    },
-    ScenarioInfo {
-        name: "deep",
-        about: "Four heartbeats, a restart, and a clock that is set back.",
-        engine: Engine::ExploreDeep,
-        settings: &[("beats", 4), ("restarts", 1), ("set-backs", 1), ("ticks", 12), ("window", 3)],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "Three nodes send a heartbeat every second, under loss, duplication, partitions, \
-                pauses and crashes. The clock is occasionally set back.",
-        engine: Engine::Simulate,
-        settings: &[
-            ("nodes", 4),
-            ("threshold", 3),
-            ("window", 10),
-            ("estimate", 10),
-            ("deviation", 4),
-            ("pause", 5),
-            ("longest", 20),
-            ("period", 10),
-        ],
-    },
-];
-
 fn settings(request: &ScenarioRequest<'_>) -> Result<Settings, String> {
     let (estimate, longest) = (request.get("estimate"), request.get("longest"));
     if estimate + estimate / 4 > longest {
@@ -214,7 +134,7 @@ fn settings(request: &ScenarioRequest<'_>) -> Result<Settings, String> {
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>, settings: &Settings) -> Vec<Goal<Detection>> {
     let nonzero = |parameter| request.get(parameter) > 0;
-    let simulated = request.scenario == "storm";
+    let simulated = is_simulation(request);
     let long_enough = simulated || request.get("ticks") >= settings.detection();
     let set_back = request.get("ticks") >= settings.detection() + 2 * request.get("set-backs");
     let reachable = [

@@ -44,7 +44,6 @@
 
 mod bugs;
 mod invariants;
-mod model;
 mod scenarios;
 mod server;
 mod state;
@@ -52,7 +51,7 @@ mod state;
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
-pub use model::PrimaryBackupModel;
+pub use scenarios::PrimaryBackupModel;
 pub use state::{Event, Input, Message, Server, Service, State, Timer};
 
 pub use crate::parts::counted::Request;

@@ -1,19 +1,103 @@
 //! The scenarios: servers, workloads, faults and bounds under which they are checked.
 
 use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Invariant, NodeId, Scenario, To, Units};
 
+use super::bugs::BUGS;
 use super::{Bug, Event, Input, Mode, PrimaryBackup, Request, Timer, invariants};
 use crate::parts::counted;
 use crate::parts::machine::Serial;
+
+model! {
+    /// Primary-backup replication in the catalog.
+    pub struct PrimaryBackupModel for PrimaryBackup;
+
+    name: "primary_backup",
+    about: "A primary and its backups under a view service: synchronous, semi-synchronous and \
+            asynchronous, with failover, state transfer and fenced old primaries.",
+    source: "Budhiraja, Marzullo, Schneider & Toueg, The Primary-Backup Approach (1993); MIT \
+             6.824, Lab 2: Primary/Backup Key/Value Service (2013 to 2015)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("failover", "failed-over")),
+}
+
+parameters! {
+    /// When the primary answers: 0 synchronous, 1 semi-synchronous, 2 asynchronous.
+    mode = 0 in 0..=2,
+    /// Backups in the first view.
+    backups = 1 in 0..=5,
+    /// Servers that ask to join.
+    spares = 0 in 0..=3,
+    /// Updates, each from a separate client.
+    updates = 2 in 0..=8,
+    /// Sequential queries by one client.
+    queries = 1 in 0..=8,
+    /// The number of times that the view service suspects a server, rightly or not.
+    suspicions = 0 in 0..=8,
+    /// Retransmissions of messages that may be lost.
+    repeats = 0 in 0..=8,
+    /// Servers that crash.
+    crashes = 0 in 0..=8,
+    /// Servers that restart.
+    restarts = 0 in 0..=8,
+    /// Duplicated messages.
+    duplicates = 0 in 0..=5,
+}
+
+scenarios! {
+    struct Setup {
+        /// Whether an exploration checks recovery after faults stop, as every simulation does.
+        recovery: bool = false,
+        /// Builds the simulation settings.
+        simulation: fn() -> SimulationConfig<PrimaryBackup> = simulation,
+    }
+
+    /// One backup, two updates and a query, without suspicions.
+    explore "small",
+    /// The view service suspects a server, rightly or not, and the backup takes over.
+    explore "failover" { suspicions: 1, queries: 2 },
+    /// Two backups, and one server that is suspected.
+    explore "failover-two" { backups: 2, suspicions: 1 },
+    /// Two backups, of which the primary waits for the first.
+    explore "semi" { mode: 1, backups: 2, suspicions: 1 },
+    /// The primary answers at once, so acknowledged updates may be lost.
+    explore "async" { mode: 2, backups: 2, suspicions: 1 },
+    /// A new backup receives the history during updates; then the primary is suspected.
+    explore "join" { backups: 0, spares: 1, suspicions: 1 },
+    /// A second backup receives the history, and two servers are suspected.
+    explore "join-two" { spares: 1, suspicions: 2, updates: 1 },
+    /// A message arrives twice, and a server is suspected.
+    explore "copies" { suspicions: 1, duplicates: 1, queries: 2 },
+    /// A server crashes and restarts, and lost messages may be resent.
+    explore "return" { updates: 1, suspicions: 1, crashes: 1, restarts: 1, repeats: 1 },
+    /// A server crashes and restarts before it is suspected, and the system recovers.
+    explore "reboot" { crashes: 1, restarts: 1 } => { recovery: true },
+    /// Two backups, two suspicions, and a server that rejoins as a backup.
+    deep "deep" { backups: 2, suspicions: 2, repeats: 1 },
+    /// Like `deep`, but the primary waits only for the first backup.
+    deep "deep-semi" { mode: 1, backups: 2, suspicions: 2, repeats: 1 },
+    /// Old primaries return as backups, and may take over again.
+    deep "deep-return" { updates: 1, suspicions: 3, repeats: 3 },
+    /// Three servers lose messages, are partitioned, pause, crash and restart.
+    simulate "storm" { backups: 1, spares: 1, crashes: 1, restarts: 1 },
+    /// Like `storm`, with four servers and a primary that waits only for the first backup.
+    simulate "storm-semi" { mode: 1, backups: 2, spares: 1, crashes: 1, restarts: 1 },
+    /// Like `storm`, but the primary waits for no backup.
+    simulate "storm-async" { mode: 2, backups: 2, crashes: 1, restarts: 1 },
+    /// Three servers with varied clients: update-heavy, query-heavy, and some that do not wait for
+    /// answers.
+    simulate "storm-mixed" { backups: 1, spares: 1, crashes: 1, restarts: 1 }
+        => { simulation: mixed_simulation },
+}
 
 /// The display names of the nodes.
 const NAMES: [&str; 10] = ["views", "n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9"];
 
 /// Builds a scenario.
-pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<PrimaryBackup>, String> {
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<PrimaryBackup>, String> {
     if request.get("restarts") > request.get("crashes") {
         return Err("only a crashed node can restart: set `crashes` to `restarts` at least".into());
     }
@@ -37,11 +121,7 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<PrimaryBac
             |timer| *timer == Timer::Repeat,
             TimerBound::Times(request.count("repeats")),
         )
-        .simulation(if request.scenario == "storm-mixed" {
-            mixed_simulation()
-        } else {
-            simulation()
-        });
+        .simulation((Setup::of(request).simulation)());
     let scenario = scripts(request).into_iter().fold(scenario, Scenario::client);
     let scenario = invariants.into_iter().fold(scenario, Scenario::invariant);
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
@@ -89,7 +169,7 @@ fn invariants_of(
         }
         Mode::Asynchronous => {}
     }
-    if request.scenario.starts_with("storm") || request.scenario == "reboot" {
+    if is_simulation(request) || Setup::of(request).recovery {
         all.push(invariants::recovers());
     }
     all
@@ -97,7 +177,7 @@ fn invariants_of(
 
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<PrimaryBackup>> {
-    let simulated = request.scenario.starts_with("storm");
+    let simulated = is_simulation(request);
     let nonzero = |parameter| request.get(parameter) > 0 || simulated;
     let suspects = nonzero("suspicions");
     let (updates, has_backup) =

@@ -1,8 +1,7 @@
 //! The scenarios for the textbook Raft.
 
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, ClientId, Faults, Links, NodeId, Scenario, Step, To, Units};
@@ -12,31 +11,71 @@ use super::{Bug, Entry, Input, Message, Part, RaftTextbook, Timer, invariants};
 use crate::parts::named::nodes_named;
 use crate::raft::{Index, Term};
 
-/// The textbook Raft in the catalog.
-#[derive(Clone, Copy, Debug)]
-pub struct RaftTextbookModel;
+model! {
+    /// The textbook Raft in the catalog.
+    pub struct RaftTextbookModel for RaftTextbook;
 
-impl Listed for RaftTextbookModel {
-    type Protocol = RaftTextbook;
+    name: "raft_textbook",
+    about: "Raft by the rules of Figure 2 alone, with a leader that may send any part of its log: \
+            the model for logs and tests of your own Raft.",
+    source: "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (Extended \
+             Version), 2014, Figures 2 and 3",
+    prose: include_str!("mod.rs"),
+    picture: Some(("replication", "command-applied")),
+}
 
-    const INFO: ModelInfo<RaftTextbook> = ModelInfo {
-        name: "raft_textbook",
-        about: "Raft by the rules of Figure 2 alone, with a leader that may send any part of its log: the \
-                model for logs and tests of your own Raft.",
-        source: "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm \
-                 (Extended Version), 2014, Figures 2 and 3",
-        prose: include_str!("mod.rs"),
-        picture: Some(("replication", "command-applied")),
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
+parameters! {
+    /// Servers.
+    nodes = 3 in 2..=9,
+    /// Election timeouts, in total over all servers. Ignored if `turns` is set.
+    elections = 0 in 0..=20,
+    /// The servers whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is any server.
+    turns = [] in []..=[9; 9],
+    /// Commands.
+    commands = 0 in 0..=9,
+    /// Appends that leaders send.
+    appends = 0 in 0..=20,
+    /// Crashes, and as many restarts.
+    crashes = 0 in 0..=5,
+    /// 1: a new leader appends an empty command.
+    noop = 0 in 0..=1,
+    /// 1: the commit index survives a crash.
+    durable-commit = 0 in 0..=1,
+}
 
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
+scenarios! {
+    struct Setup {
+        /// Whether applying a command is a goal.
+        applies: bool = false,
+        /// The steps that precede the scenario.
+        prefix: Option<Prefix> = None,
     }
+
+    /// Two elections and a crash.
+    explore "election" { elections: 2, crashes: 1 },
+    /// n0 leads, accepts two commands, and sends two appends; a server crashes.
+    explore "replication" { turns: [1], commands: 2, appends: 2, crashes: 1 } => { applies: true },
+    /// n0 may lead, then n1; a command that n0 committed is not lost.
+    explore "takeover" { turns: [1, 2], commands: 1, appends: 1 },
+    /// Two leaders have an entry each; the later one's replaces the other.
+    explore "rivals" { commands: 1, appends: 2 } => { applies: true, prefix: Some(Prefix::Rivals) },
+    /// A leader replicates an entry of an earlier term, and may not commit it by counting.
+    explore "figure-8" { turns: [2], commands: 1, appends: 1 } => { prefix: Some(Prefix::Figure8) },
+    /// A leader gets an acknowledgement from an earlier term, for an index whose entry has been
+    /// replaced.
+    explore "stale-ack" { appends: 1 } => { prefix: Some(Prefix::StaleAck) },
+    /// Two elections at any server, two commands and two appends.
+    deep "deep" { elections: 2, commands: 2, appends: 2 },
+    /// Three servers lose messages, are partitioned, pause, crash and restart.
+    simulate "storm" { elections: 2, crashes: 1 } => { applies: true },
+}
+
+/// A scripted start of a scenario. [`prefix`] has the steps.
+#[derive(Clone, Copy, PartialEq)]
+enum Prefix {
+    Rivals,
+    Figure8,
+    StaleAck,
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<RaftTextbook>, String> {
@@ -62,17 +101,17 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<RaftTextbook>, String
             scenario = scenario.client(inputs.into_iter().map(|input| (To::Any, input)));
         }
     }
-    if ["replication", "rivals", "storm"].contains(&request.scenario) {
+    if Setup::of(request).applies {
         scenario = scenario.goal(invariants::command_applied());
     }
-    if let Some((name, steps)) = prefix(request.scenario, noop) {
+    if let Some((name, steps)) = Setup::of(request).prefix.map(|it| prefix(it, noop)) {
         scenario = scenario.after(name, steps);
     }
     Ok(invariants::all().into_iter().fold(scenario, Scenario::invariant))
 }
 
 /// Returns the steps that precede a scenario, with their description.
-fn prefix(scenario: &str, noop: bool) -> Option<(&'static str, Vec<Step<RaftTextbook>>)> {
+fn prefix(prefix: Prefix, noop: bool) -> (&'static str, Vec<Step<RaftTextbook>>) {
     let [n0, n1, n2] = [0, 1, 2].map(NodeId);
     // `last` is the term in which the sender has led and accepted a command, or 0.
     let request_vote = |term, last: u32| Message::RequestVote {
@@ -94,17 +133,16 @@ fn prefix(scenario: &str, noop: bool) -> Option<(&'static str, Vec<Step<RaftText
     };
     let rivals =
         [elect(n0, n1, 1, 0), submit(n0, "a"), elect(n1, n2, 2, 0), submit(n1, "b")].concat();
-    match scenario {
-        "rivals" => Some(("n0 leads term 1, n1 term 2, each with an entry of its own", rivals)),
-        "figure-8" => Some((
+    match prefix {
+        Prefix::Rivals => ("n0 leads term 1, n1 term 2, each with an entry of its own", rivals),
+        Prefix::Figure8 => (
             "n0 leads term 1, n1 term 2, each with an entry of its own, and n0 term 3",
             [rivals, vec![deliver(n1, n0, request_vote(2, 0))], elect(n0, n2, 3, 1)].concat(),
-        )),
-        "stale-ack" => Some((
+        ),
+        Prefix::StaleAck => (
             "n0 leads term 5, and an acknowledgement from its term 3 is still in flight",
             stale_acknowledgement(noop),
-        )),
-        _ => None,
+        ),
     }
 }
 
@@ -176,91 +214,3 @@ fn simulation() -> SimulationConfig<RaftTextbook> {
             Some((To::Any, input))
         })
 }
-
-const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "nodes", about: "Servers.", default: 3, range: 2..=9 },
-    Parameter {
-        name: "elections",
-        about: "Election timeouts, in total over all servers. Ignored if `turns` is set.",
-        default: 0,
-        range: 0..=20,
-    },
-    Parameter {
-        name: "turns",
-        about: "The servers whose election timers fire, one digit each: 121 is n0, n1, n0. 0 is \
-                any server.",
-        default: 0,
-        range: 0..=999_999_999,
-    },
-    Parameter { name: "commands", about: "Commands.", default: 0, range: 0..=9 },
-    Parameter { name: "appends", about: "Appends that leaders send.", default: 0, range: 0..=20 },
-    Parameter {
-        name: "crashes",
-        about: "Crashes, and as many restarts.",
-        default: 0,
-        range: 0..=5,
-    },
-    Parameter {
-        name: "noop",
-        about: "1: a new leader appends an empty command.",
-        default: 0,
-        range: 0..=1,
-    },
-    Parameter {
-        name: "durable-commit",
-        about: "1: the commit index survives a crash.",
-        default: 0,
-        range: 0..=1,
-    },
-];
-
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "election",
-        about: "Two elections and a crash.",
-        engine: Engine::Explore,
-        settings: &[("elections", 2), ("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "replication",
-        about: "n0 leads, accepts two commands, and sends two appends; a server crashes.",
-        engine: Engine::Explore,
-        settings: &[("turns", 1), ("commands", 2), ("appends", 2), ("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "takeover",
-        about: "n0 may lead, then n1; a command that n0 committed is not lost.",
-        engine: Engine::Explore,
-        settings: &[("turns", 12), ("commands", 1), ("appends", 1)],
-    },
-    ScenarioInfo {
-        name: "rivals",
-        about: "Two leaders have an entry each; the later one's replaces the other.",
-        engine: Engine::Explore,
-        settings: &[("commands", 1), ("appends", 2)],
-    },
-    ScenarioInfo {
-        name: "figure-8",
-        about: "A leader replicates an entry of an earlier term, and may not commit it by counting.",
-        engine: Engine::Explore,
-        settings: &[("turns", 2), ("commands", 1), ("appends", 1)],
-    },
-    ScenarioInfo {
-        name: "stale-ack",
-        about: "A leader gets an acknowledgement from an earlier term, for an index whose entry has been replaced.",
-        engine: Engine::Explore,
-        settings: &[("appends", 1)],
-    },
-    ScenarioInfo {
-        name: "deep",
-        about: "Two elections at any server, two commands and two appends.",
-        engine: Engine::ExploreDeep,
-        settings: &[("elections", 2), ("commands", 2), ("appends", 2)],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "Three servers lose messages, are partitioned, pause, crash and restart.",
-        engine: Engine::Simulate,
-        settings: &[("elections", 2), ("crashes", 1)],
-    },
-];

@@ -3,9 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::{ScenarioRequest, digits};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, path_to};
 use splitbrain::settings::{Clocks, TimerBound};
@@ -21,32 +20,102 @@ use crate::lock::{Input, store_invariants};
 use crate::parts::named::nodes_named;
 use crate::raft;
 
-/// The replicated lock in the catalog.
-#[derive(Clone, Copy, Debug)]
-pub struct ReplicatedLockModel;
+model! {
+    /// The replicated lock in the catalog.
+    pub struct ReplicatedLockModel for ReplicatedLock;
 
-impl Listed for ReplicatedLockModel {
-    type Protocol = ReplicatedLock;
-
-    const INFO: ModelInfo<ReplicatedLock> = ModelInfo {
-        name: "replicated_lock",
-        about: "A lock service with leases and fencing tokens, replicated by Raft so that it \
-                survives a leader's crash.",
-        source: "Gray & Cheriton, Leases (SOSP 1989); Burrows, The Chubby Lock Service (OSDI \
-                 2006); Ongaro, Consensus: Bridging Theory and Practice (2014), §6.3",
-        prose: include_str!("mod.rs"),
-        picture: Some(("failover", "lock-passed-on-after-failover")),
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
-
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
-    }
+    name: "replicated_lock",
+    about: "A lock service with leases and fencing tokens, replicated by Raft so that it survives \
+            a leader's crash.",
+    source: "Gray & Cheriton, Leases (SOSP 1989); Burrows, The Chubby Lock Service (OSDI 2006); \
+             Ongaro, Consensus: Bridging Theory and Practice (2014), §6.3",
+    prose: include_str!("mod.rs"),
+    picture: Some(("failover", "lock-passed-on-after-failover")),
 }
+
+parameters! {
+    /// Servers of the lock service.
+    servers = 3 in 1..=9,
+    /// Clients of the lock.
+    clients = 2 in 1..=4,
+    /// The length of a lease, in ticks.
+    lease = 3 in 1..=1_000,
+    /// The maximum clock skew, in ticks. The clients' safety margin is twice that.
+    skew = 1 in 1..=100,
+    /// The number of ticks that clocks advance in exploration.
+    ticks = 0 in 0..=100,
+    /// Where exploration starts. 1: n0 leads; 2: alice has the lock; 3: n1 knows it; 4: n1 also
+    /// leads; 5: n0 is down.
+    from = 1 in 0..=5,
+    /// The servers whose election timers fire, one digit each: 12 is n0, n1. These servers have
+    /// clocks.
+    turns = [1, 2] in [1]..=[9; 9],
+    /// Heartbeat timeouts.
+    heartbeats = 0 in 0..=10,
+    /// Lock requests per client.
+    acquires = 1 in 1..=10,
+    /// Renewals by alice.
+    renews = 0 in 0..=10,
+    /// Writes per holder.
+    writes = 0 in 0..=10,
+    /// Reads per holder before its writes, and again after them.
+    reads = 0 in 0..=10,
+    /// 1: holders release the lock.
+    releases = 0 in 0..=1,
+    /// Client retries.
+    retries = 0 in 0..=10,
+    /// Crashes.
+    crashes = 0 in 0..=5,
+    /// Restarts.
+    restarts = 0 in 0..=5,
+}
+
+// No scenario has a budget for loss or duplication: links are set links, which cover both.
+scenarios! {
+    struct Setup {
+        /// The only node that may crash, or `None` if any may.
+        may_crash: Option<NodeId> = None,
+        /// Whether a timely renewal is a goal.
+        renews_in_time: bool = false,
+    }
+
+    /// Two clients take turns with the lock, and write under it. Two servers are enough.
+    explore "release" { servers: 2, turns: [1], writes: 1, releases: 1 },
+    /// A lease expires under clock skew, and the servers commit its expiry.
+    explore "expiry" { servers: 2, turns: [1], from: 2, writes: 1, ticks: 3 },
+    /// Holders read and overwrite each other's values, and no update is lost.
+    explore "reads" { servers: 2, turns: [1], from: 2, reads: 1, writes: 1, ticks: 3 },
+    /// A holder renews its lease, while the leader may find that it has expired.
+    explore "renewal" { servers: 2, turns: [1], from: 2, lease: 4, renews: 1, ticks: 4 }
+        => { renews_in_time: true },
+    /// n0 leads, then n1; a request sent to both is applied once.
+    explore "retry" { servers: 2, retries: 1 },
+    /// n0 grants the lock and crashes; n1 frees it and grants it to another client.
+    explore "failover" { from: 5, crashes: 1, heartbeats: 1, retries: 2, releases: 1 }
+        => { may_crash: Some(LEADER) },
+    /// n1 crashes and restarts with its persistent state.
+    explore "restart" { clients: 1, from: 2, crashes: 1, restarts: 1 }
+        => { may_crash: Some(FOLLOWER) },
+    /// n0 grants the lock and crashes; n1 restarts the lease's full duration, lets it expire, and
+    /// grants the lock to another client.
+    deep "takeover" { from: 5, crashes: 1, heartbeats: 1, retries: 1, writes: 1, ticks: 3 }
+        => { may_crash: Some(LEADER) },
+    /// n0 grants the lock, unaware that n1 leads; the lock has one holder, whichever server a
+    /// client asks.
+    deep "rivals" { from: 4, heartbeats: 1, retries: 2, releases: 1 },
+    /// n0 leads, and n1 may lead at any time.
+    deep "elections" { retries: 1 },
+    /// Three servers and three clients under loss, duplication, pauses, crashes and clock skew.
+    simulate "storm" {
+        clients: 3, lease: 16, skew: 2, turns: [1, 2, 3], from: 0, reads: 1, writes: 1, renews: 1,
+        releases: 1,
+    },
+}
+
+/// The first leader.
+const LEADER: NodeId = NodeId(0);
+/// One of its followers.
+const FOLLOWER: NodeId = NodeId(1);
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, String> {
     let (lease, skew) = (request.get("lease"), request.get("skew"));
@@ -91,11 +160,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
         let first = client == servers;
         scenario = scenario.client(workload(request, first).into_iter().map(|input| (to, input)));
     }
-    scenario.may_crash = match request.scenario {
-        "failover" | "takeover" => Some(vec![NodeId(0)]),
-        "restart" => Some(vec![NodeId(1)]),
-        _ => None,
-    };
+    scenario.may_crash = Setup::of(request).may_crash.map(|node| vec![node]);
     if let Some((name, _)) = WAYPOINTS[..usize::from(request.count("from"))].last() {
         let steps = path_to_waypoint(&scenario, usize::from(request.count("from")))?;
         scenario = scenario.after(name, steps);
@@ -109,167 +174,6 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
     }
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
-
-const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "servers", about: "Servers of the lock service.", default: 3, range: 1..=9 },
-    Parameter { name: "clients", about: "Clients of the lock.", default: 2, range: 1..=4 },
-    Parameter {
-        name: "lease",
-        about: "The length of a lease, in ticks.",
-        default: 3,
-        range: 1..=1_000,
-    },
-    Parameter {
-        name: "skew",
-        about: "The maximum clock skew, in ticks. The clients' safety margin is twice that.",
-        default: 1,
-        range: 1..=100,
-    },
-    Parameter {
-        name: "ticks",
-        about: "The number of ticks that clocks advance in exploration.",
-        default: 0,
-        range: 0..=100,
-    },
-    Parameter {
-        name: "from",
-        about: "Where exploration starts. 1: n0 leads; 2: alice has the lock; 3: n1 knows it; 4: \
-                n1 also leads; 5: n0 is down.",
-        default: 1,
-        range: 0..=5,
-    },
-    Parameter {
-        name: "turns",
-        about: "The servers whose election timers fire, one digit each: 12 is n0, n1. These \
-                servers have clocks.",
-        default: 12,
-        range: 1..=999_999_999,
-    },
-    Parameter { name: "heartbeats", about: "Heartbeat timeouts.", default: 0, range: 0..=10 },
-    Parameter { name: "acquires", about: "Lock requests per client.", default: 1, range: 1..=10 },
-    Parameter { name: "renews", about: "Renewals by alice.", default: 0, range: 0..=10 },
-    Parameter { name: "writes", about: "Writes per holder.", default: 0, range: 0..=10 },
-    Parameter {
-        name: "reads",
-        about: "Reads per holder before its writes, and again after them.",
-        default: 0,
-        range: 0..=10,
-    },
-    Parameter { name: "releases", about: "1: holders release the lock.", default: 0, range: 0..=1 },
-    Parameter { name: "retries", about: "Client retries.", default: 0, range: 0..=10 },
-    Parameter { name: "crashes", about: "Crashes.", default: 0, range: 0..=5 },
-    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=5 },
-];
-
-/// No scenario has a budget for loss or duplication: links are set links, which cover both.
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "release",
-        about: "Two clients take turns with the lock, and write under it. Two servers are enough.",
-        engine: Engine::Explore,
-        settings: &[("servers", 2), ("turns", 1), ("writes", 1), ("releases", 1)],
-    },
-    ScenarioInfo {
-        name: "expiry",
-        about: "A lease expires under clock skew, and the servers commit its expiry.",
-        engine: Engine::Explore,
-        settings: &[("servers", 2), ("turns", 1), ("from", 2), ("writes", 1), ("ticks", 3)],
-    },
-    ScenarioInfo {
-        name: "reads",
-        about: "Holders read and overwrite each other's values, and no update is lost.",
-        engine: Engine::Explore,
-        settings: &[
-            ("servers", 2),
-            ("turns", 1),
-            ("from", 2),
-            ("reads", 1),
-            ("writes", 1),
-            ("ticks", 3),
-        ],
-    },
-    ScenarioInfo {
-        name: "renewal",
-        about: "A holder renews its lease, while the leader may find that it has expired.",
-        engine: Engine::Explore,
-        settings: &[
-            ("servers", 2),
-            ("turns", 1),
-            ("from", 2),
-            ("lease", 4),
-            ("renews", 1),
-            ("ticks", 4),
-        ],
-    },
-    ScenarioInfo {
-        name: "retry",
-        about: "n0 leads, then n1; a request sent to both is applied once.",
-        engine: Engine::Explore,
-        settings: &[("servers", 2), ("retries", 1)],
-    },
-    ScenarioInfo {
-        name: "failover",
-        about: "n0 grants the lock and crashes; n1 frees it and grants it to another client.",
-        engine: Engine::Explore,
-        settings: &[
-            ("from", 5),
-            ("crashes", 1),
-            ("heartbeats", 1),
-            ("retries", 2),
-            ("releases", 1),
-        ],
-    },
-    ScenarioInfo {
-        name: "restart",
-        about: "n1 crashes and restarts with its persistent state.",
-        engine: Engine::Explore,
-        settings: &[("clients", 1), ("from", 2), ("crashes", 1), ("restarts", 1)],
-    },
-    ScenarioInfo {
-        name: "takeover",
-        about: "n0 grants the lock and crashes; n1 restarts the lease's full duration, lets it \
-                expire, and grants the lock to another client.",
-        engine: Engine::ExploreDeep,
-        settings: &[
-            ("from", 5),
-            ("crashes", 1),
-            ("heartbeats", 1),
-            ("retries", 1),
-            ("writes", 1),
-            ("ticks", 3),
-        ],
-    },
-    ScenarioInfo {
-        name: "rivals",
-        about: "n0 grants the lock, unaware that n1 leads; the lock has one holder, whichever \
-                server a client asks.",
-        engine: Engine::ExploreDeep,
-        settings: &[("from", 4), ("heartbeats", 1), ("retries", 2), ("releases", 1)],
-    },
-    ScenarioInfo {
-        name: "elections",
-        about: "n0 leads, and n1 may lead at any time.",
-        engine: Engine::ExploreDeep,
-        settings: &[("retries", 1)],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "Three servers and three clients under loss, duplication, pauses, crashes and \
-                clock skew.",
-        engine: Engine::Simulate,
-        settings: &[
-            ("clients", 3),
-            ("lease", 16),
-            ("skew", 2),
-            ("turns", 123),
-            ("from", 0),
-            ("reads", 1),
-            ("writes", 1),
-            ("renews", 1),
-            ("releases", 1),
-        ],
-    },
-];
 
 /// A description of a global state, and a predicate that recognizes it.
 type Waypoint = (&'static str, fn(&ReplicatedLock, &Nodes<ReplicatedLock>) -> bool);
@@ -374,9 +278,9 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<ReplicatedLock>
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<ReplicatedLock>> {
     let nonzero = |parameter| request.get(parameter) > 0;
-    let expires = request.scenario == "storm" || request.get("ticks") >= request.get("lease");
+    let expires = is_simulation(request) || request.get("ticks") >= request.get("lease");
     let passed_on = request.get("clients") > 1 && (expires || nonzero("releases"));
-    let failover = request.get("turns") > 9;
+    let failover = digits::decode(request.get("turns")).len() > 1;
     let reachable = [
         (request.get("from") < 2, store_invariants::acquired()),
         (expires, invariants::lease_expired()),
@@ -384,10 +288,10 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<ReplicatedLock>> {
         (passed_on && failover, invariants::passed_on_after_failover()),
         (passed_on && nonzero("writes"), store_invariants::write_fenced()),
         (nonzero("renews"), store_invariants::renewed()),
-        (nonzero("renews") && request.scenario == "renewal", invariants::renewed_in_time()),
+        (nonzero("renews") && Setup::of(request).renews_in_time, invariants::renewed_in_time()),
         (failover && nonzero("retries") && request.get("from") == 1, invariants::answered_again()),
         (
-            nonzero("restarts") && request.scenario == "restart",
+            nonzero("restarts") && Setup::of(request).may_crash == Some(FOLLOWER),
             invariants::grant_survives_restart(),
         ),
         (nonzero("reads") && nonzero("writes") && passed_on, store_invariants::handed_over()),

@@ -72,7 +72,6 @@
 mod bugs;
 mod gossip;
 mod invariants;
-mod model;
 mod scenarios;
 mod state;
 
@@ -82,7 +81,7 @@ use crate::parts::membership::{Incarnation, Record, Status};
 
 pub use bugs::Bug;
 pub use invariants::all as invariants_of;
-pub use model::SwimModel;
+pub use scenarios::SwimModel;
 pub use state::{
     Event, Input, Member, Message, Phase, Probe, Purpose, Rumor, Standing, State, Timer,
 };

@@ -1,15 +1,123 @@
 //! The scenarios for SWIM.
 
 use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Faults, Goal, NodeId, Scenario, To, Units};
 
+use super::bugs::BUGS;
+use super::invariants::{
+    acked_through_relay, all_alive_again, crash_confirmed, departure_known, refutation_received,
+};
 use super::{Bug, Input, Purpose, Swim, Timer, invariants};
 use crate::parts::named::nodes_named;
 
+model! {
+    /// SWIM in the catalog.
+    pub struct SwimModel for Swim;
+
+    name: "swim",
+    about: "SWIM: group membership by round-robin probing, indirect probes, refutable suspicion, \
+            and piggybacked gossip.",
+    source: "Das, Gupta & Motivala, SWIM: Scalable Weakly-consistent Infection-style Process Group \
+             Membership Protocol (DSN 2002); the buddy system of Dadgar, Phillips & Currey, \
+             Lifeguard (2018)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("patient", "refutation-heard")),
+    highlights: Highlights {
+        epochs: &["incarnation"],
+        roles: &["standing"],
+        ..Highlights::USUAL
+    },
+}
+
+parameters! {
+    /// Nodes.
+    nodes = 3 in 2..=9,
+    /// The members whose probes time out, in order, one digit each: 1 is n0.
+    turns = [1, 1, 1, 1] in []..=[9; 12],
+    /// The number of periods that a suspicion lasts.
+    suspicion = 1 in 0..=200,
+    /// The number of times that a member piggybacks each update.
+    tells = 1 in 1..=100,
+    /// Nodes that are initially outside the group.
+    outside = 0 in 0..=8,
+    /// The number of times that the last node alternately leaves and joins.
+    inputs = 0 in 0..=9,
+    /// Crashes.
+    crashes = 0 in 0..=9,
+    /// Restarts.
+    restarts = 0 in 0..=9,
+    /// The nodes that may crash, one digit each: 2 is n1.
+    mortal = [2] in []..=[9; 9],
+    /// Lost messages.
+    drops = 0 in 0..=9,
+    /// 1: the link between n0 and n1 is broken.
+    cut = 0 in 0..=1,
+    /// 1: no probe times out while its messages are in flight.
+    patience = 0 in 0..=1,
+}
+
+scenarios! {
+    struct Setup {
+        /// The faults of a simulation.
+        faults: FaultKinds = FaultKinds::ALL,
+        /// Whether n3 keeps leaving and joining in a simulation.
+        churn: bool = false,
+        /// The goals.
+        goals: &'static [fn() -> Goal<Swim>] = &[all_alive_again],
+    }
+
+    /// n0 times out early and suspects a live member, which refutes it.
+    explore "small" => { goals: &[refutation_received, all_alive_again] },
+    /// n1 may crash, and n0 and n2 detect it.
+    explore "crash" { crashes: 1, turns: [1, 1, 1, 3, 1] } => { goals: &[crash_confirmed] },
+    /// n1 crashes and restarts, in its next incarnation.
+    explore "rejoined" { crashes: 1, restarts: 1, turns: [1, 1, 1] },
+    /// n2 leaves and rejoins while n0 times out early.
+    explore "left" { inputs: 2, turns: [1, 1] } => { goals: &[departure_known, all_alive_again] },
+    /// n2 joins a group of two, one of whom suspects the other.
+    explore "joined" { outside: 1, inputs: 1, turns: [1, 1, 1] },
+    /// n0 and n2 time out early, and suspect each other and n1.
+    explore "two-probers" { turns: [1, 3, 1, 3, 1] },
+    /// Two messages are lost, no probe times out early, and nobody is declared dead.
+    explore "patient" { patience: 1, drops: 2, suspicion: 2, turns: [1, 1, 1, 1, 1, 1] }
+        => { goals: &[refutation_received, all_alive_again] },
+    /// Like `patient`, but all three members probe and accuse each other.
+    explore "patient-all" {
+        patience: 1, drops: 2, suspicion: 3, turns: [1, 2, 3, 1, 2, 3, 1, 2, 3, 1, 2, 3],
+    } => { goals: &[refutation_received, all_alive_again] },
+    /// n0 and n1 cannot reach each other, and learn through n2 that both are alive.
+    explore "broken-link" {
+        patience: 1, cut: 1, suspicion: 2, turns: [1, 2, 1, 2, 1, 2, 1, 2, 1, 2, 1, 2],
+    } => { goals: &[acked_through_relay] },
+    /// n1 is declared dead twice, though it refutes the first time.
+    deep "buried" { turns: [1, 1, 1, 1, 1, 1, 1, 1, 1], suspicion: 0 }
+        => { goals: &[refutation_received] },
+    /// n1 crashes and restarts among two members that time out early.
+    deep "again" { crashes: 1, restarts: 1, turns: [1, 3, 1, 1, 3, 1] },
+    /// Four nodes under loss, duplication, partitions, pauses and crashes; one repeatedly leaves
+    /// and rejoins.
+    simulate "storm" { nodes: 4, suspicion: 3, tells: 4, mortal: [2, 3, 4] } => {
+        churn: true,
+        goals: &[refutation_received, all_alive_again, crash_confirmed, departure_known],
+    },
+    /// Three members that never time out early lose up to two messages in five, and nobody is
+    /// declared dead.
+    simulate "storm-lossy" { patience: 1, suspicion: 40, tells: 4 }
+        => { faults: FaultKinds { loss: true, ..MILD }, goals: &[refutation_received] },
+    /// n0 and n1 cannot reach each other, and nobody is declared dead.
+    simulate "storm-cut" { nodes: 4, patience: 1, cut: 1, tells: 4 }
+        => { faults: MILD, goals: &[acked_through_relay] },
+}
+
+/// Faults that lose no message and no state.
+const MILD: FaultKinds = FaultKinds { pauses: true, duplication: true, ..FaultKinds::NONE };
+
 /// Builds the requested scenario.
-pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
     let nodes = request.get("nodes");
     let outside = request.get("outside");
     if outside >= nodes {
@@ -55,7 +163,7 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, Str
     if !inputs.is_empty() {
         scenario = scenario.client(inputs);
     }
-    let invariants = match request.scenario.starts_with("storm") || nodes > 3 {
+    let invariants = match is_simulation(request) || nodes > 3 {
         true => invariants::all(assumes_timing),
         false => invariants::with_convergence(assumes_timing, invariants::views_converge_always()),
     };
@@ -73,40 +181,22 @@ fn inputs(request: &ScenarioRequest<'_>) -> Vec<(To, Input)> {
 
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Swim>> {
-    let (refuted, alive_again) = (invariants::refutation_received, invariants::all_alive_again);
-    match request.scenario {
-        "small" | "patient" | "patient-all" => vec![refuted(), alive_again()],
-        "rejoined" | "joined" | "two-probers" | "again" => vec![alive_again()],
-        "crash" => vec![invariants::crash_confirmed()],
-        "left" => vec![invariants::departure_known(), alive_again()],
-        "buried" | "storm-lossy" => vec![refuted()],
-        "broken-link" | "storm-cut" => vec![invariants::acked_through_relay()],
-        "storm" => {
-            let (crash, departure) = (invariants::crash_confirmed(), invariants::departure_known());
-            vec![refuted(), alive_again(), crash, departure]
-        }
-        other => unreachable!("`{other}` is not listed"),
-    }
+    Setup::of(request).goals.iter().map(|goal| goal()).collect()
 }
 
 /// The simulation settings, with the faults that the scenario is meant for.
 fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Swim> {
-    let base = FaultKinds { pauses: true, duplication: true, ..FaultKinds::NONE };
-    let kinds = match request.scenario {
-        "storm-lossy" => FaultKinds { loss: true, ..base },
-        "storm-cut" => base,
-        _ => FaultKinds::ALL,
-    };
+    let setup = Setup::of(request);
     let config = SimulationConfig::default()
         .lasts(120.s(), 60.s())
-        .fault_kinds(kinds)
+        .fault_kinds(setup.faults)
         .repeats(false)
         .progress(invariants::views_accurate());
-    match request.scenario {
-        "storm" => config.clients(1, |_, _, k| {
-            let input = if k % 2 == 0 { Input::Leave } else { Input::Join };
-            (k < 20).then_some((To::Node(NodeId(3)), input))
-        }),
-        _ => config,
+    if !setup.churn {
+        return config;
     }
+    config.clients(1, |_, _, k| {
+        let input = if k % 2 == 0 { Input::Leave } else { Input::Join };
+        (k < 20).then_some((To::Node(NodeId(3)), input))
+    })
 }

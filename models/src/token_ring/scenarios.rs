@@ -1,8 +1,7 @@
 //! The invariants, goals and scenarios of the token ring.
 
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
@@ -12,6 +11,44 @@ use splitbrain::{
 
 use super::bugs::BUGS;
 use super::{Bug, Enter, Stance, Timer, TokenRing};
+
+model! {
+    /// The token ring in the catalog.
+    pub struct TokenRingModel for TokenRing;
+
+    name: "token_ring",
+    about: "Mutual exclusion by a token that circulates on a ring and is neither lost nor \
+            duplicated.",
+    source: "Le Lann, Distributed Systems: Towards a Formal Approach (IFIP Congress 1977); Amir et \
+             al., The Totem Single-Ring Ordering and Membership Protocol (TOCS 1995)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("ring", "came-round")),
+    highlights: Highlights { epochs: &["token"], roles: &["stance"], leading: &["Inside"] },
+}
+
+parameters! {
+    /// Nodes in the ring.
+    nodes = 3 in 2..=9,
+    /// The number of times that the token is passed on.
+    passes = 4 in 0..=100,
+    /// Retransmissions of the token.
+    repeats = 1 in 0..=100,
+    /// Crashes.
+    crashes = 0 in 0..=10,
+    /// Restarts.
+    restarts = 0 in 0..=10,
+}
+
+scenarios! {
+    /// Three nodes want to enter the critical section, each once; messages are slow or lost.
+    explore "ring",
+    /// A node crashes, with the token or without, and restarts.
+    explore "crash" { crashes: 1, restarts: 1 },
+    /// Four nodes and two crashes.
+    deep "deep" { nodes: 4, passes: 5, crashes: 2, restarts: 2 },
+    /// Five nodes lose messages, are partitioned, pause, crash and restart.
+    simulate "storm" { nodes: 5, crashes: 1, restarts: 1 },
+}
 
 /// Returns the live nodes with the given stance.
 fn nodes_in(stance: Stance, nodes: &Nodes<TokenRing>) -> impl Iterator<Item = NodeId> {
@@ -66,34 +103,6 @@ fn one_inside_one_waiting() -> Goal<TokenRing> {
     )
 }
 
-/// The token ring in the catalog.
-#[derive(Clone, Copy, Debug)]
-pub struct TokenRingModel;
-
-impl Listed for TokenRingModel {
-    type Protocol = TokenRing;
-
-    const INFO: ModelInfo<TokenRing> = ModelInfo {
-        name: "token_ring",
-        about: "Mutual exclusion by a token that circulates on a ring and is neither lost nor \
-                duplicated.",
-        source: "Le Lann, Distributed Systems: Towards a Formal Approach (IFIP Congress 1977); \
-                 Amir et al., The Totem Single-Ring Ordering and Membership Protocol (TOCS 1995)",
-        prose: include_str!("mod.rs"),
-        picture: Some(("ring", "came-round")),
-        highlights: Highlights { epochs: &["token"], roles: &["stance"], leading: &["Inside"] },
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
-
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
-    }
-}
-
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TokenRing>, String> {
     let nodes = usize::from(request.count("nodes"));
     let protocol = TokenRing { bug: request.bug.and_then(Bug::named) };
@@ -116,51 +125,6 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TokenRing>, String> {
     }
     Ok(scenario)
 }
-
-const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "nodes", about: "Nodes in the ring.", default: 3, range: 2..=9 },
-    Parameter {
-        name: "passes",
-        about: "The number of times that the token is passed on.",
-        default: 4,
-        range: 0..=100,
-    },
-    Parameter {
-        name: "repeats",
-        about: "Retransmissions of the token.",
-        default: 1,
-        range: 0..=100,
-    },
-    Parameter { name: "crashes", about: "Crashes.", default: 0, range: 0..=10 },
-    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=10 },
-];
-
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "ring",
-        about: "Three nodes want to enter the critical section, each once; messages are slow or lost.",
-        engine: Engine::Explore,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "crash",
-        about: "A node crashes, with the token or without, and restarts.",
-        engine: Engine::Explore,
-        settings: &[("crashes", 1), ("restarts", 1)],
-    },
-    ScenarioInfo {
-        name: "deep",
-        about: "Four nodes and two crashes.",
-        engine: Engine::ExploreDeep,
-        settings: &[("nodes", 4), ("passes", 5), ("crashes", 2), ("restarts", 2)],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "Five nodes lose messages, are partitioned, pause, crash and restart.",
-        engine: Engine::Simulate,
-        settings: &[("nodes", 5), ("crashes", 1), ("restarts", 1)],
-    },
-];
 
 /// The simulation settings. Clients keep requesting the critical section.
 fn simulation() -> SimulationConfig<TokenRing> {

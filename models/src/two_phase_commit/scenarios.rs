@@ -1,8 +1,7 @@
 //! The scenarios for two-phase commit.
 
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Faults, Goal, Scenario, Units};
@@ -10,32 +9,48 @@ use splitbrain::{Faults, Goal, Scenario, Units};
 use super::bugs::BUGS;
 use super::{Bug, Timer, TwoPhaseCommit, invariants};
 
-/// Two-phase commit in the catalog.
-#[derive(Clone, Copy, Debug)]
-pub struct TwoPhaseCommitModel;
+model! {
+    /// Two-phase commit in the catalog.
+    pub struct TwoPhaseCommitModel for TwoPhaseCommit;
 
-impl Listed for TwoPhaseCommitModel {
-    type Protocol = TwoPhaseCommit;
+    name: "two_phase_commit",
+    about: "Several databases commit a transaction atomically, but may block if the coordinator \
+            fails.",
+    source: "Bernstein, Hadzilacos & Goodman, Concurrency Control and Recovery in Database \
+             Systems, chapter 7 (1987); Gray & Lamport, Consensus on Transaction Commit, §3 (TODS \
+             2006)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("blocking", "blocked")),
+}
 
-    const INFO: ModelInfo<TwoPhaseCommit> = ModelInfo {
-        name: "two_phase_commit",
-        about: "Several databases commit a transaction atomically, but may block if the \
-                coordinator fails.",
-        source: "Bernstein, Hadzilacos & Goodman, Concurrency Control and Recovery in Database \
-                 Systems, chapter 7 (1987); Gray & Lamport, Consensus on Transaction Commit, §3 \
-                 (TODS 2006)",
-        prose: include_str!("mod.rs"),
-        picture: Some(("blocking", "blocked")),
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
+parameters! {
+    /// Nodes that vote, excluding the coordinator.
+    participants = 2 in 1..=4,
+    /// The number of times that nodes in doubt ask for the outcome.
+    questions = 1 in 0..=10,
+    /// Crashes.
+    crashes = 0 in 0..=10,
+    /// Restarts.
+    restarts = 0 in 0..=10,
+}
 
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
+scenarios! {
+    struct Setup {
+        /// Whether to check recovery after faults stop.
+        recovery: bool = true,
     }
+
+    /// Two participants vote yes or no, in time or too late.
+    explore "votes",
+    /// A node crashes and recovers from its log; all nodes eventually learn the outcome.
+    explore "crash" { crashes: 1, restarts: 1 },
+    // A blocked participant never learns the outcome.
+    /// A node stays down. If it is the coordinator, the others may have to wait forever.
+    explore "blocking" { crashes: 1 } => { recovery: false },
+    /// Three participants, and two crashes.
+    deep "deep" { participants: 3, crashes: 2, restarts: 2 },
+    /// Three nodes lose messages, are partitioned, pause, crash and restart.
+    simulate "storm" { crashes: 1, restarts: 1 },
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TwoPhaseCommit>, String> {
@@ -43,7 +58,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TwoPhaseCommit>, Stri
     let protocol = TwoPhaseCommit { bug: request.bug.and_then(Bug::named) };
     let scenario = Scenario::new("two_phase_commit", protocol, nodes);
     let participants = scenario.node_ids().skip(1).collect();
-    let scenario = scenario
+    let mut scenario = scenario
         .names(&["coordinator", "n1", "n2", "n3", "n4"][..nodes])
         .faults(Faults {
             crashes: request.count("crashes"),
@@ -59,67 +74,15 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<TwoPhaseCommit>, Stri
         .invariant(invariants::agreement())
         .invariant(invariants::final_decision())
         .invariant(invariants::all_said_yes(participants));
-    // A blocked participant never learns the outcome, which is the point of that scenario.
-    let scenario = match request.scenario {
-        "blocking" => scenario,
-        _ => scenario.invariant(invariants::outcome_known()),
-    };
+    if Setup::of(request).recovery {
+        scenario = scenario.invariant(invariants::outcome_known());
+    }
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
-const PARAMETERS: &[Parameter] = &[
-    Parameter {
-        name: "participants",
-        about: "Nodes that vote, excluding the coordinator.",
-        default: 2,
-        range: 1..=4,
-    },
-    Parameter {
-        name: "questions",
-        about: "The number of times that nodes in doubt ask for the outcome.",
-        default: 1,
-        range: 0..=10,
-    },
-    Parameter { name: "crashes", about: "Crashes.", default: 0, range: 0..=10 },
-    Parameter { name: "restarts", about: "Restarts.", default: 0, range: 0..=10 },
-];
-
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "votes",
-        about: "Two participants vote yes or no, in time or too late.",
-        engine: Engine::Explore,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "crash",
-        about: "A node crashes and recovers from its log; all nodes eventually learn the outcome.",
-        engine: Engine::Explore,
-        settings: &[("crashes", 1), ("restarts", 1)],
-    },
-    ScenarioInfo {
-        name: "blocking",
-        about: "A node stays down. If it is the coordinator, the others may have to wait forever.",
-        engine: Engine::Explore,
-        settings: &[("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "deep",
-        about: "Three participants, and two crashes.",
-        engine: Engine::ExploreDeep,
-        settings: &[("participants", 3), ("crashes", 2), ("restarts", 2)],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "Three nodes lose messages, are partitioned, pause, crash and restart.",
-        engine: Engine::Simulate,
-        settings: &[("crashes", 1), ("restarts", 1)],
-    },
-];
-
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<TwoPhaseCommit>> {
-    let crashes = request.get("crashes") > 0 && request.scenario != "storm";
+    let crashes = request.get("crashes") > 0 && !is_simulation(request);
     let reachable = [
         (true, invariants::committed()),
         (true, invariants::aborted()),

@@ -1,40 +1,57 @@
 //! The scenarios for the write-ahead log.
 
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
 use super::{Bug, Input, Key, Value, WriteAheadLog, invariants};
 
-/// The write-ahead log in the catalog.
-#[derive(Clone, Copy, Debug)]
-pub struct WriteAheadLogModel;
+model! {
+    /// The write-ahead log in the catalog.
+    pub struct WriteAheadLogModel for WriteAheadLog;
 
-impl Listed for WriteAheadLogModel {
-    type Protocol = WriteAheadLog;
+    name: "write_ahead_log",
+    about: "A store with a write-ahead log: group commit, recovery from a torn log, and \
+            checkpoints.",
+    source: "Gray & Reuter, Transaction Processing (1993); DeWitt et al., Implementation \
+             Techniques for Main Memory Database Systems (SIGMOD 1984); Mohan et al., ARIES (TODS \
+             1992); Pillai et al., All File Systems Are Not Created Equal (OSDI 2014)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("checkpoint", "image-and-log")),
+}
 
-    const INFO: ModelInfo<WriteAheadLog> = ModelInfo {
-        name: "write_ahead_log",
-        about: "A store with a write-ahead log: group commit, recovery from a torn log, and \
-                checkpoints.",
-        source: "Gray & Reuter, Transaction Processing (1993); DeWitt et al., Implementation \
-                 Techniques for Main Memory Database Systems (SIGMOD 1984); Mohan et al., ARIES \
-                 (TODS 1992); Pillai et al., All File Systems Are Not Created Equal (OSDI 2014)",
-        prose: include_str!("mod.rs"),
-        picture: Some(("checkpoint", "image-and-log")),
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
+parameters! {
+    /// Clients that write.
+    writers = 2 in 1..=4,
+    /// Writes per writer.
+    writes = 1 in 1..=100,
+    /// Reads by one additional client.
+    reads = 0 in 0..=100,
+    /// Keys, which are written in turn.
+    keys = 1 in 1..=100,
+    /// Records between checkpoints. 0: no checkpoints.
+    checkpoint = 0 in 0..=1_000,
+    /// Crashes.
+    crashes = 1 in 0..=10,
+    /// Restarts.
+    restarts = 1 in 0..=10,
+}
 
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
-    }
+scenarios! {
+    /// Three clients write two keys in groups, and the power fails.
+    explore "crash" { writers: 3, writes: 2, keys: 2 },
+    /// The power fails again after the recovery.
+    explore "again" { writes: 2, crashes: 2, restarts: 2 },
+    /// A client reads what two others write, across two crashes.
+    explore "reads" { reads: 2, crashes: 2, restarts: 2 },
+    /// Checkpoints replace the log, and the power fails twice.
+    explore "checkpoint" { writes: 2, checkpoint: 1, crashes: 2, restarts: 2 },
+    /// Two clients write two keys and one reads, with checkpoints, across two crashes.
+    deep "deep" { writes: 3, reads: 2, keys: 2, checkpoint: 2, crashes: 2, restarts: 2 },
+    /// Three clients, while the power fails and the process dies or pauses.
+    simulate "storm" { writers: 3, reads: 1, checkpoint: 3 },
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<WriteAheadLog>, String> {
@@ -62,77 +79,6 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<WriteAheadLog>, Strin
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
-const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "writers", about: "Clients that write.", default: 2, range: 1..=4 },
-    Parameter { name: "writes", about: "Writes per writer.", default: 1, range: 1..=100 },
-    Parameter {
-        name: "reads",
-        about: "Reads by one additional client.",
-        default: 0,
-        range: 0..=100,
-    },
-    Parameter {
-        name: "keys",
-        about: "Keys, which are written in turn.",
-        default: 1,
-        range: 1..=100,
-    },
-    Parameter {
-        name: "checkpoint",
-        about: "Records between checkpoints. 0: no checkpoints.",
-        default: 0,
-        range: 0..=1_000,
-    },
-    Parameter { name: "crashes", about: "Crashes.", default: 1, range: 0..=10 },
-    Parameter { name: "restarts", about: "Restarts.", default: 1, range: 0..=10 },
-];
-
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "crash",
-        about: "Three clients write two keys in groups, and the power fails.",
-        engine: Engine::Explore,
-        settings: &[("writers", 3), ("writes", 2), ("keys", 2)],
-    },
-    ScenarioInfo {
-        name: "again",
-        about: "The power fails again after the recovery.",
-        engine: Engine::Explore,
-        settings: &[("writes", 2), ("crashes", 2), ("restarts", 2)],
-    },
-    ScenarioInfo {
-        name: "reads",
-        about: "A client reads what two others write, across two crashes.",
-        engine: Engine::Explore,
-        settings: &[("reads", 2), ("crashes", 2), ("restarts", 2)],
-    },
-    ScenarioInfo {
-        name: "checkpoint",
-        about: "Checkpoints replace the log, and the power fails twice.",
-        engine: Engine::Explore,
-        settings: &[("writes", 2), ("checkpoint", 1), ("crashes", 2), ("restarts", 2)],
-    },
-    ScenarioInfo {
-        name: "deep",
-        about: "Two clients write two keys and one reads, with checkpoints, across two crashes.",
-        engine: Engine::ExploreDeep,
-        settings: &[
-            ("writes", 3),
-            ("reads", 2),
-            ("keys", 2),
-            ("checkpoint", 2),
-            ("crashes", 2),
-            ("restarts", 2),
-        ],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "Three clients, while the power fails and the process dies or pauses.",
-        engine: Engine::Simulate,
-        settings: &[("writers", 3), ("reads", 1), ("checkpoint", 3)],
-    },
-];
-
 /// Returns the unique value of a client's k-th write.
 fn value(ClientId(client): ClientId, k: u32) -> Value {
     Value(10 * (k + 1) + u32::from(client))
@@ -155,7 +101,7 @@ fn script(request: &ScenarioRequest<'_>, client: ClientId) -> Vec<(To, Input)> {
 
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<WriteAheadLog>> {
-    let simulated = request.scenario == "storm";
+    let simulated = is_simulation(request);
     let (writes, interval) =
         (request.get("writers") * request.get("writes"), request.get("checkpoint"));
     let recovers = simulated || request.get("crashes") > 0 && request.get("restarts") > 0;

@@ -1,36 +1,29 @@
 //! The scenarios shared by both protocols.
 
-use splitbrain::catalog::{Parameter, ScenarioRequest};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::parameters;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Faults, Scenario, Units};
 
 use super::{AtomicCommit, Timer, invariants};
 
-pub(crate) const PARTICIPANTS: Parameter = Parameter {
-    name: "participants",
-    about: "Sites that vote, besides the coordinator.",
-    default: 2,
-    range: 1..=4,
-};
-
-pub(crate) const TAKEOVERS: Parameter = Parameter {
-    name: "takeovers",
-    about: "Number of times that a site times out and leads its own ballot.",
-    default: 1,
-    range: 0..=10,
-};
-
-pub(crate) const CRASHES: Parameter =
-    Parameter { name: "crashes", about: "Number of crashes.", default: 0, range: 0..=10 };
-
-pub(crate) const RESTARTS: Parameter =
-    Parameter { name: "restarts", about: "Number of restarts.", default: 0, range: 0..=10 };
+parameters! {
+    /// Sites that vote, besides the coordinator.
+    participants = 2 in 1..=4,
+    /// Number of times that a site times out and leads its own ballot.
+    takeovers = 1 in 0..=10,
+    /// Number of crashes.
+    crashes = 0 in 0..=10,
+    /// Number of restarts.
+    restarts = 0 in 0..=10,
+}
 
 /// Builds the requested scenario for `protocol`.
 pub(crate) fn scenario<P: AtomicCommit<Timer = Timer>>(
     request: &ScenarioRequest<'_>,
     protocol: P,
+    is_simulation: bool,
 ) -> Scenario<P> {
     let sites = 1 + usize::from(request.count("participants"));
     let (crashes, restarts) = (request.count("crashes"), request.count("restarts"));
@@ -52,7 +45,7 @@ pub(crate) fn scenario<P: AtomicCommit<Timer = Timer>>(
         .goal(invariants::committed())
         .goal(invariants::aborted());
     // A simulation restarts every site before it ends.
-    match crashes > 0 && takeovers > 0 && request.scenario != "storm" {
+    match crashes > 0 && takeovers > 0 && !is_simulation {
         true => scenario.goal(invariants::committed_without_coordinator()),
         false => scenario,
     }

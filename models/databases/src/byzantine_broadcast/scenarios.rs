@@ -1,9 +1,8 @@
 //! The scenarios: the cluster size, the Byzantine nodes and their messages.
 
 use splitbrain::byzantine::{TimerOrForgery, WithByzantine};
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, Faults, Goal, NodeId, Scenario, Step, To, Units};
@@ -11,35 +10,62 @@ use splitbrain::{Act, Faults, Goal, NodeId, Scenario, Step, To, Units};
 use super::bugs::BUGS;
 use super::{Broadcast, Bug, ByzantineBroadcast, Message, SENDER, Value, invariants};
 
-type System = WithByzantine<ByzantineBroadcast>;
+model! {
+    /// Bracha's broadcast in the catalog.
+    pub struct ByzantineBroadcastModel for System;
 
-/// Bracha's broadcast in the catalog.
-#[derive(Clone, Copy, Debug)]
-pub struct ByzantineBroadcastModel;
-
-impl Listed for ByzantineBroadcastModel {
-    type Protocol = System;
-
-    const INFO: ModelInfo<System> = ModelInfo {
-        name: "byzantine_broadcast",
-        about: "All honest nodes deliver the same value, or none does, though the sender or others say \
-                different things to different nodes.",
-        source: "Bracha, Asynchronous Byzantine Agreement Protocols (1987); Cachin, Guerraoui & \
-                 Rodrigues, Introduction to Reliable and Secure Distributed Programming, algorithm 3.18 \
-                 (2011)",
-        prose: include_str!("mod.rs"),
-        picture: Some(("lying-sender", "outvoted")),
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
-
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
-    }
+    name: "byzantine_broadcast",
+    about: "All honest nodes deliver the same value, or none does, though the sender or others say \
+            different things to different nodes.",
+    source: "Bracha, Asynchronous Byzantine Agreement Protocols (1987); Cachin, Guerraoui & \
+             Rodrigues, Introduction to Reliable and Secure Distributed Programming, algorithm \
+             3.18 (2011)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("lying-sender", "outvoted")),
 }
+
+parameters! {
+    /// nodes, honest and Byzantine
+    nodes = 4 in 3..=10,
+    /// 1 if the sender is Byzantine
+    sender-lies = 1 in 0..=1,
+    /// Byzantine nodes beyond those that the protocol claims to tolerate
+    surplus = 0 in 0..=3,
+    /// values that Byzantine nodes may send
+    values = 2 in 1..=2,
+    /// Byzantine messages that are delivered; 0 for any number
+    lies = 0 in 0..=30,
+    /// number of retransmissions
+    repetitions = 0 in 0..=10,
+    /// times that an honest node crashes and restarts
+    crashes = 0 in 0..=10,
+}
+
+scenarios! {
+    struct Setup {
+        /// Whether the sender has already sent each value to half of the nodes.
+        split: bool = false,
+    }
+
+    /// A Byzantine sender has one value, and withholds messages from some nodes.
+    explore "withholding" { values: 1 },
+    /// A Byzantine sender equivocates, in up to five messages.
+    explore "lying-sender" { lies: 5 },
+    /// The sender is honest, and a Byzantine node sends two messages.
+    explore "lying-other" { sender-lies: 0, lies: 2 },
+    /// Five nodes: the sender has split the others in halves, and backs both.
+    explore "split" { nodes: 5 } => { split: true },
+    /// The sender withholds, and an honest node crashes and recovers from its disk.
+    explore "crash" { values: 1, crashes: 1 },
+    /// A Byzantine sender sends any message, any number of times.
+    deep "deep",
+    /// A Byzantine sender and three honest nodes, with loss, partitions and crashes.
+    simulate "storm" { crashes: 1 },
+    /// The same with seven nodes, of which the sender and one other are Byzantine.
+    simulate "two-liars" { nodes: 7, crashes: 1 },
+}
+
+type System = WithByzantine<ByzantineBroadcast>;
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<System>, String> {
     let nodes = usize::from(request.count("nodes"));
@@ -62,7 +88,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<System>, String> {
         0 => scenario,
         forgeries => scenario.max_forgeries(forgeries),
     };
-    if request.scenario == "split" {
+    if Setup::of(request).split {
         return match (nodes, &byzantine_nodes[..], values) {
             (5, [SENDER], [_, _]) => Ok(split(scenario)),
             _ => Err("`split` needs five nodes, two values and only a Byzantine sender: use \
@@ -118,97 +144,6 @@ fn split(scenario: Scenario<System>) -> Scenario<System> {
         })
         .goal(invariants::one_echo_short())
 }
-
-const PARAMETERS: &[Parameter] = &[
-    Parameter { name: "nodes", about: "nodes, honest and Byzantine", default: 4, range: 3..=10 },
-    Parameter {
-        name: "sender-lies",
-        about: "1 if the sender is Byzantine",
-        default: 1,
-        range: 0..=1,
-    },
-    Parameter {
-        name: "surplus",
-        about: "Byzantine nodes beyond those that the protocol claims to tolerate",
-        default: 0,
-        range: 0..=3,
-    },
-    Parameter {
-        name: "values",
-        about: "values that Byzantine nodes may send",
-        default: 2,
-        range: 1..=2,
-    },
-    Parameter {
-        name: "lies",
-        about: "Byzantine messages that are delivered; 0 for any number",
-        default: 0,
-        range: 0..=30,
-    },
-    Parameter {
-        name: "repetitions",
-        about: "number of retransmissions",
-        default: 0,
-        range: 0..=10,
-    },
-    Parameter {
-        name: "crashes",
-        about: "times that an honest node crashes and restarts",
-        default: 0,
-        range: 0..=10,
-    },
-];
-
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "withholding",
-        about: "A Byzantine sender has one value, and withholds messages from some nodes.",
-        engine: Engine::Explore,
-        settings: &[("values", 1)],
-    },
-    ScenarioInfo {
-        name: "lying-sender",
-        about: "A Byzantine sender equivocates, in up to five messages.",
-        engine: Engine::Explore,
-        settings: &[("lies", 5)],
-    },
-    ScenarioInfo {
-        name: "lying-other",
-        about: "The sender is honest, and a Byzantine node sends two messages.",
-        engine: Engine::Explore,
-        settings: &[("sender-lies", 0), ("lies", 2)],
-    },
-    ScenarioInfo {
-        name: "split",
-        about: "Five nodes: the sender has split the others in halves, and backs both.",
-        engine: Engine::Explore,
-        settings: &[("nodes", 5)],
-    },
-    ScenarioInfo {
-        name: "crash",
-        about: "The sender withholds, and an honest node crashes and recovers from its disk.",
-        engine: Engine::Explore,
-        settings: &[("values", 1), ("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "deep",
-        about: "A Byzantine sender sends any message, any number of times.",
-        engine: Engine::ExploreDeep,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "A Byzantine sender and three honest nodes, with loss, partitions and crashes.",
-        engine: Engine::Simulate,
-        settings: &[("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "two-liars",
-        about: "The same with seven nodes, of which the sender and one other are Byzantine.",
-        engine: Engine::Simulate,
-        settings: &[("nodes", 7), ("crashes", 1)],
-    },
-];
 
 /// Returns the goals that are reachable with these parameters.
 fn goals(byzantine_sender: bool, values: &[Value]) -> Vec<Goal<System>> {

@@ -1,14 +1,14 @@
 //! The scenarios: which replicas receive commands, recover instances and crash.
 
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::catalog::{ScenarioRequest, digits};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
 use splitbrain_models::parts::ballot::Ballot;
-use splitbrain_models::parts::counted::{self, Request};
+use splitbrain_models::parts::counted;
+use splitbrain_models::parts::counted::Request;
 use splitbrain_models::parts::machine::Serial;
 use splitbrain_models::parts::named::nodes_named;
 use splitbrain_models::parts::version_vector::VersionVector;
@@ -16,32 +16,69 @@ use splitbrain_models::parts::version_vector::VersionVector;
 use super::bugs::BUGS;
 use super::{Bug, Command, EPaxos, Event, Instance, Message, Path, Proposal, invariants};
 
-/// Egalitarian Paxos in the catalog.
-#[derive(Clone, Copy, Debug)]
-pub struct EPaxosModel;
+model! {
+    /// Egalitarian Paxos in the catalog.
+    pub struct EPaxosModel for EPaxos;
 
-impl Listed for EPaxosModel {
-    type Protocol = EPaxos;
+    name: "epaxos",
+    about: "Any replica commits a command, mostly in one round trip. Only commands that interfere \
+            are ordered.",
+    source: "Moraru, Andersen & Kaminsky, There Is More Consensus in Egalitarian Parliaments, §4.3 \
+             (SOSP 2013); Sutra, On the correctness of Egalitarian Paxos (2019)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("conflict", "cycle")),
+    highlights: Highlights { epochs: &["ballot", "promised"], ..Highlights::USUAL },
+}
 
-    const INFO: ModelInfo<EPaxos> = ModelInfo {
-        name: "epaxos",
-        about: "Any replica commits a command, mostly in one round trip. Only commands that \
-                interfere are ordered.",
-        source: "Moraru, Andersen & Kaminsky, There Is More Consensus in Egalitarian Parliaments, \
-                 §4.3 (SOSP 2013); Sutra, On the correctness of Egalitarian Paxos (2019)",
-        prose: include_str!("mod.rs"),
-        picture: Some(("conflict", "cycle")),
-        highlights: Highlights { epochs: &["ballot", "promised"], ..Highlights::USUAL },
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
+parameters! {
+    /// replicas that may fail; the group has 2f + 1
+    f = 1 in 1..=3,
+    /// replicas that receive an increment, one digit each: 13 is n0 and n2
+    updates = [1, 3] in [1]..=[9; 9],
+    /// replicas that receive a read, one digit each; 0 is none
+    queries = [] in []..=[9; 9],
+    /// times that any replica takes an instance over; `turns` replaces it
+    recoveries = 0 in 0..=10,
+    /// replicas that recover an instance, one digit each: 23 is n1, then n2; 0 is any
+    turns = [] in []..=[9; 9],
+    /// number of crashes
+    crashes = 0 in 0..=5,
+    /// number of restarts
+    restarts = 0 in 0..=5,
+    /// 1 checks from every state that all commands execute after faults stop
+    calm = 1 in 0..=1,
+}
 
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
+scenarios! {
+    struct Setup {
+        /// Whether clients send commands without waiting for responses.
+        busy: bool = false,
+        /// Whether the scenario starts with an update on the slow path.
+        slow_path: bool = false,
     }
+
+    /// Two replicas are each asked for an update: the fast path, the slow one, and a cycle.
+    explore "conflict",
+    /// One replica is asked for an update, and another for the total.
+    explore "reads" { updates: [1], queries: [2], calm: 0 },
+    /// One update, and two recoveries at any replicas. One replica may stay down.
+    explore "takeover" { updates: [1], recoveries: 2, crashes: 1 },
+    /// Two updates, and any replica takes either instance over.
+    explore "recovery" { recoveries: 1, calm: 0 },
+    /// Two updates, and any replica crashes and recovers from its log.
+    explore "crash" { crashes: 1, restarts: 1, calm: 0 },
+    /// n2 is on the slow path. n1 takes its instance over, and n2 takes it back twice.
+    explore "ballots" { turns: [2, 3, 3], calm: 0 } => { slow_path: true },
+    /// Two updates, and two recoveries of either at any replicas.
+    deep "deep" { recoveries: 2, calm: 0 },
+    /// Three replicas and up to three clients lose messages, are partitioned, pause, crash and
+    /// restart.
+    simulate "storm" { crashes: 1, restarts: 1 },
+    /// The same with five replicas, where the fast quorum is more than a majority.
+    simulate "storm-5" { f: 2, crashes: 1, restarts: 1 },
+    /// Three replicas and up to eight clients that wait for no answer, on links that lose messages
+    /// and flap.
+    simulate "storm-busy" => { busy: true },
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<EPaxos>, String> {
@@ -61,14 +98,15 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<EPaxos>, String> {
         .invariant(invariants::consistency())
         .invariant(invariants::interference_ordered())
         .invariant(invariants::execution_consistency());
-    scenario = match request.scenario {
+    scenario = if Setup::of(request).busy {
         // Abandoned commands have too many orders for a linearizability check.
-        "storm-busy" => scenario.simulation(busy_config()),
-        _ => scenario.simulation(simulation_config()).invariant(counted::linearizability()),
+        scenario.simulation(busy_config())
+    } else {
+        scenario.simulation(simulation_config()).invariant(counted::linearizability())
     };
     // Checking recovery from every state costs many times the search itself.
     if request.get("calm") == 1 {
-        scenario = scenario.invariant(match request.scenario.starts_with("storm") {
+        scenario = scenario.invariant(match is_simulation(request) {
             true => invariants::all_executed_in_time(),
             false => invariants::all_executed(),
         });
@@ -80,8 +118,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<EPaxos>, String> {
     for (client, (node, command)) in (0..).zip(updates.chain(queries)) {
         scenario = scenario.client([(To::Node(node), command(first_request(client)))]);
     }
-    if request.scenario == "ballots" {
-        if (f, request.get("updates")) != (1, 13) {
+    if Setup::of(request).slow_path {
+        if f != 1 || node_list("updates")? != [NodeId(0), NodeId(2)] {
             return Err("`ballots` begins with updates at n0 and n2 of three replicas: leave `f` \
                         and `updates` as they are, or take another scenario"
                 .to_string());
@@ -115,123 +153,16 @@ fn slow_path() -> Vec<Step<EPaxos>> {
     ]
 }
 
-const PARAMETERS: &[Parameter] = &[
-    Parameter {
-        name: "f",
-        about: "replicas that may fail; the group has 2f + 1",
-        default: 1,
-        range: 1..=3,
-    },
-    Parameter {
-        name: "updates",
-        about: "replicas that receive an increment, one digit each: 13 is n0 and n2",
-        default: 13,
-        range: 1..=999_999_999,
-    },
-    Parameter {
-        name: "queries",
-        about: "replicas that receive a read, one digit each; 0 is none",
-        default: 0,
-        range: 0..=999_999_999,
-    },
-    Parameter {
-        name: "recoveries",
-        about: "times that any replica takes an instance over; `turns` replaces it",
-        default: 0,
-        range: 0..=10,
-    },
-    Parameter {
-        name: "turns",
-        about: "replicas that recover an instance, one digit each: 23 is n1, then n2; 0 is any",
-        default: 0,
-        range: 0..=999_999_999,
-    },
-    Parameter { name: "crashes", about: "number of crashes", default: 0, range: 0..=5 },
-    Parameter { name: "restarts", about: "number of restarts", default: 0, range: 0..=5 },
-    Parameter {
-        name: "calm",
-        about: "1 checks from every state that all commands execute after faults stop",
-        default: 1,
-        range: 0..=1,
-    },
-];
-
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "conflict",
-        about: "Two replicas are each asked for an update: the fast path, the slow one, and a cycle.",
-        engine: Engine::Explore,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "reads",
-        about: "One replica is asked for an update, and another for the total.",
-        engine: Engine::Explore,
-        settings: &[("updates", 1), ("queries", 2), ("calm", 0)],
-    },
-    ScenarioInfo {
-        name: "takeover",
-        about: "One update, and two recoveries at any replicas. One replica may stay down.",
-        engine: Engine::Explore,
-        settings: &[("updates", 1), ("recoveries", 2), ("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "recovery",
-        about: "Two updates, and any replica takes either instance over.",
-        engine: Engine::Explore,
-        settings: &[("recoveries", 1), ("calm", 0)],
-    },
-    ScenarioInfo {
-        name: "crash",
-        about: "Two updates, and any replica crashes and recovers from its log.",
-        engine: Engine::Explore,
-        settings: &[("crashes", 1), ("restarts", 1), ("calm", 0)],
-    },
-    ScenarioInfo {
-        name: "ballots",
-        about: "n2 is on the slow path. n1 takes its instance over, and n2 takes it back twice.",
-        engine: Engine::Explore,
-        settings: &[("turns", 233), ("calm", 0)],
-    },
-    ScenarioInfo {
-        name: "deep",
-        about: "Two updates, and two recoveries of either at any replicas.",
-        engine: Engine::ExploreDeep,
-        settings: &[("recoveries", 2), ("calm", 0)],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "Three replicas and up to three clients lose messages, are partitioned, pause, \
-                crash and restart.",
-        engine: Engine::Simulate,
-        settings: &[("crashes", 1), ("restarts", 1)],
-    },
-    ScenarioInfo {
-        name: "storm-5",
-        about: "The same with five replicas, where the fast quorum is more than a majority.",
-        engine: Engine::Simulate,
-        settings: &[("f", 2), ("crashes", 1), ("restarts", 1)],
-    },
-    ScenarioInfo {
-        name: "storm-busy",
-        about: "Three replicas and up to eight clients that wait for no answer, on links that lose \
-                messages and flap.",
-        engine: Engine::Simulate,
-        settings: &[],
-    },
-];
-
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<EPaxos>> {
-    let is_simulation = request.scenario.starts_with("storm");
-    // The leaders of all commands, updates first.
-    let leaders = format!("{}{}", request.get("updates"), request.get("queries"));
-    let has_conflict = leaders.chars().any(|digit| digit != '0' && !leaders.starts_with(digit));
+    let is_simulation = is_simulation(request);
+    let [updates, queries] = ["updates", "queries"].map(|name| digits::decode(request.get(name)));
+    let has_conflict = updates.iter().chain(&queries).any(|leader| Some(leader) != updates.first());
     let recoveries = request.get("recoveries") > 0 || request.get("turns") > 0;
     let reachable = [
         (true, counted::updated()),
         (is_simulation || request.get("queries") > 0, counted::queried()),
-        (request.scenario != "ballots", invariants::fast_path()),
+        (!Setup::of(request).slow_path, invariants::fast_path()),
         (has_conflict, invariants::slow_path()),
         (has_conflict, invariants::cycle()),
         (is_simulation || recoveries, invariants::recovered()),

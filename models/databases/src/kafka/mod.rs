@@ -67,7 +67,6 @@ mod bugs;
 mod follower;
 mod invariants;
 mod leader;
-mod model;
 mod scenarios;
 mod state;
 
@@ -75,7 +74,7 @@ use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 use splitbrain_models::parts::detector::Suspect;
 
 pub use bugs::Bug;
-pub use model::KafkaModel;
+pub use scenarios::KafkaModel;
 pub use state::{
     Broker, Epoch, Event, Input, Log, Message, Partition, Role, State, Timer, Version,
 };

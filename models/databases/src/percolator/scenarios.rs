@@ -1,8 +1,7 @@
 //! The scenarios: the clients' programs, their timeouts and the crashes.
 
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
@@ -13,50 +12,76 @@ use super::Program::{Deposit, Report, Transfer, Withdraw};
 use super::bugs::BUGS;
 use super::{Bug, FIRST_CLIENT, Percolator, Program, Timer, invariants};
 
-/// Percolator in the catalog.
-#[derive(Clone, Copy, Debug)]
-pub struct PercolatorModel;
+model! {
+    /// Percolator in the catalog.
+    pub struct PercolatorModel for Percolator;
 
-impl Listed for PercolatorModel {
-    type Protocol = Percolator;
-
-    const INFO: ModelInfo<Percolator> = ModelInfo {
-        name: "percolator",
-        about: "Transactions with snapshot isolation over rows on different servers; readers clean \
-                up the locks of clients that crashed.",
-        source: "Peng & Dabek, Large-scale Incremental Processing Using Distributed Transactions \
-                 and Notifications, §2.2 (OSDI 2010); Fekete, O'Neil & O'Neil, A Read-Only \
-                 Transaction Anomaly Under Snapshot Isolation (SIGMOD Record 2004)",
-        prose: include_str!("mod.rs"),
-        picture: Some(("transfer", "rolled-forward")),
-        highlights: Highlights { epochs: &["start"], ..Highlights::USUAL },
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
-
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
-    }
+    name: "percolator",
+    about: "Transactions with snapshot isolation over rows on different servers; readers clean up \
+            the locks of clients that crashed.",
+    source: "Peng & Dabek, Large-scale Incremental Processing Using Distributed Transactions and \
+             Notifications, §2.2 (OSDI 2010); Fekete, O'Neil & O'Neil, A Read-Only Transaction \
+             Anomaly Under Snapshot Isolation (SIGMOD Record 2004)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("transfer", "rolled-forward")),
+    highlights: Highlights { epochs: &["start"], ..Highlights::USUAL },
 }
 
-/// Returns the programs that each client runs in order. Simulations choose theirs at random.
-fn programs(scenario: &str) -> &'static [&'static [Program]] {
-    match scenario {
-        "counter" => &[&[Deposit(X)], &[Deposit(X)]],
-        "transfer" | "crash" | "retry" => &[&[Transfer(X)], &[Report(Y)]],
-        "conflict" => &[&[Transfer(X)], &[Withdraw(Y)]],
-        "skew" | "on-call" => &[&[Withdraw(X)], &[Withdraw(Y)]],
-        "bank" => &[&[Withdraw(X)], &[Deposit(Y), Report(X)]],
-        "deep" => &[&[Transfer(X)], &[Withdraw(Y)], &[Report(Y)]],
-        _ => &[&[], &[], &[]],
+parameters! {
+    /// whether transactions that write also lock what they only read
+    for-update = 0 in 0..=1,
+    /// times that a reader presumes a lock's owner dead
+    clean-ups = 1 in 0..=10,
+    /// times a request is sent again
+    retries = 0 in 0..=10,
+    /// number of crashes
+    crashes = 0 in 0..=10,
+    /// number of restarts; with 0, only clients crash
+    restarts = 0 in 0..=10,
+}
+
+scenarios! {
+    struct Setup {
+        /// The transactions of each client. A simulation samples its own.
+        programs: &'static [&'static [Program]] = &[&[], &[], &[]],
+        /// Whether snapshot isolation allows these programs a non-serializable history.
+        anomaly: bool = false,
+        /// Whether to check serializability even without `for-update`.
+        serializable: bool = false,
     }
+
+    /// A client writes both rows; another reads them, and may presume the writer dead.
+    explore "transfer" => { programs: &[&[Transfer(X)], &[Report(Y)]] },
+    /// Two clients add to the same row.
+    explore "counter" => { programs: &[&[Deposit(X)], &[Deposit(X)]] },
+    /// A transfer finds its second row taken, and leaves its primary lock behind.
+    explore "conflict" => { programs: &[&[Transfer(X)], &[Withdraw(Y)]] },
+    /// A client crashes at any point of a transfer, and a reader cleans up after it.
+    explore "crash" { crashes: 1, clean-ups: 2 } => { programs: &[&[Transfer(X)], &[Report(Y)]] },
+    /// A transfer and a reader; one request is sent twice.
+    explore "retry" { retries: 1 } => { programs: &[&[Transfer(X)], &[Report(Y)]] },
+    /// Two clients read both rows and write one each. Both may commit.
+    explore "skew" => { programs: &[&[Withdraw(X)], &[Withdraw(Y)]], anomaly: true },
+    /// The same with reads for update: they are serializable.
+    explore "on-call" { for-update: 1 }
+        => { programs: &[&[Withdraw(X)], &[Withdraw(Y)]], anomaly: true, serializable: true },
+    /// A withdrawal, a deposit and a report, with reads for update: they are serializable.
+    explore "bank" { for-update: 1 } => {
+        programs: &[&[Withdraw(X)], &[Deposit(Y), Report(X)]], anomaly: true, serializable: true,
+    },
+    /// Three clients transfer, withdraw and report; one of them may crash.
+    deep "deep" { crashes: 1, clean-ups: 2 }
+        => { programs: &[&[Transfer(X)], &[Withdraw(Y)], &[Report(Y)]] },
+    /// Three clients, the rows and the oracle lose messages, are partitioned, pause, crash and
+    /// restart.
+    simulate "storm" { crashes: 1, restarts: 1 },
+    /// The same with reads for update.
+    simulate "storm-for-update" { crashes: 1, restarts: 1, for-update: 1 }
+        => { serializable: true },
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Percolator>, String> {
-    let programs = programs(request.scenario);
+    let Setup { programs, serializable, .. } = Setup::of(request);
     let nodes = FIRST_CLIENT.index() + programs.len();
     let clients = (FIRST_CLIENT.index()..nodes).map(NodeId::at);
     let for_update = request.get("for-update") == 1;
@@ -81,8 +106,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Percolator>, String> 
         .simulation(simulation_config())
         .invariant(invariants::read_committed())
         .invariant(invariants::snapshot_isolation());
-    // The scenarios about serializability check it whatever their parameters.
-    if for_update || ["on-call", "bank", "storm-for-update"].contains(&request.scenario) {
+    if for_update || serializable {
         scenario = scenario.invariant(invariants::serializable());
     }
     // No transaction can finish without the oracle and the rows.
@@ -96,123 +120,22 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Percolator>, String> 
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
 }
 
-const PARAMETERS: &[Parameter] = &[
-    Parameter {
-        name: "for-update",
-        about: "whether transactions that write also lock what they only read",
-        default: 0,
-        range: 0..=1,
-    },
-    Parameter {
-        name: "clean-ups",
-        about: "times that a reader presumes a lock's owner dead",
-        default: 1,
-        range: 0..=10,
-    },
-    Parameter {
-        name: "retries",
-        about: "times a request is sent again",
-        default: 0,
-        range: 0..=10,
-    },
-    Parameter { name: "crashes", about: "number of crashes", default: 0, range: 0..=10 },
-    Parameter {
-        name: "restarts",
-        about: "number of restarts; with 0, only clients crash",
-        default: 0,
-        range: 0..=10,
-    },
-];
-
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "transfer",
-        about: "A client writes both rows; another reads them, and may presume the writer dead.",
-        engine: Engine::Explore,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "counter",
-        about: "Two clients add to the same row.",
-        engine: Engine::Explore,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "conflict",
-        about: "A transfer finds its second row taken, and leaves its primary lock behind.",
-        engine: Engine::Explore,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "crash",
-        about: "A client crashes at any point of a transfer, and a reader cleans up after it.",
-        engine: Engine::Explore,
-        settings: &[("crashes", 1), ("clean-ups", 2)],
-    },
-    ScenarioInfo {
-        name: "retry",
-        about: "A transfer and a reader; one request is sent twice.",
-        engine: Engine::Explore,
-        settings: &[("retries", 1)],
-    },
-    ScenarioInfo {
-        name: "skew",
-        about: "Two clients read both rows and write one each. Both may commit.",
-        engine: Engine::Explore,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "on-call",
-        about: "The same with reads for update: they are serializable.",
-        engine: Engine::Explore,
-        settings: &[("for-update", 1)],
-    },
-    ScenarioInfo {
-        name: "bank",
-        about: "A withdrawal, a deposit and a report, with reads for update: they are serializable.",
-        engine: Engine::Explore,
-        settings: &[("for-update", 1)],
-    },
-    ScenarioInfo {
-        name: "deep",
-        about: "Three clients transfer, withdraw and report; one of them may crash.",
-        engine: Engine::ExploreDeep,
-        settings: &[("crashes", 1), ("clean-ups", 2)],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "Three clients, the rows and the oracle lose messages, are partitioned, pause, \
-                crash and restart.",
-        engine: Engine::Simulate,
-        settings: &[("crashes", 1), ("restarts", 1)],
-    },
-    ScenarioInfo {
-        name: "storm-for-update",
-        about: "The same with reads for update.",
-        engine: Engine::Simulate,
-        settings: &[("crashes", 1), ("restarts", 1), ("for-update", 1)],
-    },
-];
-
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Percolator>> {
-    let (is_simulation, for_update) =
-        (request.scenario.starts_with("storm"), request.get("for-update") == 1);
-    let matches = |names: &[&str]| names.contains(&request.scenario);
+    let Setup { programs, anomaly, serializable } = Setup::of(request);
+    let is_simulation = is_simulation(request);
+    let for_update = request.get("for-update") == 1;
     let has_cleanups = is_simulation || request.get("clean-ups") > 0;
-    let transfers = is_simulation || matches(&["transfer", "crash", "retry", "conflict", "deep"]);
+    let transfers = is_simulation || programs.concat().contains(&Transfer(X));
     let reachable = [
         (true, invariants::committed()),
-        (
-            has_cleanups || for_update && matches(&["skew", "on-call", "bank"]),
-            invariants::aborted(),
-        ),
+        (has_cleanups || for_update && anomaly, invariants::aborted()),
         (has_cleanups && transfers, invariants::rolled_forward()),
         (has_cleanups && transfers, invariants::rolled_back()),
         (has_cleanups, invariants::presumed_dead()),
-        (matches(&["skew"]) && !for_update, invariants::write_skew()),
+        (anomaly && !serializable && !for_update, invariants::write_skew()),
     ];
-    reachable.into_iter().filter_map(|(matches, goal)| matches.then_some(goal)).collect()
+    reachable.into_iter().filter_map(|(enabled, goal)| enabled.then_some(goal)).collect()
 }
 
 /// The maximum number of transactions per client in a simulation. The monitors keep them all.

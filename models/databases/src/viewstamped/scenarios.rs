@@ -1,42 +1,77 @@
 //! The scenarios: what clients ask, whose timers fire, and who crashes.
 
-use splitbrain::catalog::{
-    Adapter, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
-};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, MinAvailable, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Scenario, To, Units};
-use splitbrain_models::parts::counted::{self, Request};
+use splitbrain_models::parts::counted;
+use splitbrain_models::parts::counted::Request;
 use splitbrain_models::parts::machine::Serial;
 use splitbrain_models::parts::named::nodes_named;
 
 use super::bugs::BUGS;
 use super::{Bug, Event, Timer, Viewstamped, invariants};
 
-/// Viewstamped Replication in the catalog.
-#[derive(Clone, Copy, Debug)]
-pub struct ViewstampedModel;
+model! {
+    /// Viewstamped Replication in the catalog.
+    pub struct ViewstampedModel for Viewstamped;
 
-impl Listed for ViewstampedModel {
-    type Protocol = Viewstamped;
+    name: "viewstamped",
+    about: "A replicated log whose primaries take turns. A replica that crashes gets the log back \
+            from the others.",
+    source: "Liskov & Cowling, Viewstamped Replication Revisited (2012), §4 and §5.2",
+    prose: include_str!("mod.rs"),
+    picture: Some(("view-change", "carried-over")),
+}
 
-    const INFO: ModelInfo<Viewstamped> = ModelInfo {
-        name: "viewstamped",
-        about: "A replicated log whose primaries take turns. A replica that crashes gets the log \
-                back from the others.",
-        source: "Liskov & Cowling, Viewstamped Replication Revisited (2012), §4 and §5.2",
-        prose: include_str!("mod.rs"),
-        picture: Some(("view-change", "carried-over")),
-        parameters: PARAMETERS,
-        scenarios: SCENARIOS,
-        bugs: BUGS,
-        ..ModelInfo::new(build)
-    };
+parameters! {
+    /// replicas that may fail; the group has 2f + 1
+    f = 1 in 1..=3,
+    /// requests, each from a different client
+    requests = 1 in 1..=9,
+    /// replicas that receive them, one digit each: 12 is n0, n1; 0 is any primary
+    at = [] in []..=[9; 9],
+    /// retries of the first client
+    retries = 0 in 0..=5,
+    /// times that any replica gives up on a view; `turns` replaces it
+    timeouts = 1 in 0..=10,
+    /// replicas that time out, one digit each: 23 is n1, then n2; 0 is any
+    turns = [] in []..=[9; 9],
+    /// heartbeats of an idle primary
+    heartbeats = 0 in 0..=10,
+    /// times that a replica loses its log and recovers
+    crashes = 0 in 0..=5,
+    /// 1 checks from every state that all replicas catch up after faults stop
+    calm = 1 in 0..=1,
+}
 
-    #[inline(never)]
-    fn adapter() -> Adapter<Self::Protocol> {
-        Adapter::new()
+scenarios! {
+    struct Setup {
+        /// The replicas that may crash, if not all.
+        may_crash: Option<&'static [NodeId]> = None,
     }
+
+    /// Two clients ask the first primary, one of them twice.
+    explore "normal" { requests: 2, retries: 1, timeouts: 0, calm: 0 },
+    /// A backup gives up on the primary, before or after a request is committed.
+    explore "view-change",
+    /// The primaries of two views each take a request, and one log gives way.
+    explore "rivals" { requests: 2, at: [1, 2], turns: [2], heartbeats: 1, calm: 0 },
+    /// A replica misses the start of a view, and the view changes again while it catches up.
+    explore "transfer" { at: [1], turns: [2, 3], heartbeats: 1, calm: 0 },
+    /// Any replica crashes and recovers, before, in or after a view change.
+    explore "recovery" { crashes: 1 },
+    /// n1 asks for a view change, and the two backups crash twice between them.
+    explore "two-crashes" { at: [1], turns: [2], crashes: 2, calm: 0 }
+        => { may_crash: Some(&[NodeId(1), NodeId(2)]) },
+    /// Two timeouts, a heartbeat and a crash, at any replicas.
+    deep "deep" { timeouts: 2, heartbeats: 1, crashes: 1, calm: 0 },
+    /// Three replicas and up to three clients lose messages, are partitioned, pause, crash and
+    /// recover.
+    simulate "storm" { crashes: 1 },
+    /// The same with five replicas.
+    simulate "storm-5" { f: 2, crashes: 1 },
 }
 
 fn build(params: &ScenarioRequest<'_>) -> Result<Scenario<Viewstamped>, String> {
@@ -64,9 +99,7 @@ fn build(params: &ScenarioRequest<'_>) -> Result<Scenario<Viewstamped>, String> 
     if params.get("calm") == 1 {
         scenario = scenario.invariant(invariants::all_catch_up());
     }
-    if params.scenario == "two-crashes" {
-        scenario = scenario.may_crash([NodeId(1), NodeId(2)]);
-    }
+    scenario.may_crash = Setup::of(params).may_crash.map(Vec::from);
     let targets = node_list("at")?;
     for client in 0..params.get("requests") as u8 {
         let to = targets.get(usize::from(client)).map_or(To::Any, |node| To::Node(*node));
@@ -78,119 +111,9 @@ fn build(params: &ScenarioRequest<'_>) -> Result<Scenario<Viewstamped>, String> 
     Ok(goals(params).into_iter().fold(scenario, Scenario::goal))
 }
 
-const PARAMETERS: &[Parameter] = &[
-    Parameter {
-        name: "f",
-        about: "replicas that may fail; the group has 2f + 1",
-        default: 1,
-        range: 1..=3,
-    },
-    Parameter {
-        name: "requests",
-        about: "requests, each from a different client",
-        default: 1,
-        range: 1..=9,
-    },
-    Parameter {
-        name: "at",
-        about: "replicas that receive them, one digit each: 12 is n0, n1; 0 is any primary",
-        default: 0,
-        range: 0..=999_999_999,
-    },
-    Parameter { name: "retries", about: "retries of the first client", default: 0, range: 0..=5 },
-    Parameter {
-        name: "timeouts",
-        about: "times that any replica gives up on a view; `turns` replaces it",
-        default: 1,
-        range: 0..=10,
-    },
-    Parameter {
-        name: "turns",
-        about: "replicas that time out, one digit each: 23 is n1, then n2; 0 is any",
-        default: 0,
-        range: 0..=999_999_999,
-    },
-    Parameter {
-        name: "heartbeats",
-        about: "heartbeats of an idle primary",
-        default: 0,
-        range: 0..=10,
-    },
-    Parameter {
-        name: "crashes",
-        about: "times that a replica loses its log and recovers",
-        default: 0,
-        range: 0..=5,
-    },
-    Parameter {
-        name: "calm",
-        about: "1 checks from every state that all replicas catch up after faults stop",
-        default: 1,
-        range: 0..=1,
-    },
-];
-
-const SCENARIOS: &[ScenarioInfo] = &[
-    ScenarioInfo {
-        name: "normal",
-        about: "Two clients ask the first primary, one of them twice.",
-        engine: Engine::Explore,
-        settings: &[("requests", 2), ("retries", 1), ("timeouts", 0), ("calm", 0)],
-    },
-    ScenarioInfo {
-        name: "view-change",
-        about: "A backup gives up on the primary, before or after a request is committed.",
-        engine: Engine::Explore,
-        settings: &[],
-    },
-    ScenarioInfo {
-        name: "rivals",
-        about: "The primaries of two views each take a request, and one log gives way.",
-        engine: Engine::Explore,
-        settings: &[("requests", 2), ("at", 12), ("turns", 2), ("heartbeats", 1), ("calm", 0)],
-    },
-    ScenarioInfo {
-        name: "transfer",
-        about: "A replica misses the start of a view, and the view changes again while it catches up.",
-        engine: Engine::Explore,
-        settings: &[("at", 1), ("turns", 23), ("heartbeats", 1), ("calm", 0)],
-    },
-    ScenarioInfo {
-        name: "recovery",
-        about: "Any replica crashes and recovers, before, in or after a view change.",
-        engine: Engine::Explore,
-        settings: &[("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "two-crashes",
-        about: "n1 asks for a view change, and the two backups crash twice between them.",
-        engine: Engine::Explore,
-        settings: &[("at", 1), ("turns", 2), ("crashes", 2), ("calm", 0)],
-    },
-    ScenarioInfo {
-        name: "deep",
-        about: "Two timeouts, a heartbeat and a crash, at any replicas.",
-        engine: Engine::ExploreDeep,
-        settings: &[("timeouts", 2), ("heartbeats", 1), ("crashes", 1), ("calm", 0)],
-    },
-    ScenarioInfo {
-        name: "storm",
-        about: "Three replicas and up to three clients lose messages, are partitioned, pause, \
-                crash and recover.",
-        engine: Engine::Simulate,
-        settings: &[("crashes", 1)],
-    },
-    ScenarioInfo {
-        name: "storm-5",
-        about: "The same with five replicas.",
-        engine: Engine::Simulate,
-        settings: &[("f", 2), ("crashes", 1)],
-    },
-];
-
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Viewstamped>> {
-    let is_simulation = request.scenario.starts_with("storm");
+    let is_simulation = is_simulation(request);
     let has_view_change = request.get("timeouts") > 0 || request.get("turns") > 0;
     let reachable = [
         (true, counted::updated()),

@@ -61,8 +61,6 @@
 //! - Session expiry: clients are never forgotten.
 //! - Disk writes as a separate step: a handler's changes are durable when its messages are sent.
 
-mod bugs;
-mod catalog;
 mod check_quorum;
 mod invariants;
 mod pre_vote;
@@ -78,9 +76,9 @@ use super::state::{Message, Role, State};
 use super::{Out, Raft};
 use crate::parts::machine::StateMachine;
 
-pub use catalog::RaftExtensionsModel;
 pub use invariants::{mutual_block, no_unheard_leader, snapshot_matching};
 pub use reads::{Pending, Reads, Round, Rounds};
+pub use scenarios::RaftExtensionsModel;
 pub(super) use snapshots::{needs_snapshot, send_snapshot};
 
 impl<S: StateMachine> Raft<S> {

@@ -1,35 +1,190 @@
 //! The scenarios for Raft's extensions.
 
 use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::{Clocks, TimerBound};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, ClientId, Faults, Goal, Links, NodeId, Scenario, Step, To, Units};
 
-use super::super::log::{Entry, Index, Payload};
-use super::super::scenarios::{
-    command_step, election_steps, elections, first_request, nodes_named, scripts,
-};
-use super::super::state::{Event, Input, Message, Term, Timer};
-use super::super::{Bug, Options, Raft, invariants as core};
 use super::invariants;
+use super::invariants::{
+    leader_stepped_down, lease_expired, pre_vote_refused, read_answered, read_at_once,
+    read_confirmed, read_delayed, snapshot_installed, suffix_kept, transfer_completed,
+};
 use super::reads::{Reads, Round};
+use crate::bugs::EXTENSIONS as BUGS;
+use crate::invariants::{command_committed, leader_elected, second_leader};
+use crate::log::{Entry, Index, Payload};
 use crate::parts::machine::{Add, Request, Serial, Total};
+use crate::scenarios::{
+    PARAMETERS as RAFT, command_step, election_steps, elections, first_request, nodes_named,
+    scripts,
+};
+use crate::state::{Event, Input, Message, Term, Timer};
+use crate::{Bug, Options, Raft, invariants as core};
+
+model! {
+    /// Raft with PreVote, leadership transfer, reads that bypass the log and snapshots, replicating
+    /// a counter.
+    pub struct RaftExtensionsModel for Raft<Total>;
+
+    name: "raft_extensions",
+    about: "Raft with common extensions: ReadIndex and lease reads, snapshots, PreVote, leadership \
+            transfer and CheckQuorum.",
+    source: "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (Extended \
+             Version), 2014, §7 and §8; Ongaro, Consensus: Bridging Theory and Practice, 2014, \
+             §3.10, §5, §6.2, §6.4, §9.6",
+    prose: include_str!("mod.rs"),
+    picture: Some(("no-op", "read-delayed")),
+    only_explored: ONLY_EXPLORED,
+}
+
+parameters! {
+    nodes from RAFT,
+    elections from RAFT,
+    turns from RAFT,
+    heartbeats from RAFT,
+    commands from RAFT,
+    at from RAFT,
+    retries from RAFT,
+    /// The servers that clients read from, one digit per client: 1 is n0.
+    reads = [] in []..=[9; 6],
+    /// How reads are answered. 0: through the log; 1: ReadIndex; 2: by lease.
+    by = 1 in 0..=2,
+    /// The length of a lease, in ticks.
+    lease = 2 in 1..=100,
+    /// The maximum clock drift during a lease that servers assume, in ticks.
+    skew = 1 in 1..=50,
+    /// The actual maximum difference between clocks, in ticks. 0: the same as `skew`.
+    apart = 0 in 0..=50,
+    /// The number of ticks that clocks advance.
+    ticks = 0 in 0..=20,
+    /// 1: a new leader commits an empty entry.
+    noop = 1 in 0..=1,
+    /// 1: a server runs PreVote before it increments its term.
+    pre-vote = 0 in 0..=1,
+    check-quorum from RAFT,
+    /// The target of a leadership transfer: 1 is n0, 0 is none. In simulation, 1 transfers to any
+    /// server from time to time.
+    transfer = [] in []..=[9],
+    /// The number of applied entries that triggers a snapshot. 0: no snapshots.
+    compact = 0 in 0..=20,
+    crashes from RAFT,
+    drops from RAFT,
+    set-links from RAFT,
+}
+
+scenarios! {
+    struct Setup {
+        /// Whether to check recovery after faults stop.
+        recovery: bool = false,
+        /// Whether one more client reads from any server.
+        reads_anywhere: bool = false,
+        /// The steps that precede the scenario.
+        prefix: Option<Prefix> = None,
+        /// The goals. If there are none, they depend on how reads are served.
+        goals: &'static [fn() -> Goal<Counter>] = &[],
+    }
+
+    /// n0 leads, then n1, which accepts a command; a client reads at n0.
+    explore "read-index" { turns: [1, 2], commands: 1, at: [2], reads: [1] } => {
+        prefix: Some(Prefix::Leader),
+        goals: &[second_leader, command_committed, read_answered, read_confirmed],
+    },
+    /// n0 has committed a command with n1's help; n1 leads next, and a client reads there.
+    explore "no-op" { turns: [1, 2], commands: 1, at: [1], reads: [2] }
+        => { prefix: Some(Prefix::Command), goals: &[read_confirmed, read_delayed] },
+    /// n0 leads with a lease. It expires, and n1 leads and accepts a command; a client reads twice
+    /// at n0.
+    explore "lease" { turns: [1, 2], commands: 1, at: [2], reads: [1, 1], by: 2, ticks: 3 } => {
+        prefix: Some(Prefix::Lease),
+        goals: &[second_leader, command_committed, read_at_once, read_confirmed, lease_expired],
+    },
+    /// Three servers with PreVote; two may become candidates in one term, and one vote decides.
+    explore "pre-vote" { pre-vote: 1, turns: [1, 2], noop: 0 }
+        => { recovery: true, goals: &[leader_elected, pre_vote_refused] },
+    /// One of two servers starts an election. The other misses it, requests pre-votes in the
+    /// previous term, and learns the later one. One message is lost.
+    explore "pre-vote-terms" {
+        nodes: 2, pre-vote: 1, turns: [1, 2], noop: 0, set-links: 0, drops: 1,
+    } => { recovery: true, goals: &[leader_elected] },
+    /// n0 leads and steps down if no majority responds; its client retries, possibly at n1, which
+    /// may lead next.
+    explore "check-quorum" { check-quorum: 1, turns: [1, 1, 2], noop: 0, commands: 1, retries: 1 }
+        => { recovery: true, goals: &[second_leader, command_committed, leader_stepped_down] },
+    /// n0 starts a leadership transfer to n1, which may fail, and accepts a command.
+    explore "transfer" { turns: [1], commands: 1, at: [1], transfer: [2], noop: 0 }
+        => { recovery: true, goals: &[transfer_completed, command_committed] },
+    /// n0 leads, accepts two commands and compacts its log; snapshots arrive late and duplicated.
+    explore "snapshot" { turns: [1], commands: 2, at: [1, 1], compact: 1, noop: 0, heartbeats: 1 }
+        => { goals: &[command_committed, snapshot_installed, suffix_kept] },
+    /// Like `lease`, with a crash.
+    deep "deep-lease" {
+        turns: [1, 2], commands: 1, at: [2], reads: [1, 1], by: 2, ticks: 3, crashes: 1,
+    } => {
+        prefix: Some(Prefix::Lease),
+        goals: &[second_leader, command_committed, read_at_once, read_confirmed, lease_expired],
+    },
+    /// Like `lease`, and n0 may transfer its leadership to n1.
+    deep "deep-transfer" {
+        turns: [1, 2], commands: 1, at: [2], reads: [1, 1], by: 2, ticks: 3, transfer: [2],
+    } => {
+        prefix: Some(Prefix::Lease),
+        goals: &[second_leader, command_committed, read_at_once, read_confirmed, lease_expired],
+    },
+    /// n0 leads, then n1; each accepts a command and compacts its log.
+    deep "deep-snapshot" {
+        turns: [1, 2], commands: 2, at: [1, 2], compact: 1, noop: 0, heartbeats: 1,
+    } => { goals: &[second_leader, snapshot_installed] },
+    /// PreVote, ReadIndex and snapshots at once: n0 leads, then n1; a command, and a read at n0.
+    deep "deep-all" { turns: [1, 2], commands: 1, reads: [1], pre-vote: 1, compact: 1 }
+        => { goals: &[read_confirmed, pre_vote_refused, snapshot_installed] },
+    /// Two elections at any servers. One client writes and one reads, at any leaders.
+    deep "any-read" { elections: 2, commands: 1 } => {
+        reads_anywhere: true,
+        goals: &[second_leader, command_committed, read_answered, read_confirmed],
+    },
+    /// Three timeouts at any servers, which ask for pre-votes.
+    deep "any-pre-vote" { pre-vote: 1, elections: 3, noop: 0 }
+        => { goals: &[leader_elected, pre_vote_refused] },
+    /// Three timeouts at any servers; a leader steps down if no majority responds.
+    deep "any-check-quorum" { check-quorum: 1, elections: 3, noop: 0 }
+        => { goals: &[second_leader, leader_stepped_down] },
+    /// Like `snapshot`, with any server as the leader.
+    deep "any-snapshot" { elections: 1, commands: 2, compact: 1, noop: 0, heartbeats: 1 }
+        => { goals: &[command_committed, snapshot_installed, suffix_kept] },
+    /// Three servers with PreVote, ReadIndex and snapshots under every kind of fault. Up to three
+    /// clients write and read, and an operator transfers leadership.
+    simulate "storm" { pre-vote: 1, compact: 2, transfer: [1] } => { recovery: true },
+    /// Three servers with leases, whose clocks are skewed, drift and jump; up to three clients
+    /// write and read.
+    simulate "storm-lease" { by: 2, lease: 8, skew: 4 },
+    /// Three servers with PreVote alone, under every kind of fault.
+    simulate "storm-pre-vote" { pre-vote: 1, noop: 0, by: 0 }
+        => { recovery: true, goals: &[command_committed, pre_vote_refused] },
+    /// Three servers with PreVote and CheckQuorum, under every kind of fault.
+    simulate "storm-check-quorum" { check-quorum: 1, pre-vote: 1, noop: 0, by: 0 }
+        => { recovery: true, goals: &[command_committed, leader_stepped_down] },
+}
+
+/// A scripted start of a scenario. [`prefix`] has the steps.
+#[derive(Clone, Copy, PartialEq)]
+enum Prefix {
+    Leader,
+    Lease,
+    Command,
+}
+
+const ONLY_EXPLORED: &[(&str, &str)] = &[(
+    Bug::PreVoteMutualBlock.name(),
+    "two servers stay stuck only if all others are unreachable forever, but a simulation heals \
+     every fault. Before that, messages are lost, so a quiescent state proves nothing.",
+)];
 
 type Counter = Raft<Total>;
 
-/// The scenarios that check recovery after faults stop.
-const RECOVERY_SCENARIOS: [&str; 7] = [
-    "pre-vote",
-    "pre-vote-terms",
-    "check-quorum",
-    "transfer",
-    "storm",
-    "storm-pre-vote",
-    "storm-check-quorum",
-];
-
 /// Builds the requested scenario.
-pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
     let protocol = Raft {
         bug: request.bug.and_then(Bug::named),
         options: options(request)?,
@@ -58,13 +213,13 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, 
     for script in scripts(request)? {
         scenario = scenario.client(script);
     }
-    let anywhere = (request.scenario == "any-read").then_some(To::Any);
+    let anywhere = Setup::of(request).reads_anywhere.then_some(To::Any);
     let named = nodes_named(request, "reads")?.into_iter().map(To::Node);
     for (index, to) in named.chain(anywhere).enumerate() {
         let reader = ClientId(request.get("commands") as u8 + index as u8);
         scenario = scenario.client([(to, read(reader, 0))]);
     }
-    if !request.scenario.starts_with("storm") {
+    if !is_simulation(request) {
         for to in nodes_named(request, "transfer")? {
             scenario = scenario.client([(To::Any, Input::Transfer(to))]);
         }
@@ -78,10 +233,10 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, 
     if request.get("check-quorum") == 1 {
         scenario = scenario.invariant(invariants::no_unheard_leader());
     }
-    if RECOVERY_SCENARIOS.contains(&request.scenario) {
+    if Setup::of(request).recovery {
         scenario = scenario.invariant(core::leader_after_recovery());
     }
-    if let Some((name, steps)) = prefix(request) {
+    if let Some((name, steps)) = Setup::of(request).prefix.map(|it| prefix(it, request)) {
         scenario = scenario.after(name, steps);
     }
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
@@ -127,14 +282,14 @@ fn clocks(request: &ScenarioRequest<'_>, nodes: usize) -> Clocks {
 }
 
 /// Returns the steps that precede a scenario, with their description.
-fn prefix(request: &ScenarioRequest<'_>) -> Option<(&'static str, Vec<Step<Counter>>)> {
+fn prefix(prefix: Prefix, request: &ScenarioRequest<'_>) -> (&'static str, Vec<Step<Counter>>) {
     let (n0, n1) = (NodeId(0), NodeId(1));
     let election = election_steps(n0, n1, Term(1), (Index(0), Term(0)));
     let noop = replicate_steps(n0, n1, Index(0), Payload::Noop, Index(0));
     let setup = [election, noop].concat();
-    match request.scenario {
-        "read-index" => Some(("n0 leads term 1, and its empty entry is committed", setup)),
-        "lease" | "deep-lease" | "deep-transfer" => {
+    match prefix {
+        Prefix::Leader => ("n0 leads term 1, and its empty entry is committed", setup),
+        Prefix::Lease => {
             let (term, round) = (Term(1), Round(0));
             let reader = ClientId(request.get("commands") as u8);
             let lease_steps = vec![
@@ -146,9 +301,9 @@ fn prefix(request: &ScenarioRequest<'_>) -> Option<(&'static str, Vec<Step<Count
                 ),
             ];
             let name = "n0 leads term 1, and has a lease since a read, which n1 confirmed";
-            Some((name, [setup, lease_steps].concat()))
+            (name, [setup, lease_steps].concat())
         }
-        "no-op" => {
+        Prefix::Command => {
             let command = match first_request(0) {
                 Input::Command(client_request) => Payload::Command(client_request),
                 Input::Change(_) | Input::Read(_) | Input::Transfer(_) => {
@@ -157,9 +312,8 @@ fn prefix(request: &ScenarioRequest<'_>) -> Option<(&'static str, Vec<Step<Count
             };
             let replication = replicate_steps(n0, n1, Index(1), command, Index(1));
             let steps = [setup, vec![command_step(0, n0)], replication].concat();
-            Some(("n0 leads term 1, and answered a command that n1 stored", steps))
+            ("n0 leads term 1, and answered a command that n1 stored", steps)
         }
-        _ => None,
     }
 }
 
@@ -190,59 +344,20 @@ fn read(client: ClientId, serial: u32) -> Input<Add> {
 
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
-    let read_mode = request.get("by");
-    match request.scenario {
-        "read-index" | "any-read" => vec![
-            core::second_leader(),
-            core::command_committed(),
-            invariants::read_answered(),
-            invariants::read_confirmed(),
+    match Setup::of(request).goals {
+        [] if request.get("by") == 2 => {
+            vec![command_committed(), read_at_once(), read_confirmed(), lease_expired()]
+        }
+        [] => vec![
+            command_committed(),
+            read_confirmed(),
+            read_delayed(),
+            pre_vote_refused(),
+            transfer_completed(),
+            snapshot_installed(),
+            suffix_kept(),
         ],
-        "no-op" => vec![invariants::read_confirmed(), invariants::read_delayed()],
-        "lease" | "deep-lease" | "deep-transfer" => vec![
-            core::second_leader(),
-            core::command_committed(),
-            invariants::read_at_once(),
-            invariants::read_confirmed(),
-            invariants::lease_expired(),
-        ],
-        "pre-vote" | "any-pre-vote" => vec![core::leader_elected(), invariants::pre_vote_refused()],
-        "deep-all" => vec![
-            invariants::read_confirmed(),
-            invariants::pre_vote_refused(),
-            invariants::snapshot_installed(),
-        ],
-        "pre-vote-terms" => vec![core::leader_elected()],
-        "check-quorum" => vec![
-            core::second_leader(),
-            core::command_committed(),
-            invariants::leader_stepped_down(),
-        ],
-        "any-check-quorum" => vec![core::second_leader(), invariants::leader_stepped_down()],
-        "transfer" => vec![invariants::transfer_completed(), core::command_committed()],
-        "snapshot" | "any-snapshot" => vec![
-            core::command_committed(),
-            invariants::snapshot_installed(),
-            invariants::suffix_kept(),
-        ],
-        "deep-snapshot" => vec![core::second_leader(), invariants::snapshot_installed()],
-        "storm-pre-vote" => vec![core::command_committed(), invariants::pre_vote_refused()],
-        "storm-check-quorum" => vec![core::command_committed(), invariants::leader_stepped_down()],
-        _ if read_mode == 2 => vec![
-            core::command_committed(),
-            invariants::read_at_once(),
-            invariants::read_confirmed(),
-            invariants::lease_expired(),
-        ],
-        _ => vec![
-            core::command_committed(),
-            invariants::read_confirmed(),
-            invariants::read_delayed(),
-            invariants::pre_vote_refused(),
-            invariants::transfer_completed(),
-            invariants::snapshot_installed(),
-            invariants::suffix_kept(),
-        ],
+        goals => goals.iter().map(|goal| goal()).collect(),
     }
 }
 

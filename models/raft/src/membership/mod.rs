@@ -61,12 +61,10 @@
 //!   the request, which is idempotent and may be repeated.
 //! - Whatever else the model `raft` leaves out.
 
-mod bugs;
-mod catalog;
 mod changes;
 mod invariants;
 mod scenarios;
 
-pub use catalog::RaftMembershipModel;
 pub use changes::Change;
 pub use invariants::{adjacent_configurations, durability};
+pub use scenarios::RaftMembershipModel;

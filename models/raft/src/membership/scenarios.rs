@@ -1,33 +1,126 @@
 //! The scenarios for membership changes.
 
 use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Faults, Goal, Links, NodeId, Observed, Scenario, To, Units};
 
-use super::super::scenarios::{elections, first_request, nodes_named};
-use super::super::state::{Event, Input, Timer};
-use super::super::{Bug, Options, Raft};
+use super::invariants::{
+    change_committed, change_rolled_back, elected_without_a_vote, joint_left, leader_retired,
+    learner_promoted, removed_server_stands, successor_elected,
+};
 use super::{Change, invariants};
+use crate::bugs::MEMBERSHIP as BUGS;
 use crate::parts::machine::{Add, Request, Serial, Total};
+use crate::scenarios::{PARAMETERS as RAFT, elections, first_request, nodes_named};
+use crate::state::{Event, Input, Timer};
+use crate::{Bug, Options, Raft};
+
+model! {
+    /// Raft with membership changes, replicating a counter.
+    pub struct RaftMembershipModel for Raft<Total>;
+
+    name: "raft_membership",
+    about: "Raft with membership changes: single-server changes, joint consensus, learners, and a \
+            leader that removes itself.",
+    source: "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (Extended \
+             Version), 2014, §6; Ongaro, Consensus: Bridging Theory and Practice, 2014, §4; \
+             Ongaro, Safety of Raft single-server membership changes (gist.github.com)",
+    prose: include_str!("mod.rs"),
+    picture: Some(("joint", "joint-left")),
+}
+
+parameters! {
+    nodes from RAFT,
+    /// The number of servers, from n0, in the initial configuration. 0 is all.
+    members = 0 in 0..=9,
+    elections from RAFT,
+    turns from RAFT,
+    heartbeats from RAFT,
+    commands from RAFT,
+    /// Servers to add as learners, one digit each: 3 is n2. Changes are requested in sequence,
+    /// these first.
+    learn = [] in []..=[9; 9],
+    /// Servers to make voters, one digit each, after that.
+    add = [] in []..=[9; 9],
+    /// Servers to remove, one digit each, after that.
+    remove = [] in []..=[9; 9],
+    /// The final voters, reached by joint consensus, one digit each. 0 is no change.
+    joint = [] in []..=[9; 9],
+    /// The servers that receive the changes, one digit each: 12 is n0, n1. 0 is any leader.
+    at = [] in []..=[9; 9],
+    /// 1: a new leader commits an empty entry, and may change members after it; 0: it waits for a
+    /// command.
+    noop = 1 in 0..=1,
+    /// 1: servers that have recently heard from a leader ignore vote requests; 0: they do not.
+    loyal = 0 in 0..=1,
+    crashes from RAFT,
+    set-links from RAFT,
+}
+
+scenarios! {
+    struct Setup {
+        /// Whether to check recovery after faults stop.
+        recovery: bool = false,
+        /// Whether a simulation changes members by joint consensus.
+        joint: bool = false,
+        /// The goals besides those of every scenario.
+        goals: &'static [fn() -> Goal<Counter>] = &[],
+    }
+
+    /// n0 leads two servers and adds a third, which votes at once.
+    explore "add" { members: 2, turns: [1], add: [3], commands: 1 } => { recovery: true },
+    /// n0 leads three servers and removes one; n1 may lead after it.
+    explore "remove" { turns: [1, 2], remove: [3] }
+        => { recovery: true, goals: &[change_rolled_back] },
+    /// n0 leads three servers and removes the others, one after the other; n1 may lead meanwhile.
+    explore "one-by-one" { turns: [1, 2], remove: [3, 2] } => { recovery: true },
+    /// n2 is removed without learning of it, and starts an election.
+    explore "removed-server" { turns: [1, 3], remove: [3] }
+        => { recovery: true, goals: &[removed_server_stands] },
+    /// Like `removed-server`, but servers that have recently heard from a leader ignore n2.
+    explore "loyal" { turns: [1, 3], remove: [3], loyal: 1 } => { goals: &[removed_server_stands] },
+    /// n0 leads, removes itself and retires; n1 leads the remaining servers.
+    explore "leader-removed" { turns: [1, 2], remove: [1] }
+        => { recovery: true, goals: &[leader_retired, successor_elected] },
+    /// n2 joins as a learner, catches up, and becomes a voter.
+    explore "learner" { members: 2, turns: [1, 2], learn: [3], add: [3] }
+        => { recovery: true, goals: &[learner_promoted] },
+    /// n0 leads alone and hands over to n1 and n2 by joint consensus.
+    explore "joint" { members: 1, turns: [1, 2], joint: [2, 3] }
+        => { recovery: true, goals: &[joint_left] },
+    /// n0 leads n0 and n1, and changes the voters to n0 and n2 by joint consensus; n1 may lead
+    /// meanwhile.
+    explore "joint-takeover" { members: 2, turns: [1, 2], joint: [1, 3] }
+        => { goals: &[joint_left] },
+    /// n0 leads n1, and hands over to n2 and n3 by joint consensus; n2 leads after it.
+    explore "handover" { nodes: 4, members: 2, turns: [1, 3], joint: [3, 4] }
+        => { goals: &[joint_left, leader_retired, successor_elected] },
+    /// n0 hands over to n1, but crashes before n1 learns that it is the only voter, so n0 must be
+    /// elected once more.
+    explore "needed-again" { nodes: 2, members: 1, turns: [1, 2, 1], joint: [2], crashes: 1 }
+        => { recovery: true, goals: &[elected_without_a_vote] },
+    /// n0 leads two servers and adds a third; one crashes at any time and recovers the
+    /// configuration from its log.
+    explore "crash" { members: 2, turns: [1, 2], add: [3], crashes: 1 } => { recovery: true },
+    /// n0 removes n3 and n1 removes n2, each as the leader of four; then n0 may lead again. The two
+    /// resulting configurations have disjoint quorums.
+    deep "rival-changes" { nodes: 4, turns: [1, 2, 1], remove: [4, 3], at: [1, 2] }
+        => { goals: &[change_rolled_back] },
+    /// Two elections at any of three servers, one of which is removed, and a command.
+    deep "deep" { elections: 2, remove: [3], commands: 1 } => { goals: &[change_rolled_back] },
+    /// An operator adds and removes five servers one at a time, under every kind of fault.
+    simulate "storm" { nodes: 5, loyal: 1 },
+    /// An operator changes several of five servers at once by joint consensus, under every kind of
+    /// fault.
+    simulate "storm-joint" { nodes: 5, members: 3, loyal: 1 } => { joint: true },
+}
 
 type Counter = Raft<Total>;
 
-/// The explored scenarios that check recovery after faults stop.
-const RECOVERY_SCENARIOS: [&str; 9] = [
-    "add",
-    "remove",
-    "one-by-one",
-    "removed-server",
-    "leader-removed",
-    "learner",
-    "joint",
-    "needed-again",
-    "crash",
-];
-
 /// Builds the requested scenario.
-pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
+fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
     let nodes = request.get("nodes");
     let members = match request.get("members") {
         0 => nodes,
@@ -38,12 +131,8 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, 
             ));
         }
     };
-    let valid_size = match request.scenario {
-        "storm" => nodes == 4 || nodes == 5,
-        "storm-joint" => nodes == 3 || nodes == 5,
-        _ => true,
-    };
-    if !valid_size {
+    let simulated_sizes = if Setup::of(request).joint { [3, 5] } else { [4, 5] };
+    if is_simulation(request) && !simulated_sizes.contains(&nodes) {
         return Err("`storm` needs four or five servers, and `storm-joint` three or five: set \
                     `nodes` accordingly"
             .to_string());
@@ -79,9 +168,7 @@ pub(super) fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, 
     for invariant in invariants::all(Total(0), initial) {
         scenario = scenario.invariant(invariant);
     }
-    if RECOVERY_SCENARIOS.contains(&request.scenario)
-        || request.scenario == "storm-joint" && nodes == 3
-    {
+    if Setup::of(request).recovery || Setup::of(request).joint && nodes == 3 {
         scenario = scenario.invariant(invariants::changes_end());
     }
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
@@ -115,6 +202,9 @@ fn changes(request: &ScenarioRequest<'_>) -> Result<Vec<Change>, String> {
     changes.extend(nodes_named(request, "add")?.into_iter().map(Change::Voter));
     changes.extend(nodes_named(request, "remove")?.into_iter().map(Change::Remove));
     let joint = nodes_named(request, "joint")?;
+    if let Some(index) = (1..joint.len()).find(|&index| joint[..index].contains(&joint[index])) {
+        return Err(format!("`joint` names {} more than once: name each voter once", joint[index]));
+    }
     if !joint.is_empty() {
         changes.push(Change::Joint(joint));
     }
@@ -123,23 +213,8 @@ fn changes(request: &ScenarioRequest<'_>) -> Result<Vec<Change>, String> {
 
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
-    let mut goals = vec![invariants::change_committed()];
-    match request.scenario {
-        "learner" => goals.push(invariants::learner_promoted()),
-        "joint" | "joint-takeover" => goals.push(invariants::joint_left()),
-        "handover" => goals.extend([
-            invariants::joint_left(),
-            invariants::leader_retired(),
-            invariants::successor_elected(),
-        ]),
-        "leader-removed" => {
-            goals.extend([invariants::leader_retired(), invariants::successor_elected()]);
-        }
-        "needed-again" => goals.push(invariants::elected_without_a_vote()),
-        "removed-server" | "loyal" => goals.push(invariants::removed_server_stands()),
-        "remove" | "rival-changes" | "deep" => goals.push(invariants::change_rolled_back()),
-        _ => {}
-    }
+    let mut goals = vec![change_committed()];
+    goals.extend(Setup::of(request).goals.iter().map(|goal| goal()));
     goals
 }
 
@@ -148,18 +223,17 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
 /// tolerate).
 fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
     let config = SimulationConfig::default();
-    let config =
-        match (request.scenario, request.get("nodes")) {
-            ("storm-joint", 3) => config
-                .clients(3, |_, client, number| client_request(client, number, joint_of_three)),
-            ("storm-joint", _) => {
-                config.clients(3, |_, client, number| client_request(client, number, joint_of_five))
-            }
-            (_, 4) => config
-                .clients(3, |_, client, number| client_request(client, number, change_of_four)),
-            (_, _) => config
-                .clients(3, |_, client, number| client_request(client, number, change_of_five)),
-        };
+    let joint = Setup::of(request).joint;
+    let config = match request.get("nodes") {
+        3 if joint => {
+            config.clients(3, |_, client, number| client_request(client, number, joint_of_three))
+        }
+        _ if joint => {
+            config.clients(3, |_, client, number| client_request(client, number, joint_of_five))
+        }
+        4 => config.clients(3, |_, client, number| client_request(client, number, change_of_four)),
+        _ => config.clients(3, |_, client, number| client_request(client, number, change_of_five)),
+    };
     config
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL }).repeats(false)
         .answered(Event::answers)

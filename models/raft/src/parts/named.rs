@@ -1,7 +1,7 @@
 //! Parameters that name nodes, one digit each.
 
 use splitbrain::NodeId;
-use splitbrain::catalog::ScenarioRequest;
+use splitbrain::catalog::{ScenarioRequest, digits};
 
 /// Returns the nodes that a parameter names, one digit each: 121 is the first of `range`, the
 /// second, then the first. 0 names none. `hint` is the error's advice on how to get more nodes,
@@ -15,23 +15,14 @@ pub fn nodes_named(
     range: std::ops::Range<u8>,
     hint: &str,
 ) -> Result<Vec<NodeId>, String> {
-    let (first, count) = (range.start, u64::from(range.end - range.start));
-    let nodes = digits(request.get(parameter)).into_iter().map(|digit| match digit {
-        1.. if digit <= count => Ok(NodeId(first + digit as u8 - 1)),
+    let first = range.start;
+    let count = range.end - first;
+    let nodes = digits::decode(request.get(parameter)).into_iter().map(|digit| match digit {
+        1.. if digit <= count => Ok(NodeId(first + digit - 1)),
         _ => Err(format!(
             "`{parameter}` names nodes by digits from 1 to {count} (1 is n{first}), and {digit} is \
              none: use others, or {hint}"
         )),
     });
     nodes.collect()
-}
-
-/// Returns the decimal digits of a number, most significant first. 0 has none.
-fn digits(mut number: u64) -> Vec<u64> {
-    let mut digits = Vec::new();
-    while number > 0 {
-        digits.insert(0, number % 10);
-        number /= 10;
-    }
-    digits
 }
