@@ -335,7 +335,6 @@ impl<P: Protocol> Invariant<P> {
         monitor: M,
         project: fn(&mut M, &Observed<'_, P>) -> InvariantResult,
     ) -> Invariant<P> {
-        compile_linearizability_search();
         let monitor = Projection { monitor, project };
         let ignores_responses = std::any::type_name::<M>().contains("LinearizableRequests<");
         Invariant {
@@ -423,14 +422,6 @@ impl<P: Protocol> Invariant<P> {
             Scope::History(_) => InvariantKind::History,
         }
     }
-}
-
-/// Makes linearizability monitors use a copy of their search that is compiled in this crate, so
-/// that optimising `splitbrain` optimises the search. Inlining would move the copy into the
-/// caller's crate.
-#[inline(never)]
-fn compile_linearizability_search() {
-    splitbrain_invariants::install_search();
 }
 
 impl<P: Protocol> Clone for Scope<P> {

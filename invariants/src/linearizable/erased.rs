@@ -1,17 +1,12 @@
 //! The monitor's search on numbers in place of an object's values.
 //!
 //! Generic code is compiled in the crate that names the object, usually without optimisation. So a
-//! large search replaces states, operations and outputs by numbers and runs in the crate that
-//! called [`install_search`]. Only the conversion and the object's own methods stay in the user's
-//! crate.
-//!
-//! Every function on numbers is generic or `#[inline]`. Any other would be compiled in this crate,
-//! which a user's profile does not optimise either.
+//! large search replaces states, operations and outputs by numbers and runs in this crate, which a
+//! profile can optimise. Only the conversion and the object's own methods stay in the user's crate.
 
 use std::cell::RefCell;
 use std::cmp::Ordering;
 use std::marker::PhantomData;
-use std::sync::OnceLock;
 
 use super::Specification;
 use super::configuration::{self, Configuration, ConfigurationOf, Entry, Failure, SearchContext};
@@ -20,31 +15,17 @@ use super::frontier::Lookahead;
 /// A configuration of positions in the [`Values`].
 type Positions = Configuration<u32, u32, u32>;
 
-/// The search on numbers.
-pub(super) type Solver = fn(&mut dyn Values, Problem) -> Result<Vec<Positions>, Failure<u32>>;
-
-static SOLVER: OnceLock<Solver> = OnceLock::new();
-
 /// Up to this many configurations times open operations, converting costs more than searching.
 const MAX_DIRECT_SIZE: usize = 4;
 
-/// Compiles the search of [`Linearizable`](super::Linearizable) into the calling crate, and makes
-/// all monitors use that copy. This changes only their speed. `splitbrain` calls it.
-#[inline]
-pub fn install_search() {
-    SOLVER.get_or_init(|| solve);
-}
-
-/// Returns the installed search, if there is one and these configurations are worth converting.
-pub(super) fn solver_for<S: Specification>(
-    configurations: &[ConfigurationOf<S>],
-) -> Option<Solver> {
+/// Returns whether these configurations are worth converting.
+pub(super) fn is_worthwhile<S: Specification>(configurations: &[ConfigurationOf<S>]) -> bool {
     let open = configurations[0].entries.len() + configurations[0].orphans.len();
-    if configurations.len() * open > MAX_DIRECT_SIZE { SOLVER.get().copied() } else { None }
+    configurations.len() * open > MAX_DIRECT_SIZE
 }
 
 /// The arguments of [`configuration::advance`], as positions in the [`Values`].
-pub(super) struct Problem {
+struct Problem {
     configurations: Vec<Positions>,
     client: usize,
     output: Option<u32>,
@@ -55,7 +36,7 @@ pub(super) struct Problem {
 
 /// One of the three lists of [`Values`].
 #[derive(Clone, Copy)]
-pub(super) enum Kind {
+enum Kind {
     State,
     Operation,
     Output,
@@ -63,7 +44,7 @@ pub(super) enum Kind {
 
 /// Lists of states, operations and outputs, addressed by position. A value may occur more than
 /// once.
-pub(super) trait Values {
+trait Values {
     fn compare(&self, kind: Kind, one: u32, other: u32) -> Ordering;
     /// Appends the state after the operation and its output, and returns their positions.
     fn apply(&mut self, state: u32, operation: u32) -> (u32, u32);
@@ -143,7 +124,6 @@ fn map_vec<T, U>(values: &[T], mut convert: impl FnMut(&T) -> U) -> Vec<U> {
 
 /// Does what [`configuration::advance`] does, on numbers.
 pub(super) fn advance<S: Specification>(
-    solver: Solver,
     configurations: &[ConfigurationOf<S>],
     client: usize,
     output: Option<&S::Output>,
@@ -172,7 +152,7 @@ pub(super) fn advance<S: Specification>(
         answers: map_vec(&lookahead.answers, |answer| answer.map(&mut add_output)),
         budget: lookahead.budget,
     };
-    let solved = solver(&mut lists, problem);
+    let solved = solve(&mut lists, problem);
     let operation = |at: &u32| lists.operations[*at as usize].clone();
     let output = |at: &u32| lists.outputs[*at as usize].clone();
     match solved {
@@ -328,7 +308,6 @@ impl<S> Configuration<S, u32, u32> {
 }
 
 /// Numbers the values, searches, and returns the configurations in the order of their values.
-#[inline]
 fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Failure<u32>> {
     let [mut states, mut operations, mut outputs] =
         [Kind::State, Kind::Operation, Kind::Output].map(Interner::new);
@@ -373,12 +352,14 @@ fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Fa
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
+
     use super::super::frontier::Possible;
     use super::super::tests::Rng;
     use super::*;
     use crate::sorted::sort;
     use crate::{CasRegister, CasRegisterOperation, KeyValue, KeyValueOperation};
-    use crate::{Queue, QueueOperation};
+    use crate::{Linearizable, Queue, QueueOperation};
 
     fn comparable<T, R: Ord>(result: Result<T, Failure<R>>) -> Result<T, Vec<R>> {
         result.map_err(|failure| {
@@ -421,7 +402,7 @@ mod tests {
                 let known =
                     SearchContext::<S>::new(&(), waiting.clone(), Vec::new(), lookahead.budget);
                 let direct = comparable(configuration::advance(before, at, output, known));
-                let erased = comparable(advance(solve, before, at, output, waiting, &lookahead));
+                let erased = comparable(advance(before, at, output, waiting, &lookahead));
                 assert_eq!(erased, direct, "{possible:?}, client {client}, {output:?}");
                 large += usize::from(direct.as_ref().is_ok_and(|next| next.len() > 1));
                 unexplained += usize::from(direct.is_err());
@@ -432,6 +413,32 @@ mod tests {
             }
         }
         assert!(large > 10 && unexplained > 10, "{large} large, {unexplained} unexplained");
+    }
+
+    thread_local! {
+        static APPLIED: Cell<usize> = const { Cell::new(0) };
+    }
+
+    /// A register with only writes, which counts how often it is called.
+    #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+    struct Counted(u8);
+
+    impl Specification for Counted {
+        type Operation = u8;
+        type Output = ();
+
+        fn apply(&mut self, value: &u8) {
+            APPLIED.set(APPLIED.get() + 1);
+            self.0 = *value;
+        }
+    }
+
+    #[test]
+    fn a_large_search_calls_the_specification_once_for_each_state_and_operation() {
+        let mut monitor = Linearizable::new(Counted(0));
+        (1..=5).for_each(|client| monitor.invoke(client, client));
+        monitor.respond(1, ()).expect("any write may be first");
+        assert!(APPLIED.get() <= 6 * 5, "{} calls", APPLIED.get());
     }
 
     #[test]

@@ -94,19 +94,16 @@ impl<S: Specification, C: Value> Possible<S, C> {
         lookahead: &mut Lookahead<'_, S::Output>,
     ) -> Result<(), Failure<S::Output>> {
         let operations = self.waiting.iter().map(|(_, operation)| operation.as_ref()).collect();
-        self.configurations = match erased::solver_for::<S>(&self.configurations) {
-            Some(solver) => {
-                erased::advance(solver, &self.configurations, index, output, operations, lookahead)
-            }
-            None => {
-                let known = SearchContext::<S>::new(
-                    &(),
-                    operations,
-                    lookahead.answers.clone(),
-                    lookahead.budget,
-                );
-                advance(&self.configurations, index, output, known)
-            }
+        self.configurations = if erased::is_worthwhile::<S>(&self.configurations) {
+            erased::advance(&self.configurations, index, output, operations, lookahead)
+        } else {
+            let known = SearchContext::<S>::new(
+                &(),
+                operations,
+                lookahead.answers.clone(),
+                lookahead.budget,
+            );
+            advance(&self.configurations, index, output, known)
         }?;
         self.waiting.remove(index);
         lookahead.remove_client(index);

@@ -32,7 +32,6 @@ use std::fmt::Debug;
 pub use bank::{Bank, BankOperation, BankOutput};
 pub use cas_register::{CasRegister, CasRegisterOperation, CasRegisterOutput};
 pub use document::{Append, Document, DocumentOperation, DocumentOutput};
-pub use erased::install_search;
 pub use keyed::Keyed;
 pub use mutex::{Mutex, MutexOperation};
 pub use offline::{

@@ -204,8 +204,6 @@ fn mutated<S: Specification>(
 
 /// Checks that the monitor and the definition reject random histories at the same event.
 fn compare<S: Specification>(initial: &S, operations: &[S::Operation], outputs: &[S::Output]) {
-    // As in an engine: small searches run on the values, and large ones on numbers.
-    install_search();
     let mut rng = Rng(operations.len() as u64);
     let (mut good, mut bad) = (0, 0);
     // `.ci/run` asks for more.
