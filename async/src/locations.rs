@@ -104,9 +104,8 @@ fn is_standard_library(file: &str) -> bool {
 
 /// Returns whether a crate only provides the futures that a service awaits.
 fn is_runtime_crate(name: &str) -> bool {
-    ["core", "std", "alloc", "tokio", "futures", "splitbrain"]
-        .iter()
-        .any(|prefix| name.starts_with(prefix))
+    let family = name.split(['-', '_']).next().unwrap_or(name);
+    matches!(name, "core" | "std" | "alloc") || matches!(family, "tokio" | "futures" | "splitbrain")
 }
 
 /// Returns the crate of a function: `tokio` for `<tokio::sync::Notified as Future>::poll`.
@@ -132,7 +131,7 @@ fn recording_waker(task_waker: Arc<TaskWaker>) -> Waker {
 }
 
 /// SAFETY: each pointer is that of an `Arc<TaskWaker>` of which this waker owns one count.
-#[expect(unsafe_code, reason = "see `recording`")]
+#[expect(unsafe_code, reason = "see `recording_waker`")]
 static VTABLE: RawWakerVTable = RawWakerVTable::new(
     |task_waker| {
         CLONED_AT.with_borrow_mut(|stacks| {

@@ -5,8 +5,10 @@
 //! the state to `NOTIFIED`, and signals the thread only if the state was `PARKED`. So changing
 //! `PARKED` to `EMPTY` keeps the thread asleep, and still records a wake-up.
 //!
-//! This depends on private details of tokio. [`Parker::current`] checks how the word reacts to a
-//! wake-up before it is used, and the test below fails if the details change.
+//! This depends on private details of tokio, so `Cargo.toml` admits only the versions that have
+//! them. Before admitting another, compare `Inner`, its states and its waker in tokio's
+//! `runtime/park.rs`. The compiler chooses the order of the fields, so [`Parker::current`] also
+//! checks how the first word reacts to a wake-up.
 
 use std::future::poll_fn;
 use std::sync::LazyLock;
