@@ -132,8 +132,6 @@
 //! - `stateright`: converts any scenario to a `stateright::Model`, for an independent check.
 
 #![warn(missing_docs)]
-// The quick suite does not compile the unit tests; see tests/build.rs.
-#![cfg(not(skip_unit_tests))]
 
 // In dependency order.
 mod protocol;

@@ -9,8 +9,5 @@ fn main() {
     println!("cargo::rustc-check-cfg=cfg(thorough)");
     if switches.iter().any(|switch| std::env::var_os(switch).is_some()) {
         println!("cargo::rustc-cfg=thorough");
-    } else {
-        // `src/lib.rs` is empty with this, so that `units` does not compile the engine again.
-        println!("cargo::rustc-cfg=skip_unit_tests");
     }
 }
