@@ -7,7 +7,7 @@
 //! bug of each model, and the thorough suite does not shrink the longest runs.
 //! `DEEP=1 cargo test --release bugs` checks every row in full.
 //!
-//! Each model's own tests check that the correct protocol passes in the same scenarios.
+//! The tests in `models/` check that the correct protocol passes in the same scenarios.
 
 use std::collections::BTreeMap;
 

@@ -27,8 +27,6 @@ mod golden;
 mod large;
 mod models;
 #[cfg(thorough)]
-mod monitor_search;
-#[cfg(thorough)]
 mod packed;
 #[cfg(thorough)]
 mod parallel_transitions;
@@ -54,6 +52,12 @@ use splitbrain_models::catalog;
 
 /// The root of the repository.
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+
+/// The expected figures of the catalog's models, and the golden file with their errors.
+#[cfg(thorough)]
+const EXPECTED: &str = include_str!("protocols/expected.toml");
+#[cfg(thorough)]
+const INVALID_SETTINGS: &str = "tests/protocols/invalid_settings.txt";
 
 /// The page that lists the catalog's bugs, and the folder with their counterexamples.
 const BUGS: &str = include_str!("../docs/bugs.md");

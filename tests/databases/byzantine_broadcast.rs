@@ -1,23 +1,8 @@
 //! Bracha's broadcast tolerates exactly as many Byzantine nodes as it claims.
 
 use super::common;
-use splitbrain::catalog::Model;
 use splitbrain::explore::Limits;
-use splitbrain_databases::byzantine_broadcast::{Bug, ByzantineBroadcastModel as Bracha};
-
-#[test]
-fn byzantine_broadcast_holds_in_every_small_scenario() {
-    // States, transitions, depth. In `split` each of four nodes has or lacks three votes.
-    let table = [
-        ("withholding", (10_238, 124_542, 12)),
-        ("lying-sender", (169_171, 1_171_314, 14)),
-        ("lying-other", (15_393, 115_013, 14)),
-        ("split", (8 * 8 * 8 * 8, 90_112, 12)),
-        ("crash", (99_310, 1_114_644, 16)),
-    ];
-    common::assert_small_scenarios(&Bracha, &table.map(|(name, _)| name));
-    common::assert_counts(&Bracha, &table, &Limits::default());
-}
+use splitbrain_databases::byzantine_broadcast::ByzantineBroadcastModel as Bracha;
 
 /// Returns the invariant, length and reason of the shortest counterexample.
 fn first_found(name: &str, bug: Option<&str>, settings: common::Settings<'_>) -> (usize, String) {
@@ -56,17 +41,6 @@ fn the_small_echo_quorum_makes_no_difference_among_four_nodes() {
 }
 
 #[test]
-fn byzantine_broadcast_holds_in_the_scenarios_of_its_bugs() {
-    common::assert_bug_scenarios_hold(&Bracha, 100_000, |_| true);
-    common::assert_bug_simulations_hold(&Bracha, 1_000);
-}
-
-#[test]
-fn bug_names_round_trip() {
-    common::assert_bug_names(Bracha.bugs(), &Bug::ALL, Bug::name, Bug::named);
-}
-
-#[test]
 fn byzantine_broadcast_holds_in_simulation_with_two_byzantine_nodes() {
     for byzantine_sender in [0, 1] {
         let settings = [("sender-lies", byzantine_sender)];
@@ -74,18 +48,6 @@ fn byzantine_broadcast_holds_in_simulation_with_two_byzantine_nodes() {
         assert_eq!(common::unreached(&found), [""; 0]);
         assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
     }
-}
-
-#[test]
-fn invalid_settings_are_refused() {
-    common::assert_refused(
-        &Bracha,
-        &[
-            ("split", &[("nodes", 4)], "`split` needs five nodes"),
-            ("lying-sender", &[("nodes", 3)], "3 nodes tolerate no Byzantine node"),
-            ("lying-sender", &[("surplus", 2)], "3 Byzantine nodes of 4"),
-        ],
-    );
 }
 
 #[test]

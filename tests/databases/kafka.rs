@@ -1,28 +1,10 @@
 //! Kafka's replication: committed records are never lost, and each earlier truncation rule fails.
 
 use super::{common, thorough};
-use splitbrain::catalog::Model;
 use splitbrain_databases::kafka::{Bug, Epoch, KafkaModel, Log};
 
 /// The state limit, which includes the states of the recovery search.
 const MAX_STATES: usize = 2_000_000;
-
-#[test]
-fn kafka_holds_in_every_small_scenario() {
-    // States, transitions, depth.
-    let table = [
-        ("failover", (194, 398, 13)),
-        ("flip", (2_267, 4_294, 21)),
-        ("three", (305, 609, 15)),
-        ("stale", (2_673, 8_628, 25)),
-        ("lag", (2_211, 4_497, 22)),
-        ("rejoin", (706, 1_545, 14)),
-        ("crash", (7_359, 14_533, 22)),
-        ("down", (85, 120, 11)),
-    ];
-    common::assert_small_scenarios(&KafkaModel, &table.map(|(name, _)| name));
-    common::assert_counts(&KafkaModel, &table, &common::up_to(MAX_STATES));
-}
 
 /// The scenarios fix their leaders. Up to renaming the followers, these are all sequences of three.
 #[test]
@@ -60,28 +42,10 @@ fn a_log_says_where_an_epoch_ends() {
     assert_eq!(log.epoch_before(4), Epoch(0), "there is no record at offset 3");
 }
 
-#[test]
-fn only_brokers_are_elected() {
-    let expected = "`leaders` names nodes by digits from 1 to 2";
-    common::assert_refused(&KafkaModel, &[("flip", &[("leaders", 13)], expected)]);
-}
-
-#[test]
-fn kafka_holds_in_the_scenarios_of_its_bugs() {
-    common::assert_bug_scenarios_hold(&KafkaModel, MAX_STATES, |_| true);
-    common::assert_bug_simulations_hold(&KafkaModel, 200);
-}
-
 /// The rarest bugs take a few thousand runs to show.
 #[test]
 fn kafka_holds_in_many_simulated_runs() {
     let runs = if thorough() { 4_000 } else { 400 };
     let found = common::assert_simulation_holds(&KafkaModel, "storm", &[("recovery", 0)], runs);
     assert_eq!(common::unreached(&found), [""; 0]);
-}
-
-#[test]
-fn bug_names_round_trip() {
-    let listed = KafkaModel.bugs();
-    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }

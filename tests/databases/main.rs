@@ -13,7 +13,9 @@ mod counterexamples;
 mod each;
 #[path = "../effort.rs"]
 mod effort;
-#[path = "../models.rs"]
+#[path = "../golden.rs"]
+mod golden;
+#[path = "../models/mod.rs"]
 mod models;
 #[path = "../threads.rs"]
 #[expect(dead_code, reason = "the other program uses the rest")]
@@ -29,6 +31,12 @@ mod viewstamped;
 
 use effort::{deep, max_states, thorough};
 use splitbrain_databases::catalog;
+
+/// The expected figures of the catalog's models, and the golden file with their errors.
+#[cfg(thorough)]
+const EXPECTED: &str = include_str!("expected.toml");
+#[cfg(thorough)]
+const INVALID_SETTINGS: &str = "tests/databases/invalid_settings.txt";
 
 /// The page that lists the catalog's bugs, and the folder with their counterexamples.
 const BUGS: &str = include_str!("../../docs/databases/bugs.md");

@@ -6,23 +6,6 @@ use splitbrain_databases::percolator::{Bug, PercolatorModel};
 
 const STATES: usize = 300_000;
 
-#[test]
-fn percolator_holds_in_every_small_scenario() {
-    // States, transitions, depth.
-    let table = [
-        ("transfer", (559, 996, 29)),
-        ("counter", (632, 1_056, 27)),
-        ("conflict", (1_172, 2_057, 35)),
-        ("crash", (2_859, 6_611, 36)),
-        ("retry", (16_342, 41_891, 32)),
-        ("skew", (808, 1_384, 31)),
-        ("on-call", (1_634, 2_904, 38)),
-        ("bank", (3_055, 5_359, 40)),
-    ];
-    common::assert_small_scenarios(&PercolatorModel, &table.map(|(name, _)| name));
-    common::assert_counts(&PercolatorModel, &table, &common::up_to(STATES));
-}
-
 /// Snapshot isolation is not serializable, even without a bug.
 #[test]
 fn without_reads_for_update_there_are_write_skew_and_the_read_only_anomaly() {
@@ -60,17 +43,4 @@ fn the_read_only_anomaly_needs_a_reader() {
     let writers = common::scenario(&PercolatorModel, "on-call", Some("read-only-anomaly"), &[]);
     let report = common::explored(&writers, &common::up_to(STATES));
     assert!(report.exhausted && report.found.is_empty(), "{}", report.verdict);
-}
-
-#[test]
-fn percolator_holds_in_the_scenarios_of_its_bugs() {
-    common::assert_bug_scenarios_hold(&PercolatorModel, STATES, |_| true);
-    let runs = if crate::thorough() { 1_000 } else { 200 };
-    common::assert_bug_simulations_hold(&PercolatorModel, runs);
-}
-
-#[test]
-fn bug_names_round_trip() {
-    let listed = PercolatorModel.bugs();
-    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }

@@ -2,25 +2,9 @@
 
 use super::{common, deep};
 use splitbrain::Act;
-use splitbrain::catalog::Model;
-use splitbrain_databases::viewstamped::{Bug, Message, ViewstampedModel};
+use splitbrain_databases::viewstamped::{Message, ViewstampedModel};
 
 const MAX_STATES: usize = 1_000_000;
-
-#[test]
-fn viewstamped_holds_in_every_small_scenario() {
-    // States, transitions, depth.
-    let table = [
-        ("normal", (5_390, 48_840, 17)),
-        ("view-change", (951, 6_590, 14)),
-        ("rivals", (428_792, 5_584_584, 30)),
-        ("transfer", (25_756, 232_304, 24)),
-        ("recovery", (26_526, 272_661, 20)),
-        ("two-crashes", (20_186, 194_442, 23)),
-    ];
-    common::assert_small_scenarios(&ViewstampedModel, &table.map(|(name, _)| name));
-    common::assert_counts(&ViewstampedModel, &table, &common::up_to(MAX_STATES));
-}
 
 /// With three replicas, one response completes a majority, so it takes five to test the counting.
 #[test]
@@ -59,37 +43,4 @@ fn a_forgotten_view_loses_a_write_after_two_crashes() {
         common::shortest(&ViewstampedModel, "two-crashes", "view-forgotten", &settings, &limits)
     };
     assert_eq!([steps(1), steps(2)], [None, Some(17)], "the model's prose has this number");
-}
-
-#[test]
-fn each_bug_violates_its_own_invariant_first() {
-    common::assert_first_violations(&ViewstampedModel, MAX_STATES);
-}
-
-#[test]
-fn viewstamped_holds_in_the_scenarios_of_its_bugs() {
-    common::assert_bug_scenarios_hold(&ViewstampedModel, MAX_STATES, |_| true);
-    // The rarest bug shows within this many runs.
-    common::assert_bug_simulations_hold(&ViewstampedModel, 600);
-}
-
-#[test]
-fn five_replicas_hold_in_simulation() {
-    let found = common::assert_simulation_holds(&ViewstampedModel, "storm-5", &[], 100);
-    assert_eq!(common::unreached(&found), [""; 0]);
-    assert!(found.asked_to_settle > 0, "it is asked whether it recovers");
-}
-
-#[test]
-fn bug_names_round_trip() {
-    let listed = ViewstampedModel.bugs();
-    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
-}
-
-#[test]
-fn replicas_that_do_not_exist_are_refused() {
-    common::assert_refused(
-        &ViewstampedModel,
-        &[("transfer", &[("turns", 24)], "set `f` higher"), ("rivals", &[("at", 14)], "`at`")],
-    );
 }

@@ -3,36 +3,12 @@
 mod invariants;
 
 use super::common::{self, Counts, Settings};
-use splitbrain::catalog::Model;
 use splitbrain::engine::{Replay, replay};
 use splitbrain::{Act, ClientId, NodeId, Scenario, Step};
-use splitbrain_models::election::{Bug, Election, ElectionModel, Input, Message, bully};
+use splitbrain_models::election::{Election, ElectionModel, Input, Message, bully};
 
 fn scenario(name: &str, settings: Settings<'_>) -> Scenario<Election> {
     common::scenario(&ElectionModel, name, None, settings)
-}
-
-/// No message is obsolete here: either messages in flight affect quiescence, or they block others
-/// on a FIFO link.
-#[test]
-fn small_scenarios_hold_exhaustively() {
-    // States, transitions, depth.
-    let table = [
-        ("bully", (92, 181, 12)),
-        ("bully-calls", (1_403, 3_821, 22)),
-        ("bully-return", (3_580, 10_695, 23)),
-        ("bully-crashes", (2_011, 5_409, 23)),
-        ("ring", (538, 1_176, 22)),
-        ("ring-falling", (815, 1_782, 22)),
-        ("ring-crash", (42_885, 120_358, 30)),
-        ("ring-return", (26_761, 81_181, 34)),
-        ("randomized", (1_141, 1_998, 21)),
-        ("randomized-twice", (1_584, 3_157, 28)),
-    ];
-    common::assert_small_scenarios(&ElectionModel, &table.map(|(name, _)| name));
-    for report in common::assert_counts(&ElectionModel, &table, &common::up_to(200_000)) {
-        assert!(report.quiet > 0, "it comes to rest: {}", report.verdict);
-    }
 }
 
 #[test]
@@ -64,22 +40,6 @@ fn rings_hold_in_any_order_of_names() {
         let report = common::assert_holds(&scenario("ring", settings), &common::up_to(200_000));
         assert_eq!(common::counts(&report), expected, "{settings:?}: states, transitions, depth");
     }
-}
-
-#[test]
-fn each_bug_violates_its_own_invariant_first() {
-    common::assert_first_violations(&ElectionModel, 200_000);
-}
-
-#[test]
-fn elections_hold_in_the_scenarios_of_their_bugs() {
-    common::assert_bug_scenarios_hold(&ElectionModel, 200_000, |_| true);
-}
-
-#[test]
-fn bug_names_round_trip() {
-    let listed = ElectionModel.bugs();
-    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 /// The bully algorithm is correct only if silence means a crash, and every verdict states that
@@ -122,31 +82,4 @@ fn messages_are_lost_only_at_crashed_nodes() {
     let crash = Step::new(n2, Act::Crash);
     let ran = replay(&scenario, &[call, crash, lost], None);
     assert!(matches!(ran, Replay::RanToEnd), "n2 is down: {ran:?}");
-}
-
-#[test]
-fn invalid_settings_are_refused() {
-    let table: [(&str, Settings<'_>, &str); 6] = [
-        ("ring", &[("callers", 4)], "set `callers` to 3 at most"),
-        ("ring", &[("order", 32)], "name them all in `order`"),
-        ("ring", &[("order", 3_213)], "name them all in `order`"),
-        ("ring", &[("order", 324)], "set `nodes` higher"),
-        ("randomized", &[("crashes", 1)], "set `crashes` to 0"),
-        ("randomized", &[("rounds", 4)], "set `rounds` to 3 at most"),
-    ];
-    common::assert_refused(&ElectionModel, &table);
-}
-
-#[test]
-fn elections_hold_in_simulation() {
-    for name in ["storm-bully", "storm-ring", "storm-randomized"] {
-        let found = common::assert_simulation_holds(&ElectionModel, name, &[], 50);
-        assert!(found.quiet > 0, "{name} comes to rest");
-        assert_eq!(common::unreached(&found), [""; 0], "{name}");
-    }
-}
-
-#[test]
-fn elections_hold_in_the_simulated_scenarios_of_their_bugs() {
-    common::assert_bug_simulations_hold(&ElectionModel, 30);
 }

@@ -1,6 +1,4 @@
-//! Tests of each model: the size of its scenarios, and its special cases.
-//!
-//! `tests/bugs.rs` checks that both engines find every model's bugs.
+//! The special cases of each model. `tests/models/` and `tests/bugs.rs` have the tests that all share.
 
 mod chain;
 mod clocks;
@@ -9,7 +7,6 @@ mod crdt;
 mod crdt_laws;
 mod crdt_store;
 mod election;
-mod flexible_paxos;
 mod lock;
 mod multi_leader;
 mod multi_paxos;
@@ -24,7 +21,6 @@ mod raft_membership;
 mod raft_textbook;
 mod replicated_lock;
 mod swim;
-mod token_ring;
 mod two_phase_commit;
 mod write_ahead_log;
 

@@ -4,7 +4,6 @@ mod invariants;
 
 use super::common::{self, Settings, only, up_to};
 use splitbrain::Node;
-use splitbrain::catalog::Model;
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, path_to};
 use splitbrain_models::paxos::{Bug, Paxos, PaxosModel, Phase, State, Value};
@@ -15,20 +14,6 @@ const STATES: usize = 1_000_000;
 /// Returns the length of a shortest violation of `invariant`.
 fn shortest(name: &str, bug: Bug, settings: Settings<'_>, invariant: &str) -> Option<usize> {
     common::shortest(&PaxosModel, name, bug.name(), settings, &only(invariant, STATES))
-}
-
-#[test]
-fn small_scenarios_hold_exhaustively() {
-    // States, transitions and depth, with and without obsolete messages.
-    let table = [
-        ("race", (14_265, 261_738, 22), (3_789, 15_915, 19)),
-        ("rivals", (11_856, 332_238, 18), (3_808, 15_685, 15)),
-        ("nacks", (36_752, 149_784, 27), (7_872, 28_078, 25)),
-        ("restart", (42_795, 761_832, 24), (11_367, 52_468, 21)),
-        ("flexible", (1_764, 24_276, 22), (1_704, 5_733, 21)),
-        ("reborn", (11_287, 197_584, 23), (1_905, 6_751, 20)),
-    ];
-    common::assert_small_scenarios_hold(&PaxosModel, &table, &up_to(STATES));
 }
 
 #[test]
@@ -91,11 +76,6 @@ fn quorums_that_are_one_too_small() {
     }
 }
 
-#[test]
-fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
-    common::assert_bug_scenarios_hold(&PaxosModel, STATES, |_| true);
-}
-
 /// An acceptor with one of the two votes for v1 restarts. It and the acceptor without a vote then
 /// promise to p2, which can learn of v1 only from the former.
 #[test]
@@ -142,41 +122,5 @@ fn some_bugs_are_harmless_within_smaller_bounds() {
         assert!(report.found.is_empty(), "{name} with {bug:?}: {}", report.verdict);
         assert!(report.exhausted, "{name} with {bug:?} is explored to the end");
         assert_eq!(report.marks.contains_key(bug.name()), marked, "{name}: {bug:?} runs");
-    }
-}
-
-#[test]
-fn bug_names_round_trip() {
-    let listed = PaxosModel.bugs();
-    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
-}
-
-#[test]
-fn invalid_parameters_are_refused() {
-    let table: [(&str, Settings<'_>, &str); 4] = [
-        (
-            "race",
-            &[("acceptors", 4), ("prepare", 2), ("accept", 2)],
-            "{n0, n1} may promise while {n2, n3} accept",
-        ),
-        ("race", &[("prepare", 4)], "any 4 of 3 is never reached"),
-        ("rivals", &[("acceptors", 5)], "`rivals` needs two proposers and three acceptors"),
-        (
-            "race",
-            &[("turns", 13)],
-            "`turns` names nodes by digits from 1 to 2 (1 is n3), and 3 is none",
-        ),
-    ];
-    common::assert_refused(&PaxosModel, &table);
-}
-
-#[test]
-fn paxos_holds_in_simulation() {
-    let found = common::assert_simulation_holds(&PaxosModel, "storm", &[], 150);
-    assert_eq!(common::unreached(&found), [""; 0]);
-    for info in PaxosModel.bugs() {
-        let (name, settings) = info.simulated;
-        let found = common::assert_simulation_holds(&PaxosModel, name, settings, 50);
-        assert_eq!(common::unreached(&found), [""; 0], "settings of {}", info.name);
     }
 }

@@ -3,49 +3,9 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::common::{self, Settings};
-use splitbrain::catalog::Model;
 use splitbrain::simulate::{Latency, Plan, Workload, run};
 use splitbrain::{Invariant, Observed, Units};
-use splitbrain_models::phi_accrual::{Bug, Event, PhiAccrualModel};
-
-#[test]
-fn the_detector_holds_in_every_small_scenario() {
-    // States, transitions, depth.
-    let table = [
-        ("small", (2_374, 6_253, 14)),
-        ("restart", (13_575, 39_813, 17)),
-        ("set-back", (12_500, 36_646, 18)),
-        ("long", (5_012, 12_694, 24)),
-    ];
-    common::assert_small_scenarios(&PhiAccrualModel, &table.map(|(name, _)| name));
-    common::assert_counts(&PhiAccrualModel, &table, &common::up_to(300_000));
-}
-
-#[test]
-fn the_detector_holds_in_the_scenarios_of_its_bugs() {
-    common::assert_bug_scenarios_hold(&PhiAccrualModel, 300_000, |_| true);
-}
-
-#[test]
-fn bug_names_round_trip() {
-    let listed = PhiAccrualModel.bugs();
-    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
-}
-
-#[test]
-fn invalid_settings_are_refused() {
-    let table: [(&str, Settings<'_>, &str); 2] = [
-        ("small", &[("estimate", 4)], "make `longest` at least 5"),
-        ("small", &[("period", 3)], "make `period` less, or `deviation` or `pause` greater"),
-    ];
-    common::assert_refused(&PhiAccrualModel, &table);
-}
-
-#[test]
-fn the_detector_holds_in_simulation() {
-    let found = common::assert_simulation_holds(&PhiAccrualModel, "storm", &[], 150);
-    assert_eq!(common::unreached(&found), [""; 0]);
-}
+use splitbrain_models::phi_accrual::{Event, PhiAccrualModel};
 
 /// Counts the false suspicions in `runs` ten-minute runs, on a network with the given loss rate and
 /// no other fault.

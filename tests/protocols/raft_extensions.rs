@@ -2,49 +2,11 @@
 
 mod reads;
 
-use super::common::{self, Counts};
+use super::common::{self};
 use splitbrain::Span;
 use splitbrain::engine::NoObserver;
-use splitbrain::explore::Limits;
 use splitbrain::simulate::{Campaign, Plan, Plans, simulate};
 use splitbrain_models::raft::RaftExtensionsModel;
-
-#[test]
-fn small_scenarios_hold_exhaustively() {
-    // States, transitions and depth, with obsolete messages (if that takes under a second) and
-    // without.
-    let table: [(&str, Option<Counts>, Counts); 8] = [
-        ("read-index", Some((341_152, 7_720_534, 24)), (9_755, 159_598, 18)),
-        ("no-op", Some((44_672, 1_008_700, 20)), (3_001, 50_834, 16)),
-        ("lease", None, (156_412, 2_693_118, 27)),
-        ("pre-vote", None, (1_232, 17_259, 19)),
-        ("pre-vote-terms", Some((182, 346, 14)), (182, 346, 14)),
-        ("check-quorum", None, (46_729, 829_245, 24)),
-        ("transfer", Some((56_561, 1_087_021, 24)), (5_909, 83_656, 21)),
-        ("snapshot", Some((120_839, 1_990_495, 20)), (120_839, 1_829_383, 20)),
-    ];
-    common::assert_small_scenarios(&RaftExtensionsModel, &table.map(|(name, ..)| name));
-    let in_full: Vec<(&str, Counts)> =
-        table.iter().filter_map(|(name, full, _)| full.map(|full| (*name, full))).collect();
-    let limits = Limits { full: true, ..Limits::default() };
-    common::assert_counts(&RaftExtensionsModel, &in_full, &limits);
-    let reduced = table.map(|(name, _, without)| (name, without));
-    common::assert_counts(&RaftExtensionsModel, &reduced, &Limits::default());
-}
-
-#[test]
-fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
-    common::assert_bug_scenarios_hold(&RaftExtensionsModel, 50_000, |_| false);
-}
-
-#[test]
-fn a_lease_no_longer_than_the_skew_is_refused() {
-    let refused = "make `lease` greater than `skew`";
-    common::assert_refused(
-        &RaftExtensionsModel,
-        &[("lease", &[("lease", 2), ("skew", 2)], refused)],
-    );
-}
 
 #[test]
 fn a_lease_depends_on_the_assumed_clock_skew() {
@@ -88,12 +50,5 @@ fn clients_are_served_if_a_leader_that_hears_nobody_steps_down() {
         assert_eq!(report.failures, 0, "{}", report.verdict);
         let slowest = report.measures.latency.most();
         assert_eq!(slowest < Span::seconds(5), served, "check-quorum {check_quorum}: {slowest}");
-    }
-}
-
-#[test]
-fn the_protocol_holds_in_simulation() {
-    for scenario in ["storm", "storm-lease", "storm-pre-vote", "storm-check-quorum"] {
-        common::assert_simulation_holds(&RaftExtensionsModel, scenario, &[], 50);
     }
 }

@@ -19,31 +19,6 @@ fn scenario(name: &str, bug: Option<&str>, settings: Settings<'_>) -> Scenario<C
 }
 
 #[test]
-fn small_scenarios_hold_exhaustively() {
-    // States, transitions and depth, with and without obsolete messages.
-    let table = [
-        ("add", (222, 2_129, 15), (222, 1_910, 15)),
-        ("remove", (31_198, 531_404, 23), (2_396, 27_954, 18)),
-        ("one-by-one", (63_984, 1_199_162, 25), (3_818, 49_154, 20)),
-        ("removed-server", (71_622, 1_363_656, 25), (3_816, 48_749, 20)),
-        ("loyal", (230_800, 4_731_830, 28), (9_760, 134_216, 24)),
-        ("leader-removed", (48_167, 819_188, 23), (6_233, 80_843, 21)),
-        ("learner", (3_020, 54_800, 26), (784, 10_050, 23)),
-        ("joint", (434, 4_704, 18), (281, 2_444, 17)),
-        ("joint-takeover", (2_996, 44_202, 25), (986, 9_680, 22)),
-        ("handover", (21_578, 420_726, 31), (7_722, 105_945, 27)),
-        ("needed-again", (3_373, 32_590, 22), (747, 3_931, 19)),
-        ("crash", (16_631, 238_439, 24), (4_726, 47_540, 21)),
-    ];
-    common::assert_small_scenarios_hold(&RaftMembershipModel, &table, &Limits::default());
-}
-
-#[test]
-fn the_protocol_holds_in_the_scenarios_of_its_bugs() {
-    common::assert_bug_scenarios_hold(&RaftMembershipModel, 50_000, |_| false);
-}
-
-#[test]
 fn changing_several_servers_at_once_allows_disjoint_quorums() {
     let bug = Some("multi-server-change");
     let limits = only("adjacent-configurations", 1_000_000);
@@ -65,20 +40,7 @@ fn applying_a_configuration_late_is_safe_for_a_single_change() {
 fn a_leader_without_an_entry_of_its_own_term_changes_nothing() {
     let settings = [("noop", 0), ("commands", 0)];
     let report = common::explored(&scenario("remove", None, &settings), &Limits::default());
-    assert!(report.verdict.to_string().starts_with("vacuous"), "{}", report.verdict);
-}
-
-#[test]
-fn invalid_sets_of_servers_are_rejected() {
-    common::assert_refused(
-        &RaftMembershipModel,
-        &[
-            ("storm", &[("nodes", 3)], "set `nodes` accordingly"),
-            ("storm-joint", &[("nodes", 4)], "set `nodes` accordingly"),
-            ("add", &[("members", 4)], "4 of 3 servers"),
-            ("joint", &[("joint", 223)], "`joint`"),
-        ],
-    );
+    assert!(matches!(report.verdict, splitbrain::Verdict::Vacuous { .. }), "{}", report.verdict);
 }
 
 #[test]

@@ -1,34 +1,13 @@
 //! Raft as in Figure 2 of the paper, with a leader that may send any part of its log.
 
 use super::common;
-use splitbrain::catalog::Model;
 use splitbrain::conformance::Log;
 use splitbrain::engine::Embeds;
 use splitbrain::settings::TimerBound;
 use splitbrain::{Links, NodeId, Nothing, Outbox, Protocol, Scenario, data};
 use splitbrain_models::raft_textbook::{
-    Bug, Event, Message, RaftTextbook, RaftTextbookModel, Role, Server, Timer,
+    Event, Message, RaftTextbook, RaftTextbookModel, Role, Server, Timer,
 };
-
-#[test]
-fn it_holds_in_every_small_scenario() {
-    // States, transitions, depth.
-    let table = [
-        ("election", (6_680, 47_613, 12)),
-        ("replication", (23_225, 171_578, 16)),
-        ("takeover", (4_771, 46_928, 16)),
-        ("rivals", (25_821, 294_474, 11)),
-        ("figure-8", (4_804, 70_184, 10)),
-        ("stale-ack", (12_544, 346_000, 11)),
-    ];
-    common::assert_small_scenarios(&RaftTextbookModel, &table.map(|(name, _)| name));
-    common::assert_counts(&RaftTextbookModel, &table, &common::up_to(300_000));
-}
-
-#[test]
-fn it_holds_in_the_scenarios_of_its_bugs() {
-    common::assert_bug_scenarios_hold(&RaftTextbookModel, 300_000, |_| true);
-}
 
 #[test]
 fn it_holds_with_an_empty_entry_and_with_a_durable_commit_index() {
@@ -40,12 +19,6 @@ fn it_holds_with_an_empty_entry_and_with_a_durable_commit_index() {
         let scenario = common::scenario(&RaftTextbookModel, name, None, settings);
         let _ = common::assert_holds(&scenario, &common::up_to(300_000));
     }
-}
-
-#[test]
-fn bug_names_round_trip() {
-    let listed = RaftTextbookModel.bugs();
-    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
 }
 
 #[test]

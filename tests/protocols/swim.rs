@@ -3,7 +3,6 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::common::{self, Settings};
-use splitbrain::catalog::Model;
 use splitbrain::simulate::{Latency, Plan, Workload, run};
 use splitbrain::{Act, Invariant, NodeId, Observed, Scenario, Step, Units};
 use splitbrain_models::parts::membership::Status;
@@ -13,51 +12,13 @@ fn scenario(name: &str, settings: Settings<'_>) -> Scenario<Swim> {
     common::scenario(&SwimModel, name, None, settings)
 }
 
-#[test]
-fn the_group_holds_in_every_small_scenario() {
-    // States, transitions, depth.
-    let table = [
-        ("small", (882, 2_222, 16)),
-        ("crash", (9_448, 30_504, 20)),
-        ("rejoined", (10_725, 32_651, 17)),
-        ("left", (5_117, 17_406, 16)),
-        ("joined", (3_150, 9_027, 16)),
-        ("two-probers", (3_499, 11_270, 19)),
-        ("patient", (116, 146, 20)),
-        ("patient-all", (8_426, 23_088, 38)),
-        ("broken-link", (89, 140, 36)),
-    ];
-    common::assert_small_scenarios(&SwimModel, &table.map(|(name, _)| name));
-    for report in common::assert_counts(&SwimModel, &table, &common::up_to(200_000)) {
-        assert!(report.quiet > 0, "it comes to rest: {}", report.verdict);
-    }
-}
-
-/// The scenario of `dead-incarnation-hole` is a deep one.
-#[test]
-fn the_group_holds_in_the_scenarios_of_its_bugs() {
-    let exhaustive = |name: &str| name != "dead-incarnation-hole" && !is_without_goal(name);
-    common::assert_bug_scenarios_hold(&SwimModel, 100_000, exhaustive);
-}
-
-/// Returns whether the bug shows with fewer rounds or nodes than the scenario's goals need.
-fn is_without_goal(name: &str) -> bool {
-    ["no-incarnation", "alive-ge-suspect"].contains(&name)
-}
-
-#[test]
-fn bug_names_round_trip() {
-    let listed = SwimModel.bugs();
-    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
-}
-
 /// Accuracy is not a safety property: without timing assumptions, a slow member is declared dead.
 /// Every verdict states the assumption.
 #[test]
 fn without_timing_assumptions_a_healthy_member_is_declared_dead() {
     let states_assumption = |scenario: &Scenario<Swim>| {
         let mut lines = scenario.in_words().into_iter();
-        lines.any(|line| line.contains("assuming nobody gives a probe up while"))
+        lines.any(|line| line.contains("nobody gives a probe up while"))
     };
     assert!(states_assumption(&scenario("patient", &[])));
     let mut untimed = scenario("patient", &[("suspicion", 0)]);
@@ -121,25 +82,6 @@ fn the_incarnation_hole_needs_deliveries_at_only_one_node() {
         received.iter().zip(expected).all(|(received, expected)| received.contains(expected)),
         "{received:?}"
     );
-}
-
-#[test]
-fn invalid_settings_are_refused() {
-    let table: [(&str, Settings<'_>, &str); 3] = [
-        ("joined", &[("outside", 3)], "make `outside` at most 2"),
-        ("patient", &[("crashes", 1)], "set `crashes` or `patience` to 0"),
-        ("small", &[("turns", 14)], "`turns` names nodes by digits from 1 to 3"),
-    ];
-    common::assert_refused(&SwimModel, &table);
-}
-
-#[test]
-fn the_group_holds_in_simulation() {
-    for name in ["storm", "storm-lossy", "storm-cut"] {
-        let found = common::assert_simulation_holds(&SwimModel, name, &[], 30);
-        assert!(found.quiet > 0, "{name} comes to rest");
-        assert_eq!(common::unreached(&found), [""; 0], "{name}");
-    }
 }
 
 /// Counts how often a live member is declared dead, in `runs` four-minute runs with 10% message

@@ -3,32 +3,7 @@
 mod state;
 
 use super::common;
-use splitbrain::catalog::Model;
-use splitbrain_models::write_ahead_log::{Bug, WriteAheadLogModel};
-
-#[test]
-fn the_log_holds_in_every_small_scenario() {
-    // States, transitions, depth.
-    let table = [
-        ("crash", (25_976, 35_578, 14)),
-        ("again", (1_729, 2_586, 12)),
-        ("reads", (458, 844, 9)),
-        ("checkpoint", (9_939, 18_524, 14)),
-    ];
-    common::assert_small_scenarios(&WriteAheadLogModel, &table.map(|(name, _)| name));
-    common::assert_counts(&WriteAheadLogModel, &table, &common::up_to(300_000));
-}
-
-#[test]
-fn the_log_holds_in_the_scenarios_of_its_bugs() {
-    common::assert_bug_scenarios_hold(&WriteAheadLogModel, 300_000, |_| true);
-}
-
-#[test]
-fn bug_names_round_trip() {
-    let listed = WriteAheadLogModel.bugs();
-    common::assert_bug_names(listed, &Bug::ALL, Bug::name, Bug::named);
-}
+use splitbrain_models::write_ahead_log::WriteAheadLogModel;
 
 /// Each goal is declared exactly where it is reachable.
 #[test]

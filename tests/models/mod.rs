@@ -1,6 +1,11 @@
 //! Every model in the catalog passes its simulations and its small scenarios, in which our search
 //! and Stateright's count the same.
 
+#[cfg(thorough)]
+mod expected;
+
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
 use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::NoObserver;
@@ -17,17 +22,19 @@ fn requests(model: &dyn AnyModel, engine: Engine) -> Vec<Request> {
     scenarios.map(|info| request(info.name)).collect()
 }
 
-/// Both searches count the same states and transitions, and agree on the verdict. Each model's own
-/// tests assert the exact counts.
+/// Both searches count the same states and transitions, and agree on the verdict.
 #[test]
 fn every_model_has_the_same_states_in_both_searches() {
+    let total = AtomicUsize::new(0);
     with_each(catalog().models(), |model| {
         let requests = requests(model, Engine::Explore);
         assert!(!requests.is_empty(), "{} has something to explore", model.name());
         let max = if thorough() { usize::MAX } else { 1 };
         let compared = requests.iter().filter(|request| agrees(model, request)).take(max).count();
         assert!(compared > 0 || !thorough(), "{} has one small enough to compare", model.name());
+        total.fetch_add(compared, Relaxed);
     });
+    assert!(total.into_inner() > 0, "no scenario is small enough to compare");
 }
 
 /// The quick suite searches the first scenario of each model, and the thorough one all scenarios
@@ -82,33 +89,17 @@ fn agrees(model: &dyn AnyModel, request: &Request) -> bool {
 }
 
 #[test]
-fn every_model_holds_in_simulated_runs_with_its_goals_reached() {
+fn no_model_fails_in_three_runs() {
     with_each(catalog().models(), |model| {
-        let requests = requests(model, Engine::Simulate);
-        assert!(!requests.is_empty(), "{} has something to simulate", model.name());
-        if !thorough() {
-            // Three runs must not fail, but need not reach every goal.
-            goals_missing(model, &requests[0], 3);
-            return;
-        }
-        for request in requests {
-            // A few runs suffice unless a goal is rare. For 10,000 runs each, use `splitbrain check
-            // --all --runs 10000`.
-            let mut missing = goals_missing(model, &request, 20);
-            if !missing.is_empty() {
-                missing = goals_missing(model, &request, 200);
-            }
-            assert_eq!(missing, [""; 0], "{} {}", model.name(), request.scenario);
-        }
+        simulate(model, &requests(model, Engine::Simulate)[0], 3);
     });
 }
 
-/// Simulates `runs` runs, none of which may fail, and returns the goals that they do not reach.
-fn goals_missing(model: &dyn AnyModel, request: &Request, runs: u64) -> Vec<String> {
-    let campaign = Campaign::new(runs, 7);
+/// Simulates `runs` runs, none of which may fail or run a buggy line.
+fn simulate(model: &dyn AnyModel, request: &Request, runs: u64) -> Verdict {
+    let campaign = Campaign::new(runs, 1);
     let report = model.simulate(request, &campaign, None, &mut NoObserver).expect("it is listed");
-    let name = format!("{} {}", model.name(), request.scenario);
-    assert!(report.failure.is_none(), "{name}: {}", report.verdict);
-    let missing = report.goals.iter().filter(|(_, runs)| *runs == 0);
-    missing.map(|(goal, _)| goal.clone()).collect()
+    let is_correct = report.failure.is_none() && report.marks.is_empty();
+    assert!(is_correct, "{} {request:?}: {}", model.name(), report.verdict);
+    report.verdict
 }
