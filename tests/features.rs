@@ -170,7 +170,7 @@ fn the_log_of_a_run_conforms_and_a_forged_one_does_not() {
         let text = raft.to_log(&run, "run").expect("a log");
         let exit_code = |text: String| {
             let log = Log::new("log", text).always("all");
-            raft.follow(&request, &log, &mut |_, _| None).expect("a log").verdict.exit_code()
+            raft.check_log(&request, &log, &mut |_, _| None).expect("a log").verdict.exit_code()
         };
         assert_eq!(exit_code(text.replacen(r#""term":1"#, r#""term":7"#, 1)), 1);
         assert_eq!(exit_code(text), 0);
@@ -179,7 +179,8 @@ fn the_log_of_a_run_conforms_and_a_forged_one_does_not() {
 
 #[test]
 fn generated_tests_reach_every_goal() {
-    let generated = with_model("raft", |raft| raft.cover(&[elections()], 2_000, &mut |_, _| None));
+    let generated =
+        with_model("raft", |raft| raft.generate_tests(&[elections()], 2_000, &mut |_, _| None));
     let generated = generated.expect("tests");
     assert!(!generated.suite.tests.is_empty() && !generated.goals.is_empty());
     assert!(generated.goals.iter().all(|(_, reached)| *reached), "{:?}", generated.goals);

@@ -81,9 +81,9 @@ fn a_transition_system_is_described_and_rendered_without_nodes() {
 
 /// Three paths to four, and one that combines two of them.
 #[data(Saved)]
-struct Ways;
+struct Paths;
 
-impl Transitions for Ways {
+impl Transitions for Paths {
     type State = u8;
     type Action = String;
 
@@ -105,17 +105,17 @@ impl Transitions for Ways {
 
 #[test]
 fn a_state_invariant_can_report_a_reason() {
-    let below = |_: &Ways, state: &u8| {
+    let below = |_: &Paths, state: &u8| {
         if *state < 3 { Ok(()) } else { violated(format!("it came to {state}")) }
     };
-    let scenario = Scenario::of("ways", Ways).always_ok("below-3", "It stays below three.", below);
+    let scenario = Scenario::of("ways", Paths).always_ok("below-3", "It stays below three.", below);
     assert_eq!(scenario.explore().assert_violates("below-3").reason, "it came to 3");
 }
 
 #[test]
 fn distinct_counterexamples_are_reported_on_request() {
     let scenario =
-        Scenario::of("ways", Ways).always("not-four", "Not four.", |_, state| *state != 4);
+        Scenario::of("ways", Paths).always("not-four", "Not four.", |_, state| *state != 4);
     assert_eq!(explore_all(&scenario).found.len(), 1, "a search ends with the first");
     for (max, expected) in [(9, &["by 1", "by 2", "by 3"][..]), (2, &["by 1", "by 2"])] {
         let found = distinct_counterexamples(

@@ -180,7 +180,7 @@ impl dyn AnyModel + '_ {
     ///
     /// # Errors
     /// The request does not match the model, or the log cannot be parsed.
-    pub fn follow(
+    pub fn check_log(
         &self,
         request: &Request,
         log: &Log,
@@ -196,7 +196,7 @@ impl dyn AnyModel + '_ {
     ///
     /// # Errors
     /// The first request does not match the model.
-    pub fn cover(
+    pub fn generate_tests(
         &self,
         requests: &[Request],
         states: usize,
@@ -483,4 +483,26 @@ fn restore(
     let scenario = file.restore(built);
     file.validate(&scenario, file_name)?;
     Ok((file, scenario))
+}
+
+// Former names.
+#[doc(hidden)]
+impl dyn AnyModel + '_ {
+    pub fn follow(
+        &self,
+        request: &Request,
+        log: &Log,
+        on_progress: ProgressCallback<'_>,
+    ) -> Result<LogReport, Error> {
+        self.check_log(request, log, on_progress)
+    }
+
+    pub fn cover(
+        &self,
+        requests: &[Request],
+        states: usize,
+        on_progress: ProgressCallback<'_>,
+    ) -> Result<GeneratedTests, Error> {
+        self.generate_tests(requests, states, on_progress)
+    }
 }

@@ -50,13 +50,13 @@ pub fn render<P: Protocol>(
     trace: &[Step<P>],
     invariant: Option<&str>,
 ) -> RenderedTrace {
-    renderer::tell(&scenario.erased(), &untyped_steps(trace), invariant)
+    renderer::render(&scenario.erased(), &untyped_steps(trace), invariant)
 }
 
 /// Repeats a simulation run and renders its end: the point at which the progress goal `goal` timed
 /// out or was met. The result has the last steps and the final state of each node.
 pub fn render_run<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) -> RenderedTrace {
-    stall::tell_run(&scenario.erased(), run, goal)
+    stall::render_run(&scenario.erased(), run, goal)
 }
 
 /// Exports the states of a trace in the [Informal Trace

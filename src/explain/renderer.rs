@@ -16,7 +16,7 @@ use crate::system::starts::{Start, initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
 
 /// See [`render`](super::render).
-pub(super) fn tell(
+pub(super) fn render(
     scenario: &AnyScenario,
     trace: &[AnyStep],
     invariant: Option<&str>,

@@ -21,7 +21,7 @@ const SHOWN_STEPS: usize = 24;
 const MAX_STATE_LEN: usize = 240;
 
 /// See [`render_run`](super::render_run).
-pub(super) fn tell_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> RenderedTrace {
+pub(super) fn render_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> RenderedTrace {
     let (outcome, steps) = run.record(scenario, goal);
     let (before, last) = split_shown(&steps);
     let (mut trace, nodes) = render_from(scenario, before, last);

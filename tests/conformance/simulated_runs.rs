@@ -129,7 +129,7 @@ fn the_log_of_a_simulated_run_conforms_to_its_model() {
                 model.run_to(&request, &goal, &Limits::default(), &mut NoObserver).expect("a run");
             let lines = by_node(lines_of(&model.to_log(&run, "run").expect("a log")));
             let log = Log::new("log", text_of(&lines)).always("all");
-            let found = model.follow(&request, &log, &mut |_, _| None).expect("a log");
+            let found = model.check_log(&request, &log, &mut |_, _| None).expect("a log");
             let is_violated = matches!(found.verdict, Verdict::Violated { .. });
             assert!(
                 found.explained == lines.len() && !is_violated,

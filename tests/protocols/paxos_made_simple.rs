@@ -15,13 +15,13 @@ use super::common::{self, only};
 
 /// Paxos whose acceptors do not promise what they accept.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-struct ToTheLetter {
+struct LiteralPaxos {
     paxos: Paxos,
     /// Whether an acceptor remembers the highest proposal that it has accepted, and not the last.
     highest: bool,
 }
 
-impl ToTheLetter {
+impl LiteralPaxos {
     fn run<T>(
         &self,
         out: &mut Outbox<Self>,
@@ -41,7 +41,7 @@ fn accepted(state: &State) -> Option<Vote> {
     }
 }
 
-impl Protocol for ToTheLetter {
+impl Protocol for LiteralPaxos {
     type State = State;
     type Message = Message;
     type Timer = Timer;
@@ -84,7 +84,7 @@ impl Protocol for ToTheLetter {
 }
 
 /// It shares the messages, timers, states and events of the inner protocol.
-impl Embeds<Paxos> for ToTheLetter {
+impl Embeds<Paxos> for LiteralPaxos {
     fn inner(&self) -> &Paxos {
         &self.paxos
     }
@@ -109,9 +109,9 @@ impl Embeds<Paxos> for ToTheLetter {
 }
 
 /// Three ballots, as in the scenario `retry`: the first proposer tries again.
-fn three_ballots(highest: bool) -> Scenario<ToTheLetter> {
+fn three_ballots(highest: bool) -> Scenario<LiteralPaxos> {
     let retry = common::scenario(&PaxosModel, "retry", Some(Bug::NoBumpOnAccept.name()), &[]);
-    let protocol = ToTheLetter { paxos: retry.protocol.clone(), highest };
+    let protocol = LiteralPaxos { paxos: retry.protocol.clone(), highest };
     let mut scenario = Scenario::new("to-the-letter", protocol, retry.nodes)
         .links(Links::Set)
         .timer("retries", |_| true, TimerBound::Turns(vec![NodeId(3)]));

@@ -35,8 +35,9 @@ pub(super) fn check_log(
     let title = format!("{} {scenario}{bug}", model.name());
     let log = read_log(flags)?;
     let mut watcher = Watcher::new(&title, &flags.resources, session.progress)?;
-    let report = model
-        .follow(&request, &log, &mut |done, total| watcher.report_progress(done, total, "line"))?;
+    let report = model.check_log(&request, &log, &mut |done, total| {
+        watcher.report_progress(done, total, "line")
+    })?;
     drop(watcher);
 
     let conforms = report.explained == report.lines;

@@ -43,7 +43,7 @@ pub(super) fn gen_tests(
     let requests: Vec<Request> = names.iter().map(|name| invocation.request(name, None)).collect();
     let mut watcher = Watcher::new(model.name(), &flags.resources, session.progress)?;
     let states = flags.states as usize;
-    let mut generated = model.cover(&requests, states, &mut |done, total| {
+    let mut generated = model.generate_tests(&requests, states, &mut |done, total| {
         watcher.report_progress(done, total, "state")
     })?;
     drop(watcher);

@@ -183,7 +183,10 @@ fn prose(source: &str) -> String {
         if line.starts_with('#') {
             prose.push_str("##");
         }
-        prose.push_str(&without_links(line));
+        match line.strip_prefix("Example program: ") {
+            Some(path) => prose += &format!("[Example program](../../{})", path.trim_matches('`')),
+            None => prose += &without_links(line),
+        }
         prose.push('\n');
     }
     match prose.trim() {

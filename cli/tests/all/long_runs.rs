@@ -34,7 +34,7 @@ fn leader_log(commands: usize) -> String {
 
 fn check(log: &Log, on_progress: ProgressCallback<'_>) -> Result<LogReport, Error> {
     let request = Request { scenario: "storm".to_string(), ..Request::default() };
-    catalog().model("raft_textbook").expect("a model").follow(&request, log, on_progress)
+    catalog().model("raft_textbook").expect("a model").check_log(&request, log, on_progress)
 }
 
 /// Returns the player of the run of `leader_log(commands)`, and the codes of its steps.

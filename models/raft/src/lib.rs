@@ -1,5 +1,7 @@
 //! Raft: a replicated log under one elected leader at a time.
 //!
+//! Example program: `models/examples/raft.rs`
+//!
 //! Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm (Extended Version)*
 //! (2014); section and figure numbers are that paper's. Sessions are from Ongaro's dissertation,
 //! *Consensus: Bridging Theory and Practice* (2014), §6.3.

@@ -1,5 +1,7 @@
 //! Chain replication, with reads at the tail or, as in CRAQ, at every server.
 //!
+//! Example program: `models/examples/chain.rs`
+//!
 //! Servers form a chain. **Updates** enter at the *head*, which numbers them, and are forwarded
 //! from server to server. The *tail* receives them last and replies, so an acknowledged update is
 //! on every server. **Queries** are answered by the tail alone, all of whose updates are

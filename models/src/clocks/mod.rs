@@ -1,5 +1,7 @@
 //! Logical clocks: tracking which events may have caused which, without a common clock.
 //!
+//! Example program: `models/examples/clocks.rs`
+//!
 //! Processes exchange messages. An event is a local step, a send or a receive. Event a *happened
 //! before* b, a → b, if a precedes b at one process, if a sends the message that b receives, or by
 //! transitivity (Lamport 1978). Only such events can have caused b. Two events are *concurrent* if

@@ -1,5 +1,7 @@
 //! Replicated data types that converge by merging.
 //!
+//! Example program: `models/examples/crdt.rs`
+//!
 //! Every replica has a copy of one value, and clients update any copy without coordination. A
 //! partitioned replica keeps working and never refuses an update; in exchange, copies differ for a
 //! while. Each replica periodically sends its state to a peer, which *merges* it into its own.

@@ -1,5 +1,7 @@
 //! A keyed store of values that converge by merging, spread by gossip.
 //!
+//! Example program: `models/examples/crdt_store.rs`
+//!
 //! Every replica has every key, whose value is one of the types in
 //! [`parts::crdt`](crate::parts::crdt). Clients update any replica. Every update must then reach
 //! every replica despite loss, reordering, partitions and crashes. *Epidemic* protocols (Demers et

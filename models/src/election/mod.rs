@@ -1,5 +1,7 @@
 //! Leader election: three algorithms with one interface.
 //!
+//! Example program: `models/examples/elections.rs`
+//!
 //! An election is *called* when no leader is known or the leader has crashed. It makes one node the
 //! leader and informs the others. The three algorithms do this under very different assumptions:
 //!

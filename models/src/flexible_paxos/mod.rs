@@ -1,5 +1,7 @@
 //! Flexible Paxos: Multi-Paxos with any quorums for the two phases, provided that they intersect.
 //!
+//! Example program: `models/examples/quorums.rs`
+//!
 //! Howard, Malkhi and Spiegelman, *Flexible Paxos: Quorum Intersection Revisited* (2016).
 //!
 //! Paxos requires any two quorums to intersect, as majorities do. But its proof needs only that a

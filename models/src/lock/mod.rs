@@ -1,5 +1,7 @@
 //! A lock service that hands out leases with fencing tokens.
 //!
+//! Example program: `models/examples/lock.rs`
+//!
 //! Node n0 is the service, the last node is a store that the lock protects, and the others are
 //! clients. When the lock is free, the service *grants* a client a **lease** (Gray & Cheriton 1989)
 //! with a token and an expiry time. A lease lets the lock survive its holder's crash: the service

@@ -1,6 +1,8 @@
 //! Multi-leader replication: every node accepts writes, and conflicts are detected and resolved
 //! later.
 //!
+//! Example program: `models/examples/multi_leader.rs`
+//!
 //! Each node is a leader: it accepts its users' writes without coordination and sends them to the
 //! others. It keeps accepting writes during a partition, so two users may write the same key
 //! concurrently: a *conflict*. Such writes have no correct order, and however a store resolves

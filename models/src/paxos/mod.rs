@@ -1,5 +1,7 @@
 //! Paxos: a single value is chosen, despite crashes and lost, delayed or duplicated messages.
 //!
+//! Example program: `models/examples/paxos.rs`
+//!
 //! Lamport, *Paxos Made Simple* (2001), to which the section numbers refer, and *The Part-Time
 //! Parliament* (1998), which calls numbers ballots. The first nodes are **acceptors**, the others
 //! **proposers**; each proposer is also the learner of its own ballots (a distinguished learner,

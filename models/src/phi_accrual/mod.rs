@@ -1,6 +1,8 @@
 //! The φ accrual failure detector: one node watches others by their heartbeats, and suspects those
 //! whose silence would be improbable if they were up.
 //!
+//! Example program: `models/examples/suspicion.rs`
+//!
 //! N. Hayashibara, X. Défago, R. Yared, T. Katayama, *The φ Accrual Failure Detector* (SRDS 2004).
 //! Each watched node sends a *heartbeat* in every period. The watcher keeps the latest intervals
 //! between arrivals (*sampling window*), assumes that they are normally distributed, and computes

@@ -1,6 +1,8 @@
 //! Primary-backup replication: one server handles requests, the others replicate its updates, and a
 //! view service assigns the roles.
 //!
+//! Example program: `models/examples/failover.rs`
+//!
 //! Clients send requests to the **primary**. It numbers each update, forwards it to its
 //! **backups**, and answers. If it fails, a backup takes over. How much may be lost then depends on
 //! when the primary answers:

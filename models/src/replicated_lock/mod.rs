@@ -1,6 +1,8 @@
 //! The lock service of [`lock`], replicated by [Raft](crate::raft), so that it
 //! survives the loss of its leader.
 //!
+//! Example program: `models/examples/lock.rs`
+//!
 //! The first nodes are servers, the last one is the store that the lock protects, and the others
 //! are clients. The lock, with its holder and its token counter, is the state machine
 //! [`LockMachine`], replicated by an unmodified Raft inside the servers. So an issued token

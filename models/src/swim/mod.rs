@@ -1,5 +1,7 @@
 //! SWIM: a group whose members watch each other and gossip about who is in it.
 //!
+//! Example program: `models/examples/membership.rs`
+//!
 //! A. Das, I. Gupta, A. Motivala, *SWIM: Scalable Weakly-consistent Infection-style Process Group
 //! Membership Protocol* (DSN 2002). Heartbeats from all to all cost n² messages. In SWIM each
 //! member probes one other per *protocol period*, whatever the size of the group, and membership

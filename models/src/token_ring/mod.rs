@@ -1,5 +1,7 @@
 //! The token ring: mutual exclusion by a circulating token.
 //!
+//! Example program: `models/examples/token_ring.rs`
+//!
 //! Nodes share a resource that only one may use at a time. They form a ring and pass a **token**
 //! along it (Le Lann 1977). The holder may enter the *critical section*; a node that does not need
 //! the token passes it on after a moment. No requests are needed, and every node gets its turn.

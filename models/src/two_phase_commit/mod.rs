@@ -1,5 +1,7 @@
 //! Two-phase commit: several databases commit a transaction atomically.
 //!
+//! Example program: `models/examples/two_phase_commit.rs`
+//!
 //! A **coordinator** asks the **participants** whether they can commit.
 //!
 //! - **Phase 1: voting.** A participant that votes no aborts at once. One that votes yes logs its

@@ -1,5 +1,7 @@
 //! A store with a write-ahead log: acknowledged writes survive any power failure.
 //!
+//! Example program: `models/examples/write_ahead_log.rs`
+//!
 //! A server keeps a small key-value store in memory. A crash erases memory, and a power failure can
 //! leave an in-place disk update half done. So each change is first appended as a *record* to a
 //! **log**, and the store is changed once the record is durable (Gray & Reuter 1993). There are

@@ -121,7 +121,7 @@ struct Expansion<'a, W> {
     input_nodes: u64,
     /// The number of states that this one represents.
     weight: u32,
-    /// The id of the tuple that the scenario's `is_offered` function reads, once it is looked up.
+    /// The id of the tuple that the scenario's `is_enabled` function reads, once it is looked up.
     tuple: Option<u32>,
     transitions: u64,
     enabled: bool,
@@ -355,7 +355,7 @@ impl<'a, W: Word> Expansion<'a, W> {
             match actor.table.inputs.get(head.inputs, input) {
                 None => self.miss(Miss::Input { node, slot, input }),
                 Some(0) => {}
-                Some(action) => match self.is_offered(actor.node, input) {
+                Some(action) => match self.is_enabled(actor.node, input) {
                     None => {
                         let slots = &self.expander.slots[..tables.nodes.len()];
                         self.expander.misses.push_input_guard(node, input, slots);
@@ -370,7 +370,7 @@ impl<'a, W: Word> Expansion<'a, W> {
 
     /// Returns whether an input is offered at a node now, or `None` if the tables do not know.
     #[inline]
-    fn is_offered(&mut self, node: usize, input: u32) -> Option<bool> {
+    fn is_enabled(&mut self, node: usize, input: u32) -> Option<bool> {
         let Some(offers) = &self.tables.input_guard else {
             return Some(true);
         };
@@ -388,7 +388,7 @@ impl<'a, W: Word> Expansion<'a, W> {
         Some(entry == 2)
     }
 
-    /// Returns the id of the tuple that the scenario's `is_offered` function reads.
+    /// Returns the id of the tuple that the scenario's `is_enabled` function reads.
     fn tuple(&mut self, offers: &InputGuardCache) -> Option<u32> {
         if self.tuple.is_none() {
             let slots = &self.expander.slots[..self.tables.nodes.len()];

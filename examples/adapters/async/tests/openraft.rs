@@ -1,14 +1,14 @@
 //! openraft 0.9.25 holds, and a store that forgets votes is caught.
 
 use splitbrain::testing::{Recheck, assert_fixed_with};
-use splitbrain_async_adapters::openraft::{Cluster, searched, stormy};
+use splitbrain_async_adapters::openraft::{Cluster, searched, simulated};
 
 const SOUND: Cluster = Cluster { forgets_votes: false, patient: false };
 const FORGETFUL: Cluster = Cluster { forgets_votes: true, patient: false };
 
 #[test]
 fn it_holds_in_simulation() {
-    stormy(SOUND).simulate(100, 1).assert_holds();
+    simulated(SOUND).simulate(100, 1).assert_holds();
 }
 
 #[test]

@@ -3,7 +3,7 @@
 // The shared adapter has conversions that only 0.2.2 needs.
 #![allow(clippy::unnecessary_cast, clippy::unit_arg)]
 
-type Place = usize;
+type Slot = usize;
 type Appended = ();
 
 fn appended(_: usize) -> Appended {}

@@ -13,7 +13,7 @@ use splitbrain::adapters::{
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Faults, NodeId, Outbox, Protocol, Scenario, To, Units, data};
 
-use super::{Appended, Place, appended, outgoing};
+use super::{Appended, Slot, appended, outgoing};
 
 /// The crate's node.
 pub type Node = OmniPaxos<Command, File>;
@@ -32,7 +32,7 @@ pub struct Disk {
     log: Vec<Command>,
     promise: Option<Ballot>,
     accepted: Option<Ballot>,
-    decided: Place,
+    decided: Slot,
 }
 
 /// A handle to the disk, shared by the crate and the adapter.
@@ -56,7 +56,7 @@ impl Storage<Command> for File {
         disk.log.extend(entries);
         Ok(appended(disk.log.len()))
     }
-    fn append_on_prefix(&mut self, from: Place, entries: Vec<Command>) -> StorageResult<Appended> {
+    fn append_on_prefix(&mut self, from: Slot, entries: Vec<Command>) -> StorageResult<Appended> {
         self.open().log.truncate(from as usize);
         self.append_entries(entries)
     }
@@ -64,11 +64,11 @@ impl Storage<Command> for File {
         self.open().promise = Some(ballot);
         Ok(())
     }
-    fn set_decided_idx(&mut self, index: Place) -> StorageResult<()> {
+    fn set_decided_idx(&mut self, index: Slot) -> StorageResult<()> {
         self.open().decided = index;
         Ok(())
     }
-    fn get_decided_idx(&self) -> StorageResult<Place> {
+    fn get_decided_idx(&self) -> StorageResult<Slot> {
         Ok(self.open().decided)
     }
     fn set_accepted_round(&mut self, ballot: Ballot) -> StorageResult<()> {
@@ -78,13 +78,13 @@ impl Storage<Command> for File {
     fn get_accepted_round(&self) -> StorageResult<Option<Ballot>> {
         Ok(self.open().accepted)
     }
-    fn get_entries(&self, from: Place, to: Place) -> StorageResult<Vec<Command>> {
+    fn get_entries(&self, from: Slot, to: Slot) -> StorageResult<Vec<Command>> {
         Ok(self.open().log.get(from as usize..to as usize).unwrap_or_default().to_vec())
     }
-    fn get_log_len(&self) -> StorageResult<Place> {
-        Ok(self.open().log.len() as Place)
+    fn get_log_len(&self) -> StorageResult<Slot> {
+        Ok(self.open().log.len() as Slot)
     }
-    fn get_suffix(&self, from: Place) -> StorageResult<Vec<Command>> {
+    fn get_suffix(&self, from: Slot) -> StorageResult<Vec<Command>> {
         Ok(self.open().log.get(from as usize..).unwrap_or_default().to_vec())
     }
     fn get_promise(&self) -> StorageResult<Option<Ballot>> {
@@ -97,13 +97,13 @@ impl Storage<Command> for File {
     fn get_stopsign(&self) -> StorageResult<Option<StopSign>> {
         Ok(None)
     }
-    fn trim(&mut self, _: Place) -> StorageResult<()> {
+    fn trim(&mut self, _: Slot) -> StorageResult<()> {
         Ok(())
     }
-    fn set_compacted_idx(&mut self, _: Place) -> StorageResult<()> {
+    fn set_compacted_idx(&mut self, _: Slot) -> StorageResult<()> {
         Ok(())
     }
-    fn get_compacted_idx(&self) -> StorageResult<Place> {
+    fn get_compacted_idx(&self) -> StorageResult<Slot> {
         Ok(0)
     }
     fn set_snapshot(&mut self, _: Option<NoSnapshot>) -> StorageResult<()> {

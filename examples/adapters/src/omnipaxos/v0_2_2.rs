@@ -10,7 +10,7 @@ pub const ADAPTER: Adapter<adapter::OmniPaxosCrate> = Adapter {
     simulated: adapter::simulated,
 };
 
-type Place = u64;
+type Slot = u64;
 type Appended = u64;
 
 fn appended(length: usize) -> Appended {

@@ -1,6 +1,8 @@
 //! Extensions that deployed Raft systems add to the paper's core: PreVote, CheckQuorum, leadership
 //! transfer, reads that bypass the log, and log compaction.
 //!
+//! Example program: `models/examples/reads.rs`
+//!
 //! Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm (Extended Version)*
 //! (2014), §7 and §8; Ongaro, *Consensus: Bridging Theory and Practice* (2014), §3.10, §5, §6.2,
 //! §6.4 and §9.6. Each is an [option](super::Options) of [`Raft`]; a disabled option changes no

@@ -13,14 +13,14 @@ pub mod openraft;
 #[path = "../../../src/figures.rs"]
 pub mod figures;
 
-use openraft::{Cluster, searched, stormy};
+use openraft::{Cluster, searched, simulated};
 
 const SOUND: Cluster = Cluster { forgets_votes: false, patient: false };
 
 /// Checks it, and prints its rows of the table.
 pub fn write_rows(version: &str) {
     figures::explore(version, "2 timeouts", &searched(SOUND, &[0, 1], 0));
-    figures::simulate(version, &stormy(SOUND), 1_000);
+    figures::simulate(version, &simulated(SOUND), 1_000);
 }
 
 #[cfg(test)]
@@ -33,7 +33,7 @@ mod tests {
     fn a_leader_lacks_a_committed_entry_after_ten_steps() {
         let explored = searched(SOUND, &[0, 1], 0).explore();
         assert_eq!(explored.assert_violates("leader-completeness").length(), 10);
-        stormy(SOUND).simulate(200, 1).assert_violates("leader-completeness");
+        simulated(SOUND).simulate(200, 1).assert_violates("leader-completeness");
     }
 
     #[test]

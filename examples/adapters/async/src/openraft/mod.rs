@@ -20,7 +20,7 @@ use splitbrain_async::{Async, Net, Service};
 use network::{Answer, Peers, Request};
 use store::{Disk, Log, Machine};
 
-pub use scenarios::{searched, stormy};
+pub use scenarios::{searched, simulated};
 
 openraft::declare_raft_types!(
     pub Types: D = u32, R = (), Node = EmptyNode, AsyncRuntime = runtime::Node

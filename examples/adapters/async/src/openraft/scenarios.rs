@@ -66,7 +66,7 @@ fn leader_completeness(
 }
 
 /// Clients write while messages are lost, links are cut, and nodes crash.
-pub fn stormy(cluster: Cluster) -> Scenario<Async<Cluster>> {
+pub fn simulated(cluster: Cluster) -> Scenario<Async<Cluster>> {
     let config = SimulationConfig::<Async<Cluster>>::default()
         .lasts(20.s(), 30.s())
         .fault_kinds(FaultKinds::ALL)
