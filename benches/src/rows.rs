@@ -76,8 +76,9 @@ pub fn measure_in_subprocess(work: &Workload, engine: Engine) -> Row {
         }
         let other = start(work, engine).and_then(finish);
         let (mut row, other) = (finish(process)?, other?);
-        if let (Outcome::Measured(measured), Some(other)) = (&mut row.outcome, other.measured()) {
-            measured.clock = (measured.clock + other.clock) / 4.0;
+        let Some(second) = other.measured() else { return Ok(other) };
+        if let Outcome::Measured(measured) = &mut row.outcome {
+            measured.clock = (measured.clock + second.clock) / 4.0;
         }
         Ok(row)
     });

@@ -372,3 +372,11 @@ fn the_plans_in_the_docs_parse() {
         assert!(page.contains(&format!("`{name}`")), "{name} is not on the page");
     }
 }
+
+#[test]
+fn plans_for_the_largest_cluster_are_valid() {
+    let scenario = Scenario { nodes: 255, ..allowing(FaultKinds::ALL) };
+    for run in 0..200 {
+        splitbrain::simulate::plan_of(&scenario, 1, run).validate_for(&scenario).expect("a plan");
+    }
+}

@@ -307,7 +307,7 @@ impl PlanStrategy {
             }
             FaultChoice::OnePath => {
                 let (from, offset) = (any(stream), below(stream, u64::from(self.nodes) - 1) as u8);
-                Fault::OneWay { from, to: NodeId((from.0 + 1 + offset) % self.nodes) }
+                Fault::OneWay { from, to: self.node_after(from.0, 1 + offset) }
             }
             FaultChoice::Pause => Fault::Pause(any(stream)),
             FaultChoice::Crash => Fault::Crash(pick(stream, &self.may_crash)),
@@ -331,12 +331,17 @@ impl PlanStrategy {
         }
     }
 
+    /// Returns the node at `offset` after `first`, wrapping around.
+    fn node_after(&self, first: u8, offset: u8) -> NodeId {
+        NodeId::at((usize::from(first) + usize::from(offset)) % usize::from(self.nodes))
+    }
+
     /// Samples one side of a partition: at least one node, and not all.
     fn sample_side(&self, stream: &mut impl Rng) -> Vec<NodeId> {
         let first = below(stream, u64::from(self.nodes)) as u8;
         let size = between(stream, 1, (u64::from(self.nodes) / 2).max(1)) as u8;
         let mut side: Vec<NodeId> =
-            (0..size).map(|next| NodeId((first + next) % self.nodes)).collect();
+            (0..size).map(|offset| self.node_after(first, offset)).collect();
         side.shared_sort();
         side
     }
