@@ -45,8 +45,14 @@ pub fn pin(message: &(impl Display + ?Sized)) {
     }
     let text = fs::read_to_string(&path).unwrap_or_default();
     let expected = sections(&text).get(test).and_then(|it| it.split("\n>").nth(index + 1));
+    let expected = expected.unwrap_or("(not recorded)");
+    // The command line wraps its output before a test replaces a path of any length with `DIR`.
+    let words = |text: &str| Vec::from_iter(text.replace("\n|", " ").split_whitespace()).join(" ");
+    if found.contains("DIR") && words(expected) == words(&found) {
+        return;
+    }
     let name = format!("message {} of `{test}` in {}", index + 1, path.display());
-    assert_same(&name, expected.unwrap_or("(not recorded)"), &found);
+    assert_same(&name, expected, &found);
 }
 
 /// Pins a message below a label, such as the input that caused it.

@@ -205,7 +205,7 @@ mod tests {
 
     /// A process, an event, the send that it receives, and its timestamp.
     type Row = (char, u8, Option<u8>, (u8, u8));
-    /// A description, the events, and the expected errors of `consistent` and `characterized`.
+    /// A description, the events, and whether `consistent` and `characterized` hold.
     type History<'a> = (&'a str, &'a [Row], bool, bool);
     type Monitor = HappenedBefore<char, u8, (u8, u8)>;
 

@@ -152,6 +152,7 @@ fn a_message_that_is_accepted_only_sometimes_is_not_withheld_forever() {
     assert_eq!(found(&[2], false, false, false), HOLDS);
     assert_ne!(found(&[2], true, false, false), VIOLATED);
     for timed in [false, true] {
+        // The window never opens, a loop avoids it, or the message does not help.
         assert_eq!(found(&[], timed, false, false), VIOLATED);
         assert_eq!(found(&[2], timed, true, false), VIOLATED);
         assert_eq!(found(&[2], timed, false, true), VIOLATED);

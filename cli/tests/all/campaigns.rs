@@ -152,7 +152,7 @@ fn foreign_and_damaged_campaign_files_are_rejected() {
     };
     for text in [
         String::new(),
-        valid[..valid.len() / 2].to_string(),
+        valid[..valid.find("\"books\"").expect("the results")].to_string(),
         "{}".to_string(),
         edited("splitbrain-campaign", "diary"),
         edited("\"version\": 1", "\"version\": 9"),

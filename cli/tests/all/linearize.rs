@@ -77,7 +77,7 @@ fn verdict_is_independent_of_history_format() {
     }
 }
 
-/// The errors for a truncated last event, in JSON and in EDN.
+/// Two events in EDN, which some cases truncate.
 
 const EVENTS: &str = "{:process 0, :type :invoke, :f :write, :value 1}\n\
                       {:process 0, :type :ok, :f :write, :value 1}";

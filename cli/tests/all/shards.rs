@@ -124,7 +124,8 @@ fn mismatched_shards_and_flags_are_rejected() {
     let with_field = |field: &str, value: Value| {
         let mut file: Value = serde_json::from_str(&valid).expect("JSON");
         *file.pointer_mut(field).expect("a field") = value;
-        file.to_string()
+        // On one line, the column of an error would depend on the elapsed time.
+        format!("{file:#}")
     };
     for text in [
         with_field("/books/tally/steps", json!(1)),
@@ -132,7 +133,7 @@ fn mismatched_shards_and_flags_are_rejected() {
         with_field("/part/shard", json!("3/3")),
         with_field("/part/shard", json!("0/0")),
         with_field("/campaign", json!(7)),
-        valid[..valid.len() / 2].to_string(),
+        valid[..valid.find("\"books\"").expect("the results")].to_string(),
     ] {
         fs::write(dir.join("2"), text).expect("written");
         assert_rejected(dir, "toy --runs 6 --merge DIR/1 DIR/2 DIR/3");

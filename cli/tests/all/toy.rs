@@ -271,7 +271,7 @@ fn printed_plan_reproduces_its_run() {
     }
 }
 
-/// Asserts that a command line is refused in one paragraph that says these words.
+/// Asserts that a command line is rejected, and pins the error.
 fn assert_rejected(dir: &Path, arguments: &str) {
     let output = run_toy(dir, arguments);
     assert_eq!(output.code, 2, "{arguments}: {}{}", output.out, output.err);
