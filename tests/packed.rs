@@ -325,8 +325,7 @@ fn a_state_too_wide_for_any_key_falls_back_to_the_plain_search_and_reports_it() 
     let scenario = Scenario::new("many", Drawing, 255);
     let limits = Limits { states: Some(4_000), ..Limits::default() };
     let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
-    let error = explored.searched.fallback.clone().expect("the plain search stood in");
-    assert!(error.contains("512 bits"), "{error}");
+    pin(&explored.searched.fallback.clone().expect("the plain search stood in"));
     let plain = Limits { plain: true, ..limits };
     let plain = explore(&scenario, &plain, &mut NoObserver).expect("a valid scenario");
     assert_eq!((explored.states, &explored.verdict), (plain.states, &plain.verdict));

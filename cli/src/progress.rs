@@ -448,6 +448,7 @@ fn format_duration(time: Duration) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin;
 
     #[test]
     fn progress_has_an_estimate_once_there_is_enough_data() {
@@ -468,10 +469,8 @@ mod tests {
             format_progress(&progress, Duration::from_secs(10), 0)
         };
         let (early, late) = (render(&levels[..11], 60_000), render(&levels, 14_600_000));
-        assert!(early.starts_with("60,000 states, 2,000,000 transitions, depth 9, "), "{early}");
-        assert!(late.starts_with("14,600,000 states, perhaps 130 M in all and "), "{late}");
-        assert!(late.contains(" and 80 s more, 2,000,000 transitions"), "{late}");
-        assert!(late.contains(" 1,000 queued, 1,460,000/s"), "{late}");
+        pin(&early);
+        pin(&late);
         // An estimate that has been passed is not shown.
         assert!(!render(&levels, 900_000_000).contains("perhaps"));
         assert!(!render(&[], 0).contains("perhaps"));
@@ -519,12 +518,7 @@ mod tests {
             };
             format_progress(&progress, Duration::from_secs(10), 0)
         };
-        let by_runs = render(Some(5_000), None, 0);
-        let text = "1,234 of 5,000 runs, 5,000 steps/s, 1 h 0 min of virtual time, 2 of 3 goals, 7 kinds of \
-             fault, 123";
-        assert!(by_runs.starts_with(text), "{by_runs}");
-        let by_time = render(None, Some(hour * 2), 7);
-        let text = "1,234 runs, 7 failed, 5,000 steps/s, 1 h 0 min of 2 h 0 min of virtual time";
-        assert!(by_time.starts_with(text), "{by_time}");
+        pin(&render(Some(5_000), None, 0));
+        pin(&render(None, Some(hour * 2), 7));
     }
 }

@@ -80,6 +80,7 @@ fn with_unit(text: &str, units: &[(&str, u64)]) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::golden::pin_case;
 
     #[test]
     fn spans_have_a_unit_or_count_seconds() {
@@ -106,10 +107,7 @@ mod tests {
         assert_eq!(fingerprint("64"), Ok(Fingerprint::BITS_64));
         assert_eq!(fingerprint("128"), Ok(Fingerprint::BITS_128));
         for text in ["", "63", "0", "256", "-64", "64 bits"] {
-            assert!(
-                fingerprint(text).is_err_and(|error| error.contains("write 64 or 128")),
-                "{text}"
-            );
+            pin_case(text, &fingerprint(text).unwrap_err());
         }
     }
 

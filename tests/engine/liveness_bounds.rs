@@ -106,7 +106,7 @@ fn actions() -> Mapping<Ring, Ring> {
 #[test]
 fn temporal_properties_are_checked_beside_trace_inclusion() {
     let both = |must_leave| ring(4, must_leave).refines(Ring { size: 4, must_leave }, actions());
-    assert_contains(both(true).explore().verdict, "`leaves` under WF(Turn), WF(Leave)");
+    pin(&both(true).explore().verdict);
     both(true).explore().assert_holds();
     both(false).explore().assert_violates("leaves");
 }

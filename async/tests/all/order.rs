@@ -10,6 +10,8 @@ use splitbrain_async::tokio::{
 };
 use splitbrain_async::{Async, Net, Service};
 
+use crate::golden::pin;
+
 #[data(Copy, Saved)]
 enum Program {
     Sleeps,
@@ -122,10 +124,7 @@ fn a_trace_describes_only_the_deviations_from_the_default_schedule() {
     };
     let (default, reordered) = (trace("first"), trace("second"));
     assert!(!default.contains("choosing"), "{default}");
-    assert!(
-        reordered.contains("(choosing task 2 of order.rs:") && reordered.contains(" out of turn)"),
-        "{reordered}"
-    );
+    pin(&reordered);
 }
 
 #[test]

@@ -14,7 +14,7 @@ use splitbrain_async::tokio::{select, sync::Mutex};
 use splitbrain_async::{Async, Net, Service};
 
 use crate::crashes::{self, AckOrder};
-use crate::golden::pin;
+use crate::golden::{pin, pin_panic};
 use crate::tickets::shop::{self, Tickets};
 
 #[data(Copy, Saved)]
@@ -104,12 +104,11 @@ fn old_counterexamples_still_replay() {
 }
 
 #[test]
-#[should_panic = "`succeeds` with the file's scheduler"]
 fn an_old_counterexample_that_needs_other_orders_is_not_fixed() {
     let temp_dir = tempfile::tempdir().unwrap();
     let name = "schedules-explored.json";
     std::fs::copy(fixture_dir("programs").join(name), temp_dir.path().join(name)).unwrap();
-    assert_fixed(temp_dir.path(), &[scenario(Program::Schedules)]);
+    pin_panic(|| assert_fixed(temp_dir.path(), &[scenario(Program::Schedules)]));
 }
 
 #[test]

@@ -116,7 +116,8 @@ fn a_file_older_than_a_parameter_resumes_with_its_default() {
     assert_eq!(run(folder.path(), args), uninterrupted);
     std::fs::write(&path, older.to_string()).expect("written");
     let (code, _, err) = run(folder.path(), &format!("{args} --clients 3"));
-    assert!(code == 2 && err.contains("`parameters.clients` is 2"), "{err}");
+    assert_eq!(code, 2, "{err}");
+    pin(&err);
 }
 
 #[test]

@@ -135,9 +135,10 @@ fn long_cycles_and_values_are_cut_in_the_text_report() {
     let ring: String = (0..500).map(link).collect();
     let (code, message) = check(&ring, "");
     assert!(
-        code == 1 && message.contains("488 more transactions") && message.len() < 5_000,
+        code == 1 && message.split_whitespace().map(|word| word.len() + 1).sum::<usize>() <= 5_000,
         "{message}"
     );
+    pin(&message);
     let report: serde_json::Value = serde_json::from_str(&check(&ring, "--json").1).expect("JSON");
     assert_eq!(report["cycle"].as_array().map(Vec::len), Some(500));
 }

@@ -78,7 +78,6 @@ fn verdict_is_independent_of_history_format() {
 }
 
 /// Two events in EDN, which some cases truncate.
-
 const EVENTS: &str = "{:process 0, :type :invoke, :f :write, :value 1}\n\
                       {:process 0, :type :ok, :f :write, :value 1}";
 

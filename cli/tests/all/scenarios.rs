@@ -10,7 +10,7 @@ use splitbrain::catalog::{Catalog, Request, Scenarios};
 use super::run_cli_in;
 use example::scenario;
 
-use super::golden::pin;
+use super::golden::{pin, pin_panic};
 
 fn catalog() -> Catalog {
     let duplicates = scenario("duplicates").faults(Faults { duplicates: 1, ..Faults::NONE });
@@ -71,7 +71,6 @@ fn each_scenario_is_checked_by_its_own_engine() {
 }
 
 #[test]
-#[should_panic = "two scenarios called `a`"]
 fn two_scenarios_cannot_share_a_name() {
-    Scenarios::new("counter").explore(scenario("a")).simulate(scenario("a"));
+    pin_panic(|| Scenarios::new("counter").explore(scenario("a")).simulate(scenario("a")));
 }

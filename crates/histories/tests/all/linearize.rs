@@ -163,7 +163,8 @@ fn sorting_orders_only_the_events_of_one_process_at_one_time() {
     let own = [write, written, "1 :invoke :r nil 10", "1 :ok :r nil 20"];
     assert_eq!(verdict(&checked(&timed(&own), &sorted)), "violated");
     let result = checked(&timed(&[own, reads].concat()), &sorted);
-    assert!(verdict(&result) == "holds" && result.notes[0].contains("(2 here)"), "{result:?}");
+    assert_eq!(verdict(&result), "holds");
+    pin_lines(&result.notes);
 }
 
 #[test]

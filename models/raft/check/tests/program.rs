@@ -1,9 +1,14 @@
 //! Runs `check-raft` as a user would.
 
+#[path = "../../../../tests/golden.rs"]
+mod golden;
+
 use std::process::Command;
 
 use splitbrain::catalog::{AnyModel, Engine};
 use splitbrain_raft::RaftModel;
+
+use crate::golden::pin;
 
 /// Returns the program's exit code, standard output and standard error.
 fn run(arguments: &[&str]) -> (i32, String, String) {
@@ -35,23 +40,23 @@ fn a_known_bug_prints_its_counterexample() {
     let (code, out, _) = run(&["forgot-vote"]);
     assert_eq!(code, 1, "{out}");
     assert!(out.contains("restart") && out.contains("RequestVote"), "{out}");
-    assert!(out.contains("violated: election-safety: term 1 has two leaders"), "{out}");
+    pin(&out);
 }
 
 #[test]
 fn bad_arguments_are_usage_errors() {
     let (code, out, error) = run(&["forgot-voet"]);
     assert_eq!((code, out.as_str()), (2, ""));
-    assert!(error.contains("no bug `forgot-voet`") && error.contains("forgot-vote"), "{error}");
+    pin(&error);
 
     let (code, out, error) = run(&["forgot-vote", "double-vote"]);
     assert_eq!((code, out.as_str()), (2, ""));
-    assert!(error.contains("one known bug"), "{error}");
+    pin(&error);
 
     for runs in ["0", "many"] {
         let (code, out, error) = run(&["--runs", runs]);
         assert_eq!((code, out.as_str()), (2, ""));
-        assert!(error.contains("a positive number"), "{error}");
+        pin(&error);
     }
 }
 
