@@ -165,6 +165,7 @@ pub mod exact;
 // Shared with `splitbrain-drive`.
 #[doc(hidden)]
 pub mod explicit;
+mod facts;
 mod folder;
 #[cfg(test)]
 #[path = "../tests/golden.rs"]

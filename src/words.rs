@@ -8,3 +8,8 @@ pub(crate) fn pluralize(number: impl Display, noun: &str) -> String {
     let s = if number == "1" { "" } else { "s" };
     format!("{number} {noun}{s}")
 }
+
+/// Formats each item.
+pub(crate) fn to_strings(items: &[impl ToString]) -> Vec<String> {
+    items.iter().map(ToString::to_string).collect()
+}

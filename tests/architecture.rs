@@ -176,6 +176,7 @@ fn dependencies_point_one_path() {
         ("Cargo.toml", 1),
         ("crates/drive/Cargo.toml", 2),
         ("crates/hosts/Cargo.toml", 2),
+        ("crates/summary/Cargo.toml", 2),
         ("crates/process/Cargo.toml", 2),
         ("async/Cargo.toml", 2),
         ("models/raft/Cargo.toml", 2),

@@ -52,7 +52,7 @@ fn simulation_digests_never_change() {
     for (name, scenario, sampler, ..) in GOLDEN {
         let model = catalog.model(name).expect("it is in the catalog");
         let (request, campaign) = (request(scenario, None), Campaign::new(20, 1));
-        let (report, _) = model
+        let (report, ..) = model
             .simulate_with(&request, &campaign, sampler, None, &mut NoObserver)
             .expect("it is listed");
         found.push((report.digest, report.tally.steps));

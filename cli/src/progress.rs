@@ -89,6 +89,9 @@ fn describe_limit(limit: LimitReached, is_default_memory: bool) -> String {
     }
 }
 
+/// The advice that follows a lack of memory.
+pub(crate) const MORE_MEMORY: &str = "; give it more memory (--memory)";
+
 /// The observer of one engine run.
 pub(crate) struct Watcher {
     /// Enforces `--time` and `--memory`, and knows which limit stopped the work.
@@ -184,6 +187,14 @@ impl Watcher {
             resumed: 0,
             threads: cores(),
         })
+    }
+
+    /// Returns the advice to append to the reason for which this stopped the work, if there is any.
+    pub(crate) fn remedy(&self) -> &'static str {
+        match self.limits.reached() {
+            Some(LimitReached::Memory(_)) => MORE_MEMORY,
+            _ => "",
+        }
     }
 
     /// Lets a campaign run for `time`, including the time `prior_elapsed` that it has already spent.

@@ -11,7 +11,9 @@ use crate::explain::RenderedTrace;
 use crate::explore::Limits;
 use crate::observer::Observer;
 use crate::play::Highlights;
-use crate::report::{ExploreReport, ReplayReport, ShrinkReport, SimulateReport, SystemReport};
+use crate::report::{
+    Assumption, ExploreReport, Facts, ReplayReport, ShrinkReport, SimulateReport, SystemReport,
+};
 use crate::shrink::Effort;
 use crate::simulate::{Campaign, Entry, EntryError, PacedRuns, Plan, PlanError, Plans, Sampler};
 use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
@@ -140,7 +142,7 @@ pub trait AnyModel: Send + Sync {
     }
 
     /// Like [`simulate`](AnyModel::simulate), but makes only the kinds of run that `sampler`
-    /// selects, and also returns the count of paced runs.
+    /// selects, and also returns the count of paced runs and the typed facts.
     ///
     /// # Errors
     /// The same as [`simulate`](AnyModel::simulate). The default implementation calls that, so it
@@ -152,11 +154,23 @@ pub trait AnyModel: Send + Sync {
         sampler: Sampler,
         effort: Option<Effort>,
         observer: &mut dyn Observer,
-    ) -> Result<(SimulateReport, PacedRuns), Error> {
+    ) -> Result<(SimulateReport, PacedRuns, Facts), Error> {
         if sampler != Sampler::Both {
             return Err(RequestError(format!("`{}` cannot select a sampler", self.name())).into());
         }
-        Ok((self.simulate(request, campaign, effort, observer)?, PacedRuns::default()))
+        let report = self.simulate(request, campaign, effort, observer)?;
+        let facts = Facts::from_text(self.bounds(request, Engine::Simulate)?, &report);
+        Ok((report, PacedRuns::default(), facts))
+    }
+
+    /// Returns the bounds and assumptions of a check by `engine`.
+    ///
+    /// # Errors
+    /// The same as [`describe`](AnyModel::describe), whose text the default implementation wraps.
+    fn bounds(&self, request: &Request, engine: Engine) -> Result<Vec<Assumption>, Error> {
+        let system = self.describe(request)?;
+        let texts = if engine == Engine::Simulate { system.assumptions } else { system.bounds };
+        Ok(texts.into_iter().map(Assumption::Other).collect())
     }
 
     /// Reports the saved results of a campaign ([`Campaign::from`]) that cannot resume, for the
@@ -280,6 +294,13 @@ pub trait AnyModel: Send + Sync {
 }
 
 impl<M: Model> AnyModel for M {
+    fn bounds(&self, request: &Request, engine: Engine) -> Result<Vec<Assumption>, Error> {
+        let scenario = operations::build_requested(self, request)?;
+        Ok(match engine {
+            Engine::Explore | Engine::ExploreDeep => scenario.exploration_bounds(),
+            Engine::Simulate => scenario.simulation_bounds(),
+        })
+    }
     fn simulate_with(
         &self,
         request: &Request,
@@ -287,7 +308,7 @@ impl<M: Model> AnyModel for M {
         sampler: Sampler,
         effort: Option<Effort>,
         observer: &mut dyn Observer,
-    ) -> Result<(SimulateReport, PacedRuns), Error> {
+    ) -> Result<(SimulateReport, PacedRuns, Facts), Error> {
         operations::simulate(self, request, (campaign, sampler), effort, observer)
     }
     fn name(&self) -> &'static str {

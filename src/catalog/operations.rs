@@ -15,8 +15,10 @@ use crate::counterexample::minimize::{Minimized, minimize_run, minimize_trace};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
 use crate::explain::{RenderedTrace, render};
 use crate::explore::Limits;
+use crate::facts::Facts;
 use crate::observer::{NoObserver, Observer};
 use crate::play::Play;
+use crate::report::limitations::simulated_facts;
 use crate::report::{
     CounterexampleReport, ExploreReport, FailureReport, Recheck, ReplayReport, ShrinkReport,
     SimulateReport, SystemReport,
@@ -30,7 +32,10 @@ use crate::simulate::{
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::{explore, simulate};
 
-fn build_requested(model: &dyn AnyModel, request: &Request) -> Result<AnyScenario, RequestError> {
+pub(super) fn build_requested(
+    model: &dyn AnyModel,
+    request: &Request,
+) -> Result<AnyScenario, RequestError> {
     let Request { scenario, bug, parameters, depth } = request;
     let built = build_system(model, scenario, bug.as_deref(), parameters)?;
     Ok(AnyScenario { depth: depth.or(built.depth), ..built })
@@ -258,11 +263,12 @@ pub(super) fn simulate(
     (campaign, sampler): (&Campaign, Sampler),
     effort: Option<Effort>,
     observer: &mut dyn Observer,
-) -> Result<(SimulateReport, PacedRuns), Error> {
+) -> Result<(SimulateReport, PacedRuns, Facts), Error> {
     let (scenario, campaign) = (build_requested(model, request)?, &campaign.numbered_for(sampler));
     let simulated =
         simulate::simulate_with(&scenario, campaign, sampler, observer).map_err(Error::Scenario)?;
-    Ok((SimulateReport::new(&scenario, campaign, &simulated, effort, observer), simulated.paced))
+    let report = SimulateReport::new(&scenario, campaign, &simulated, effort, observer);
+    Ok((report, simulated.paced, simulated_facts(&scenario, campaign, &simulated)))
 }
 
 #[inline]

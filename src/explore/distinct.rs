@@ -59,9 +59,7 @@ pub(crate) fn add_counterexamples(
             && named.all(|invariant| invariant.kind() != InvariantKind::Recovers)
             && LivenessViolation::of(scenario, &first.trace, Some(&name)).is_none();
         if explored.begun_at > 0 || !is_supported {
-            explored
-                .untested
-                .push(format!("other counterexamples to `{name}` were not searched for"));
+            explored.add_note(format!("other counterexamples to `{name}` were not searched for"));
             explored.found.push(first);
             continue;
         }
@@ -75,7 +73,7 @@ pub(crate) fn add_counterexamples(
         explored.found.extend(found);
         if let Some(reason) = stop_reason {
             let note = format!("there may be more counterexamples to `{name}`: {reason}");
-            explored.untested.push(note);
+            explored.add_note(note);
         }
     }
     Ok(())
@@ -127,7 +125,8 @@ pub(super) fn distinct_counterexamples(
             true => Some("the depth bound was reached".to_string()),
             false => limits
                 .out_of_memory(bytes)
-                .or_else(|| findings.check_limits(scenario, limits, reached, observer)),
+                .or_else(|| findings.check_limits(scenario, limits, reached, observer))
+                .map(|reason| reason.to_string()),
         };
         if stop_reason.is_some() {
             break;

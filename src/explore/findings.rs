@@ -9,6 +9,7 @@ use crate::explore::order::minimize_switches;
 use crate::explore::recovery::{RecoveryResults, check_recovery};
 use crate::explore::transition_search::why_not_used;
 use crate::explore::{Exploration, Found, Limits, SearchStats};
+use crate::facts::{Facts, Note, StopReason};
 use crate::observer::{Observer, Progress};
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
@@ -16,14 +17,14 @@ use crate::scenario::budget::Bound;
 use crate::scenario::invariant::{Scope, Violation};
 use crate::system::convergence::convergence_marks;
 use crate::system::monitors::Observations;
-use crate::system::refinement::{CheckedBy, qualify_refinements};
+use crate::system::refinement::{CheckedBy, qualify_refinements, refinement_caveats};
 use crate::system::replay;
 use crate::system::search_state::SearchState;
 use crate::system::starts::{check_start_count, initial_step_count};
 use crate::system::untested::untested;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::verdict::{Evidence, Omission};
-use crate::words::pluralize;
+use crate::words::{pluralize, to_strings};
 
 /// A breadth-first search of one scenario.
 pub(super) trait Search<'a>: Sized {
@@ -113,7 +114,7 @@ pub(super) enum SearchEnd {
     /// The requested violations were found.
     Found,
     /// A limit or the observer ended it, before the state with this number was expanded.
-    Stopped(String, usize),
+    Stopped(StopReason, usize),
     /// The state with this number is at the waypoint.
     Waypoint(usize),
     /// Every state was expanded, and none was at this waypoint.
@@ -242,26 +243,26 @@ impl<S> Findings<S> {
         limits: &Limits,
         (current, states): (usize, usize),
         observer: &mut dyn Observer,
-    ) -> Option<String> {
-        if let Some(max) = limits.states
-            && states >= max
-        {
-            return Some(format!("state limit reached: {} allowed", pluralize(max, "state")));
+    ) -> Option<StopReason> {
+        if let Some(reason) = limits.out_of_states(states) {
+            return Some(reason);
         }
         if states >= u32::MAX as usize {
-            return Some("too many states for 32-bit state numbers".to_string());
+            return Some(StopReason::TooManyStates);
         }
         if !current.is_multiple_of(POLL_INTERVAL) {
             return None;
         }
-        observer.look(&Progress::Exploring {
-            states,
-            transitions: self.transitions,
-            depth: self.depth_of(current),
-            frontier: states - current,
-            levels: &self.levels,
-            deepest: scenario.depth,
-        })
+        observer
+            .look(&Progress::Exploring {
+                states,
+                transitions: self.transitions,
+                depth: self.depth_of(current),
+                frontier: states - current,
+                levels: &self.levels,
+                deepest: scenario.depth,
+            })
+            .map(StopReason::Other)
     }
 
     /// Returns whether the requested violations have been found.
@@ -402,17 +403,23 @@ fn report<'a, S: Search<'a>>(
     let unexpected = matches!(ended, SearchEnd::Stopped(..)) && limits.states.is_none();
     let (mut findings, stats) = search.finish(limits.coverage || unexpected);
     findings.found.extend(recovered.found);
-    let growth_hint =
-        findings.coverage.as_ref().filter(|_| unexpected).and_then(Coverage::growth_hint);
-    findings.coverage = findings.coverage.filter(|_| limits.coverage);
-    let completed = match ended {
-        SearchEnd::Stopped(_, current) => Some(findings.depth_of(*current)),
-        SearchEnd::Exhausted | SearchEnd::Found | SearchEnd::Waypoint(_) | SearchEnd::Missed(_) => {
-            None
-        }
+    let growth = findings.coverage.as_ref().filter(|_| unexpected);
+    let growth_hint = growth.and_then(|coverage| coverage.growth_hint(true));
+    let mut facts = Facts {
+        recovery: recovered.summaries,
+        stop: recovered.stop,
+        growth_hint: growth.and_then(|coverage| coverage.growth_hint(false)),
+        ..Facts::default()
     };
+    findings.coverage = findings.coverage.filter(|_| limits.coverage);
+    let mut completed = None;
+    if let SearchEnd::Stopped(reason, current) = ended {
+        facts.stop = Some(reason.clone());
+        completed = Some(findings.depth_of(*current));
+    }
     findings.reorder_traces(scenario, &path);
-    let odds = stats.fingerprint.map(|bits| odds(states, bits));
+    facts.caveats.extend(stats.fingerprint.map(|bits| Note::Fingerprints { states, bits }));
+    let odds = facts.caveats.first().map(|odds| format!("; {odds}"));
     let state_count = format!("{}{}", pluralize(states, "state"), stats.symmetry.describe());
     let size = (state_count.as_str(), odds.as_deref().unwrap_or_default());
     let mut evidence = evidence(scenario, limits, &findings, ended, size);
@@ -423,28 +430,25 @@ fn report<'a, S: Search<'a>>(
         reason.push_str(&growth_hint);
     }
     evidence.omitted.extend(recovered.unknown.iter().cloned());
-    let mut recovery = recovered.summaries;
-    let violated = |shown: &str| {
-        findings.found.iter().any(|(it, _)| shown.starts_with(&format!("`{}`", it.invariant)))
-    };
-    recovery.retain(|shown| !violated(shown));
+    facts.recovery.retain(|(name, _)| findings.found.iter().all(|(it, _)| it.invariant != *name));
+    let recovery: Vec<String> =
+        facts.recovery.iter().map(|(name, bound)| format!("`{name}` {bound}")).collect();
     if !recovery.is_empty() {
         evidence.covered =
             format!("{}; after faults stop: {}", evidence.covered, recovery.join("; "));
     }
     // A search that ended early might have tested these later.
-    let untested = match ended {
-        SearchEnd::Exhausted if findings.found.is_empty() => {
-            let mut notes =
-                untested(scenario, &findings.unchanged_monitors, findings.became_quiescent);
-            notes.append(&mut findings.untested);
-            if recovered.shifts_terms {
-                notes.push("recovery assumes that no distant term is special".to_string());
-            }
-            notes
+    if matches!(ended, SearchEnd::Exhausted) && findings.found.is_empty() {
+        facts.caveats.extend(findings.liveness.covered.take().map(Note::Other));
+        facts.caveats.extend(refinement_caveats(scenario, CheckedBy::Exploration));
+        facts.notes = untested(scenario, &findings.unchanged_monitors, findings.became_quiescent);
+        facts.notes.extend(findings.untested.drain(..).map(Note::Other));
+        if recovered.shifts_terms {
+            facts
+                .notes
+                .push(Note::Other("recovery assumes that no distant term is special".into()));
         }
-        _ => Vec::new(),
-    };
+    }
     let begun_at = path.len();
     let with_prefix = |(violation, trace): (Violation, Vec<AnyStep>)| Found {
         invariant: violation.invariant,
@@ -471,11 +475,11 @@ fn report<'a, S: Search<'a>>(
         quiet: findings.quiescent,
         recovers: recovered.within,
         recovery,
-        untested,
+        untested: to_strings(&facts.notes),
         found,
         waypoints,
         begun_at,
-        searched: stats,
+        searched: SearchStats { facts, ..stats },
         coverage: findings.coverage.map(|coverage| Coverage { begun_at, ..coverage }),
     }
 }
@@ -520,7 +524,7 @@ fn evidence(
         SearchEnd::Stopped(reason, current) => {
             let depth = pluralize(findings.depth_of(*current), "step");
             evidence.covered = format!("{size}: every schedule of up to {depth}{odds}");
-            evidence.omitted.push(Omission::Stopped(reason.clone()));
+            evidence.omitted.push(Omission::Stopped(reason.to_string()));
         }
         SearchEnd::Missed(description) => {
             evidence.unreached.push(format!("the waypoint: {description}"))
@@ -568,31 +572,6 @@ fn evidence(
     evidence
 }
 
-/// Describes the risk of a missed state, which every verdict that uses fingerprints must state.
-///
-/// The search is exact until two states have the same fingerprint. With `k` states stored and
-/// random fingerprints, the next new state collides with probability `k / 2^bits`. The probability
-/// of any collision is therefore at most the sum of that for `k` from 1 to `states`. This is the
-/// birthday bound for one more state: the one that would have been missed.
-fn odds(states: usize, bits: u32) -> String {
-    let pairs = states as f64 * (states as f64 + 1.0) / 2.0;
-    let one_in = 2_f64.powi(bits as i32) / pairs;
-    let intro =
-        format!("; states compared by {bits}-bit fingerprints: the odds that one was missed are");
-    match one_in {
-        none if none < 2.0 => {
-            format!("{intro} high, because there are too many states for so few bits")
-        }
-        few if few < 10_000.0 => format!("{intro} at most 1 in {}", few.floor()),
-        many => {
-            // Two digits, rounded down.
-            let exponent = many.log10().floor() as i32;
-            let digits = (many / 10_f64.powi(exponent - 1)).floor() / 10.0;
-            format!("{intro} at most 1 in {digits:.1}e{exponent}")
-        }
-    }
-}
-
 /// Returns what the search should have reached but did not.
 fn missing(scenario: &AnyScenario, findings: &Findings<AnyStep>) -> Vec<String> {
     let goals = findings.goals.iter().filter(|(_, depth)| depth.is_none());
@@ -601,24 +580,4 @@ fn missing(scenario: &AnyScenario, findings: &Findings<AnyStep>) -> Vec<String> 
         missing.push(format!("a quiescent state, where `{name}` is checked"));
     }
     missing
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::golden::pin_case;
-
-    #[test]
-    fn collision_odds_are_rounded_down() {
-        for (states, bits) in [
-            (1_000_000_000, 64),
-            (10_000_000, 64),
-            (1_000_000_000, 128),
-            (100, 16),
-            (200, 8),
-            (1, 64),
-        ] {
-            pin_case(&format!("{states} states, {bits} bits"), &odds(states, bits));
-        }
-    }
 }

@@ -39,6 +39,7 @@ use crate::explore::coverage::Coverage;
 use crate::explore::findings::explore_via_waypoints;
 use crate::explore::liveness::separate_search::add_liveness;
 use crate::explore::transition_search::TransitionSearch;
+use crate::facts::{Facts, Note, StopReason};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::protocol::step::Step;
@@ -277,9 +278,13 @@ impl Limits {
     }
 
     /// Returns the reason to stop a search that takes `bytes`, if that exceeds the memory limit.
-    fn out_of_memory(&self, bytes: usize) -> Option<String> {
-        let max = self.bytes.filter(|max| bytes > *max)?;
-        Some(format!("out of memory: the search may take {} MiB", max >> 20))
+    fn out_of_memory(&self, bytes: usize) -> Option<StopReason> {
+        self.bytes.filter(|max| bytes > *max).map(StopReason::MemoryLimit)
+    }
+
+    /// Returns the reason to stop a search, if `states` has reached the state limit.
+    fn out_of_states(&self, states: usize) -> Option<StopReason> {
+        self.states.filter(|max| states >= *max).map(StopReason::StateLimit)
     }
 
     /// Returns whether these options need the packed search.
@@ -423,6 +428,10 @@ pub struct SearchStats {
     #[doc(hidden)]
     #[serde(skip)]
     pub refused: Option<String>,
+    /// Read through [`ExploreReport::facts`](crate::report::ExploreReport::facts).
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub facts: Facts,
 }
 
 /// The outcome of symmetry reduction, which stores only one of the states that differ just in the
@@ -505,6 +514,11 @@ impl<P: Protocol> Exploration<P> {
     fn amend(&mut self, change: impl FnOnce(&mut Evidence)) {
         change(&mut self.evidence);
         self.verdict = self.evidence.verdict();
+    }
+
+    fn add_note(&mut self, note: String) {
+        self.untested.push(note.clone());
+        self.searched.facts.notes.push(Note::Other(note));
     }
 
     /// Returns a result without counts or traces.

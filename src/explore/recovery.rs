@@ -3,6 +3,7 @@
 
 use crate::explore::Limits;
 use crate::explore::findings::{Search, SearchEnd};
+use crate::facts::{RecoveryBound, StopReason};
 use crate::observer::{Observer, Progress};
 use crate::recovery::interned::InFlightFate;
 use crate::recovery::{Batching, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
@@ -10,7 +11,6 @@ use crate::scenario::invariant::{Scope, Violation};
 use crate::system::search_state::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::Omission;
-use crate::words::pluralize;
 
 /// The results for the recovery invariants.
 #[derive(Default)]
@@ -21,7 +21,9 @@ pub(super) struct RecoveryResults {
     pub(super) within: Vec<(&'static str, u32)>,
     /// What was shown of each `recovers` and `converges` invariant that holds, and under which
     /// assumptions.
-    pub(super) summaries: Vec<String>,
+    pub(super) summaries: Vec<(&'static str, RecoveryBound)>,
+    /// The limit on states or memory that ended a search.
+    pub(super) stop: Option<StopReason>,
     /// Whether a result relies on the declared terms being shiftable.
     pub(super) shifts_terms: bool,
     /// Why the remaining invariants are undecided.
@@ -48,14 +50,8 @@ pub(super) fn check_recovery<'a>(
         if let Scope::Converges(within, _) = &invariant.scope
             && is_requested
         {
-            let from = match scenario.allows_implicit_loss() {
-                true => "each state, with the messages in flight lost",
-                false => "each state without messages in flight",
-            };
-            let name = invariant.name;
-            results
-                .summaries
-                .push(format!("`{name}` within {within} on one timed run from {from}"));
+            let bound = RecoveryBound::Time { max: *within, loss: scenario.allows_implicit_loss() };
+            results.summaries.push((invariant.name, bound));
         }
         let Scope::Recovers(rules, predicate) = &invariant.scope else { continue };
         if !is_requested || !limits.all_invariants && !results.found.is_empty() {
@@ -68,8 +64,10 @@ pub(super) fn check_recovery<'a>(
         };
         let result = loop {
             let main = RecoverySize { states: search.states(), bytes: search.bytes() };
-            let result = recovery
-                .check(&origins, &mut limit_callback(invariant.name, main, limits, observer));
+            let result = recovery.check(
+                &origins,
+                &mut limit_callback(invariant.name, main, limits, &mut results.stop, observer),
+            );
             // A counterexample is real whatever the reductions assumed. A pass needs them proved.
             if !matches!(result, RecoveryResult::Within(_)) {
                 break result;
@@ -94,8 +92,8 @@ pub(super) fn check_recovery<'a>(
             RecoveryResult::Within(timeouts) => {
                 results.shifts_terms |= recovery.parts().terms.are_declared();
                 results.within.push((name, timeouts));
-                let (max, cases) = (pluralize(timeouts, "timeout"), rules.cases(scenario));
-                results.summaries.push(format!("`{name}` within at most {max}{cases}"));
+                let bound = RecoveryBound::Timeouts { max: timeouts, loss: rules.loss(scenario) };
+                results.summaries.push((name, bound));
             }
             RecoveryResult::Unknown(reason) => {
                 results
@@ -141,15 +139,14 @@ fn limit_callback<'l>(
     invariant: &'l str,
     main: RecoverySize,
     limits: &'l Limits,
+    stop: &'l mut Option<StopReason>,
     observer: &'l mut dyn Observer,
 ) -> impl FnMut(RecoverySize) -> Option<String> + 'l {
     move |size| {
-        if let Some(reason) = limits.out_of_memory(main.bytes + size.bytes) {
-            return Some(reason);
-        }
         let states = main.states + size.states;
-        if let Some(max) = limits.states.filter(|max| states >= *max) {
-            return Some(format!("state limit reached: {} allowed", pluralize(max, "state")));
+        let out_of_memory = limits.out_of_memory(main.bytes + size.bytes);
+        if let Some(reason) = out_of_memory.or(limits.out_of_states(states)) {
+            return Some(stop.insert(reason).to_string());
         }
         observer.recovering(invariant, size.states);
         let levels = &[0];

@@ -23,6 +23,7 @@ use crate::explore::mapped_steps::MappedSteps;
 use crate::explore::transition_batch::{BatchContext, StateChunk, TransitionBatch};
 use crate::explore::transition_worker::{IMPURE, TransitionWorker};
 use crate::explore::{Limits, SearchStats};
+use crate::facts::StopReason;
 use crate::observer::{Observer, Progress};
 use crate::protocol::node::{Panicked, try_user_code};
 use crate::protocol::shared::Shared;
@@ -235,9 +236,9 @@ impl<'a> Search<'a> for TransitionSearch<'a> {
 
 impl TransitionSearch<'_> {
     /// Returns the reason to end the search before it expands state `index`, if a limit is reached.
-    fn check_limits(&self, index: usize, observer: &mut dyn Observer) -> Option<String> {
+    fn check_limits(&self, index: usize, observer: &mut dyn Observer) -> Option<StopReason> {
         if self.stored.is_full(0) {
-            return Some("too many states for 32-bit state numbers".to_string());
+            return Some(StopReason::TooManyStates);
         }
         if let Some(reason) = self.limits.out_of_memory(self.bytes_with(HEADROOM)) {
             return Some(reason);
@@ -473,7 +474,7 @@ impl TransitionSearch<'_> {
         }
         self.findings.liveness.answered.clone_from(&self.properties);
         if !holding.is_empty() {
-            self.findings.liveness.covered = check.covered(&holding, extent);
+            self.findings.liveness.covered = Some(check.covered(&holding, extent));
         }
         self.liveness = Some(check);
         Ok(())

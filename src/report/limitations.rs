@@ -1,17 +1,32 @@
-//! The notes that are printed with a verdict: the engine's own, and what the check leaves out by
-//! design.
+//! Collects the facts that are printed with a verdict: the engine's own, and what the check leaves
+//! out by design.
 
 use crate::explore::Exploration;
+use crate::facts::{Facts, Note};
 use crate::protocol::Protocol;
 use crate::scenario::budget::Faults;
 use crate::scenario::invariant::InvariantKind;
 use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::{Campaign, Simulation};
+use crate::system::refinement::{CheckedBy, refinement_caveats};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::verdict::Verdict;
 
-/// Returns the notes of an exploration.
-pub(crate) fn explored_notes(scenario: &AnyScenario, explored: &Exploration) -> Vec<String> {
-    let mut notes = explored.untested.clone();
+/// Returns the facts of an exploration.
+pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> Facts {
+    let mut facts = explored.searched.facts.clone();
+    facts.bounds = scenario.exploration_bounds();
+    facts.bounds_hit = explored.cut.iter().map(|bound| scenario.assumption(*bound)).collect();
+    facts.notes.extend(explored_notes(scenario, explored).into_iter().map(Note::Other));
+    facts.omitted.clone_from(&explored.evidence.omitted);
+    if !matches!(explored.verdict, Verdict::Holds { .. } | Verdict::Inconclusive { .. }) {
+        facts.caveats.clear();
+    }
+    facts
+}
+
+fn explored_notes(scenario: &AnyScenario, explored: &Exploration) -> Vec<String> {
+    let mut notes = Vec::new();
     if explored.verdict.holds() {
         notes.extend(scenario_notes(scenario));
     }
@@ -31,20 +46,28 @@ pub(crate) fn explored_notes(scenario: &AnyScenario, explored: &Exploration) -> 
     notes
 }
 
-/// Returns the notes of a simulation.
-pub(crate) fn simulated_notes(
+/// Returns the facts of a simulation.
+pub(crate) fn simulated_facts(
     scenario: &AnyScenario,
     campaign: &Campaign,
     simulated: &Simulation,
-) -> Vec<String> {
-    let mut notes = simulated.untested.clone();
+) -> Facts {
+    let mut facts = Facts {
+        bounds: scenario.simulation_bounds(),
+        notes: simulated.notes.clone(),
+        omitted: simulated.evidence.omitted.clone(),
+        ..Facts::default()
+    };
+    let mut notes = Vec::new();
     if simulated.verdict.holds() {
+        facts.caveats = refinement_caveats(scenario, CheckedBy::Simulation);
         notes.extend(scenario_notes(scenario));
         notes.extend(fault_notes(scenario, &campaign.plans));
         notes.extend((!campaign.twice).then(|| "determinism is not checked".to_string()));
     }
     notes.extend(stall_note(scenario, simulated));
-    notes
+    facts.notes.extend(notes.into_iter().map(Note::Other));
+    facts
 }
 
 /// Returns a note if a timing assumption may be the cause of a stall.

@@ -3,10 +3,9 @@
 pub(crate) mod limitations;
 pub(crate) mod recheck;
 mod replayed_file;
-// Shared by the command line and `check-raft`.
-#[doc(hidden)]
-pub mod wording;
 
+pub use crate::facts::{Facts, InFlightLoss, Note, RecoveryBound, StopReason};
+pub use crate::scenario::bounds::Assumption;
 pub use recheck::Recheck;
 pub use replayed_file::{ReplayOutcome, ReplayReport};
 
@@ -29,6 +28,7 @@ use crate::simulate::{
 };
 use crate::system::untyped::{AnyScenario, untyped_steps};
 use crate::verdict::{Evidence, Verdict};
+use crate::words::to_strings;
 
 /// Returns the verdict of an exploration as users get it: vacuous if there was nothing to check.
 pub(crate) fn explored_verdict(scenario: &AnyScenario, explored: &Exploration) -> Verdict {
@@ -165,6 +165,11 @@ pub struct ExploreReport {
 }
 
 impl ExploreReport {
+    /// Returns the typed values that the text fields describe.
+    pub fn facts(&self) -> &Facts {
+        &self.searched.facts
+    }
+
     /// Builds the report of an exploration.
     pub fn of<P: Saved>(
         scenario: &Scenario<P>,
@@ -188,6 +193,7 @@ impl ExploreReport {
             let (restored, file) = from_violation(scenario, explored, found, observer);
             CounterexampleReport::new(&restored, &file, observer)
         };
+        let facts = limitations::explored_facts(scenario, explored);
         ExploreReport {
             system: SystemReport::of(scenario),
             verdict: explored_verdict(scenario, explored),
@@ -197,7 +203,7 @@ impl ExploreReport {
             levels: explored.levels.clone(),
             exhausted: explored.exhausted,
             completed: explored.completed,
-            cut: explored.cut.iter().map(|bound| scenario.bound_in_words(*bound)).collect(),
+            cut: to_strings(&facts.bounds_hit),
             goals: explored.goals.iter().map(|(name, depth)| (owned(name), *depth)).collect(),
             marks: collect_by_insert(
                 explored.marks.iter().map(|(mark, times)| (owned(mark), *times)),
@@ -205,9 +211,9 @@ impl ExploreReport {
             quiet: explored.quiet,
             recovers: explored.recovers.iter().map(|(name, max)| (owned(name), *max)).collect(),
             recovery: explored.recovery.clone(),
-            untested: limitations::explored_notes(scenario, explored),
+            untested: to_strings(&facts.notes),
             waypoints: explored.waypoints.iter().map(|(name, len)| (owned(name), *len)).collect(),
-            searched: explored.searched.clone(),
+            searched: SearchStats { facts, ..explored.searched.clone() },
             coverage: explored.coverage.clone(),
             counterexamples: explored.found.iter().map(&mut counterexample).collect(),
         }
@@ -336,7 +342,9 @@ impl SimulateReport {
             tally: simulated.tally,
             goals: simulated.goals.iter().map(|(name, runs)| (owned(name), *runs)).collect(),
             marks: simulated.marks.clone(),
-            untested: limitations::simulated_notes(scenario, campaign, simulated),
+            untested: to_strings(
+                &limitations::simulated_facts(scenario, campaign, simulated).notes,
+            ),
             // With a corpus, a run's offset does not give its number.
             unserved: simulated
                 .one_unserved
@@ -348,6 +356,15 @@ impl SimulateReport {
             failure: simulated.failure.as_ref().map(&mut failed),
             other_failures: simulated.others.iter().map(&mut failed).collect(),
         }
+    }
+}
+
+impl Facts {
+    /// Returns the facts of a simulation whose notes are known only as text.
+    #[doc(hidden)]
+    pub fn from_text(bounds: Vec<Assumption>, report: &SimulateReport) -> Facts {
+        let notes = report.untested.iter().cloned().map(Note::Other).collect();
+        Facts { bounds, notes, ..Facts::default() }
     }
 }
 

@@ -1,104 +1,218 @@
 //! The bounds and assumptions of a scenario, as reports state them.
 
-use crate::protocol::Protocol;
-use crate::scenario::budget::Bound;
-use crate::scenario::{Scenario, TimerRule};
-use crate::words::pluralize;
+use std::fmt;
+
+use crate::protocol::mailbox::Links;
+use crate::protocol::{NodeId, Protocol};
+use crate::scenario::budget::{Bound, Faults, TimerBound};
+use crate::scenario::{Clocks, Scenario, TimerRule};
+use crate::words::{pluralize, to_strings};
+
+/// A bound or an assumption to which a verdict is limited.
+///
+/// `{}` gives the short form of JSON reports and saved files, and `{:#}` that of the command line.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "each variant describes its fields")]
+pub enum Assumption {
+    /// The system has no nodes, links or clients.
+    TransitionSystem,
+    /// The cluster. If it is `simulated`, duplication is reported with the faults instead.
+    Cluster { nodes: usize, links: Links, simulated: bool },
+    /// The number of client scripts, and their total length.
+    Inputs { clients: usize, inputs: usize },
+    /// The maximum number of clients that generate requests in a simulation.
+    Clients(usize),
+    /// What a Byzantine node may send.
+    Byzantine(String),
+    /// What the protocol or a timing assumption takes for granted.
+    Declared(String),
+    /// The bound on the timers called `name`.
+    Timer { name: String, bound: TimerBound },
+    /// The fault budget. Set `links` lose and duplicate messages without one.
+    Faults { budget: Faults, links: Links },
+    /// Messages are lost only at nodes that are down.
+    LostOnlyWhenDown,
+    /// Only the nodes with these names may crash.
+    MayCrash(Vec<String>),
+    /// The nodes with a clock, its last tick, and the greatest difference between two clocks.
+    Clocks { nodes: Vec<String>, ticks: u64, skew: u64 },
+    /// The limit on one quantity, such as `depth` or `crashes`.
+    AtMost { quantity: &'static str, max: u64 },
+    /// The description of the state constraint.
+    Constraint(String),
+    /// The search starts after scripted steps.
+    Prefix { description: String, steps: usize },
+    /// The description of a waypoint.
+    Waypoint(String),
+    /// A bound that a protocol or a model gives only as text.
+    Other(String),
+}
+
+impl Assumption {
+    /// Returns the long description of the links alone, if this is the cluster.
+    pub fn describe_links(&self) -> Option<&'static str> {
+        let Assumption::Cluster { links, simulated, .. } = *self else { return None };
+        Some(match links {
+            Links::Set => "links may reorder, lose or duplicate any message",
+            Links::Unordered if simulated => "unordered links: any order, any delay",
+            Links::Unordered | Links::Fifo => links.in_words(),
+        })
+    }
+}
+
+impl fmt::Display for Assumption {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let long = f.alternate();
+        match self {
+            Self::TransitionSystem => f.write_str("a transition system"),
+            Self::Cluster { nodes, links, .. } => {
+                let text = self.describe_links().filter(|_| long || *links != Links::Set);
+                write!(f, "{}; {}", pluralize(*nodes, "node"), text.unwrap_or(links.in_words()))
+            }
+            Self::Inputs { inputs: 0, .. } => f.write_str("no inputs"),
+            Self::Inputs { clients, inputs } => {
+                let clients = pluralize(*clients, "client");
+                write!(f, "{clients} with {} in all", pluralize(*inputs, "input"))
+            }
+            Self::Clients(max) => write!(f, "up to {}", pluralize(*max, "client")),
+            Self::Byzantine(text) | Self::Constraint(text) | Self::Other(text) => f.write_str(text),
+            Self::Declared(text) => write!(f, "assuming {text}"),
+            Self::Timer { name, bound: TimerBound::Times(0) } => write!(f, "{name} never fire"),
+            Self::Timer { name, bound: TimerBound::Turns(nodes) } if long => match nodes[..] {
+                [node] => write!(f, "{name} fire only once, at {node}"),
+                _ => write!(f, "{name} fire only at {}", to_strings(nodes).join(", then at ")),
+            },
+            Self::Timer { name, bound } => write!(f, "{name} fire {bound}"),
+            Self::Faults { budget: Faults::NONE, links: Links::Set } if long => {
+                f.write_str("no crashes")
+            }
+            Self::Faults { budget, .. } => write!(f, "{budget}"),
+            Self::LostOnlyWhenDown => {
+                f.write_str("assuming messages are lost only at nodes that are down")
+            }
+            Self::MayCrash(nodes) => write!(f, "only {} may crash", nodes.join(", ")),
+            Self::Clocks { ticks: 0, .. } if long => f.write_str("clocks do not advance"),
+            Self::Clocks { nodes, ticks, skew } if long => write!(
+                f,
+                "the clocks of {} advance by up to {}, and are assumed to differ by at most {skew}",
+                nodes.join(", "),
+                pluralize(*ticks, "tick")
+            ),
+            Self::Clocks { nodes, ticks, skew } => write!(
+                f,
+                "clocks at {}, up to {}, assumed at most {skew} apart",
+                nodes.join(", "),
+                pluralize(*ticks, "tick")
+            ),
+            Self::AtMost { quantity, max } => write!(f, "{quantity} ≤ {max}"),
+            Self::Prefix { description, steps } if long => {
+                write!(f, "starts after {}: {description}", pluralize(*steps, "scripted step"))
+            }
+            Self::Prefix { description, steps } => {
+                write!(f, "after {}: {description}", pluralize(*steps, "step"))
+            }
+            Self::Waypoint(description) => write!(f, "by way of: {description}"),
+        }
+    }
+}
+
+impl<P: Protocol> TimerRule<P> {
+    fn assumption(&self) -> Assumption {
+        Assumption::Timer { name: self.name.clone(), bound: self.firing.clone() }
+    }
+
+    /// Describes the rule: `elections fire at most 2 times`.
+    pub fn in_words(&self) -> String {
+        self.assumption().to_string()
+    }
+}
 
 impl<P: Protocol> Scenario<P> {
+    /// Returns the bounds and assumptions of an exploration.
+    pub fn exploration_bounds(&self) -> Vec<Assumption> {
+        let is_system = self.protocol.as_transitions().is_some();
+        let names = |nodes: &[NodeId]| nodes.iter().map(|&node| self.node_name(node)).collect();
+        let links = self.links;
+        let mut all = Vec::new();
+        if is_system {
+            all.push(Assumption::TransitionSystem);
+        } else {
+            let inputs = self.lanes.iter().map(|script| script.inputs.len()).sum();
+            all.push(Assumption::Cluster { nodes: self.nodes, links, simulated: false });
+            all.push(Assumption::Inputs { clients: self.lanes.len(), inputs });
+        }
+        all.extend(self.describe_byzantine().into_iter().map(Assumption::Byzantine));
+        all.extend(self.protocol.leaves_out().map(Assumption::Other));
+        all.extend(self.protocol.assumes().map(Assumption::Declared));
+        all.extend(self.timers.iter().map(TimerRule::assumption));
+        all.extend(self.patience.iter().map(|it| Assumption::Declared(it.sentence.to_string())));
+        all.extend((!is_system).then_some(Assumption::Faults { budget: self.faults, links }));
+        all.extend(self.lost_only_when_down.then_some(Assumption::LostOnlyWhenDown));
+        all.extend(self.may_crash.as_deref().map(names).map(Assumption::MayCrash));
+        if !self.clocks.of.is_empty() {
+            let Clocks { of, until, apart, .. } = &self.clocks;
+            all.push(Assumption::Clocks { nodes: names(of), ticks: *until, skew: *apart });
+        }
+        all.extend(self.depth.map(|_| self.assumption(Bound::Depth)));
+        all.extend(self.boundary.as_ref().map(|_| self.assumption(Bound::Boundary)));
+        if let Some((name, steps)) = &self.prefix {
+            all.push(Assumption::Prefix { description: name.to_string(), steps: steps.len() });
+        }
+        all.extend(self.waypoints.iter().map(|it| Assumption::Waypoint(it.sentence.to_string())));
+        all
+    }
+
+    /// Returns the bounds and assumptions of a simulation. Budgets apply only to exploration.
+    pub fn simulation_bounds(&self) -> Vec<Assumption> {
+        let mut all = self.exploration_bounds();
+        all.retain_mut(|assumption| match assumption {
+            Assumption::Cluster { simulated, .. } => {
+                *simulated = true;
+                true
+            }
+            Assumption::TransitionSystem
+            | Assumption::Byzantine(_)
+            | Assumption::Declared(_)
+            | Assumption::LostOnlyWhenDown
+            | Assumption::Constraint(_) => true,
+            _ => false,
+        });
+        let clients = Assumption::Clients(self.storm.clients.into());
+        all.extend(self.storm.generates_requests().then_some(clients));
+        all
+    }
+
+    /// Returns the value that `bound` has in this scenario.
+    pub(crate) fn assumption(&self, bound: Bound) -> Assumption {
+        let at_most = |quantity, max| Assumption::AtMost { quantity, max };
+        match bound {
+            Bound::Timer(rule) => self.timers[rule].assumption(),
+            Bound::Crashes => at_most("crashes", self.faults.crashes.into()),
+            Bound::Restarts => at_most("restarts", self.faults.restarts.into()),
+            Bound::Wipes => at_most("wiped disks", self.faults.wipes.into()),
+            Bound::Drops => at_most("drops", self.faults.drops.into()),
+            Bound::Duplicates => at_most("duplicates", self.faults.duplicates.into()),
+            Bound::Clocks => at_most("clocks", self.clocks.until),
+            Bound::Boundary => {
+                Assumption::Constraint(self.boundary.as_ref().map_or("", |it| it.sentence).into())
+            }
+            Bound::Depth => at_most("depth", self.depth.unwrap_or(u32::MAX).into()),
+        }
+    }
+
     /// Describes `bound` for a report.
     pub fn bound_in_words(&self, bound: Bound) -> String {
-        match bound {
-            Bound::Timer(rule) => self.timers[rule].in_words(),
-            Bound::Crashes => format!("crashes ≤ {}", self.faults.crashes),
-            Bound::Restarts => format!("restarts ≤ {}", self.faults.restarts),
-            Bound::Wipes => format!("wiped disks ≤ {}", self.faults.wipes),
-            Bound::Drops => format!("drops ≤ {}", self.faults.drops),
-            Bound::Duplicates => format!("duplicates ≤ {}", self.faults.duplicates),
-            Bound::Clocks => format!("clocks ≤ {}", self.clocks.until),
-            Bound::Boundary => {
-                self.boundary.as_ref().map_or("", |constraint| constraint.sentence).to_string()
-            }
-            Bound::Depth => format!("depth ≤ {}", self.depth.unwrap_or(u32::MAX)),
-        }
+        self.assumption(bound).to_string()
     }
 
-    /// Describes the bounds and assumptions of a simulation, one per line: the cluster, links,
-    /// Byzantine nodes, timing assumptions, state constraint and number of clients.
-    ///
-    /// Budgets are omitted because they apply only to exploration. Duplication is reported with the
-    /// faults.
+    /// Describes the [bounds of a simulation](Scenario::simulation_bounds), one per line.
     pub fn runs_in_words(&self) -> Vec<String> {
-        let bounds = self.in_words().into_iter().enumerate();
-        let is_constraint =
-            |bound: &String| self.boundary.as_ref().is_some_and(|it| it.sentence == bound);
-        let byzantine = self.describe_byzantine();
-        let relevant = bounds.filter(|(index, bound)| {
-            *index == 0
-                || byzantine.contains(bound)
-                || bound.starts_with("assuming")
-                || is_constraint(bound)
-        });
-        let lines = relevant.map(|(_, bound)| bound.replace(", each message at most once", ""));
-        let clients = || format!("up to {}", pluralize(self.storm.clients, "client"));
-        lines.chain(self.storm.generates_requests().then(clients)).collect()
+        to_strings(&self.simulation_bounds())
     }
 
-    /// Describes the bounds and assumptions of an exploration, one per line.
+    /// Describes the [bounds of an exploration](Scenario::exploration_bounds), one per line.
     pub fn in_words(&self) -> Vec<String> {
-        // A transition system has no nodes and no clients.
-        let is_system = self.protocol.as_transitions().is_some();
-        let mut lines = match is_system {
-            true => vec!["a transition system".to_string()],
-            false => vec![
-                format!("{}; {}", pluralize(self.nodes, "node"), self.links.in_words()),
-                self.describe_inputs(),
-            ],
-        };
-        lines.extend(self.describe_byzantine());
-        lines.extend(self.protocol.leaves_out());
-        lines.extend(self.protocol.assumes().map(|assumed| format!("assuming {assumed}")));
-        lines.extend(self.timers.iter().map(TimerRule::in_words));
-        lines.extend(self.patience.iter().map(|rule| format!("assuming {}", rule.sentence)));
-        lines.extend((!is_system).then(|| self.faults.to_string()));
-        if self.lost_only_when_down {
-            lines.push("assuming messages are lost only at nodes that are down".to_string());
-        }
-        if let Some(nodes) = &self.may_crash {
-            let nodes: Vec<String> = nodes.iter().map(|&node| self.node_name(node)).collect();
-            lines.push(format!("only {} may crash", nodes.join(", ")));
-        }
-        if !self.clocks.of.is_empty() {
-            let nodes: Vec<String> =
-                self.clocks.of.iter().map(|&node| self.node_name(node)).collect();
-            let (nodes, apart) = (nodes.join(", "), self.clocks.apart);
-            lines.push(format!(
-                "clocks at {nodes}, up to {}, assumed at most {apart} apart",
-                pluralize(self.clocks.until, "tick")
-            ));
-        }
-        lines.extend(self.depth.map(|depth| format!("depth ≤ {depth}")));
-        lines.extend(self.boundary.as_ref().map(|constraint| constraint.sentence.to_string()));
-        lines.extend(
-            self.prefix
-                .as_ref()
-                .map(|(name, steps)| format!("after {}: {name}", pluralize(steps.len(), "step"))),
-        );
-        lines.extend(
-            self.waypoints.iter().map(|waypoint| format!("by way of: {}", waypoint.sentence)),
-        );
-        lines
-    }
-
-    fn describe_inputs(&self) -> String {
-        let inputs: usize = self.lanes.iter().map(|script| script.inputs.len()).sum();
-        match inputs {
-            0 => "no inputs".to_string(),
-            _ => format!(
-                "{} with {} in all",
-                pluralize(self.lanes.len(), "client"),
-                pluralize(inputs, "input")
-            ),
-        }
+        to_strings(&self.exploration_bounds())
     }
 }

@@ -1,5 +1,6 @@
 //! The assumptions under which recovery is checked.
 
+use crate::facts::InFlightLoss;
 use crate::protocol::Protocol;
 use crate::protocol::mailbox::Links;
 use crate::scenario::Scenario;
@@ -52,16 +53,12 @@ impl RecoveryRules {
         self.despite_loss || scenario.links == Links::Set || scenario.faults.drops > 0
     }
 
-    /// Describes the cases that a search covers, for the verdict.
-    pub(crate) fn cases<P: Protocol>(self, scenario: &Scenario<P>) -> &'static str {
-        if scenario.protocol.as_transitions().is_some() {
-            ""
-        } else if self.may_lose_all(scenario) {
-            ", with the messages in flight delivered or all lost"
-        } else if scenario.faults.drops > 0 {
-            ", with the messages in flight delivered or lost within the budget of drops"
-        } else {
-            ", with the messages in flight delivered"
-        }
+    /// Returns the loss that a search covers, or `None` for a transition system.
+    pub(crate) fn loss<P: Protocol>(self, scenario: &Scenario<P>) -> Option<InFlightLoss> {
+        scenario.protocol.as_transitions().is_none().then(|| match scenario.faults.drops {
+            _ if self.may_lose_all(scenario) => InFlightLoss::All,
+            0 => InFlightLoss::Never,
+            _ => InFlightLoss::WithinBudget,
+        })
     }
 }

@@ -44,18 +44,6 @@ pub struct TimerRule<P: Protocol> {
     pub firing: TimerBound,
 }
 
-impl<P: Protocol> TimerRule<P> {
-    /// Describes the rule: `elections fire at most 2 times`.
-    pub fn in_words(&self) -> String {
-        match self.firing {
-            TimerBound::Times(0) => format!("{} never fire", self.name),
-            TimerBound::Any | TimerBound::Times(_) | TimerBound::Turns(_) => {
-                format!("{} fire {}", self.name, self.firing)
-            }
-        }
-    }
-}
-
 /// A predicate on timers that wraps one of another protocol.
 type TimerPredicate<P> = Arc<dyn Fn(&<P as Protocol>::Timer) -> bool + Send + Sync>;
 

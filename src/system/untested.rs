@@ -1,5 +1,6 @@
 //! Finds invariants that may hold vacuously, because the check gave them nothing to examine.
 
+use crate::facts::Note;
 use crate::protocol::Protocol;
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{InvariantKind, MonitorState};
@@ -45,10 +46,10 @@ pub(crate) fn untested<P: Protocol>(
     scenario: &Scenario<P>,
     unchanged: &[usize],
     was_quiescent: bool,
-) -> Vec<String> {
+) -> Vec<Note> {
     let mut untested = Vec::new();
     if scenario.invariants.is_empty() {
-        untested.push("there is no invariant: only goals and panics were checked".to_string());
+        untested.push(Note::NoInvariant);
     }
     // A refinement that never moves makes the verdict vacuous, like a goal that is never reached.
     let refines = |name| scenario.find_invariant(name).is_some_and(|it| it.refinement().is_some());
@@ -57,24 +58,13 @@ pub(crate) fn untested<P: Protocol>(
         && !scenario.history_names().any(refines)
         && !scenario.has_invariant(InvariantKind::Temporal)
     {
-        let hint =
-            "there is no goal: a protocol that does nothing would pass, too (Scenario::goal)";
-        untested.push(hint.to_string());
+        untested.push(Note::NoGoal);
     }
     let idle = scenario.history_names().enumerate().filter(|(index, _)| unchanged.contains(index));
     let idle: Vec<&str> = idle.map(|(_, name)| name).filter(|name| !refines(name)).collect();
-    match &idle[..] {
-        [] => {}
-        [one] => untested.push(format!("perhaps not tested: {one} (its monitor recorded nothing)")),
-        several => untested.push(format!(
-            "perhaps not tested: {} (their monitors recorded nothing)",
-            several.join(", ")
-        )),
-    }
-    if let Some(name) = scenario.quiescent_invariant().filter(|_| !was_quiescent) {
-        untested.push(format!(
-            "{name} is checked only in quiescent states, and no delivery led to a new one"
-        ));
-    }
+    untested.extend((!idle.is_empty()).then_some(Note::IdleMonitors(idle)));
+    untested.extend(
+        scenario.quiescent_invariant().filter(|_| !was_quiescent).map(Note::NeverQuiescent),
+    );
     untested
 }

@@ -8,8 +8,9 @@ use crate::counterexample::Counterexample;
 use crate::counterexample::minimize::{from_failure, from_violation};
 use crate::explain::RenderedTrace;
 use crate::explore::{Limits, explore};
+use crate::facts::{Facts, Note};
 use crate::protocol::{Protocol, Saved};
-use crate::report::limitations::{blocked_timers, explored_notes, simulated_notes, stall_note};
+use crate::report::limitations::{blocked_timers, explored_facts, simulated_facts, stall_note};
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
 use crate::shrink::Effort;
@@ -20,6 +21,7 @@ use crate::testing::failure::failure_message;
 use crate::testing::memory::cores;
 use crate::testing::progress::TestObserver;
 use crate::verdict::Verdict;
+use crate::words::to_strings;
 
 /// How much of a scenario a check covered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -78,7 +80,7 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     pub counterexample: Option<(Scenario<P>, Counterexample<P>)>,
     scenario: Scenario<P>,
     system: String,
-    untested: Vec<String>,
+    facts: Facts,
     /// What a pass does not show of the properties that were asked for.
     caveats: Vec<String>,
     /// The arguments of the simulation, if a paced run ended it before its last timed run.
@@ -174,8 +176,8 @@ fn run_exploration(scenario: &AnyScenario, time: Duration) -> Result<Checked, St
         let bounded = |name| format!("`{name}` holds only for the behaviours within the bounds");
         caveats.extend(scenario.temporal_names(None).into_iter().map(bounded));
     }
-    let (verdict, untested) =
-        (explored_verdict(scenario, &explored), explored_notes(scenario, &explored));
+    let verdict = explored_verdict(scenario, &explored);
+    let facts = explored_facts(scenario, &explored);
     let (system, scenario) = (scenario.headline(), scenario.clone());
     Ok(Checked {
         verdict,
@@ -183,7 +185,7 @@ fn run_exploration(scenario: &AnyScenario, time: Duration) -> Result<Checked, St
         counterexample,
         scenario,
         system,
-        untested,
+        facts,
         caveats,
         preempted: None,
         timed: OnceLock::new(),
@@ -216,11 +218,11 @@ fn run_simulation(
         ..CheckSize::default()
     };
     let verdict = simulated_verdict(scenario, &simulated);
-    let untested = match counterexample {
+    let mut facts = simulated_facts(scenario, &campaign, &simulated);
+    if counterexample.is_some() {
         // What the runs did not exercise is irrelevant next to a counterexample.
-        Some(_) => Vec::from_iter(stall_note(scenario, &simulated)),
-        None => simulated_notes(scenario, &campaign, &simulated),
-    };
+        facts.notes = Vec::from_iter(stall_note(scenario, &simulated).map(Note::Other));
+    }
     let mut system = scenario.describe_simulation(&simulated.tally);
     if observer.shrink_timed_out {
         system.push_str(
@@ -234,7 +236,7 @@ fn run_simulation(
         counterexample,
         scenario,
         system,
-        untested,
+        facts,
         caveats,
         preempted,
         timed: OnceLock::new(),
@@ -274,7 +276,7 @@ impl Checked {
             (original.with_nodes(scenario.nodes), file.typed())
         };
         let counterexample = self.counterexample.map(typed);
-        let Checked { verdict, covered, system, untested, caveats, preempted, .. } = self;
+        let Checked { verdict, covered, system, facts, caveats, preempted, .. } = self;
         let scenario = original.clone();
         Checked {
             verdict,
@@ -282,7 +284,7 @@ impl Checked {
             counterexample,
             scenario,
             system,
-            untested,
+            facts,
             caveats,
             preempted,
             timed: OnceLock::new(),
@@ -308,8 +310,12 @@ impl<P: Saved> Checked<P> {
     pub fn assert_holds(&self) {
         if self.verdict.holds() {
             let Scenario { name, protocol, .. } = &self.scenario;
-            if !self.untested.is_empty() {
-                eprintln!("{}; note: {}", self.system, self.untested.join("\nnote: "));
+            if !self.facts.notes.is_empty() {
+                eprintln!(
+                    "{}; note: {}",
+                    self.system,
+                    to_strings(&self.facts.notes).join("\nnote: ")
+                );
             } else if protocol.assumes().or_else(|| protocol.leaves_out()).is_some() {
                 eprintln!("{}", self.system);
             }
@@ -361,6 +367,11 @@ impl<P: Saved> Checked<P> {
         }
     }
 
+    /// Returns the bounds, notes and omissions that qualify the verdict.
+    pub fn facts(&self) -> &Facts {
+        &self.facts
+    }
+
     /// Returns the counterexample as a trace that can be rendered as text or as a diagram.
     #[doc(alias = "trace")]
     pub fn render(&self) -> Option<RenderedTrace> {
@@ -383,7 +394,7 @@ impl<P: Saved> Checked<P> {
     }
 
     fn notes(&self) -> String {
-        self.untested.iter().map(|note| format!("\nnote: {note}")).collect()
+        self.facts.notes.iter().map(|note| format!("\nnote: {note}")).collect()
     }
 
     /// Returns the failure message for the violation, and saves the counterexample.

@@ -23,6 +23,7 @@ mod evidence;
 mod exploration;
 #[cfg(thorough)]
 mod exposed;
+mod facts;
 #[cfg(thorough)]
 mod false_passes;
 mod faults;

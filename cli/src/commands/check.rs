@@ -7,10 +7,10 @@ use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 use splitbrain::testing::memory::cores;
+use splitbrain_summary::{Overview, Summary};
 
 use super::{CheckOutput, explore, simulate};
 use crate::arguments::{CampaignFlags, Check, Invocation};
-use crate::print::check::{Overview, Summary};
 use crate::print::{Page, Tone, quantity};
 use crate::progress::{Stopwatch, interrupted};
 use crate::session::{CliError, Session, exit};
@@ -46,7 +46,8 @@ pub(super) fn check(
     let mut systems = Vec::new();
     for task in &tasks {
         let request = invocation.request(task.scenario, task.bug.map(|bug| bug.name));
-        systems.push((task.model.describe(&request)?, task.engine));
+        let bounds = task.model.bounds(&request, task.engine)?;
+        systems.push((task.model.describe(&request)?, task.engine, bounds));
     }
     let mut totals = Totals::default();
     if let (Some(bug), Some(name)) = (&check.bug, &check.model)

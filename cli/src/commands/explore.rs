@@ -7,15 +7,16 @@ use std::sync::Arc;
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Engine, Error, Request, choose_among};
 use splitbrain::explore::{Limits, Peers, has_checkpoint};
-use splitbrain::report::ExploreReport;
+use splitbrain::report::{ExploreReport, StopReason};
 use splitbrain::testing::memory::cores;
 use splitbrain::testing::memory::resident;
+use splitbrain::{Omission, Verdict};
+use splitbrain_summary::Summary;
 
-use super::{CheckOutput, advice, file_name};
+use super::{CheckOutput, file_name};
 use crate::arguments::{Explore, Invocation, LargeSearchFlags, ResourceLimits, SaveFlags};
-use crate::print::check::Summary;
 use crate::print::{self, Page};
-use crate::progress::{Watcher, memory_limit};
+use crate::progress::{MORE_MEMORY, Watcher, memory_limit};
 use crate::session::{CliError, Session, exit, verdict_code};
 
 /// Explores a scenario, or opens it in Stateright's Explorer.
@@ -110,7 +111,10 @@ pub(super) fn run(
         }
         error => CliError::from(error),
     })?;
-    advice::adapt(&mut report.verdict);
+    let reason = describe_omissions(&report, &watcher, session.json);
+    if let Verdict::Inconclusive { why, .. } = &mut report.verdict {
+        *why = reason;
+    }
     let has_resumed = watcher.has_resumed();
     drop(watcher);
     if has_resumed && report.verdict.holds() {
@@ -171,6 +175,23 @@ pub(super) fn run(
     }
     let value = to_json(&report, &saved, code)?;
     Ok((CheckOutput { page, value, code, save_error }, Summary::from_exploration(&report)))
+}
+
+/// Describes what a search left out. The library's advice names functions, and this names flags.
+fn describe_omissions(report: &ExploreReport, watcher: &Watcher, json: bool) -> String {
+    let facts = report.facts();
+    let describe = |omission: &Omission| match (omission, &facts.stop) {
+        (Omission::Stopped(_), Some(stop)) => stop.to_string(),
+        _ => omission.to_string(),
+    };
+    let mut text = Vec::from_iter(facts.omitted.iter().map(describe)).join("; ");
+    text += match facts.stop {
+        Some(StopReason::StateLimit(2..)) if !json => " (a search may overshoot slightly)",
+        Some(StopReason::MemoryLimit(_)) => MORE_MEMORY,
+        _ => watcher.remedy(),
+    };
+    text.extend(facts.growth_hint.iter().map(|hint| format!("; {hint}")));
+    text
 }
 
 fn to_json(

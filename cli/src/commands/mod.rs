@@ -1,6 +1,5 @@
 //! The commands, one file each.
 
-mod advice;
 mod bugs;
 mod check;
 #[cfg(feature = "histories")]

@@ -29,9 +29,7 @@ pub(super) fn reach(
     let mut watcher = Watcher::new(&title, &reach.resources, session.progress)?;
     let bytes = memory_limit(&reach.resources).map(|bytes| bytes as usize);
     let limits = Limits { bytes, threads: cores(), ..Limits::default() };
-    let file = model.run_to(&request, &reach.goal, &limits, &mut watcher);
-    let file =
-        file.map_err(|error| CliError(super::advice::for_command_line(&error.to_string())))?;
+    let file = model.run_to(&request, &reach.goal, &limits, &mut watcher)?;
     drop(watcher);
     let trace = model.story(&file, &title)?;
     let output = render(model, reach.format, (&file, &title))?;

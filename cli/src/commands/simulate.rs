@@ -4,22 +4,23 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::json;
-use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine, Error, Request};
 use splitbrain::counterexample::write_whole;
-use splitbrain::report::{FailureReport, SimulateReport};
+use splitbrain::report::{Assumption, Facts, FailureReport, SimulateReport};
+use splitbrain::settings::TimerBound;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, PacedRuns, Plans, RunId, Sampler, Until};
 use splitbrain::testing::memory::cores;
+use splitbrain::{Faults, Verdict};
+use splitbrain_summary::{RunCounts, Summary};
 
-use super::{CheckOutput, advice, corpus, file_name, shards};
+use super::{CheckOutput, corpus, file_name, shards};
 use crate::arguments::{CampaignFlags, Invocation, ResourceLimits, SaveFlags, Simulate};
 use crate::campaign_file::{CampaignFile, SavedCampaign};
 use crate::files::read_input;
-use crate::print::check::Summary;
 use crate::print::command::Command;
-use crate::print::simulate::{Context, RunCounts};
-use crate::print::{self, Page, metrics, report, wording};
+use crate::print::simulate::Context;
+use crate::print::{self, Page, metrics, report};
 use crate::progress::Watcher;
 use crate::session::{CliError, Session, exit, verdict_code};
 use crate::values::run_argument;
@@ -142,24 +143,26 @@ fn print_plan(
 
 /// Runs a campaign. With `--campaign`, it resumes from that file and saves its progress there.
 fn run_campaign(
-    session: &Session<'_>,
-    (model, request): (&dyn AnyModel, &Request),
+    model: &dyn AnyModel,
+    request: &Request,
     campaign: &Campaign,
     effort: Option<Effort>,
     flags: &CampaignFlags,
-    resources: &ResourceLimits,
-) -> Result<((SimulateReport, PacedRuns), Option<CliError>), CliError> {
+    watcher: &mut Watcher,
+) -> Result<((SimulateReport, PacedRuns, Facts), Option<CliError>), CliError> {
     let sampler = flags.sampler();
-    let title = format!("{} {}", model.name(), request.scenario);
-    let mut watcher = Watcher::new(&title, resources, session.progress)?;
-    watcher.threads = campaign.threads;
+    let of_saved = |report, campaign: &Campaign| {
+        let paced = campaign.from.as_ref().and_then(|saved| saved.paced()).unwrap_or_default();
+        let facts = Facts::from_text(model.bounds(request, Engine::Simulate)?, &report);
+        Ok::<_, Error>((report, paced, facts))
+    };
     let Some(path) = &flags.campaign else {
         watcher.run_for(flags.for_time, Duration::ZERO);
-        let report = match model.simulate_with(request, campaign, sampler, effort, &mut watcher) {
+        let report = match model.simulate_with(request, campaign, sampler, effort, watcher) {
             // Merged shards whose runs cannot be repeated can still be reported.
             Err(Error::Scenario(reason)) if campaign.from.is_some() => model
-                .as_it_stood(request, campaign, &reason, &mut watcher)
-                .map(|report| (report, saved_paced(campaign))),
+                .as_it_stood(request, campaign, &reason, watcher)
+                .and_then(|report| of_saved(report, campaign)),
             report => report,
         };
         return Ok((report?, None));
@@ -169,7 +172,7 @@ fn run_campaign(
     let Some(SavedCampaign { results, elapsed, system, changes }) = saved else {
         watcher.save_to(campaign_file);
         watcher.run_for(flags.for_time, Duration::ZERO);
-        let report = model.simulate_with(request, campaign, sampler, effort, &mut watcher)?;
+        let report = model.simulate_with(request, campaign, sampler, effort, watcher)?;
         return Ok((report, watcher.take_campaign_file().and_then(|(_, error)| error)));
     };
     let campaign = Campaign { from: Some(Box::new(results)), ..campaign.clone() };
@@ -178,7 +181,7 @@ fn run_campaign(
         Some(changes) => (campaign_file, format!("{changes}; name another file to start over")),
         None => {
             watcher.save_to(campaign_file);
-            let report = model.simulate_with(request, &campaign, sampler, effort, &mut watcher);
+            let report = model.simulate_with(request, &campaign, sampler, effort, watcher);
             let (campaign_file, error) = watcher.take_campaign_file().expect("it keeps them");
             match report {
                 Err(Error::Scenario(reason)) => (campaign_file, reason),
@@ -187,15 +190,10 @@ fn run_campaign(
         }
     };
     // The campaign cannot resume, but its results so far can still be reported.
-    match model.as_it_stood(request, &campaign, &reason, &mut watcher) {
+    match model.as_it_stood(request, &campaign, &reason, watcher) {
         Err(Error::Scenario(reason)) => Err(campaign_file.invalid(&reason)),
-        report => Ok(((system.apply_to(report?), saved_paced(&campaign)), None)),
+        report => Ok((of_saved(system.apply_to(report?), &campaign)?, None)),
     }
-}
-
-/// Returns the paced runs in a campaign's saved state.
-fn saved_paced(campaign: &Campaign) -> PacedRuns {
-    campaign.from.as_ref().and_then(|saved| saved.paced()).unwrap_or_default()
 }
 
 /// Simulates a scenario and saves its counterexamples. `plan_file` is the value of `--plan`, and
@@ -213,12 +211,18 @@ pub(super) fn run_and_report(
 ) -> Result<(CheckOutput, Summary), CliError> {
     let has_saved_runs =
         campaign.from.is_some() || flags.campaign.as_ref().is_some_and(|it| it.exists());
-    let ((mut report, paced), mut save_error) =
-        run_campaign(session, (model, request), campaign, effort, flags, resources)?;
+    let title = format!("{} {}", model.name(), request.scenario);
+    let mut watcher = Watcher::new(&title, resources, session.progress)?;
+    watcher.threads = campaign.threads;
+    let ((mut report, paced, facts), mut save_error) =
+        run_campaign(model, request, campaign, effort, flags, &mut watcher)?;
+    if let Verdict::Inconclusive { why, .. } = &mut report.verdict {
+        why.push_str(watcher.remedy());
+    }
+    drop(watcher);
     if has_saved_runs && report.verdict.holds() {
         session.eprintln("note: the saved runs are assumed to be of the same code");
     }
-    advice::adapt(&mut report.verdict);
     let label = request.bug.as_deref().unwrap_or(&request.scenario);
     let mut saved: Vec<Option<String>> = Vec::new();
     for (index, failure) in failures(&report).enumerate() {
@@ -265,6 +269,7 @@ pub(super) fn run_and_report(
     let ignored = ignored_bounds(model, request);
     let context = Context {
         runs,
+        facts: &facts,
         rerun: first_command,
         saved: first,
         unserved: &unserved,
@@ -307,21 +312,38 @@ pub(super) fn run_and_report(
     for (index, path) in others.iter().enumerate() {
         value["other_failures"][index]["saved"] = json!(path);
     }
-    Ok((CheckOutput { page, value, code, save_error }, Summary::from_simulation(&report, runs)))
+    let summary = Summary::from_simulation(&report, &facts, runs);
+    Ok((CheckOutput { page, value, code, save_error }, summary))
 }
 
 /// Warns of each given parameter that changes a budget which limits only an exploration.
 fn ignored_bounds(model: &dyn AnyModel, request: &Request) -> Vec<String> {
     // In other scenarios, the simulation's settings may be derived from the budgets.
-    let system = model.describe(request).ok().filter(|_| is_simulated(model, &request.scenario));
-    let Some(system) = system else { return Vec::new() };
+    if !is_simulated(model, &request.scenario) {
+        return Vec::new();
+    }
     let warning = |(name, value): (&String, &u64)| {
         let mut without = request.clone();
         without.parameters.remove(name);
-        let without = model.describe(&without).ok()?;
-        let mut changed = system.bounds.iter().filter(|bound| !without.bounds.contains(bound));
-        let is_ignored = system.assumptions == without.assumptions
-            && changed.any(|bound| wording::is_exploration_budget(bound, &system.assumptions));
+        let simulated = model.bounds(request, Engine::Simulate).ok()?;
+        let default = model.bounds(&without, Engine::Explore).ok()?;
+        let mut changed = model.bounds(request, Engine::Explore).ok()?;
+        changed.retain(|bound| !default.contains(bound));
+        let is_budget = |bound: &Assumption| match bound {
+            Assumption::Faults { budget, .. } => {
+                let Faults { crashes, restarts, wipes, drops, duplicates } = *budget;
+                *budget != Faults::NONE
+                    && ![crashes, restarts, wipes, drops, duplicates].contains(&Faults::ANY)
+            }
+            Assumption::Timer { bound, .. } => *bound != TimerBound::Any,
+            // A simulation without clients of its own sends the inputs of the exploration.
+            Assumption::Inputs { inputs: 1.., .. } => {
+                simulated.iter().any(|it| matches!(it, Assumption::Clients(_)))
+            }
+            _ => false,
+        };
+        let is_ignored = changed.iter().any(is_budget)
+            && simulated == model.bounds(&without, Engine::Simulate).ok()?;
         is_ignored.then(|| {
             format!("--{name} {value} is a bound for exploration; it does not limit simulated runs")
         })

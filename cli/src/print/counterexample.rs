@@ -6,7 +6,7 @@ use splitbrain::report::CounterexampleReport;
 use splitbrain::shrink::Minimality;
 
 use super::command::Command;
-use super::{Page, quantity, wording};
+use super::{Page, quantity};
 
 /// Describes how short a counterexample is known to be.
 fn minimality(counterexample: &CounterexampleReport) -> String {
@@ -46,7 +46,7 @@ pub(crate) fn size(page: &mut Page, counterexample: &CounterexampleReport) {
     if let Minimality::Shortest { within: bounds } = &counterexample.minimality
         && !matches!(counterexample.found_by, FoundBy::Explore)
     {
-        page.list("", &wording::bounds(bounds), " · ");
+        page.list("", bounds, " · ");
     }
     page.row("hint", counterexample.hint.as_deref().unwrap_or_default());
 }
@@ -58,7 +58,7 @@ pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport) {
         return;
     }
     page.gap();
-    let text = match page.colour {
+    let text = match page.has_colour() {
         true => counterexample.story.to_coloured_text(),
         false => counterexample.story.to_text(),
     };

@@ -3,8 +3,9 @@
 use splitbrain::Verdict;
 use splitbrain::explore::{Fingerprint, ObsoleteMessages, SearchStats, Symmetry};
 use splitbrain::report::ExploreReport;
+use splitbrain_summary::{describe_bounds, describe_recovery, exploration_notes};
 
-use super::{Page, Style, count, counterexample, headline, quantity, reasons, system, wording};
+use super::{Page, Style, count, counterexample, headline, quantity, reasons, system};
 
 /// Prints an exploration, with any counterexample first. `saved` has the path of each one.
 pub(crate) fn print(
@@ -21,8 +22,8 @@ pub(crate) fn print(
         page.row("searched", &searched(&report.searched));
     }
     system(page, &report.system, style);
-    page.list("bounds", &wording::bounds(&report.system.bounds), " · ");
-    let mut hit = wording::bounds(&report.cut);
+    page.list("bounds", &describe_bounds(&report.facts().bounds), " · ");
+    let mut hit = describe_bounds(&report.facts().bounds_hit);
     if let Some(first) = hit.first_mut() {
         first.insert_str(0, "relax these to explore more: ");
     }
@@ -30,34 +31,13 @@ pub(crate) fn print(
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals), ", ");
     }
-    page.list("after faults", &wording::recovery(&report.recovery), " · ");
+    page.list("after faults", &describe_recovery(report.facts()), " · ");
     page.row("planted bug", &marks(report));
-    page.list("note", &wording::notes(&notes(report)), " · ");
+    page.list("note", &exploration_notes(report), " · ");
     let waypoints = report.waypoints.iter();
     let waypoints = waypoints
         .map(|(name, steps)| format!("{name} (after {})", quantity(*steps as u64, "step")));
     page.list("waypoints", &waypoints.collect::<Vec<_>>(), " · ");
-}
-
-/// Returns what qualifies the verdict: what may not have been tested, and how the search differed
-/// from an exact one with all reductions.
-pub(super) fn notes(report: &ExploreReport) -> Vec<String> {
-    let mut notes = report.untested.clone();
-    if let Verdict::Holds { covered: describe_extent }
-    | Verdict::Inconclusive { covered: describe_extent, .. } = &report.verdict
-    {
-        // The odds of a missed state, and what was assumed or left out for a named property.
-        // Recovery has a row of its own.
-        let parts =
-            describe_extent.split("; ").take_while(|part| !part.starts_with("after faults stop"));
-        let parts =
-            parts.filter(|part| part.starts_with('`') || part.starts_with("states compared"));
-        notes.extend(parts.map(str::to_string));
-    }
-    if let ObsoleteMessages::Refuted { why: reason } = &report.searched.dead_mail {
-        notes.push(format!("obsolete messages were kept, as Protocol::ignores is wrong: {reason}"));
-    }
-    notes
 }
 
 /// Prints the verdict's counterexample in full, and one line for each of the others.

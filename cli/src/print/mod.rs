@@ -1,8 +1,7 @@
-//! Formats reports as text: one module for each kind of report, and the [`Page`] that they share.
+//! Formats reports as text: one module for each kind of report.
 
 pub(crate) mod bugs;
 pub(crate) mod catalog;
-pub(crate) mod check;
 pub(crate) mod command;
 pub(crate) mod counterexample;
 pub(crate) mod coverage;
@@ -28,14 +27,8 @@ use splitbrain::Verdict;
 use splitbrain::catalog::Parameter;
 use splitbrain::explain::RenderedTrace;
 use splitbrain::report::SystemReport;
-pub(crate) use splitbrain::report::wording;
-
-/// The width of a page.
-const WIDTH: usize = 100;
-/// The width of a label, including the gap after it.
-const LABEL_WIDTH: usize = 14;
-/// The indentation of a label.
-const INDENT: usize = 2;
+pub(crate) use splitbrain_summary::{INDENT, LABEL_WIDTH, WIDTH, quantity};
+pub use splitbrain_summary::{Page, Tone, count};
 
 /// How to print the report of an exploration or a simulation.
 pub(crate) struct Style {
@@ -45,160 +38,6 @@ pub(crate) struct Style {
     pub(crate) details: bool,
     /// The model's parameters, with their defaults.
     pub(crate) parameters: &'static [Parameter],
-}
-
-/// A report under construction: headlines and labelled rows.
-pub struct Page {
-    text: String,
-    colour: bool,
-}
-
-/// The colour of a headline.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Tone {
-    /// A check holds.
-    Good,
-    /// A check is violated.
-    Bad,
-    /// A check is inconclusive or vacuous.
-    Unsure,
-    /// A heading without a verdict.
-    Plain,
-}
-
-impl Page {
-    /// Creates an empty page.
-    pub fn new(colour: bool) -> Page {
-        Page { text: String::new(), colour }
-    }
-
-    /// Returns the text.
-    pub fn finish(self) -> String {
-        self.text
-    }
-
-    /// Returns the text so far.
-    pub fn text(&self) -> &str {
-        &self.text
-    }
-
-    /// Appends a highlighted line.
-    pub fn headline(&mut self, tone: Tone, text: &str) {
-        self.line(&self.paint(tone, text));
-    }
-
-    /// Returns `text` highlighted, if the page has colours.
-    fn paint(&self, tone: Tone, text: &str) -> String {
-        let code = match tone {
-            Tone::Good => "1;32",
-            Tone::Bad => "1;31",
-            Tone::Unsure => "1;33",
-            Tone::Plain => "1",
-        };
-        if self.colour { format!("\u{1b}[{code}m{text}\u{1b}[0m") } else { text.to_string() }
-    }
-
-    /// Appends a line.
-    pub fn line(&mut self, text: &str) {
-        self.text.push_str(text);
-        self.text.push('\n');
-    }
-
-    /// Appends a blank line, unless there is one already.
-    pub fn gap(&mut self) {
-        if !self.text.is_empty() && !self.text.ends_with("\n\n") {
-            self.text.push('\n');
-        }
-    }
-
-    /// Appends preformatted text.
-    pub fn block(&mut self, text: &str) {
-        if !text.is_empty() {
-            self.text.push_str(text.trim_end_matches('\n'));
-            self.text.push('\n');
-        }
-    }
-
-    /// Appends a label and its wrapped text, unless the text is empty.
-    pub fn row(&mut self, label: &str, text: &str) {
-        self.row_with_width(LABEL_WIDTH, label, text);
-    }
-
-    /// Appends a label and a list. Lines break between items where possible.
-    pub fn list(&mut self, label: &str, items: &[String], separator: &str) {
-        self.list_with_width(LABEL_WIDTH, label, items, separator);
-    }
-
-    /// Like [`list`](Page::list), with a label that is `columns` wide.
-    fn list_with_width(&mut self, columns: usize, label: &str, items: &[String], separator: &str) {
-        let margin = INDENT + columns;
-        let mut lines: Vec<String> = Vec::new();
-        for (index, item) in items.iter().enumerate() {
-            let last = index + 1 == items.len();
-            let item = format!("{item}{}", if last { "" } else { separator });
-            let needed = item.trim_end().chars().count();
-            match lines.last_mut() {
-                Some(line) if margin + line.chars().count() + needed <= WIDTH => {
-                    line.push_str(&item);
-                }
-                Some(_) | None => lines.push(item),
-            }
-        }
-        let mut label = label;
-        for line in lines {
-            self.row_with_width(columns, label, line.trim_end());
-            label = "";
-        }
-    }
-
-    /// Appends a label and a text that is never wrapped, so that it can be pasted.
-    pub fn unwrapped_row(&mut self, label: &str, text: &str) {
-        self.line(&format!("{:INDENT$}{label:<LABEL_WIDTH$}{text}", ""));
-    }
-
-    /// Like [`row`](Page::row), with a label that is `columns` wide.
-    pub fn row_with_width(&mut self, columns: usize, label: &str, text: &str) {
-        if text.is_empty() {
-            return;
-        }
-        let margin = INDENT + columns;
-        let mut first = format!("{:INDENT$}{label:<columns$}", "");
-        for line in wrap(text, WIDTH.saturating_sub(margin)) {
-            self.line(&format!("{first}{line}"));
-            first = " ".repeat(margin);
-        }
-    }
-
-    /// Appends a table of names and descriptions, unless it is empty.
-    pub fn table(&mut self, title: &str, rows: &[(String, String)]) {
-        if rows.is_empty() {
-            return;
-        }
-        let max_width = rows.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
-        self.gap();
-        self.headline(Tone::Plain, title);
-        for (name, text) in rows {
-            self.row_with_width(max_width + 2, name, text);
-        }
-    }
-}
-
-/// Wraps `text` at spaces into lines of at most `width` columns.
-fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split(' ') {
-        let line = lines.last_mut().expect("at least one line");
-        let fits = line.is_empty() || line.chars().count() + 1 + word.chars().count() <= width;
-        match (fits, line.is_empty()) {
-            (true, true) => line.push_str(word),
-            (true, false) => {
-                line.push(' ');
-                line.push_str(word);
-            }
-            (false, _) => lines.push(word.to_string()),
-        }
-    }
-    lines
 }
 
 /// Prints the headline of a verdict.
@@ -228,7 +67,7 @@ pub(crate) fn reasons(page: &mut Page, verdict: &Verdict) {
         Verdict::Violated { invariant, reason } => {
             page.row("violated", &format!("{invariant}: {reason}"));
         }
-        Verdict::Inconclusive { why: message, .. } => page.row("why", &wording::why(message)),
+        Verdict::Inconclusive { why: message, .. } => page.row("why", message),
         Verdict::Vacuous { missing } => {
             page.row("why", &format!("never reached: {}", missing.join(", ")));
         }
@@ -273,7 +112,7 @@ fn changed_parameters(system: &SystemReport, defaults: &[Parameter]) -> Vec<Stri
     shown.map(|(name, value)| format!("{name} {value}")).collect()
 }
 
-/// Formats the length of a trace: `6 steps`, or `11 steps after a prefix quantity 14`.
+/// Formats the length of a trace: `6 steps`, or `11 steps after a prefix of 14`.
 pub(crate) fn length(trace: &RenderedTrace) -> String {
     let steps = trace.steps.len();
     match &trace.prefix {
@@ -283,19 +122,6 @@ pub(crate) fn length(trace: &RenderedTrace) -> String {
             format!("{own} after a prefix of {prefix_len}")
         }
     }
-}
-
-/// Formats a number with thousands separators: `1,234,567`.
-pub fn count(number: u64) -> String {
-    let digits = number.to_string();
-    let mut grouped = String::new();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            grouped.push(',');
-        }
-        grouped.push(digit);
-    }
-    grouped
 }
 
 /// Formats an estimate with two digits: `350 k`, `12 M`, `1.2 G`.
@@ -310,14 +136,6 @@ pub(crate) fn format_estimate(number: u64) -> String {
         }
         Some((name, scale)) => format!("{} {name}", count(number / scale)),
         None => number.to_string(),
-    }
-}
-
-/// Formats a count with its noun: `1 step`, `2 steps`.
-pub(crate) fn quantity(number: u64, noun: &str) -> String {
-    match number {
-        1 => format!("1 {noun}"),
-        _ => format!("{} {noun}s", count(number)),
     }
 }
 
@@ -375,7 +193,9 @@ mod tests {
 
     #[test]
     fn long_rows_wrap_at_spaces() {
-        assert_eq!(wrap("one two three", 7), ["one two", "three"]);
-        assert_eq!(wrap("incomprehensibilities", 7), ["incomprehensibilities"]);
+        let mut page = Page::new(false);
+        page.row_with_width(WIDTH - INDENT - 7, "", "one two three incomprehensibilities");
+        let lines: Vec<&str> = page.text().lines().map(str::trim_start).collect();
+        assert_eq!(lines, ["one two", "three", "incomprehensibilities"]);
     }
 }

@@ -1,53 +1,23 @@
 //! The report of `simulate`.
 
 use splitbrain::Verdict;
-use splitbrain::report::{FailureReport, SimulateReport};
+use splitbrain::report::{Facts, FailureReport, SimulateReport};
 use splitbrain::simulate::{Guided, RunId, Tally};
+use splitbrain_summary::{RunCounts, describe_bounds, describe_notes, fault_kinds};
 
 use super::metrics::metrics;
 use super::{
     Page, Style, count, counterexample, format_tries, headline, progress_goal, quantity, reasons,
-    system, wording,
+    system,
 };
 
 /// The number of lines that are printed of a fault plan.
 const PLAN_LINES: usize = 8;
 
-/// The numbers of runs in a simulation.
-#[derive(Clone, Copy)]
-pub(crate) struct RunCounts {
-    /// The requested number, if the campaign is limited by runs.
-    pub(crate) requested: Option<u64>,
-    pub(crate) timed: u64,
-    pub(crate) paced: u64,
-}
-
-impl RunCounts {
-    /// Returns the mean of `total` over all runs, in tenths.
-    pub(crate) fn tenths_per_run(self, total: u64) -> u64 {
-        (total * 10).checked_div(self.timed + self.paced).unwrap_or(0)
-    }
-
-    /// Returns a description such as `7 quantity 100 runs and 30 paced runs`.
-    pub(crate) fn describe(self) -> String {
-        let requested = |completed, noun| match self.requested.filter(|target| *target != completed)
-        {
-            None => quantity(completed, noun),
-            Some(target) => format!("{} of {}", count(completed), quantity(target, noun)),
-        };
-        match (self.timed, self.paced) {
-            (timed, 0) => requested(timed, "run"),
-            (0, paced) => requested(paced, "paced run"),
-            (timed, paced) => {
-                format!("{} and {}", requested(timed, "run"), quantity(paced, "paced run"))
-            }
-        }
-    }
-}
-
 /// What the command knows about a simulation beyond its report.
 pub(crate) struct Context<'a> {
     pub(crate) runs: RunCounts,
+    pub(crate) facts: &'a Facts,
     /// The command that repeats the failed run.
     pub(crate) rerun: String,
     /// The path of its counterexample.
@@ -84,13 +54,13 @@ pub(crate) fn print(
     system(page, &report.system, style);
     page.list("warning", context.ignored, " · ");
     page.row("progress", &progress_goal(&report.system).unwrap_or_default());
-    page.list("bounds", &wording::bounds(&report.system.assumptions), " · ");
+    page.list("bounds", &describe_bounds(&context.facts.bounds), " · ");
     page.row("faults", &faults(&report.tally));
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals, report.runs), ", ");
     }
     page.row("planted bug", &marks(report));
-    page.list("note", &wording::notes(&notes(report)), " · ");
+    page.list("note", &describe_notes(context.facts), " · ");
     if !context.unserved.is_empty() {
         page.unwrapped_row("such a run", context.unserved);
     }
@@ -99,17 +69,6 @@ pub(crate) fn print(
     if style.details {
         page.row("fingerprint", &report.digest);
     }
-}
-
-/// Returns what qualifies the verdict: what may not have been tested, and each refinement whose
-/// fairness was not checked.
-pub(super) fn notes(report: &SimulateReport) -> Vec<String> {
-    let mut notes = report.untested.clone();
-    if let Verdict::Holds { covered: describe_extent } = &report.verdict {
-        let parts = describe_extent.split("; ").filter(|part| part.ends_with("safety only"));
-        notes.extend(parts.map(str::to_string));
-    }
-    notes
 }
 
 /// The warning for a scenario that is meant for exploration and does not hold in simulation.
@@ -207,41 +166,6 @@ pub(crate) fn virtual_time(seconds: u64) -> String {
         (0, _) => format!("{minutes} min {} s", seconds % 60),
         (_, _) => format!("{} h {} min", count(hours), minutes % 60),
     }
-}
-
-/// Returns the count of each kind of fault, with its singular and plural names.
-pub(crate) fn fault_kinds(tally: &Tally) -> Vec<(u64, &'static str, &'static str)> {
-    // No `..`, so that a new field is a compile error here.
-    let Tally {
-        steps: _,
-        delivered: _,
-        lost,
-        cut,
-        duplicated,
-        requests: _,
-        partitions,
-        pauses,
-        crashes,
-        restarts,
-        wipes,
-        jumps,
-        slowed,
-        unsynced,
-        torn,
-    } = *tally;
-    vec![
-        (partitions, "partition", "partitions"),
-        (pauses, "pause", "pauses"),
-        (crashes, "crash", "crashes"),
-        (restarts, "restart", "restarts"),
-        (wipes, "wiped disk", "wiped disks"),
-        (unsynced, "unsynced record lost", "unsynced records lost"),
-        (torn, "torn record", "torn records"),
-        (jumps, "clock jump", "clock jumps"),
-        (slowed, "node or link slowed", "nodes or links slowed"),
-        (lost + cut, "lost message", "lost messages"),
-        (duplicated, "duplicate", "duplicates"),
-    ]
 }
 
 fn faults(tally: &Tally) -> String {

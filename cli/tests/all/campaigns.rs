@@ -102,6 +102,20 @@ fn a_campaign_resumes_from_its_file() {
 }
 
 #[test]
+fn a_campaign_resumes_after_a_reason_was_reworded() {
+    let folder = dir();
+    let path = folder.path().join("campaign.json");
+    let args = "simulate toy --bug always-grants --keep-going --no-save";
+    let resume =
+        |runs| run(folder.path(), &format!("{args} --runs {runs} --campaign DIR/campaign.json"));
+    assert_eq!(resume(20).0, 1);
+    let mut file: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+    file["books"]["kept"][0]["reason"] = "reworded".into();
+    std::fs::write(&path, file.to_string()).unwrap();
+    assert_eq!(resume(40), run(folder.path(), &format!("{args} --runs 40")));
+}
+
+#[test]
 fn a_file_older_than_a_parameter_resumes_with_its_default() {
     let folder = dir();
     let path = folder.path().join("campaign.json");

@@ -16,7 +16,7 @@ use super::views::{StateView, ValueView};
 use crate::conformance::fields::{self, Difference, normalize};
 use crate::conformance::pairing::Pairing;
 use crate::lists::SharedSort;
-use crate::names::choose_among;
+use crate::names::suggestion;
 use crate::protocol::NodeId;
 use crate::protocol::step::Act;
 use crate::shape::{Shape, folded};
@@ -311,7 +311,7 @@ impl LogChecker<'_> {
                 self.views.kinds.iter().filter(|((of, _), it)| *of == verb && !it.is_empty());
             let seen: Vec<&str> = seen.map(|(_, kind)| kind.as_str()).collect();
             let (verb, kind) = (verb.name(), &line.kind);
-            let hint = choose_among(&seen, kind).replace("choose one of", "it has done");
+            let hint = format!("{}it has done: {}", suggestion(&seen, kind), seen.join(", "));
             let hint = if seen.is_empty() { String::new() } else { format!("; {hint}") };
             hints.push(format!("up to there, the model has done no `{verb} {kind}`{hint}"));
         }

@@ -238,15 +238,18 @@ impl Coverage {
     }
 
     /// Describes what varies most and which bound would help, for a search that did not finish.
-    pub(super) fn growth_hint(&self) -> Option<String> {
+    /// `names_api` adds the functions that set the bound, for the author of a test.
+    pub(super) fn growth_hint(&self, names_api: bool) -> Option<String> {
+        let [merge, constraint, timer, faults] =
+            ["Async::merge", "Scenario::node_constraint", "Scenario::timer", "Scenario::faults"]
+                .map(|name| if names_api { format!(" ({name})") } else { String::new() });
         let opaque = self.nodes.iter().filter(|node| node.locals.look_alike());
         if let Some(NodeStates { node, locals, .. }) =
             opaque.max_by_key(|node| node.locals.looked_at)
         {
             return Some(format!(
                 "what varies most is data that the states of {node} do not print: {} states have \
-                 only {} distinct Debug outputs. An async service can merge such histories \
-                 (Async::merge)",
+                 only {} distinct Debug outputs. An async service can merge such histories{merge}",
                 locals.looked_at, locals.different
             ));
         }
@@ -267,13 +270,13 @@ impl Coverage {
                     false => format!("is the field `{name}` of the nodes"),
                 };
                 format!(
-                    "what varies most {what}{summary}: bound it (Scenario::node_constraint), \
-                     or limit the timers that change it (Scenario::timer)"
+                    "what varies most {what}{summary}: bound it{constraint}, \
+                     or limit the timers that change it{timer}"
                 )
             }
             BoundTarget::Messages => format!(
                 "what varies most are the messages {name}{gap}in flight: limit the timers that \
-                 send them (Scenario::timer), or the faults (Scenario::faults)"
+                 send them{timer}, or the faults{faults}"
             ),
             BoundTarget::Budget => {
                 format!("what varies most is the usage of the budget `{name}`: lower it")

@@ -195,7 +195,7 @@ impl<'a> LivenessCheck<'a> {
             GraphExtent::Whole => "",
             _ => ", only for the behaviours that never leave the bounds (some do)",
         };
-        format!("; `{}` {fairness}{bounds}", names.join("`, `"))
+        format!("`{}` {fairness}{bounds}", names.join("`, `"))
     }
 }
 
@@ -215,7 +215,7 @@ pub(super) struct LivenessFindings {
     pub(super) unknown: Vec<(&'static str, String)>,
     pub(super) unreached: Vec<String>,
     /// The end of the verdict's description of what was covered.
-    pub(super) covered: String,
+    pub(super) covered: Option<String>,
 }
 
 impl LivenessFindings {
@@ -233,6 +233,6 @@ impl LivenessFindings {
             evidence.omitted.push(Omission::liveness(name, reason));
         }
         evidence.unreached.extend_from_slice(&self.unreached);
-        evidence.covered.push_str(&self.covered);
+        evidence.covered.extend(self.covered.iter().map(|covered| format!("; {covered}")));
     }
 }

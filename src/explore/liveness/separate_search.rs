@@ -39,6 +39,10 @@ pub(crate) fn add_liveness(
         }
     }
     add_missing(&mut explored.untested, second.untested);
+    add_missing(&mut explored.searched.facts.notes, second.searched.facts.notes);
+    add_missing(&mut explored.searched.facts.caveats, second.searched.facts.caveats);
+    explored.searched.facts.stop =
+        second.searched.facts.stop.or(explored.searched.facts.stop.take());
     explored.exhausted &= second.exhausted;
     explored.amend(|evidence| {
         let second = second.evidence;
@@ -52,7 +56,7 @@ pub(crate) fn add_liveness(
     });
 }
 
-fn add_missing(list: &mut Vec<String>, mut more: Vec<String>) {
+fn add_missing<T: PartialEq>(list: &mut Vec<T>, mut more: Vec<T>) {
     more.retain(|item| !list.contains(item));
     list.append(&mut more);
 }

@@ -31,10 +31,10 @@ use crate::explore::packed::visited::Visited;
 use crate::explore::packed::worker::Worker;
 use crate::explore::peers::Peers;
 use crate::explore::threads::Threads;
+use crate::facts::StopReason;
 use crate::observer::{Observer, Progress};
 use crate::parallel;
 use crate::system::untyped::AnyScenario;
-use crate::words::pluralize;
 
 /// The number of states in a batch.
 pub(super) const BATCH_LEN: usize = 1 << 14;
@@ -342,7 +342,7 @@ impl Core<'_> {
                             "the path to `{description}` cannot be rebuilt, because two states have \
                              the same fingerprint; use wider fingerprints, or none"
                         );
-                        return ends(SearchEnd::Stopped(reason, index));
+                        return ends(SearchEnd::Stopped(StopReason::Other(reason), index));
                     }
                     Some(index) if index == self.cursor => return ends(SearchEnd::Waypoint(index)),
                     at_waypoint => end = at_waypoint.unwrap_or(end),
@@ -369,7 +369,7 @@ impl Core<'_> {
         }
         ends(match self.trace_error.take() {
             _ if self.findings.is_done(self.limits) => SearchEnd::Found,
-            Some(reason) => SearchEnd::Stopped(reason, self.cursor),
+            Some(reason) => SearchEnd::Stopped(StopReason::Other(reason), self.cursor),
             None => SearchEnd::Exhausted,
         })
     }
@@ -486,13 +486,14 @@ impl Core<'_> {
         visited: &Visited<W>,
         values: &Values<'_>,
         observer: &mut dyn Observer,
-    ) -> Option<String> {
+    ) -> Option<StopReason> {
         let states = visited.len();
-        if let Some(reason) = self.trace_error.clone().or_else(|| self.check_state_limit(states)) {
+        let error = self.trace_error.clone().map(StopReason::Other);
+        if let Some(reason) = error.or(self.limits.out_of_states(states)) {
             return Some(reason);
         }
         if visited.id_count() >= MAX_IN_MEMORY {
-            return Some("too many states for 32-bit state numbers".to_string());
+            return Some(StopReason::TooManyStates);
         }
         if let Some(max) = self.limits.bytes
             && let (keys, tables) = self.projected_bytes(visited, values)
@@ -500,18 +501,11 @@ impl Core<'_> {
         {
             return Some(self.out_of_memory());
         }
-        self.report_progress(observer, self.cursor..states)
+        self.report_progress(observer, self.cursor..states).map(StopReason::Other)
     }
 
-    /// Returns the reason to end the search, if `states` has reached the state limit.
-    pub(super) fn check_state_limit(&self, states: usize) -> Option<String> {
-        let max = self.limits.states.filter(|max| states >= *max)?;
-        Some(format!("state limit reached: {} allowed", pluralize(max, "state")))
-    }
-
-    pub(super) fn out_of_memory(&self) -> String {
-        let reason = self.limits.out_of_memory(usize::MAX);
-        reason.unwrap_or_else(|| "too many states for 32-bit state numbers".to_string())
+    pub(super) fn out_of_memory(&self) -> StopReason {
+        self.limits.out_of_memory(usize::MAX).unwrap_or(StopReason::TooManyStates)
     }
 
     /// Reports progress, with `frontier` as the frontier. Returns the observer's reason to end the

@@ -12,6 +12,7 @@ use crate::explore::packed::symmetry;
 use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
 use crate::explore::{Limits, ObsoleteMessages, SearchStats, Symmetry};
+use crate::facts::{Facts, StopReason};
 use crate::observer::Observer;
 use crate::protocol::{ClientId, NodeId};
 use crate::recovery::interned::InternedParts;
@@ -133,13 +134,13 @@ impl<'a> Search<'a> for Packed<'a> {
             Err(Halt::Fallback(reason)) => return Err(reason),
             Err(Halt::Failed(error)) => {
                 core.discard_window();
-                SearchEnd::Stopped(error.to_string(), core.cursor)
+                SearchEnd::Stopped(StopReason::Other(error.to_string()), core.cursor)
             }
             Err(Halt::Refused(reason)) => {
                 // The tables are partly filled, so start again.
                 *self = Packed::begin(self.scenario, self.limits, &self.prefix)?;
                 self.refused = Some(reason.clone());
-                SearchEnd::Stopped(reason, 0)
+                SearchEnd::Stopped(StopReason::Other(reason), 0)
             }
         };
         self.core.finish(&mut self.values)?;
@@ -203,6 +204,7 @@ impl<'a> Search<'a> for Packed<'a> {
             fallback: None,
             on_disk: self.core.on_disk && self.limits.peers.is_none(),
             refused: self.refused,
+            facts: Facts::default(),
             key_bits: stored.key_bits,
             fingerprint: stored.fingerprint_bits,
             slots: values.nodes.iter().map(|node_data| node_data.slots.len()).sum(),

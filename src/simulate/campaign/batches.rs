@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::facts::Note;
 use crate::observer::{Observer, Progress};
 use crate::scenario::invariant::DETERMINISTIC;
 use crate::simulate::campaign::kinds::FailureKinds;
@@ -89,10 +90,11 @@ impl CampaignTotals {
         let violation = failure.as_ref().map(|failure| &failure.violation);
         let evidence = self.evidence(scenario, campaign, violation, stopped);
         let results = &mut self.results;
-        let mut untested = untested(scenario, &results.unmoved, results.came_to_rest);
+        let mut notes = untested(scenario, &results.unmoved, results.came_to_rest);
+        let mut add_note = |text| notes.push(Note::Other(text));
         for failure in failure.iter().chain(&others) {
             if !failure.replays && !failure.stalls && failure.violation.invariant != DETERMINISTIC {
-                untested.push(format!(
+                add_note(format!(
                     "a limit was reached before the steps of {} were recorded; repeat that run \
                      to get a counterexample",
                     RunId::of(failure.run)
@@ -100,7 +102,7 @@ impl CampaignTotals {
             }
         }
         if let Some(constraint) = scenario.boundary.as_ref().filter(|_| results.at_boundary > 0) {
-            untested.push(format!(
+            add_note(format!(
                 "{} of {} ended at the state constraint: {}",
                 results.at_boundary,
                 words::pluralize(results.runs, "run"),
@@ -111,14 +113,14 @@ impl CampaignTotals {
         if results.unserved * 5 <= results.runs {
             results.one_unserved = None;
         } else {
-            untested.push(format!(
+            add_note(format!(
                 "in {} of {} clients were answered in less than a tenth of the seconds in which they \
                  waited",
                 results.unserved,
                 words::pluralize(results.runs, "run")
             ));
         }
-        Simulation { failure, others, ..self.simulation(scenario, evidence, untested) }
+        Simulation { failure, others, ..self.simulation(scenario, evidence, notes) }
     }
 
     fn progress(&self, campaign: &Campaign) -> Progress<'static> {

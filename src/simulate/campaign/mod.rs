@@ -20,6 +20,7 @@ pub(crate) mod totals;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::facts::Note;
 use crate::observer::{GRACE, Observer};
 use crate::protocol::Protocol;
 use crate::protocol::step::Step;
@@ -161,6 +162,8 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub unmoved: Vec<usize>,
     /// Notes on what may not have been tested, such as invariants that had nothing to check.
     pub untested: Vec<String>,
+    /// The values that `untested` describes.
+    pub(crate) notes: Vec<Note>,
     /// How often convergence was checked.
     pub asked_to_settle: u64,
     /// The number of runs in which clients were almost never answered.
@@ -249,6 +252,7 @@ pub(in crate::simulate) fn simulate(
     if runner.lacks_paced {
         let note = "the campaign began without paced runs, and continues without them";
         simulation.untested.push(note.to_string());
+        simulation.notes.push(Note::Other(note.to_string()));
     }
     Ok(Simulation { guided, ..simulation })
 }
@@ -461,6 +465,7 @@ impl<P: Protocol> Simulation<P> {
             came_to_rest: self.came_to_rest,
             unmoved: self.unmoved,
             untested: self.untested,
+            notes: self.notes,
             asked_to_settle: self.asked_to_settle,
             unserved: self.unserved,
             one_unserved: self.one_unserved,

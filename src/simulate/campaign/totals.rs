@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use splitbrain_invariants::interrupt::Interrupt;
 
+use crate::facts::Note;
 use crate::protocol::mailbox::Links;
 use crate::protocol::time::Span;
 use crate::scenario::invariant::DETERMINISTIC;
@@ -19,7 +20,7 @@ use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::system::untested::UnchangedMonitors;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Evidence;
-use crate::words::pluralize;
+use crate::words::{pluralize, to_strings};
 
 /// The saved state of a campaign, from which it can be resumed.
 ///
@@ -195,7 +196,7 @@ impl CampaignTotals {
         self,
         scenario: &AnyScenario,
         evidence: Evidence,
-        untested: Vec<String>,
+        notes: Vec<Note>,
     ) -> Simulation {
         let CampaignTotals { mut results, digest, .. } = self;
         let paced = results.paced().unwrap_or_default();
@@ -216,7 +217,8 @@ impl CampaignTotals {
             goals: goals.map(|(goal, (_, runs))| (goal.name, *runs)).collect(),
             lasted: results.elapsed(),
             unmoved: results.unmoved,
-            untested,
+            untested: to_strings(&notes),
+            notes,
             asked_to_settle: results.asked_to_settle,
             unserved: results.unserved,
             one_unserved: results.one_unserved,
@@ -346,6 +348,6 @@ pub(crate) fn from_saved(
     totals.load(results, campaign)?;
     let violation = results.kept.first().map(DistinctFailure::violation);
     let evidence = totals.evidence(scenario, campaign, violation.as_ref(), Some(why.to_string()));
-    let untested = violation.map(|_| why.to_string()).into_iter().collect();
+    let untested = violation.map(|_| Note::Other(why.to_string())).into_iter().collect();
     Ok(totals.simulation(scenario, evidence, untested))
 }

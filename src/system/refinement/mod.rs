@@ -8,6 +8,7 @@ pub(crate) mod simulation;
 
 use splitbrain_invariants::{InvariantError, InvariantResult};
 
+use crate::facts::Note;
 use crate::protocol::Protocol;
 use crate::protocol::cluster::World;
 use crate::protocol::node::{Panicked, try_user_code};
@@ -160,13 +161,23 @@ pub(crate) fn qualify_refinements<P: Protocol>(
         if unchanged.contains(&index) {
             evidence.unreached.push(format!("a step that changes the abstract state of `{name}`"));
         }
-        if is_safety_only(scenario, invariant, by) {
-            evidence.covered += &format!("; `{name}`: safety only");
-        }
+    }
+    for caveat in refinement_caveats(scenario, by) {
+        evidence.covered += &format!("; {caveat}");
+    }
+}
+
+/// Returns what a verdict must state about the refinements.
+pub(crate) fn refinement_caveats<P: Protocol>(scenario: &Scenario<P>, by: CheckedBy) -> Vec<Note> {
+    let mut caveats = Vec::new();
+    for invariant in &scenario.invariants {
+        let name = invariant.name;
+        caveats.extend(is_safety_only(scenario, invariant, by).then_some(Note::SafetyOnly(name)));
         let maps_states = invariant.refinement().is_some_and(RefinementKind::maps_states);
         if by == CheckedBy::Exploration && maps_states && scenario.nodes > 1 {
-            evidence.covered +=
-                &format!("; `{name}`: its mapping turns off symmetry reduction and sleep sets");
+            let note = format!("`{name}`: its mapping turns off symmetry reduction and sleep sets");
+            caveats.push(Note::Other(note));
         }
     }
+    caveats
 }

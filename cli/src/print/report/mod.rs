@@ -10,9 +10,10 @@ use splitbrain::Verdict;
 use splitbrain::catalog::Parameter;
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Requests, Slice};
+use splitbrain_summary::{RunCounts, fault_kinds};
 
 use super::metrics::{format_micros, format_tenths, format_virtual_time, percentage};
-use super::simulate::{EXPLORATION_ONLY, RunCounts, describe_extent, fault_kinds};
+use super::simulate::{EXPLORATION_ONLY, describe_extent};
 use super::{changed_parameters, count, describe_progress, quantity};
 
 const STYLE: &str = include_str!("style.css");

@@ -3,8 +3,6 @@
 //! `check-raft` explores and simulates the correct protocol. `check-raft BUG` enables a known bug
 //! and prints a counterexample. The exit codes are those of the command line.
 
-mod report;
-
 use std::error::Error;
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -12,13 +10,11 @@ use std::process::ExitCode;
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
-use splitbrain::report::wording;
 use splitbrain::simulate::{Campaign, Sampler};
 use splitbrain::testing::memory::cores;
 use splitbrain::{Evidence, Omission, Verdict};
 use splitbrain_raft::RaftModel;
-
-use report::{Check, count};
+use splitbrain_summary::{Overview, Page, RunCounts, Summary, describe_bounds};
 
 const MODEL: &dyn AnyModel = &RaftModel;
 
@@ -66,34 +62,36 @@ fn check_all(runs: u64, out: &mut dyn Write) -> Result<u8> {
     let request = |name: &str| Request { scenario: name.to_string(), ..Request::default() };
     let mut checks = Vec::new();
     for info in scenarios(Engine::Explore).chain(scenarios(Engine::Simulate)) {
-        let system = MODEL.describe(&request(info.name))?;
-        checks.push(Check::new(&system, info.engine == Engine::Simulate));
+        let request = request(info.name);
+        checks.push((MODEL.describe(&request)?, info.engine, MODEL.bounds(&request, info.engine)?));
     }
+    let mut overview = Overview::new(&checks);
     let mut verdicts = Vec::new();
-    for index in 0..checks.len() {
-        let check = &mut checks[index];
-        let request = request(&check.name);
-        let (verdict, size) = if check.simulated {
+    for (system, engine, bounds) in &checks {
+        let request = request(&system.scenario);
+        let (summary, verdict) = if *engine == Engine::Simulate {
             let campaign = Campaign { threads: cores(), ..Campaign::new(runs, SEED) };
-            let (report, paced) =
+            let (report, paced, facts) =
                 MODEL.simulate_with(&request, &campaign, Sampler::Both, None, &mut NoObserver)?;
-            check.add("faults", [report::fault_kinds(&report.tally)]);
-            check.add("note", wording::notes(&report.untested));
-            let (runs, steps) = (count(report.runs, "run"), count(report.tally.steps, "step"));
-            let paced = count(paced.runs, "paced run");
-            (report.verdict, format!("{runs} and {paced} (seed {SEED}), {steps}"))
+            let runs = RunCounts { requested: None, timed: report.runs, paced: paced.runs };
+            (Summary::from_simulation(&report, &facts, runs), report.verdict)
         } else {
             let limits = Limits { threads: cores(), ..Limits::default() };
             let report = MODEL.explore(&request, &limits, &mut NoObserver)?;
-            check.add("after faults", wording::recovery(&report.recovery));
-            check.add("note", wording::notes(&report.untested));
-            let states = count(report.states as u64, "state");
-            (report.verdict, format!("{states}, depth {}", report.depth))
+            (Summary::from_exploration(&report), report.verdict)
         };
-        report::print_check(&checks, index, &verdict, &size, out)?;
+        let mut page = Page::new(false);
+        if verdict.holds() {
+            overview.add(&mut page, summary, None);
+        } else {
+            overview.add_report(&mut page, &format!("✗ raft {}: {verdict}", system.scenario));
+            page.list("bounds", &describe_bounds(bounds), " · ");
+            page.gap();
+        }
+        write!(out, "{}", page.text())?;
         verdicts.push(verdict);
     }
-    report::print_shared(&checks, out)?;
+    write!(out, "{}", overview.finish())?;
     let passed = verdicts.iter().filter(|verdict| verdict.holds()).count();
     writeln!(out, "{} checks: {passed} passed", verdicts.len())?;
     writeln!(out, "To see a counterexample: cargo run --bin check-raft forgot-vote")?;

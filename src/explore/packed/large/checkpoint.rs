@@ -16,6 +16,7 @@ use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::{Values, bound_from_id, bound_id};
 use crate::explore::packed::visited::Visited;
 use crate::explore::threads::Threads;
+use crate::facts::StopReason;
 use crate::observer::{DiskUse, Observer};
 use crate::protocol::node;
 use crate::scenario::budget::Bound;
@@ -164,7 +165,7 @@ impl Core<'_> {
         &mut self,
         values: &mut Values<'_>,
         observer: &mut dyn Observer,
-    ) -> Result<Option<String>, Halt> {
+    ) -> Result<Option<StopReason>, Halt> {
         let Some(dir) = &self.limits.checkpoint else { return Ok(None) };
         let (archive, blocks) = Archive::open(dir, &self.archive_name())?;
         let changed = || {
@@ -273,11 +274,11 @@ impl Core<'_> {
         &self,
         values: &Values<'_>,
         observer: &mut dyn Observer,
-    ) -> Option<String> {
+    ) -> Option<StopReason> {
         let is_full = self.limits.bytes.is_some_and(|max| self.bytes() + values.bytes() > max);
         is_full
             .then(|| self.out_of_memory())
-            .or_else(|| self.report_progress(observer, 0..self.len()))
+            .or_else(|| self.report_progress(observer, 0..self.len()).map(StopReason::Other))
     }
 
     /// Returns the name of this search's archive. One exploration may run several searches, with
@@ -295,7 +296,7 @@ impl Core<'_> {
         &mut self,
         values: &Values<'_>,
         observer: &mut dyn Observer,
-    ) -> io::Result<Option<String>> {
+    ) -> io::Result<Option<StopReason>> {
         let archive = self.archive.as_ref().expect("an archive");
         let all = 0..archive.len();
         self.states.clear();
@@ -315,7 +316,7 @@ impl Core<'_> {
             if nth.is_multiple_of(BLOCKS_PER_POLL)
                 && let Some(reason) = self.report_progress(observer, self.cursor..all.end)
             {
-                return Ok(Some(reason));
+                return Ok(Some(StopReason::Other(reason)));
             }
         }
         self.parents.advance_to(self.cursor);

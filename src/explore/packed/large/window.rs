@@ -23,6 +23,7 @@ use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
 use crate::explore::threads::Threads;
+use crate::facts::StopReason;
 use crate::observer::Observer;
 use crate::scenario::invariant::Violation;
 
@@ -99,10 +100,10 @@ impl Core<'_> {
             return Ok(Some(SearchEnd::Exhausted));
         }
         self.depth = self.findings.depth_of(self.cursor);
-        let stop = stop.or_else(|| self.check_state_limit(self.len()));
-        if let Some(reason) =
-            stop.or_else(|| self.report_progress(observer, self.cursor..self.len()))
-        {
+        let stop = stop.map(StopReason::Other).or(self.limits.out_of_states(self.len()));
+        if let Some(reason) = stop.or_else(|| {
+            self.report_progress(observer, self.cursor..self.len()).map(StopReason::Other)
+        }) {
             return Ok(Some(SearchEnd::Stopped(reason, self.cursor)));
         }
         if self.checkpoint_is_due(values, observer) {

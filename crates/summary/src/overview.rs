@@ -2,65 +2,67 @@
 //! bounds that checks share, and their notes, follow once per model.
 
 use splitbrain::catalog::Engine;
-use splitbrain::report::{ExploreReport, SimulateReport, SystemReport};
+use splitbrain::report::{Assumption, ExploreReport, Facts, SimulateReport, SystemReport};
 
-use super::simulate::RunCounts;
-use super::{Page, Tone, explore, quantity, simulate, wording};
+use crate::{
+    Page, RunCounts, Tone, describe_bounds, describe_notes, describe_recovery, exploration_notes,
+    fault_kinds, quantity,
+};
 
 /// A labelled piece of a report.
-type Fact = (&'static str, String);
+type Row = (&'static str, String);
 
 /// What must be printed of a check that holds.
-pub(crate) struct Summary {
+pub struct Summary {
     system: SystemReport,
     simulated: bool,
+    bounds: Vec<Assumption>,
     /// How much was covered.
     size: String,
     /// Qualifications of the verdict that are known only after the check.
-    notes: Vec<Fact>,
+    notes: Vec<Row>,
 }
 
 impl Summary {
-    pub(crate) fn from_exploration(report: &ExploreReport) -> Summary {
-        let mut notes = labelled("after faults", &wording::recovery(&report.recovery));
-        notes.extend(labelled("note", &wording::notes(&explore::notes(report))));
+    /// Summarizes an exploration.
+    pub fn from_exploration(report: &ExploreReport) -> Summary {
+        let mut notes = labelled("after faults", &describe_recovery(report.facts()));
+        notes.extend(labelled("note", &exploration_notes(report)));
         let size = format!("{}, depth {}", quantity(report.states as u64, "state"), report.depth);
-        Summary { system: report.system.clone(), simulated: false, size, notes }
+        let bounds = report.facts().bounds.clone();
+        Summary { system: report.system.clone(), simulated: false, bounds, size, notes }
     }
 
-    pub(crate) fn from_simulation(report: &SimulateReport, runs: RunCounts) -> Summary {
-        let kinds = simulate::fault_kinds(&report.tally).into_iter();
+    /// Summarizes a simulation.
+    pub fn from_simulation(report: &SimulateReport, facts: &Facts, runs: RunCounts) -> Summary {
+        let kinds = fault_kinds(&report.tally).into_iter();
         let kinds: Vec<&str> = kinds.filter(|kind| kind.0 > 0).map(|kind| kind.2).collect();
         let kinds = if kinds.is_empty() { "none".to_string() } else { kinds.join(", ") };
         let mut notes = vec![("faults", kinds)];
         notes.extend(report.system.progress.iter().map(|(name, _, within)| {
             ("after faults", format!("`{name}` becomes true within {within}"))
         }));
-        notes.extend(labelled("note", &wording::notes(&simulate::notes(report))));
-        let (runs, steps) = (
-            RunCounts { requested: None, ..runs }.describe(),
-            quantity(report.tally.steps, "step"),
-        );
+        notes.extend(labelled("note", &describe_notes(facts)));
+        let runs = RunCounts { requested: None, ..runs }.describe();
+        let steps = quantity(report.tally.steps, "step");
         let size = format!("{runs} (seed {}), {steps}", report.seed);
-        Summary { system: report.system.clone(), simulated: true, size, notes }
+        let bounds = facts.bounds.clone();
+        Summary { system: report.system.clone(), simulated: true, bounds, size, notes }
     }
 }
 
-fn labelled(label: &'static str, texts: &[String]) -> Vec<Fact> {
+fn labelled(label: &'static str, texts: &[String]) -> Vec<Row> {
     texts.iter().map(|text| (label, text.clone())).collect()
 }
 
 /// Returns the size of a check's cluster, and its other bounds and assumptions.
-fn bounds(system: &SystemReport, simulated: bool) -> (String, Vec<String>) {
-    let mut bounds = wording::bounds(if simulated { &system.assumptions } else { &system.bounds });
-    // The first one describes the nodes and the links, unless this is a transition system.
-    match bounds.first().cloned().unwrap_or_default().split_once("; ") {
-        Some((nodes, links)) => {
-            bounds[0] = links.to_string();
-            (format!("{nodes}, "), bounds)
-        }
-        None => (String::new(), bounds),
-    }
+fn bounds(all: &[Assumption]) -> (String, Vec<String>) {
+    let mut texts = describe_bounds(all);
+    let Some(cluster @ Assumption::Cluster { nodes, .. }) = all.first() else {
+        return (String::new(), texts);
+    };
+    texts.splice(..1, cluster.describe_links().map(String::from));
+    (format!("{}, ", quantity(*nodes as u64, "node")), texts)
 }
 
 /// Returns the headline of a check that holds, in the form that full reports use.
@@ -70,7 +72,7 @@ fn title(system: &SystemReport, simulated: bool) -> String {
 }
 
 /// Prints the checks of one model as they finish.
-pub(crate) struct Overview {
+pub struct Overview {
     /// The bounds of most checks, or of all checks by one engine.
     shared: Vec<String>,
     /// The width of the widest headline.
@@ -85,14 +87,14 @@ pub(crate) struct Overview {
 
 impl Overview {
     /// Prepares for these checks.
-    pub(crate) fn new(checks: &[(SystemReport, Engine)]) -> Overview {
-        let checks = checks.iter().map(|(system, engine)| (system, *engine == Engine::Simulate));
-        let widths = checks
-            .clone()
-            .map(|(system, is_simulated)| title(system, is_simulated).chars().count());
-        let all: Vec<_> = checks
-            .map(|(system, is_simulated)| (is_simulated, bounds(system, is_simulated).1))
-            .collect();
+    pub fn new(checks: &[(SystemReport, Engine, Vec<Assumption>)]) -> Overview {
+        let mut width = 0;
+        let mut all = Vec::new();
+        for (system, engine, own) in checks {
+            let simulated = *engine == Engine::Simulate;
+            width = width.max(title(system, simulated).chars().count());
+            all.push((simulated, bounds(own).1));
+        }
         let mut shared = Vec::new();
         for (simulated, own) in &all {
             for bound in own {
@@ -106,18 +108,12 @@ impl Overview {
                 }
             }
         }
-        Overview {
-            shared,
-            width: widths.max().unwrap_or(0),
-            passed: Vec::new(),
-            has_reports: false,
-            needs_gap: false,
-        }
+        Overview { shared, width, passed: Vec::new(), has_reports: false, needs_gap: false }
     }
 
     /// Prints a check that holds, with its duration if `seconds` is given.
-    pub(crate) fn add(&mut self, page: &mut Page, check: Summary, seconds: Option<f64>) {
-        let (nodes, mut own) = bounds(&check.system, check.simulated);
+    pub fn add(&mut self, page: &mut Page, check: Summary, seconds: Option<f64>) {
+        let (nodes, mut own) = bounds(&check.bounds);
         own.retain(|bound| !self.shared.contains(bound));
         let title = format!("{:1$}", title(&check.system, check.simulated), self.width);
         let time = seconds.map_or(String::new(), |seconds| format!(", {seconds:.1} s"));
@@ -128,7 +124,7 @@ impl Overview {
     }
 
     /// Prints the whole report of a check.
-    pub(crate) fn add_report(&mut self, page: &mut Page, report: &str) {
+    pub fn add_report(&mut self, page: &mut Page, report: &str) {
         if std::mem::take(&mut self.needs_gap) {
             page.line("");
         }
@@ -137,10 +133,10 @@ impl Overview {
     }
 
     /// Returns the shared bounds and the notes, each with the checks that it applies to.
-    pub(crate) fn finish(self) -> String {
-        let mut facts: Vec<(Fact, Vec<usize>)> = Vec::new();
+    pub fn finish(self) -> String {
+        let mut facts: Vec<(Row, Vec<usize>)> = Vec::new();
         for (index, check) in self.passed.iter().enumerate() {
-            let mut shared = bounds(&check.system, check.simulated).1;
+            let mut shared = bounds(&check.bounds).1;
             shared.retain(|bound| self.shared.contains(bound));
             for fact in labelled("bounds", &shared).into_iter().chain(check.notes.clone()) {
                 match facts.iter_mut().find(|(known, _)| *known == fact) {

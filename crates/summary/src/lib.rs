@@ -1,0 +1,36 @@
+//! Formats the results of checks for a terminal. Shared by the command line and `check-raft`.
+
+mod counts;
+mod overview;
+mod page;
+
+pub use counts::{RunCounts, count, fault_kinds, quantity};
+pub use overview::{Overview, Summary};
+pub use page::{INDENT, LABEL_WIDTH, Page, Tone, WIDTH};
+
+use splitbrain::explore::ObsoleteMessages;
+use splitbrain::report::{Assumption, ExploreReport, Facts};
+
+/// Describes each bound.
+pub fn describe_bounds(bounds: &[Assumption]) -> Vec<String> {
+    bounds.iter().map(|bound| format!("{bound:#}")).collect()
+}
+
+/// Describes each result on recovery after faults stop.
+pub fn describe_recovery(facts: &Facts) -> Vec<String> {
+    facts.recovery.iter().map(|(name, bound)| format!("`{name}` {bound:#}")).collect()
+}
+
+/// Describes each note and caveat.
+pub fn describe_notes(facts: &Facts) -> Vec<String> {
+    facts.notes.iter().chain(&facts.caveats).map(|note| format!("{note:#}")).collect()
+}
+
+/// Like [`describe_notes`], and also reports a reduction that the search refuted.
+pub fn exploration_notes(report: &ExploreReport) -> Vec<String> {
+    let mut notes = describe_notes(report.facts());
+    if let ObsoleteMessages::Refuted { why } = &report.searched.dead_mail {
+        notes.push(format!("obsolete messages were kept, as Protocol::ignores is wrong: {why}"));
+    }
+    notes
+}

@@ -1,0 +1,173 @@
+//! The layout of a report.
+
+/// The width of a page.
+pub const WIDTH: usize = 100;
+/// The width of a label, including the gap after it.
+pub const LABEL_WIDTH: usize = 14;
+/// The indentation of a label.
+pub const INDENT: usize = 2;
+
+/// A report under construction: headlines and labelled rows.
+pub struct Page {
+    text: String,
+    colour: bool,
+}
+
+/// The colour of a headline.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Tone {
+    /// A check holds.
+    Good,
+    /// A check is violated.
+    Bad,
+    /// A check is inconclusive or vacuous.
+    Unsure,
+    /// A heading without a verdict.
+    Plain,
+}
+
+impl Page {
+    /// Creates an empty page.
+    pub fn new(colour: bool) -> Page {
+        Page { text: String::new(), colour }
+    }
+
+    /// Returns whether the page has colours.
+    pub fn has_colour(&self) -> bool {
+        self.colour
+    }
+
+    /// Returns the text.
+    pub fn finish(self) -> String {
+        self.text
+    }
+
+    /// Returns the text so far.
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// Appends a highlighted line.
+    pub fn headline(&mut self, tone: Tone, text: &str) {
+        self.line(&self.paint(tone, text));
+    }
+
+    /// Returns `text` highlighted, if the page has colours.
+    pub(crate) fn paint(&self, tone: Tone, text: &str) -> String {
+        let code = match tone {
+            Tone::Good => "1;32",
+            Tone::Bad => "1;31",
+            Tone::Unsure => "1;33",
+            Tone::Plain => "1",
+        };
+        if self.colour { format!("\u{1b}[{code}m{text}\u{1b}[0m") } else { text.to_string() }
+    }
+
+    /// Appends a line.
+    pub fn line(&mut self, text: &str) {
+        self.text.push_str(text);
+        self.text.push('\n');
+    }
+
+    /// Appends a blank line, unless there is one already.
+    pub fn gap(&mut self) {
+        if !self.text.is_empty() && !self.text.ends_with("\n\n") {
+            self.text.push('\n');
+        }
+    }
+
+    /// Appends preformatted text.
+    pub fn block(&mut self, text: &str) {
+        if !text.is_empty() {
+            self.text.push_str(text.trim_end_matches('\n'));
+            self.text.push('\n');
+        }
+    }
+
+    /// Appends a label and its wrapped text, unless the text is empty.
+    pub fn row(&mut self, label: &str, text: &str) {
+        self.row_with_width(LABEL_WIDTH, label, text);
+    }
+
+    /// Appends a label and a list. Lines break between items where possible.
+    pub fn list(&mut self, label: &str, items: &[String], separator: &str) {
+        self.list_with_width(LABEL_WIDTH, label, items, separator);
+    }
+
+    /// Like [`list`](Page::list), with a label that is `columns` wide.
+    pub(crate) fn list_with_width(
+        &mut self,
+        columns: usize,
+        label: &str,
+        items: &[String],
+        separator: &str,
+    ) {
+        let margin = INDENT + columns;
+        let mut lines: Vec<String> = Vec::new();
+        for (index, item) in items.iter().enumerate() {
+            let last = index + 1 == items.len();
+            let item = format!("{item}{}", if last { "" } else { separator });
+            let needed = item.trim_end().chars().count();
+            match lines.last_mut() {
+                Some(line) if margin + line.chars().count() + needed <= WIDTH => {
+                    line.push_str(&item);
+                }
+                Some(_) | None => lines.push(item),
+            }
+        }
+        let mut label = label;
+        for line in lines {
+            self.row_with_width(columns, label, line.trim_end());
+            label = "";
+        }
+    }
+
+    /// Appends a label and a text that is never wrapped, so that it can be pasted.
+    pub fn unwrapped_row(&mut self, label: &str, text: &str) {
+        self.line(&format!("{:INDENT$}{label:<LABEL_WIDTH$}{text}", ""));
+    }
+
+    /// Like [`row`](Page::row), with a label that is `columns` wide.
+    pub fn row_with_width(&mut self, columns: usize, label: &str, text: &str) {
+        if text.is_empty() {
+            return;
+        }
+        let margin = INDENT + columns;
+        let mut first = format!("{:INDENT$}{label:<columns$}", "");
+        for line in wrap(text, WIDTH.saturating_sub(margin)) {
+            self.line(&format!("{first}{line}"));
+            first = " ".repeat(margin);
+        }
+    }
+
+    /// Appends a table of names and descriptions, unless it is empty.
+    pub fn table(&mut self, title: &str, rows: &[(String, String)]) {
+        if rows.is_empty() {
+            return;
+        }
+        let max_width = rows.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
+        self.gap();
+        self.headline(Tone::Plain, title);
+        for (name, text) in rows {
+            self.row_with_width(max_width + 2, name, text);
+        }
+    }
+}
+
+/// Wraps `text` at spaces into lines of at most `width` columns.
+fn wrap(text: &str, width: usize) -> Vec<String> {
+    let mut lines = vec![String::new()];
+    for word in text.split(' ') {
+        let line = lines.last_mut().expect("at least one line");
+        let fits = line.is_empty() || line.chars().count() + 1 + word.chars().count() <= width;
+        match (fits, line.is_empty()) {
+            (true, true) => line.push_str(word),
+            (true, false) => {
+                line.push(' ');
+                line.push_str(word);
+            }
+            (false, _) => lines.push(word.to_string()),
+        }
+    }
+    lines
+}

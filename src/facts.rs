@@ -1,0 +1,210 @@
+//! What qualifies a verdict, as typed values. The text fields of reports are derived from these.
+#![allow(missing_docs, reason = "each variant describes its fields")]
+
+use std::fmt;
+
+use crate::protocol::time::Span;
+use crate::scenario::bounds::Assumption;
+use crate::verdict::Omission;
+use crate::words::pluralize;
+
+/// The bounds, notes and omissions of one check. Match on these rather than on a report's text.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Facts {
+    /// The bounds and assumptions.
+    pub bounds: Vec<Assumption>,
+    /// The bounds that actually excluded a step.
+    pub bounds_hit: Vec<Assumption>,
+    /// What was shown of each `recovers` and `converges` invariant that holds, by name.
+    pub recovery: Vec<(&'static str, RecoveryBound)>,
+    /// What may not have been tested.
+    pub notes: Vec<Note>,
+    /// The notes that the verdict itself states, as part of what it covered.
+    pub caveats: Vec<Note>,
+    /// The requested work that was not done.
+    pub omitted: Vec<Omission>,
+    /// Why a search ended early. If it was interrupted within a batch, only `omitted` says why.
+    pub stop: Option<StopReason>,
+    /// Advice on how to make the state space of that search smaller.
+    pub growth_hint: Option<String>,
+}
+
+/// Why a search ended before it had expanded every state.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum StopReason {
+    /// It reached this limit on states.
+    StateLimit(usize),
+    /// It reached this limit on memory, in bytes.
+    MemoryLimit(usize),
+    /// It ran out of state numbers.
+    TooManyStates,
+    /// The reason given by the observer or by another process, or an error message.
+    Other(String),
+}
+
+impl fmt::Display for StopReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::StateLimit(max) => {
+                write!(f, "state limit reached: {} allowed", pluralize(*max, "state"))
+            }
+            Self::MemoryLimit(max) => {
+                write!(f, "out of memory: the search may take {} MiB", max >> 20)
+            }
+            Self::TooManyStates => f.write_str("too many states for 32-bit state numbers"),
+            Self::Other(reason) => f.write_str(reason),
+        }
+    }
+}
+
+/// How soon a system recovers after faults stop. `{:#}` gives the long form of the command line.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum RecoveryBound {
+    /// Every schedule takes at most `max` timeouts. `loss` is `None` for a transition system.
+    Timeouts { max: u32, loss: Option<InFlightLoss> },
+    /// One timed run from each state takes at most `max`. It loses the messages in flight if `loss`
+    /// is set, and otherwise starts only where there are none.
+    Time { max: Span, loss: bool },
+}
+
+/// Which messages in flight may be lost when faults stop.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum InFlightLoss {
+    /// All are delivered.
+    Never,
+    /// As many as the budget of drops allows.
+    WithinBudget,
+    /// All at once.
+    All,
+}
+
+impl fmt::Display for RecoveryBound {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let long = f.alternate();
+        match *self {
+            Self::Timeouts { max, loss } => {
+                let within = if long {
+                    "always becomes true, in the worst case after"
+                } else {
+                    "within at most"
+                };
+                let cases = loss.map_or("", |loss| match loss {
+                    InFlightLoss::Never => ", with the messages in flight delivered",
+                    InFlightLoss::WithinBudget => {
+                        ", with the messages in flight delivered or lost within the budget of drops"
+                    }
+                    InFlightLoss::All if long => ", even if all messages still in flight are lost",
+                    InFlightLoss::All => ", with the messages in flight delivered or all lost",
+                });
+                write!(f, "{within} {}{cases}", pluralize(max, "timeout"))
+            }
+            Self::Time { max, loss } => {
+                let messages = if loss {
+                    ", with the messages in flight lost"
+                } else {
+                    " without messages in flight"
+                };
+                write!(f, "within {max} on one timed run from each state{messages}")
+            }
+        }
+    }
+}
+
+/// Something that a check may not have tested. `{:#}` gives the long form of the command line.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Note {
+    /// The scenario has no invariant.
+    NoInvariant,
+    /// The scenario has no goal.
+    NoGoal,
+    /// The monitors of these invariants recorded nothing.
+    IdleMonitors(Vec<&'static str>),
+    /// No delivery led to a quiescent state, where this invariant is checked.
+    NeverQuiescent(&'static str),
+    /// The fairness of this refinement was not checked.
+    SafetyOnly(&'static str),
+    /// This many states were compared by fingerprints, so one may have been missed.
+    Fingerprints { states: usize, bits: u32 },
+    /// Any other remark.
+    Other(String),
+}
+
+impl fmt::Display for Note {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Note::NoInvariant => {
+                f.write_str("there is no invariant: only goals and panics were checked")
+            }
+            Note::NoGoal => f.write_str(
+                "there is no goal: a protocol that does nothing would pass, too (Scenario::goal)",
+            ),
+            Note::IdleMonitors(names) => {
+                let list = names.join(", ");
+                let idle = "saw no relevant event and may hold trivially";
+                match names.len() {
+                    1 if f.alternate() => write!(f, "{list} {idle}"),
+                    _ if f.alternate() => write!(f, "these invariants {idle}: {list}"),
+                    1 => write!(f, "perhaps not tested: {list} (its monitor recorded nothing)"),
+                    _ => write!(f, "perhaps not tested: {list} (their monitors recorded nothing)"),
+                }
+            }
+            Note::NeverQuiescent(name) => write!(
+                f,
+                "{name} is checked only in quiescent states, and no delivery led to a new one"
+            ),
+            Note::SafetyOnly(name) => write!(f, "`{name}`: safety only"),
+            Note::Fingerprints { states, bits } => f.write_str(&odds(*states, *bits)),
+            Note::Other(text) => f.write_str(text),
+        }
+    }
+}
+
+/// Describes the risk of a missed state, which every verdict that uses fingerprints must state.
+///
+/// The search is exact until two states have the same fingerprint. With `k` states stored and
+/// random fingerprints, the next new state collides with probability `k / 2^bits`. The probability
+/// of any collision is therefore at most the sum of that for `k` from 1 to `states`. This is the
+/// birthday bound for one more state: the one that would have been missed.
+fn odds(states: usize, bits: u32) -> String {
+    let pairs = states as f64 * (states as f64 + 1.0) / 2.0;
+    let one_in = 2_f64.powi(bits as i32) / pairs;
+    let intro =
+        format!("states compared by {bits}-bit fingerprints: the odds that one was missed are");
+    match one_in {
+        none if none < 2.0 => {
+            format!("{intro} high, because there are too many states for so few bits")
+        }
+        few if few < 10_000.0 => format!("{intro} at most 1 in {}", few.floor()),
+        many => {
+            // Two digits, rounded down.
+            let exponent = many.log10().floor() as i32;
+            let digits = (many / 10_f64.powi(exponent - 1)).floor() / 10.0;
+            format!("{intro} at most 1 in {digits:.1}e{exponent}")
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::golden::pin_case;
+
+    #[test]
+    fn collision_odds_are_rounded_down() {
+        for (states, bits) in [
+            (1_000_000_000, 64),
+            (10_000_000, 64),
+            (1_000_000_000, 128),
+            (100, 16),
+            (200, 8),
+            (1, 64),
+        ] {
+            pin_case(&format!("{states} states, {bits} bits"), &odds(states, bits));
+        }
+    }
+}
