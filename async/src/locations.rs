@@ -49,7 +49,8 @@ pub(crate) fn record_origin(at: SourceLocation) {
 
 fn describe((stack, created): &CloneSite) -> Option<String> {
     match (service_location(&stack.to_string()), created) {
-        (Some(line), _) if line.contains(".rs:") => Some(line),
+        // Without debug information, the location is a function's path instead of `file.rs:line`.
+        (Some(location), _) if location.contains(".rs:") => Some(location),
         (_, Some(at)) => Some(short_location(at.file(), at.line())),
         (function, None) => function,
     }
@@ -130,7 +131,7 @@ fn recording_waker(task_waker: Arc<TaskWaker>) -> Waker {
     }
 }
 
-/// SAFETY: each pointer is that of an `Arc<TaskWaker>` of which this waker owns one count.
+/// Each pointer is that of an `Arc<TaskWaker>` of which this waker owns one count.
 #[expect(unsafe_code, reason = "see `recording_waker`")]
 static VTABLE: RawWakerVTable = RawWakerVTable::new(
     |task_waker| {
@@ -139,13 +140,17 @@ static VTABLE: RawWakerVTable = RawWakerVTable::new(
                 stacks.push((Backtrace::force_capture(), None));
             }
         });
+        // SAFETY: the original waker's count keeps the `Arc` alive.
         unsafe { Arc::increment_strong_count(task_waker.cast::<TaskWaker>()) };
         RawWaker::new(task_waker, &VTABLE)
     },
+    // SAFETY: `wake` consumes the waker, and so takes over its count.
     |task_waker| unsafe { Arc::from_raw(task_waker.cast::<TaskWaker>()) }.wake(),
     |task_waker| {
+        // SAFETY: `wake_by_ref` borrows the count, and `ManuallyDrop` does not release it.
         ManuallyDrop::new(unsafe { Arc::from_raw(task_waker.cast::<TaskWaker>()) }).wake_by_ref()
     },
+    // SAFETY: a waker is dropped once, which releases its count.
     |task_waker| drop(unsafe { Arc::from_raw(task_waker.cast::<TaskWaker>()) }),
 );
 

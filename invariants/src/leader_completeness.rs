@@ -18,12 +18,12 @@ use crate::{Agreement, InvariantResult, Value, violated};
 /// use splitbrain_invariants::LeaderCompleteness;
 ///
 /// let mut committed = LeaderCompleteness::new();
-/// committed.commit(&1, &"x=1", &2); // place 1, in term 2
+/// committed.commit(&1, &"x=1", &2); // index 1, in term 2
 /// let log = ["y=2"];
-/// committed.lead("n0", &2, |place, entry| log.get(place - 1) == Some(entry))?; // no later term
-/// let broken = committed.lead("n0", &3, |place, entry| log.get(place - 1) == Some(entry));
+/// committed.lead("n0", &2, |index, entry| log.get(index - 1) == Some(entry))?; // no later term
+/// let result = committed.lead("n0", &3, |index, entry| log.get(index - 1) == Some(entry));
 /// assert_eq!(
-///     broken.unwrap_err().reason(),
+///     result.unwrap_err().reason(),
 ///     "n0 leads term 3 without entry 1, which was committed in term 2"
 /// );
 /// # Ok::<(), splitbrain_invariants::InvariantError>(())

@@ -25,7 +25,7 @@ pub(crate) fn from_violation(
         let same_invariant = explored.found.iter().filter(|one| one.invariant == found.invariant);
         let shortest = same_invariant.map(|one| one.trace.len()).min();
         // Only the prefix of a lasso is a shortest one.
-        let is_lasso = LivenessViolation::of(scenario, &trace, Some(&found.invariant)).is_some();
+        let is_lasso = LivenessViolation::find(scenario, &trace, Some(&found.invariant)).is_some();
         let minimality =
             match !is_lasso && shortest.is_none_or(|shortest| found.trace.len() <= shortest) {
                 true => Minimality::Shortest { within: scenario.in_words() },

@@ -35,7 +35,7 @@ impl Unrecovered {
         state: &SearchState,
         invariant: Option<&str>,
     ) -> Option<Unrecovered> {
-        if let Some(found) = LivenessViolation::of(scenario, trace, invariant) {
+        if let Some(found) = LivenessViolation::find(scenario, trace, invariant) {
             return Some(Unrecovered::of_lasso(trace, found.prefix?, found.violation));
         }
         let (violation, run) = state.recovery_violation(scenario, invariant)?;

@@ -57,7 +57,7 @@ pub(crate) fn add_counterexamples(
         // Checking single states finds neither liveness violations nor nondeterminism.
         let is_supported = name != DETERMINISTIC
             && named.all(|invariant| invariant.kind() != InvariantKind::Recovers)
-            && LivenessViolation::of(scenario, &first.trace, Some(&name)).is_none();
+            && LivenessViolation::find(scenario, &first.trace, Some(&name)).is_none();
         if explored.begun_at > 0 || !is_supported {
             explored.add_note(format!("other counterexamples to `{name}` were not searched for"));
             explored.found.push(first);

@@ -498,7 +498,7 @@ impl TransitionSearch<'_> {
     /// property is undecided, for the reason `reason`.
     fn confirm(&mut self, name: &'static str, trace: Vec<AnyStep>, reason: &str) {
         let full_trace = [&self.prefix[..], &trace].concat();
-        match LivenessViolation::of(self.scenario, &full_trace, Some(name)) {
+        match LivenessViolation::find(self.scenario, &full_trace, Some(name)) {
             Some(found) if self.findings.is_new(&found.violation) => {
                 self.findings.found.push((found.violation, trace));
             }

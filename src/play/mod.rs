@@ -345,7 +345,8 @@ impl Play {
         let trace = [&self.start_steps[..], steps].concat();
         self.scenario.invariants.iter().find_map(|invariant| {
             let name = Some(invariant.name);
-            let lasso = LivenessViolation::of(&self.scenario, &trace, name).map(|it| it.violation);
+            let lasso =
+                LivenessViolation::find(&self.scenario, &trace, name).map(|it| it.violation);
             lasso.or_else(|| Some(state.recovery_violation(&self.scenario, name)?.0))
         })
     }

@@ -312,7 +312,7 @@ impl<'a> Rechecker<'a> {
             Ok(explored) => {
                 let is_lasso = |it: &&Found| {
                     it.invariant == file.invariant
-                        && LivenessViolation::of(&unbounded, &it.trace, Some(&it.invariant))
+                        && LivenessViolation::find(&unbounded, &it.trace, Some(&it.invariant))
                             .is_some_and(|lasso| lasso.prefix.is_some())
                 };
                 if let Some(found) = explored.found.iter().find(is_lasso) {

@@ -747,9 +747,11 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for LiftedMonitor<O, P> {
 
 /// Treats a panic in an invariant as a violation.
 pub(crate) fn panic_as_violation(result: Result<InvariantResult, Panicked>) -> InvariantResult {
-    result.unwrap_or_else(|Panicked(description)| {
-        violated(format!("its check panicked: {description}"))
-    })
+    result.unwrap_or_else(|panicked| violated(describe_check_panic(panicked)))
+}
+
+pub(crate) fn describe_check_panic(Panicked(description): Panicked) -> String {
+    format!("its check panicked: {description}")
 }
 
 /// A running monitor, and its violation once there is one.

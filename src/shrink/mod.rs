@@ -186,7 +186,7 @@ fn shrink_trace(
     let mut shrinker = Shrinker::new(scenario, trace.to_vec(), violation, effort, observer);
     let minimality = shrinker.until_interrupted(|shrinker| {
         // Removing steps would break the loop of a lasso, and exploration finds a short one.
-        if LivenessViolation::of(scenario, trace, Some(invariant)).is_some() {
+        if LivenessViolation::find(scenario, trace, Some(invariant)).is_some() {
             shrinker.stage("found");
             return Minimality::AsFound;
         }

@@ -54,9 +54,7 @@ pub(super) fn remove_chunks(shrinker: &mut TraceShrinker<'_>) {
         if shrinker.is_exhausted() || chunk == 1 && !shorter {
             return;
         }
-        if !shorter || chunk > 1 {
-            chunk = (chunk / 2).max(1);
-        }
+        chunk = (chunk / 2).max(1);
     }
 }
 

@@ -8,9 +8,10 @@
 use crate::protocol::Protocol;
 use crate::protocol::node::{Panicked, try_user_code};
 use crate::protocol::transitions::fair_actions::FairAction;
+use crate::protocol::transitions::state_expander::StateExpander;
 use crate::protocol::transitions::stored_states::StoredStates;
 use crate::reason_format::FAIRNESS;
-use crate::scenario::invariant::{Violation, panic_as_violation};
+use crate::scenario::invariant::{Violation, describe_check_panic};
 use crate::scenario::temporal::ClaimKind;
 use crate::system::labels::{ClaimLabels, LabelRows, Labeller, LoopLabels, has_bit};
 use crate::system::replay::replay_all;
@@ -29,7 +30,7 @@ pub(crate) struct LivenessViolation {
 
 impl LivenessViolation {
     /// Returns how the trace violates the named invariant, if that has claims.
-    pub(crate) fn of(
+    pub(crate) fn find(
         scenario: &AnyScenario,
         trace: &[AnyStep],
         name: Option<&str>,
@@ -47,7 +48,7 @@ impl LivenessViolation {
                 let (prefix, reason) = labelled?.first_violation()?;
                 (Some(initial_step_count(trace) + prefix), reason)
             }
-            Err(panicked) => (None, panic_as_violation(Err(panicked)).err()?.to_string()),
+            Err(panicked) => (None, describe_check_panic(panicked)),
         };
         let violation = Violation { invariant: name.to_string(), reason };
         Some(LivenessViolation { violation, prefix })
@@ -57,10 +58,10 @@ impl LivenessViolation {
 /// The labels along a trace. Step `n` leads from state `n` to state `n + 1`.
 pub(crate) struct LabelledTrace<'a> {
     labeller: Labeller<'a>,
-    /// A number for each state. Equal states have the same.
-    numbers: Vec<usize>,
-    states: LabelRows,
-    steps: LabelRows,
+    /// Equal states have the same id.
+    state_ids: Vec<usize>,
+    state_labels: LabelRows,
+    step_labels: LabelRows,
 }
 
 impl<'a> LabelledTrace<'a> {
@@ -84,18 +85,18 @@ impl<'a> LabelledTrace<'a> {
         let mut stored = StoredStates::new(&*expander, true);
         expander.begin_with(&mut stored, state.as_any());
         let labeller = try_user_code(|| Labeller::new(scenario, names, &mut *expander))?;
-        let (states, steps) = (labeller.state.empty(), labeller.steps.empty());
-        let mut labelled = LabelledTrace { labeller, numbers: Vec::new(), states, steps };
-        let (mut rest, mut index, mut count) = (trace[initial_step_count(trace)..].iter(), 0, 1);
-        loop {
-            let Ok(Some(successors)) = try_user_code(|| expander.expand(&stored, index)) else {
-                return Ok(None);
-            };
-            try_user_code(|| labelled.labeller.label(&mut *expander, &stored, successors))?;
-            labelled.numbers.push(index);
-            labelled.states.push(labelled.labeller.state.row(0));
+        let mut labelled = LabelledTrace {
+            state_ids: Vec::new(),
+            state_labels: labeller.state.empty(),
+            step_labels: labeller.steps.empty(),
+            labeller,
+        };
+        let mut rest = trace[initial_step_count(trace)..].iter();
+        let mut id = 0;
+        let mut last_id = 0;
+        while let Some(successors) = labelled.push_state(&mut *expander, &stored, id)? {
             let Some(step) = rest.next() else { return Ok(Some(labelled)) };
-            expander.read(stored.list(), stored.offset(index), state.as_any_mut());
+            expander.read(stored.list(), stored.offset(id), state.as_any_mut());
             let actions = system.node(&state).timers;
             let is_step = |successor: &usize| {
                 let (action, choices) = expander.step_to(*successor);
@@ -103,25 +104,42 @@ impl<'a> LabelledTrace<'a> {
                     && choices == step.choices
             };
             let Some(successor) = (0..successors).find(is_step) else { return Ok(None) };
-            labelled.steps.push(labelled.labeller.steps.row(successor));
-            index = stored.number_of(&*expander, successor).unwrap_or_else(|| {
+            labelled.step_labels.push(labelled.labeller.steps.row(successor));
+            id = stored.number_of(&*expander, successor).unwrap_or_else(|| {
                 stored.store(&mut *expander, successor);
-                count += 1;
-                count - 1
+                last_id += 1;
+                last_id
             });
         }
+        Ok(None)
+    }
+
+    /// Appends a state with its labels. Returns its number of successors, if it can be expanded.
+    fn push_state(
+        &mut self,
+        expander: &mut dyn StateExpander,
+        stored: &StoredStates,
+        id: usize,
+    ) -> Result<Option<usize>, Panicked> {
+        let Ok(Some(successors)) = try_user_code(|| expander.expand(stored, id)) else {
+            return Ok(None);
+        };
+        try_user_code(|| self.labeller.label(&mut *expander, stored, successors))?;
+        self.state_ids.push(id);
+        self.state_labels.push(self.labeller.state.row(0));
+        Ok(Some(successors))
     }
 
     /// Whether some state is a request of the claim.
     pub(crate) fn has_request(&self, claim: &ClaimLabels) -> bool {
-        (0..self.numbers.len()).any(|state| claim.requests(self.states.row(state)))
+        (0..self.state_ids.len()).any(|state| claim.requests(self.state_labels.row(state)))
     }
 
     /// Returns the first state from which on a request of the claim stays pending to the end.
     pub(crate) fn pending_since(&self, claim: &ClaimLabels) -> Option<usize> {
         let mut since = claim.starts_pending().then_some(0);
-        for state in 0..self.numbers.len() {
-            let is_pending = claim.is_pending(since.is_some(), self.states.row(state));
+        for state in 0..self.state_ids.len() {
+            let is_pending = claim.is_pending(since.is_some(), self.state_labels.row(state));
             since = is_pending.then(|| since.unwrap_or(state));
         }
         since
@@ -131,15 +149,17 @@ impl<'a> LabelledTrace<'a> {
     fn first_violation(&self) -> Option<(usize, String)> {
         let Labeller { fair, claims, .. } = &self.labeller;
         let pending: Vec<Option<usize>> = claims.iter().map(|it| self.pending_since(it)).collect();
-        let last = self.numbers.len() - 1;
-        let (mut cycle, mut neglected, mut first) = (self.labeller.empty_loop(), Vec::new(), None);
+        let last = self.state_ids.len() - 1;
+        let mut cycle = self.labeller.empty_loop();
+        let mut neglected = Vec::new();
+        let mut first = None;
         for start in (0..=last).rev() {
-            cycle.add_state(self.states.row(start));
+            cycle.add_state(self.state_labels.row(start));
             if start < last {
-                cycle.add_step(self.steps.row(start));
+                cycle.add_step(self.step_labels.row(start));
             }
             cycle.list_neglected(fair, &mut neglected);
-            if self.numbers[start] != self.numbers[last] || !neglected.is_empty() {
+            if self.state_ids[start] != self.state_ids[last] || !neglected.is_empty() {
                 continue;
             }
             let violated = claims.iter().zip(&pending).find(|(claim, pending)| {
@@ -148,16 +168,16 @@ impl<'a> LabelledTrace<'a> {
                     && !claim.step_responds(&cycle.taken)
             });
             if let Some((claim, since)) = violated {
-                let ending = match last - start {
-                    0 => format!("the behaviour stutters forever {}", describe_position(last)),
-                    _ => format!("steps {} to {last} repeat forever", start + 1),
-                };
-                let (failure, fairness) =
-                    (describe_failure(claim, *since), describe_fairness(fair, &cycle));
-                first = Some((start, format!("{failure}: {ending}; {fairness}")));
+                first = Some((start, claim, *since, cycle.clone()));
             }
         }
-        first
+        let (start, claim, since, cycle) = first?;
+        let ending = match last - start {
+            0 => format!("the behaviour stutters forever {}", describe_position(last)),
+            _ => format!("steps {} to {last} repeat forever", start + 1),
+        };
+        let failure = describe_failure(claim, since);
+        Some((start, format!("{failure}: {ending}; {}", describe_fairness(fair, &cycle))))
     }
 }
 
@@ -196,13 +216,13 @@ fn describe_fairness(fair: &[FairAction], cycle: &LoopLabels) -> String {
     }
     let mut groups =
         [("taken", Vec::new()), ("disabled", Vec::new()), ("disabled at times", vec![])];
+    let [(_, taken), (_, disabled), (_, disabled_at_times)] = &mut groups;
     for (index, action) in fair.iter().enumerate() {
-        let group = match (has_bit(&cycle.taken, index), has_bit(&cycle.in_any, index)) {
-            (true, _) => 0,
-            (false, false) => 1,
-            (false, true) => 2,
-        };
-        groups[group].1.push(action.to_string());
+        match (has_bit(&cycle.taken, index), has_bit(&cycle.in_any, index)) {
+            (true, _) => taken.push(action.to_string()),
+            (false, false) => disabled.push(action.to_string()),
+            (false, true) => disabled_at_times.push(action.to_string()),
+        }
     }
     let groups = groups.iter().filter(|(_, actions)| !actions.is_empty());
     let groups: Vec<String> =

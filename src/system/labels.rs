@@ -197,6 +197,7 @@ impl<'a> Labeller<'a> {
 }
 
 /// The combined labels of the states and steps of a loop.
+#[derive(Clone)]
 pub(crate) struct LoopLabels {
     /// The labels that some state has.
     pub(crate) in_any: Vec<u8>,

@@ -122,7 +122,7 @@ pub(crate) fn replay_with(
         }
     }
     if let Some(LivenessViolation { violation, .. }) =
-        LivenessViolation::of(scenario, steps, invariant)
+        LivenessViolation::find(scenario, steps, invariant)
     {
         return Replay::Breaks { steps: steps.len(), violation };
     }

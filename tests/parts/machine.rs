@@ -16,7 +16,7 @@ fn sessions() {
     assert_eq!(applied.apply(&request(0, 1, 5)), 16);
     let table = [
         ("a client's next command is new", 0, 2, Seen::New),
-        ("a client never heard of asks something new", 7, 0, Seen::New),
+        ("an unknown client's command is new", 7, 0, Seen::New),
         ("a retry has its first answer", 1, 4, Seen::Again(11)),
         ("only the last answer is kept", 0, 0, Seen::Old),
     ];
@@ -33,9 +33,9 @@ fn a_retry_is_no_operation_of_its_own() {
     replies.ask(one, Serial(0), Add { add: 1 });
     replies.ask(other, Serial(0), Add { add: 10 });
     let mut twice = replies.clone();
-    assert!(replies.answer(other, Serial(0), 11).is_ok(), "after the first, once");
-    assert!(replies.answer(one, Serial(7), 99).is_ok(), "nobody listens");
+    assert!(replies.answer(other, Serial(0), 11).is_ok(), "the first command was applied once");
+    assert!(replies.answer(one, Serial(7), 99).is_ok(), "no such request is pending");
     assert!(replies.answer(one, Serial(0), 1).is_ok(), "the first answer");
-    assert!(replies.answer(one, Serial(0), 12).is_ok(), "nobody listens any more");
+    assert!(replies.answer(one, Serial(0), 12).is_ok(), "no longer pending");
     assert!(twice.answer(other, Serial(0), 12).is_err(), "the first was applied twice");
 }

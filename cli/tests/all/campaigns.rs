@@ -25,7 +25,7 @@ fn dir() -> tempfile::TempDir {
 fn a_campaign_ends_by_the_clock_or_by_virtual_time_and_holds() {
     let folder = dir();
     let (code, out, _) = run(folder.path(), "simulate toy --for 1s --threads 1");
-    assert_eq!(code, 0, "an open campaign asks for no number of runs: {out}");
+    assert_eq!(code, 0, "a timed campaign needs no minimum of runs: {out}");
     assert!(out.contains("  covered       ") && !out.contains(" of 10,000 runs"), "{out}");
 
     let by_virtual_time = |threads: u8| {
@@ -36,7 +36,7 @@ fn a_campaign_ends_by_the_clock_or_by_virtual_time_and_holds() {
     assert_eq!(one.to_string(), by_virtual_time(2).to_string());
     let runs = one["runs"].as_u64().expect("a number");
     let by_runs = run_json(folder.path(), &format!("simulate toy --runs {runs}"));
-    assert_eq!(by_runs.to_string(), one.to_string(), "which are the first {runs}");
+    assert_eq!(by_runs.to_string(), one.to_string(), "both cover the first {runs} runs");
     let less = run_json(folder.path(), &format!("simulate toy --runs {}", runs - 1));
     assert!(less["virtual_micros"].as_u64() < Some(600_000_000), "{less}");
 }
@@ -68,7 +68,7 @@ fn failures_of_one_kind_are_counted_and_reported_once() {
     let report = run_json(folder.path(), command);
     assert_eq!(report["failure"]["alike"], report["failures"], "{report}");
     assert!(report.get("other_failures").is_none(), "one kind: {report}");
-    assert_eq!(report["runs"], 200, "it went on");
+    assert_eq!(report["runs"], 200, "the campaign continues after a failure");
     let (code, out, _) = run(folder.path(), command);
     assert_eq!(code, 1);
     pin(&out);
@@ -88,10 +88,10 @@ fn a_campaign_resumes_from_its_file() {
         let _ = std::fs::remove_file(&campaign_file);
         for runs in [1, 40, 333, 400, 400] {
             let part = format!("{arguments} --runs {runs} --campaign DIR/campaign.json");
-            let output = run(folder.path(), &part);
-            assert!(output.0 != 2, "{part}: {}", output.2);
+            let (code, out, err) = run(folder.path(), &part);
+            assert_ne!(code, 2, "{part}: {err}");
             if runs == 400 {
-                assert_eq!(output, uninterrupted, "{part}");
+                assert_eq!((code, out, err), uninterrupted, "{part}");
             }
         }
         let campaign_file: Value =
@@ -139,7 +139,8 @@ fn foreign_and_damaged_campaign_files_are_rejected() {
     let folder = dir();
     let path = folder.path().join("campaign.json");
     let args = "simulate toy --runs 50 --campaign DIR/campaign.json";
-    assert_eq!(run(folder.path(), args).0, 0);
+    let (code, _, err) = run(folder.path(), args);
+    assert_eq!(code, 0, "{err}");
     let valid = std::fs::read_to_string(&path).expect("a campaign file");
     let assert_rejected = |arguments: &str| {
         let (code, out, err) = run(folder.path(), arguments);
@@ -207,13 +208,13 @@ fn html_report_is_self_contained_and_complete() {
         assert!(page.contains(part), "no {part}");
     }
     for part in ["<script", "src=\"http", "href=", "url(", "@import", "<link"] {
-        assert!(!page.contains(part), "{part}: the page needs something else");
+        assert!(!page.contains(part), "{part}: the page is not self-contained");
     }
     let open = page.matches("<section").count();
     assert_eq!(open, page.matches("</section>").count());
-    let rerun = run(folder.path(), args);
+    let (_, second_out, _) = run(folder.path(), args);
     let second = std::fs::read_to_string(folder.path().join("r.html")).expect("a page");
-    assert_eq!((rerun.1, second), (out, page), "the same for the same campaign");
+    assert_eq!((second_out, second), (out, page), "the report is deterministic");
 
     let (code, out, err) =
         run(folder.path(), "simulate toy --runs 5 --report DIR/r.html/inside.html");
@@ -231,10 +232,10 @@ fn a_campaign_of_a_changed_model_is_reported_without_resuming() {
             &format!("simulate toy --runs {runs} --campaign DIR/campaign.json --details {flags}"),
         )
     };
-    let uninterrupted = simulate(50, "").1;
+    let (_, uninterrupted, _) = simulate(50, "");
     let valid = std::fs::read_to_string(&path).expect("a campaign file");
-    let first = valid.split_once("\"first_digest\": \"").expect("that of its first run").1;
-    let first = &first[..16];
+    let (_, rest) = valid.split_once("\"first_digest\": \"").expect("the first digest");
+    let first = &rest[..16];
     for (case, from, to) in [
         ("an invariant", "\"one-inside\"", "\"nobody-waits\""),
         ("a goal", "\"entered\"", "\"left\""),
@@ -258,31 +259,31 @@ fn a_campaign_of_a_changed_model_is_reported_without_resuming() {
         assert_eq!(
             std::fs::read_to_string(&path).expect("a campaign file"),
             older,
-            "{case}: they stay"
+            "{case}: the file is unchanged"
         );
     }
 }
 
-/// The first release wrote these files, with the commands in `command_line.txt`.
+/// The first release wrote these files, with the commands in `asked.txt`.
 #[test]
 fn campaign_files_of_the_first_release_still_open() {
     let fixtures = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/campaigns"));
     let folder = dir();
-    let command_line = std::fs::read_to_string(fixtures.join("asked.txt")).expect("what was asked");
+    let script = std::fs::read_to_string(fixtures.join("asked.txt")).expect("the commands");
     let cases = [
         ("`learned-in-the-end` was added to paxos", 3),
         ("`served-in-the-end`, `updates-add-up` were added to lock", 1),
         // This one resumes.
         ("simulated: holds", 0),
     ];
-    let (merge, command_line): (Vec<&str>, Vec<&str>) =
-        command_line.lines().partition(|it| it.contains("--merge"));
+    let (merge, resumes): (Vec<&str>, Vec<&str>) =
+        script.lines().partition(|it| it.contains("--merge"));
     let merge =
         merge[0].replace("paxos-shard", &fixtures.join("paxos-shard").display().to_string());
     let (code, out, err) = super::splitbrain(&format!("{merge} --no-save --no-progress"));
     assert!(code == 0 && out.contains("covered       20 runs"), "{out}{err}");
-    assert_eq!(command_line.len(), cases.len());
-    for (command_line, (expected, code)) in command_line.into_iter().zip(cases) {
+    assert_eq!(resumes.len(), cases.len());
+    for (command_line, (expected, code)) in resumes.into_iter().zip(cases) {
         let (command, name) = command_line.rsplit_once(' ').expect("a file");
         let campaign_file = std::fs::read_to_string(fixtures.join(name)).expect("a campaign file");
         std::fs::write(folder.path().join(name), &campaign_file).expect("a copy");
@@ -304,7 +305,10 @@ fn campaign_files_of_the_first_release_still_open() {
 #[test]
 fn a_resumed_or_merged_campaign_says_what_it_assumes() {
     let folder = dir();
-    let notes = |flags: &str| toy_in(folder.path(), &format!("simulate toy --runs 20 {flags}")).2;
+    let notes = |flags: &str| {
+        let (_, _, err) = toy_in(folder.path(), &format!("simulate toy --runs 20 {flags}"));
+        err
+    };
     assert_eq!(notes("--campaign DIR/all.json"), "");
     let resumed = notes("--campaign DIR/all.json");
     golden("cli/tests/goldens/resumed-note.txt", &resumed);

@@ -97,26 +97,29 @@ pub(crate) struct Reply {
     pub end: Option<ExitReason>,
 }
 
+/// The size of the length that starts a frame.
+const HEADER_LEN: usize = size_of::<u32>();
+
 /// Appends the frame of `value` to `bytes`.
 pub(crate) fn encode(value: &impl Serialize, bytes: &mut Vec<u8>) {
     let start = bytes.len();
-    bytes.extend([0; 4]);
+    bytes.extend([0; HEADER_LEN]);
     *bytes = postcard::to_extend(value, std::mem::take(bytes)).expect("plain data");
-    let length =
-        u32::try_from(bytes.len() - start - 4).expect("a step has less than 4 GiB of data");
-    bytes[start..start + 4].copy_from_slice(&length.to_le_bytes());
+    let length = u32::try_from(bytes.len() - start - HEADER_LEN)
+        .expect("a step has less than 4 GiB of data");
+    bytes[start..start + HEADER_LEN].copy_from_slice(&length.to_le_bytes());
 }
 
 pub(crate) fn decode<T: DeserializeOwned>(frame: &[u8]) -> T {
-    postcard::from_bytes(&frame[4..]).expect("both sides are the same executable")
+    postcard::from_bytes(&frame[HEADER_LEN..]).expect("both sides are the same executable")
 }
 
 /// Replaces `frame` with the next one.
 pub(crate) fn read_frame(reader: &mut impl Read, frame: &mut Vec<u8>) -> io::Result<()> {
-    let mut length = [0; 4];
+    let mut length = [0; HEADER_LEN];
     reader.read_exact(&mut length)?;
     frame.clear();
-    frame.resize(4 + u32::from_le_bytes(length) as usize, 0);
-    frame[..4].copy_from_slice(&length);
-    reader.read_exact(&mut frame[4..])
+    frame.resize(HEADER_LEN + u32::from_le_bytes(length) as usize, 0);
+    frame[..HEADER_LEN].copy_from_slice(&length);
+    reader.read_exact(&mut frame[HEADER_LEN..])
 }

@@ -12,8 +12,12 @@ use super::Specification;
 use super::configuration::{self, Configuration, ConfigurationOf, Entry, Failure, SearchContext};
 use super::frontier::Lookahead;
 
+/// An index into one list of the [`Values`].
+type Position = u32;
+/// The number that an [`Interner`] gives to all equal values.
+type Id = u32;
 /// A configuration of positions in the [`Values`].
-type Positions = Configuration<u32, u32, u32>;
+type Positions = Configuration<Position, Position, Position>;
 
 /// Up to this many configurations times open operations, converting costs more than searching.
 const MAX_DIRECT_SIZE: usize = 4;
@@ -28,9 +32,9 @@ pub(super) fn is_worthwhile<S: Specification>(configurations: &[ConfigurationOf<
 struct Problem {
     configurations: Vec<Positions>,
     client: usize,
-    output: Option<u32>,
-    operations: Vec<Option<u32>>,
-    answers: Vec<Option<u32>>,
+    output: Option<Position>,
+    waiting: Vec<Option<Position>>,
+    answers: Vec<Option<Position>>,
     budget: u64,
 }
 
@@ -45,11 +49,11 @@ enum Kind {
 /// Lists of states, operations and outputs, addressed by position. A value may occur more than
 /// once.
 trait Values {
-    fn compare(&self, kind: Kind, one: u32, other: u32) -> Ordering;
+    fn compare(&self, kind: Kind, one: Position, other: Position) -> Ordering;
     /// Appends the state after the operation and its output, and returns their positions.
-    fn apply(&mut self, state: u32, operation: u32) -> (u32, u32);
-    fn reads_only(&self, operation: u32) -> bool;
-    fn related(&self, one: u32, other: u32) -> bool;
+    fn apply(&mut self, state: Position, operation: Position) -> (Position, Position);
+    fn reads_only(&self, operation: Position) -> bool;
+    fn related(&self, one: Position, other: Position) -> bool;
 }
 
 /// The [`Values`] of one specification.
@@ -65,8 +69,8 @@ fn append<T>(list: &mut Vec<T>, value: T) -> u32 {
 }
 
 impl<S: Specification> Values for Lists<S> {
-    fn compare(&self, kind: Kind, one: u32, other: u32) -> Ordering {
-        fn compare_in<T: Ord>(list: &[T], one: u32, other: u32) -> Ordering {
+    fn compare(&self, kind: Kind, one: Position, other: Position) -> Ordering {
+        fn compare_in<T: Ord>(list: &[T], one: Position, other: Position) -> Ordering {
             list[one as usize].cmp(&list[other as usize])
         }
         match kind {
@@ -76,17 +80,17 @@ impl<S: Specification> Values for Lists<S> {
         }
     }
 
-    fn apply(&mut self, state: u32, operation: u32) -> (u32, u32) {
+    fn apply(&mut self, state: Position, operation: Position) -> (Position, Position) {
         let mut after = self.states[state as usize].clone();
         let output = after.apply(&self.operations[operation as usize]);
         (append(&mut self.states, after), append(&mut self.outputs, output))
     }
 
-    fn reads_only(&self, operation: u32) -> bool {
+    fn reads_only(&self, operation: Position) -> bool {
         S::reads_only(&self.operations[operation as usize])
     }
 
-    fn related(&self, one: u32, other: u32) -> bool {
+    fn related(&self, one: Position, other: Position) -> bool {
         S::related(&self.operations[one as usize], &self.operations[other as usize])
     }
 }
@@ -148,13 +152,13 @@ pub(super) fn advance<S: Specification>(
         }),
         client,
         output: output.map(&mut add_output),
-        operations: map_vec(&waiting, |operation| operation.map(&mut add_operation)),
+        waiting: map_vec(&waiting, |operation| operation.map(&mut add_operation)),
         answers: map_vec(&lookahead.answers, |answer| answer.map(&mut add_output)),
         budget: lookahead.budget,
     };
     let solved = solve(&mut lists, problem);
-    let operation = |at: &u32| lists.operations[*at as usize].clone();
-    let output = |at: &u32| lists.outputs[*at as usize].clone();
+    let operation = |at: &Position| lists.operations[*at as usize].clone();
+    let output = |at: &Position| lists.outputs[*at as usize].clone();
     match solved {
         Ok(next) => Ok(map_vec(&next, |config| {
             config.convert(lists.states[config.state as usize].clone(), operation, output)
@@ -170,9 +174,9 @@ pub(super) fn advance<S: Specification>(
 struct Interner {
     kind: Kind,
     /// The position of each number's value.
-    positions: Vec<u32>,
+    positions: Vec<Position>,
     /// The numbers, in the order of their values.
-    sorted: Vec<u32>,
+    sorted: Vec<Id>,
 }
 
 impl Interner {
@@ -183,7 +187,7 @@ impl Interner {
 
     /// Returns the number of the value at `position`.
     #[inline]
-    fn intern(&mut self, values: &dyn Values, position: u32) -> u32 {
+    fn intern(&mut self, values: &dyn Values, position: Position) -> Id {
         let (mut low, mut high) = (0, self.sorted.len());
         // Unlike `binary_search_by`, this stops at a match: each comparison is a slow call.
         while low < high {
@@ -201,20 +205,19 @@ impl Interner {
     }
 
     #[inline]
-    fn position(&self, number: u32) -> u32 {
+    fn position(&self, number: Id) -> Position {
         self.positions[number as usize]
     }
 
-    /// Renumbers the values in their own order, and returns the new number of each old one.
+    /// Returns the rank of each id in the order of the values, and the position of each rank.
     #[inline]
-    fn rank(&mut self) -> Vec<u32> {
+    fn into_ranks(mut self) -> (Vec<u32>, Vec<Position>) {
         let mut ranks = vec![0; self.sorted.len()];
         for (rank, number) in (0..).zip(&mut self.sorted) {
             ranks[*number as usize] = rank;
             *number = self.positions[*number as usize];
         }
-        self.positions = std::mem::take(&mut self.sorted);
-        ranks
+        (ranks, self.sorted)
     }
 }
 
@@ -227,12 +230,12 @@ struct Numbering<'a> {
     /// By operation.
     reads_only: Vec<bool>,
     /// By state and operation: the next state and the output, once they are known.
-    effects: Vec<Option<(u32, u32)>>,
+    effects: Vec<Option<(Id, Id)>>,
 }
 
 impl Numbering<'_> {
     #[inline]
-    fn effect(&mut self, state: u32, operation: u32) -> (u32, u32) {
+    fn effect(&mut self, state: Id, operation: Id) -> (Id, Id) {
         let at = state as usize * self.reads_only.len() + operation as usize;
         if let Some(Some(effect)) = self.effects.get(at) {
             return *effect;
@@ -249,26 +252,26 @@ impl Numbering<'_> {
 
 /// The number of a state.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct State<'a>(u32, PhantomData<&'a ()>);
+struct State<'a>(Id, PhantomData<&'a ()>);
 
 impl<'a> super::searchable::Searchable for State<'a> {
-    type Operation = u32;
-    type Output = u32;
+    type Operation = Id;
+    type Output = Id;
     type Context = RefCell<Numbering<'a>>;
 
     #[inline]
-    fn applied(&self, operation: &u32, context: &Self::Context) -> (Option<Self>, u32) {
+    fn applied(&self, operation: &Id, context: &Self::Context) -> (Option<Self>, Id) {
         let (after, output) = context.borrow_mut().effect(self.0, *operation);
         ((after != self.0).then_some(State(after, PhantomData)), output)
     }
 
     #[inline]
-    fn reads_only(operation: &u32, context: &Self::Context) -> bool {
+    fn reads_only(operation: &Id, context: &Self::Context) -> bool {
         context.borrow().reads_only[*operation as usize]
     }
 
     #[inline]
-    fn related(one: &u32, other: &u32, context: &Self::Context) -> bool {
+    fn related(one: &Id, other: &Id, context: &Self::Context) -> bool {
         let Numbering { values, operations, .. } = &*context.borrow();
         values.related(operations.position(*one), operations.position(*other))
     }
@@ -308,7 +311,7 @@ impl<S> Configuration<S, u32, u32> {
 }
 
 /// Numbers the values, searches, and returns the configurations in the order of their values.
-fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Failure<u32>> {
+fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Failure<Position>> {
     let [mut states, mut operations, mut outputs] =
         [Kind::State, Kind::Operation, Kind::Output].map(Interner::new);
     let mut operation = |at| operations.intern(values, at);
@@ -319,7 +322,8 @@ fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Fa
     });
     let numbered: Vec<_> = numbered.collect();
     let response = problem.output.map(&mut output);
-    let (mut waiting, mut answers) = (problem.operations, problem.answers);
+    let mut waiting = problem.waiting;
+    let mut answers = problem.answers;
     waiting.iter_mut().flatten().for_each(|at| *at = operation(*at));
     answers.iter_mut().flatten().for_each(|at| *at = output(*at));
 
@@ -329,25 +333,36 @@ fn solve(values: &mut dyn Values, problem: Problem) -> Result<Vec<Positions>, Fa
         RefCell::new(Numbering { values, states, operations, outputs, reads_only, effects });
     let waiting = waiting.iter().map(Option::as_ref).collect();
     let answers = answers.iter().map(Option::as_ref).collect();
-    let known = SearchContext::<State<'_>>::new(&context, waiting, answers, problem.budget);
-    let next = configuration::advance(&numbered, problem.client, response.as_ref(), known);
+    let search_context =
+        SearchContext::<State<'_>>::new(&context, waiting, answers, problem.budget);
+    let next = configuration::advance(&numbered, problem.client, response.as_ref(), search_context);
 
-    let Numbering { mut states, mut operations, mut outputs, .. } = context.into_inner();
+    let Numbering { states, operations, outputs, .. } = context.into_inner();
     let next = next.map_err(|failure| match failure {
         Failure::Unexplained(all) => {
             Failure::Unexplained(map_vec(&all, |it| outputs.position(*it)))
         }
         Failure::OverBudget => Failure::OverBudget,
     })?;
-    let ranks = [&mut states, &mut operations, &mut outputs].map(Interner::rank);
-    let [state, operation, output] = ranks.each_ref().map(|ranks| |it: u32| ranks[it as usize]);
-    let ranked =
-        next.into_iter().map(|config| config.renumber(|it| state(it.0), operation, output));
-    let mut ranked: Vec<Positions> = ranked.map(Configuration::with_sorted_lists).collect();
+    Ok(into_sorted_positions(next, [states, operations, outputs]))
+}
+
+/// Sorts configurations by their values, and replaces their ids by positions.
+fn into_sorted_positions(
+    configurations: Vec<Configuration<State<'_>, Id, Id>>,
+    interners: [Interner; 3],
+) -> Vec<Positions> {
+    let tables = interners.map(Interner::into_ranks);
+    let [state_rank, operation_rank, output_rank] =
+        tables.each_ref().map(|(ranks, _)| move |id: Id| ranks[id as usize]);
+    let ranked = configurations
+        .into_iter()
+        .map(|config| config.renumber(|it| state_rank(it.0), operation_rank, output_rank));
+    let mut ranked: Vec<_> = ranked.map(Configuration::with_sorted_lists).collect();
     ranked.sort_unstable();
     let [state, operation, output] =
-        [&states, &operations, &outputs].map(|list| |it| list.position(it));
-    Ok(ranked.into_iter().map(|config| config.renumber(state, operation, output)).collect())
+        tables.each_ref().map(|(_, positions)| move |rank: u32| positions[rank as usize]);
+    ranked.into_iter().map(|config| config.renumber(state, operation, output)).collect()
 }
 
 #[cfg(test)]
@@ -399,9 +414,9 @@ mod tests {
                 let mut lookahead = Lookahead { answers: Vec::new(), budget: u64::MAX };
                 let waiting: Vec<_> = possible.waiting.iter().map(|(_, it)| it.as_ref()).collect();
                 let before = &possible.configurations;
-                let known =
+                let search_context =
                     SearchContext::<S>::new(&(), waiting.clone(), Vec::new(), lookahead.budget);
-                let direct = comparable(configuration::advance(before, at, output, known));
+                let direct = comparable(configuration::advance(before, at, output, search_context));
                 let erased = comparable(advance(before, at, output, waiting, &lookahead));
                 assert_eq!(erased, direct, "{possible:?}, client {client}, {output:?}");
                 large += usize::from(direct.as_ref().is_ok_and(|next| next.len() > 1));

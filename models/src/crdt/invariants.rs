@@ -136,7 +136,7 @@ fn check_law(name: &str, one: &AnyCrdt, other: &AnyCrdt) -> InvariantResult {
 }
 
 /// No delta is discarded too early.
-pub(super) fn still_owed() -> Invariant<Replication> {
+pub(super) fn deltas_retained() -> Invariant<Replication> {
     Invariant::nodes(
         "still-owed",
         "A replica will still send each of its updates to every replica that lacks it, as a delta \
@@ -173,7 +173,7 @@ pub(super) fn still_owed() -> Invariant<Replication> {
 
 /// Without further faults, replicas converge. Checked on every schedule for two; one of three might
 /// always gossip to the same peer.
-pub(super) fn heals(replicas: u8) -> Invariant<Replication> {
+pub(super) fn eventually_converges(replicas: u8) -> Invariant<Replication> {
     let (name, description) = (
         "heals",
         "Without further faults, all live replicas eventually have all updates of all of them, and \
@@ -213,7 +213,7 @@ pub(super) fn merged_concurrent() -> Goal<Replication> {
 }
 
 /// All replicas are equal, after concurrent updates.
-pub(super) fn in_step() -> Goal<Replication> {
+pub(super) fn equal_after_concurrent_updates() -> Goal<Replication> {
     Goal::nodes(
         "in-step",
         "All replicas are up and have seen the same updates, concurrent ones among them.",
@@ -312,7 +312,7 @@ pub(super) fn acknowledged() -> Goal<Replication> {
 }
 
 /// A replica continues under a new id.
-pub(super) fn reborn() -> Goal<Replication> {
+pub(super) fn restarted_with_new_id() -> Goal<Replication> {
     Goal::node(
         "reborn",
         "A replica has seen updates that another made before and after losing its state.",

@@ -122,8 +122,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replication>, String>
         .invariant(invariants::explained())
         .invariant(invariants::converged())
         .invariant(invariants::merge_laws())
-        .invariant(invariants::still_owed())
-        .invariant(invariants::heals(replicas));
+        .invariant(invariants::deltas_retained())
+        .invariant(invariants::eventually_converges(replicas));
     for client in 0..replicas {
         let updates = 0..request.get("updates") as u32;
         let change = |k| {
@@ -214,12 +214,12 @@ fn goals(request: &ScenarioRequest<'_>, protocol: &Replication) -> Vec<Goal<Repl
     let adds_win = matches!(protocol.kind, Kind::OrSet | Kind::Flag) && request.get("updates") > 1;
     let reachable = [
         (true, invariants::merged_concurrent()),
-        (true, invariants::in_step()),
+        (true, invariants::equal_after_concurrent_updates()),
         (request.get("replicas") > 2, invariants::relayed()),
         (deltas, invariants::acknowledged()),
         (adds_win, invariants::add_wins()),
         (Setup::of(request).backwards && request.get("updates") > 1, invariants::interleaved()),
-        (volatile && crashes && request.get("updates") > 1, invariants::reborn()),
+        (volatile && crashes && request.get("updates") > 1, invariants::restarted_with_new_id()),
     ];
     reachable.into_iter().filter_map(|(applies, goal)| applies.then_some(goal)).collect()
 }

@@ -82,7 +82,7 @@ impl LogChecker<'_> {
             .forgery_in(timer)
             .filter(|_| !self.lines.kinds.has_lines(Verb::Timeout, "lie"));
         match forgery {
-            Some((_, message)) => self.view(Verb::Receive, &message).payload.logged,
+            Some((_, message)) => self.view(Verb::Receive, &message).payload.delivery_logged,
             None => self.view(Verb::Timeout, timer).logged,
         }
     }
@@ -398,7 +398,7 @@ fn may_arrive_unlogged(
     has_lines: bool,
     faults: LinkFaults,
 ) -> bool {
-    !(has_lines && entry.payload.logged) && link.is_ready(faults, entry.seq)
+    !(has_lines && entry.payload.delivery_logged) && link.is_ready(faults, entry.seq)
 }
 
 /// Returns copies of `value`, each with one of its parts replaced by that part's JSON text,

@@ -51,7 +51,7 @@ pub(super) struct Payload {
     /// Its key for each form of line that may match it.
     pub(super) keys: Vec<u64>,
     /// Whether its delivery always has a line.
-    pub(super) logged: bool,
+    pub(super) delivery_logged: bool,
 }
 
 impl Payload {

@@ -163,7 +163,7 @@ impl<'a> LogChecker<'a> {
     }
 
     pub(super) fn view(&mut self, verb: Verb, value: &Value) -> Rc<ValueView> {
-        self.views.get((&self.scenario.protocol, &self.lines), verb, value)
+        self.views.get_or_insert(&self.scenario.protocol, &self.lines, verb, value)
     }
 
     /// Returns whether the node has any lines. A node without lines may take any step unlogged.
@@ -226,7 +226,8 @@ impl<'a> LogChecker<'a> {
             let sends = self.out.sends.iter().map(|(to, it)| (Some(*to), Verb::Send, it));
             let events = relevant_events(&self.out.events, &self.lines.kinds);
             let events = events.map(|it| (None, Verb::Event, it));
-            let view = |(to, verb, it)| (to, self.views.get((protocol, &self.lines), verb, it));
+            let view =
+                |(to, verb, it)| (to, self.views.get_or_insert(protocol, &self.lines, verb, it));
             let effects = sends.chain(events).map(view).collect();
             reactions.push(Reaction { cause: cause.clone(), step, node, effects });
         }
@@ -290,7 +291,7 @@ impl<'a> LogChecker<'a> {
             self.cuts.order_matters_if(group.mixed && group.guessed);
             earliest = group.earliest;
         }
-        let logged = payload.logged && self.has_lines(to);
+        let logged = payload.delivery_logged && self.has_lines(to);
         self.cuts.order_matters_if(!logged);
         let queue = usize::from(logged && !self.faults.in_order);
         run.link_mut(from, to).send(self.faults, Rc::clone(payload), queue, earliest);

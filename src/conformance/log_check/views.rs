@@ -18,26 +18,45 @@ use crate::system::untyped::{AnyProtocol, AnyState, Value, ValueRole};
 
 /// The size of the cache in JSON values. A search meets the same values repeatedly.
 const CACHE_SIZE: usize = 200_000;
+/// Serializing this many JSON values counts as the work of one handler call.
+const VALUES_PER_CALL: u64 = 8;
 
 /// A value of the model, prepared for comparison with lines.
 pub(super) struct ValueView {
     pub(super) json: Json,
-    printed: OnceCell<Json>,
+    /// The parsed `Debug` output, for lines in that format.
+    debug_json: OnceCell<Json>,
     /// Whether it is logged every time. For a message, this refers to sending.
     pub(super) logged: bool,
     pub(super) payload: Rc<Payload>,
 }
 
 impl ValueView {
+    fn new(lines: &NodeLines<'_>, verb: Verb, value: &Value, json: Json) -> ValueView {
+        let debug_json = OnceCell::new();
+        let mut keys = Vec::new();
+        if verb == Verb::Send {
+            for ((_, is_debug), shape) in &lines.shapes {
+                let parse = || fields::debug_json(value);
+                let json = if *is_debug { debug_json.get_or_init(parse) } else { &json };
+                keys.extend(lines.reader.names.key(shape, json, Side::Model));
+            }
+        }
+        let kind = fields::kind(&json);
+        let logged = lines.kinds.include(verb, kind);
+        let delivery_logged = verb == Verb::Send && lines.kinds.include(Verb::Receive, kind);
+        let digest = FxBuildHasher.hash_one(value);
+        let payload = Rc::new(Payload { message: value.clone(), digest, keys, delivery_logged });
+        ValueView { json, debug_json, logged, payload }
+    }
+
     pub(super) fn kind(&self) -> &str {
         fields::kind(&self.json)
     }
 
-    fn json_for(&self, printed: bool) -> &Json {
-        match printed {
-            true => self.printed.get_or_init(|| fields::debug_json(&self.payload.message)),
-            false => &self.json,
-        }
+    fn json_for(&self, is_debug: bool) -> &Json {
+        let parse = || fields::debug_json(&self.payload.message);
+        if is_debug { self.debug_json.get_or_init(parse) } else { &self.json }
     }
 
     pub(super) fn matches(&self, names: &NodeNames, line: &LogLine) -> bool {
@@ -55,10 +74,11 @@ impl ValueView {
     }
 }
 
+/// A cache of [`ValueView`]s, with statistics on all values that it has converted.
 #[derive(Default)]
 pub(super) struct Views {
     /// The cache by verb. Messages are stored under `Send`.
-    cache: [IndexMap<Value, Rc<ValueView>, FxBuildHasher>; 6],
+    cache: [IndexMap<Value, Rc<ValueView>, FxBuildHasher>; Verb::ALL.len()],
     size: usize,
     /// The cost of serialization so far, in equivalent handler calls.
     pub(super) work: u64,
@@ -73,9 +93,11 @@ pub(super) struct Views {
 }
 
 impl Views {
-    pub(super) fn get(
+    /// Returns the view of `value`, and creates it if it is not cached. A full cache is emptied.
+    pub(super) fn get_or_insert(
         &mut self,
-        (protocol, lines): (&AnyProtocol, &NodeLines<'_>),
+        protocol: &AnyProtocol,
+        lines: &NodeLines<'_>,
         verb: Verb,
         value: &Value,
     ) -> Rc<ValueView> {
@@ -83,17 +105,7 @@ impl Views {
         if let Some(cached) = self.cache[verb as usize].get(value) {
             return Rc::clone(cached);
         }
-        let mut saved = |role| {
-            let json = fields::serialized(protocol, role, value);
-            self.is_lossy |= fields::explicit(protocol, role, value, &json).is_some();
-            json
-        };
-        let json = match verb {
-            Verb::Receive | Verb::Send => saved(ValueRole::Message),
-            Verb::Timeout => saved(ValueRole::Timer),
-            Verb::Input => saved(ValueRole::Input),
-            Verb::Event | Verb::Lifecycle => fields::debug_json(value),
-        };
+        let json = self.serialize(protocol, verb, value);
         let json = match fields::split_wrapper(&json) {
             // With Byzantine nodes, the model wraps the protocol's timers. A log does not.
             Some(("own", timer)) if verb == Verb::Timeout && !lines.reader.byzantine.is_empty() => {
@@ -102,32 +114,35 @@ impl Views {
             _ => json,
         };
         let size = json_size(&json);
-        (self.size, self.work) = (self.size + size, self.work + size as u64 / 8);
+        self.size += size;
+        self.work += size as u64 / VALUES_PER_CALL;
         if self.size > CACHE_SIZE {
-            (self.cache, self.size) = Default::default();
+            self.cache = Default::default();
+            self.size = 0;
         }
-        let (kind, printed) = (fields::kind(&json), OnceCell::new());
-        let mut keys = Vec::new();
         if verb == Verb::Send {
             self.largest = self.largest.max(size);
             self.record(Verb::Receive, &json);
-            for ((_, is_printed), shape) in &lines.shapes {
-                let json = match is_printed {
-                    true => printed.get_or_init(|| fields::debug_json(value)),
-                    false => &json,
-                };
-                keys.extend(lines.reader.names.key(shape, json, Side::Model));
-            }
         }
         self.record(verb, &json);
-        let (digest, logged) = (FxBuildHasher.hash_one(value), lines.kinds.include(verb, kind));
-        let arrives_logged = verb == Verb::Send && lines.kinds.include(Verb::Receive, kind);
-        let payload = Payload { message: value.clone(), digest, keys, logged: arrives_logged };
-        let view = Rc::new(ValueView { json, printed, logged, payload: Rc::new(payload) });
+        let view = Rc::new(ValueView::new(lines, verb, value, json));
         self.cache[verb as usize].insert(value.clone(), Rc::clone(&view));
         view
     }
 
+    fn serialize(&mut self, protocol: &AnyProtocol, verb: Verb, value: &Value) -> Json {
+        let role = match verb {
+            Verb::Receive | Verb::Send => ValueRole::Message,
+            Verb::Timeout => ValueRole::Timer,
+            Verb::Input => ValueRole::Input,
+            Verb::Event | Verb::Lifecycle => return fields::debug_json(value),
+        };
+        let json = fields::serialized(protocol, role, value);
+        self.is_lossy |= fields::explicit(protocol, role, value, &json).is_some();
+        json
+    }
+
+    /// Records the kind of `value`, and those of its fields that a logger's fields shadow.
     fn record(&mut self, verb: Verb, value: &Json) {
         let kind = fields::kind(value);
         self.kinds.entry((verb, normalize(kind))).or_insert_with(|| kind.to_string());
@@ -143,7 +158,7 @@ impl Views {
     }
 }
 
-/// Returns the events of a step, but only the first in a series of one kind that no line can mean.
+/// Returns the events of a step, without repetitions of a kind that no log line can match.
 ///
 /// A node that applies its whole log after each restart emits far more events than the log has
 /// lines.
@@ -151,7 +166,8 @@ pub(super) fn relevant_events<'v>(
     events: &'v [Value],
     kinds: &LoggedKinds,
 ) -> impl Iterator<Item = &'v Value> {
-    let (mut head, mut skipped) = (VariantName::default(), String::new());
+    let mut head = VariantName::default();
+    let mut skipped = String::new();
     events.iter().filter(move |event| {
         let Some(name) = head.capture(event).filter(|_| events.len() > 1) else { return true };
         if name == skipped {

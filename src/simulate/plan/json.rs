@@ -14,30 +14,30 @@ const UNIT_VARIANTS: [&str; 4] = ["mesh", "ring", "one", "never"];
 pub(super) struct Json {
     pub(super) text: String,
     /// Offsets in the JSON, in order, each with its TOML line.
-    lines: Vec<(usize, usize)>,
+    source_map: Vec<(usize, usize)>,
     /// Where each line of the TOML text ends.
     ends: Vec<usize>,
     /// The line of each top-level key or, for an array, of each element.
-    parts: BTreeMap<String, Vec<usize>>,
+    key_lines: BTreeMap<String, Vec<usize>>,
 }
 
 impl Json {
     /// Converts `toml`, or returns its syntax error with the line.
     #[inline]
-    pub(super) fn of(toml: &str) -> Result<Json, (Option<usize>, Error)> {
+    pub(super) fn from_toml(toml: &str) -> Result<Json, (Option<usize>, Error)> {
         let ends = toml.match_indices('\n').map(|(at, _)| at).collect();
         let mut json =
-            Json { text: String::new(), lines: Vec::new(), ends, parts: BTreeMap::new() };
+            Json { text: String::new(), source_map: Vec::new(), ends, key_lines: BTreeMap::new() };
         let table = DeTable::parse(toml)
             .map_err(|error| (error.span().map(|span| json.line(span.start)), error))?;
-        for (name, part) in table.get_ref() {
-            let lines = match part.get_ref() {
+        for (name, value) in table.get_ref() {
+            let lines = match value.get_ref() {
                 DeValue::Array(items) => {
                     items.iter().map(|item| json.line(item.span().start)).collect()
                 }
-                _ => vec![json.line(part.span().start)],
+                _ => vec![json.line(value.span().start)],
             };
-            json.parts.insert(name.get_ref().to_string(), lines);
+            json.key_lines.insert(name.get_ref().to_string(), lines);
         }
         json.put_table(json.line(table.span().start), table.get_ref());
         Ok(json)
@@ -45,8 +45,8 @@ impl Json {
 
     /// Removes and returns the lines of a top-level key.
     #[inline]
-    pub(super) fn take_lines_of(&mut self, part: &str) -> Vec<usize> {
-        self.parts.remove(part).unwrap_or_default()
+    pub(super) fn take_lines_of(&mut self, key: &str) -> Vec<usize> {
+        self.key_lines.remove(key).unwrap_or_default()
     }
 
     /// Returns the TOML line that contains offset `at`.
@@ -57,14 +57,14 @@ impl Json {
     /// Returns the TOML line of the last token before `offset` in the JSON. A missing field
     /// (`is_missing`) is detected at the end of its table, but reported at the table's first line.
     pub(super) fn line_at(&self, offset: usize, is_missing: bool) -> usize {
-        let after = self.lines.partition_point(|(at, _)| *at < offset);
+        let after = self.source_map.partition_point(|(at, _)| *at < offset);
         let closes = |at: usize| self.text.as_bytes()[at] == b'}';
-        let last = self.lines[..after].iter().rfind(|(at, _)| is_missing || !closes(*at));
+        let last = self.source_map[..after].iter().rfind(|(at, _)| is_missing || !closes(*at));
         last.map_or(1, |(_, line)| *line)
     }
 
     fn put(&mut self, line: usize, text: &str) {
-        self.lines.push((self.text.len(), line));
+        self.source_map.push((self.text.len(), line));
         self.text.push_str(text);
     }
 

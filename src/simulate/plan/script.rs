@@ -146,7 +146,8 @@ impl ParsedPlan {
                 why.trim_end().replace('\n', ", ")
             ),
         };
-        let mut json = Json::of(text).map_err(|(line, error)| invalid(line, error.message()))?;
+        let mut json =
+            Json::from_toml(text).map_err(|(line, error)| invalid(line, error.message()))?;
         let script: Script = serde_json::from_str(&json.text).map_err(|error| {
             let why = error.to_string();
             // Remove the position, which refers to the JSON.

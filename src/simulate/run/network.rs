@@ -1,4 +1,6 @@
 //! The network of a run: sends, drops, duplicates and delivers messages.
+//!
+//! A `slot` is the index at which the cluster stores a message in flight.
 
 use crate::protocol::NodeId;
 use crate::protocol::mailbox::Links;
@@ -37,7 +39,7 @@ impl Run<'_> {
         let delivery = match self.scenario.links {
             Links::Fifo => Delivery::Duplicated,
             Links::Unordered | Links::Set => {
-                self.to_duplicate.push((to, from, slot));
+                self.to_duplicate.push((from, to, slot));
                 Delivery::Arrives
             }
         };
@@ -49,15 +51,15 @@ impl Run<'_> {
     /// been checked.
     #[cold]
     pub(in crate::simulate) fn duplicate_sent(&mut self) {
-        for (to, from, slot) in std::mem::take(&mut self.to_duplicate) {
+        for (from, to, slot) in std::mem::take(&mut self.to_duplicate) {
             if !self.has_ended() {
-                self.duplicate(to, from, slot);
+                self.duplicate(from, to, slot);
             }
         }
     }
 
     #[cold]
-    fn duplicate(&mut self, to: NodeId, from: NodeId, slot: u32) {
+    fn duplicate(&mut self, from: NodeId, to: NodeId, slot: u32) {
         self.outcome.tally.duplicated += 1;
         self.cluster.duplicate(to, from, slot);
         if self.tracks_in_flight {
@@ -72,18 +74,19 @@ impl Run<'_> {
         let cut = self.cuts[self.link(from, to)] > 0;
         let delivery = match cut {
             true => Delivery::Cut,
-            false if self.has_network_fault(plan.loss) => Delivery::Lost,
+            false if self.sample_fault(plan.loss) => Delivery::Lost,
             false => Delivery::Arrives,
         };
-        let twice = self.has_network_fault(plan.duplication) && delivery.arrives();
+        let twice = self.sample_fault(plan.duplication) && delivery.arrives();
         let delay = self.travel_time(from, to);
         Trip { delivery, delay, duplicate: twice.then(|| self.travel_time(from, to)) }
     }
 
     /// Returns true with a probability of `millionths` during the fault phase, and false after it.
     #[inline]
-    fn has_network_fault(&mut self, millionths: u32) -> bool {
+    fn sample_fault(&mut self, millionths: u32) -> bool {
         if self.in_fault_phase && millionths == 0 {
+            // Consume the value that `chance` would, so that later samples stay the same.
             self.stream.skip();
             return false;
         }
@@ -120,32 +123,33 @@ impl Run<'_> {
             at = at.max(*last);
             *last = at;
         }
-        self.queue.push(at, SimEvent::Arrive { to, from, delivery, slot });
+        self.queue.push(at, SimEvent::Arrive { from, to, delivery, slot });
     }
 
+    /// Delivers, defers or drops a message whose latency has passed.
     #[inline]
     pub(in crate::simulate) fn arrive(
         &mut self,
-        to: NodeId,
         from: NodeId,
+        to: NodeId,
         delivery: Delivery,
         slot: u32,
     ) {
         self.count_arrived(to);
         if !self.deferred.is_empty() {
-            return self.arrive_while_deferred(to, from, delivery, slot);
+            return self.arrive_while_deferred(from, to, delivery, slot);
         }
-        self.deliver_or_drop(to, from, delivery, slot);
+        self.deliver_or_drop(from, to, delivery, slot);
     }
 
     /// Handles an arrival while some messages are deferred.
     #[cold]
-    fn arrive_while_deferred(&mut self, to: NodeId, from: NodeId, delivery: Delivery, slot: u32) {
+    fn arrive_while_deferred(&mut self, from: NodeId, to: NodeId, delivery: Delivery, slot: u32) {
         if self.nodes[to.index()].up && self.deferred.is_blocked(to, from) {
             self.deferred.insert(to, from, (delivery, slot));
             return self.check_invariants(LastChange::Messages);
         }
-        self.deliver_or_drop(to, from, delivery, slot);
+        self.deliver_or_drop(from, to, delivery, slot);
         self.deliver_deferred(to);
     }
 
@@ -159,7 +163,7 @@ impl Run<'_> {
     }
 
     /// Returns the index of the first deferred message that `me` now accepts.
-    fn first_not_deferred(&self, me: NodeId) -> Option<usize> {
+    fn first_deliverable(&self, me: NodeId) -> Option<usize> {
         self.deferred.first_ready(|to, from, (delivery, slot)| {
             to == me && (!delivery.arrives() || self.cluster.can_receive(to, from, *slot))
         })
@@ -171,22 +175,22 @@ impl Run<'_> {
     pub(in crate::simulate) fn deliver_deferred(&mut self, me: NodeId) {
         while !self.is_over() {
             let next = match self.nodes[me.index()].up {
-                true => self.first_not_deferred(me),
+                true => self.first_deliverable(me),
                 false => self.deferred.first_ready(|to, _, _| to == me && self.loses_when_down),
             };
             let Some(index) = next else { return };
             let (_, from, (delivery, slot)) = self.deferred.take(index);
-            self.deliver_or_drop(me, from, delivery, slot);
+            self.deliver_or_drop(from, me, delivery, slot);
         }
     }
 
     /// Delivers a message, or drops it if it is lost or its receiver is down.
     #[inline(always)]
-    fn deliver_or_drop(&mut self, to: NodeId, from: NodeId, delivery: Delivery, slot: u32) {
+    fn deliver_or_drop(&mut self, from: NodeId, to: NodeId, delivery: Delivery, slot: u32) {
         if delivery == Delivery::Duplicated {
             // The message is still in flight in the state that this step leads to.
             self.count_in_flight(to);
-            self.duplicate(to, from, slot);
+            self.duplicate(from, to, slot);
             self.count_arrived(to);
             if self.has_ended() {
                 return;

@@ -4,6 +4,7 @@ use libc::*;
 
 use super::descriptors::Object;
 use super::locks::{RangeLock, RangeLocks};
+use super::threads::PendingSync;
 use super::{Kernel, Result, Stop, errno, unsupported};
 use crate::files::{Change, Image, Inode, Name, ROOT};
 use crate::packet::Bytes;
@@ -217,11 +218,12 @@ impl Kernel {
             let inode = self.file(fd).map_err(|_| Stop::Errno(EINVAL))?.inode;
             self.fs.syncs_started += 1;
             self.fs.syncing.push(self.fs.syncs_started);
-            self.threads.current().call.sync = Some((self.fs.syncs_started, result));
+            self.threads.current().call.sync =
+                Some(PendingSync { number: self.fs.syncs_started, result });
             self.report(Effect::Sync(inode));
         }
         match self.threads.current().call.sync {
-            Some((number, result)) if !self.fs.syncing.contains(&number) => Ok(result),
+            Some(pending) if !self.fs.syncing.contains(&pending.number) => Ok(pending.result),
             _ => self.wait_for_io(),
         }
     }

@@ -13,6 +13,12 @@ const BUSY_CALLS: u64 = 100_000;
 /// After this many pauses, about a second in all, a loop counts as endless and runs into the limit
 /// on CPU time.
 const BUSY_PAUSES: u64 = 10;
+const MICROS_PER_MILLI: u64 = 1000;
+/// A timeout of at least this many microseconds, over a century, never expires.
+const INFINITE_TIMEOUT: u64 = 1 << 52;
+/// Seeds with this bit preempt a thread at one in `PREEMPT_ONE_IN` system calls.
+const PREEMPT_SEED_BIT: u32 = 4;
+const PREEMPT_ONE_IN: usize = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Wait {
@@ -39,8 +45,14 @@ pub(crate) struct Call {
     is_woken: bool,
     /// The number of bytes that a write to a stream has copied.
     pub written: usize,
-    /// The number of the `fsync` that it waits for, and its result afterwards.
-    pub sync: Option<(u64, usize)>,
+    pub sync: Option<PendingSync>,
+}
+
+/// The `fsync` that a call waits for, and the call's result afterwards.
+#[derive(Clone, Copy)]
+pub(crate) struct PendingSync {
+    pub number: u64,
+    pub result: usize,
 }
 
 #[derive(Default)]
@@ -118,7 +130,12 @@ impl Kernel {
             let first = self.decisions.below(waiting.len());
             waiting.rotate_left(first);
         }
-        waiting.into_iter().take(max).map(|it| (it.wait, it.call.is_woken) = (None, true)).count()
+        waiting.truncate(max);
+        for thread in &mut waiting {
+            thread.wait = None;
+            thread.call.is_woken = true;
+        }
+        waiting.len()
     }
 
     /// Counts a call of the current thread. Returns the length of a pause if one is due.
@@ -126,7 +143,8 @@ impl Kernel {
         let calls = &mut self.threads.current().calls;
         *calls += 1;
         let pause = *calls / BUSY_CALLS;
-        (calls.is_multiple_of(BUSY_CALLS) && pause <= BUSY_PAUSES).then(|| 1000 << (pause - 1))
+        (calls.is_multiple_of(BUSY_CALLS) && pause <= BUSY_PAUSES)
+            .then(|| MICROS_PER_MILLI << (pause - 1))
     }
 
     /// Makes a busy thread wait. Unlike other waits, this does not reset its count of calls.
@@ -147,28 +165,34 @@ impl Kernel {
                 || all[*index].call.deadline.is_some_and(|deadline| deadline <= self.now)
         });
         let Some(next) = next else { return false };
-        (*current, all[next].wait) = (next, None);
+        *current = next;
+        all[next].wait = None;
         true
     }
 
     /// Returns whether the current thread should give way before a system call. Half of the seeds
     /// preempt.
     pub fn should_preempt(&mut self) -> bool {
-        self.seed & 4 != 0 && self.threads.all.len() > 1 && self.decisions.below(4) == 0
+        self.seed & PREEMPT_SEED_BIT != 0
+            && self.threads.all.len() > 1
+            && self.decisions.below(PREEMPT_ONE_IN) == 0
     }
 
     /// Blocks the current call. Returns `Ok` only once `timeout` has passed since it first blocked.
     pub fn wait(&mut self, wait: Wait, timeout: Option<u64>) -> Result<()> {
         self.threads.tickets += 1;
-        let (ticket, thread) = (self.threads.tickets, self.threads.current());
+        let ticket = self.threads.tickets;
+        let thread = self.threads.current();
         if !std::mem::replace(&mut thread.call.has_waited, true) {
-            // Nothing that is centuries away ever happens.
-            thread.call.deadline = timeout.filter(|it| *it < 1 << 52).map(|it| self.now + it);
+            thread.call.deadline =
+                timeout.filter(|it| *it < INFINITE_TIMEOUT).map(|it| self.now + it);
         }
         if thread.call.deadline.is_some_and(|deadline| deadline <= self.now) {
             return Ok(());
         }
-        (thread.wait, thread.ticket, thread.calls) = (Some(wait), ticket, 0);
+        thread.wait = Some(wait);
+        thread.ticket = ticket;
+        thread.calls = 0;
         Err(Stop::Blocked)
     }
 
@@ -180,7 +204,7 @@ impl Kernel {
     pub fn wait_in_poll(&mut self, timeout: Option<u64>) -> Result<()> {
         self.threads.polls += u32::from(timeout == Some(0));
         let is_busy = timeout == Some(0) && self.threads.polls > BUSY_POLLS;
-        self.wait(Wait::Io, if is_busy { Some(1000) } else { timeout })
+        self.wait(Wait::Io, if is_busy { Some(MICROS_PER_MILLI) } else { timeout })
     }
 
     pub fn yield_thread(&mut self) -> Result<()> {

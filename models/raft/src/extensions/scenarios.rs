@@ -13,7 +13,7 @@ use super::invariants::{
 };
 use super::reads::{Reads, Round};
 use crate::bugs::EXTENSIONS as BUGS;
-use crate::invariants::{command_committed, leader_elected, second_leader};
+use crate::invariants::{command_committed, leader_after_recovery, leader_elected, second_leader};
 use crate::log::{Entry, Index, Payload};
 use crate::parts::machine::{Add, Request, Serial, Total};
 use crate::scenarios::{
@@ -21,7 +21,7 @@ use crate::scenarios::{
     scripts,
 };
 use crate::state::{Event, Input, Message, Term, Timer};
-use crate::{Bug, Options, Raft, invariants as core};
+use crate::{Bug, Options, Raft};
 
 model! {
     /// Raft with PreVote, leadership transfer, reads that bypass the log and snapshots, replicating
@@ -181,6 +181,9 @@ const ONLY_EXPLORED: &[(&str, &str)] = &[(
      every fault. Before that, messages are lost, so a quiescent state proves nothing.",
 )];
 
+/// The last client of a simulation, which requests leadership transfers.
+const OPERATOR: ClientId = ClientId(3);
+
 type Counter = Raft<Total>;
 
 /// Builds the requested scenario.
@@ -210,6 +213,18 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
     if request.get("set-links") == 1 {
         scenario = scenario.links(Links::Set);
     }
+    scenario = with_clients(scenario, request)?;
+    scenario = with_invariants(scenario, request);
+    if let Some((name, steps)) = Setup::of(request).prefix.map(|it| prefix(it, request)) {
+        scenario = scenario.after(name, steps);
+    }
+    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+}
+
+fn with_clients(
+    mut scenario: Scenario<Counter>,
+    request: &ScenarioRequest<'_>,
+) -> Result<Scenario<Counter>, String> {
     for script in scripts(request)? {
         scenario = scenario.client(script);
     }
@@ -224,6 +239,13 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
             scenario = scenario.client([(To::Any, Input::Transfer(to))]);
         }
     }
+    Ok(scenario)
+}
+
+fn with_invariants(
+    mut scenario: Scenario<Counter>,
+    request: &ScenarioRequest<'_>,
+) -> Scenario<Counter> {
     for invariant in invariants::all(Total(0)) {
         scenario = scenario.invariant(invariant);
     }
@@ -234,18 +256,29 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Counter>, String> {
         scenario = scenario.invariant(invariants::no_unheard_leader());
     }
     if Setup::of(request).recovery {
-        scenario = scenario.invariant(core::leader_after_recovery());
+        scenario = scenario.invariant(leader_after_recovery());
     }
-    if let Some((name, steps)) = Setup::of(request).prefix.map(|it| prefix(it, request)) {
-        scenario = scenario.after(name, steps);
+    scenario
+}
+
+fn read_mode(request: &ScenarioRequest<'_>) -> Reads {
+    match request.get("by") {
+        0 => Reads::Log,
+        1 => Reads::Index,
+        _ => Reads::Lease { lease: request.get("lease"), skew: request.get("skew") },
     }
-    Ok(goals(request).into_iter().fold(scenario, Scenario::goal))
+}
+
+fn has_leases(request: &ScenarioRequest<'_>) -> bool {
+    matches!(read_mode(request), Reads::Lease { .. })
 }
 
 /// Returns the extensions that the parameters enable.
 fn options(request: &ScenarioRequest<'_>) -> Result<Options, String> {
-    let (lease, skew) = (request.get("lease"), request.get("skew"));
-    if request.get("by") == 2 && lease <= skew {
+    let reads = read_mode(request);
+    if let Reads::Lease { lease, skew } = reads
+        && lease <= skew
+    {
         return Err(format!(
             "a lease of {lease} ticks expires at once if clocks may drift by {skew}: make `lease` \
              greater than `skew`"
@@ -255,11 +288,7 @@ fn options(request: &ScenarioRequest<'_>) -> Result<Options, String> {
         noop: request.get("noop") == 1,
         pre_vote: request.get("pre-vote") == 1,
         check_quorum: request.get("check-quorum") == 1,
-        reads: match request.get("by") {
-            0 => Reads::Log,
-            1 => Reads::Index,
-            _ => Reads::Lease { lease, skew },
-        },
+        reads,
         compact: Some(request.get("compact") as u32).filter(|threshold| *threshold > 0),
         ..Options::default()
     })
@@ -267,7 +296,7 @@ fn options(request: &ScenarioRequest<'_>) -> Result<Options, String> {
 
 /// With leases, every server has a clock. In simulation a tick is a quarter of a second.
 fn clocks(request: &ScenarioRequest<'_>, nodes: usize) -> Clocks {
-    if request.get("by") != 2 {
+    if !has_leases(request) {
         return Clocks::none();
     }
     Clocks {
@@ -345,7 +374,7 @@ fn read(client: ClientId, serial: u32) -> Input<Add> {
 /// Returns the goals of each scenario.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
     match Setup::of(request).goals {
-        [] if request.get("by") == 2 => {
+        [] if has_leases(request) => {
             vec![command_committed(), read_at_once(), read_confirmed(), lease_expired()]
         }
         [] => vec![
@@ -366,8 +395,8 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
 fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
     let has_operator = request.get("transfer") > 0;
     SimulationConfig::default()
-        .fault_kinds(FaultKinds { clocks: request.get("by") == 2, ..FaultKinds::ALL })
-        .clients(if has_operator { 4 } else { 3 }, client_request)
+        .fault_kinds(FaultKinds { clocks: has_leases(request), ..FaultKinds::ALL })
+        .clients(OPERATOR.0 + u8::from(has_operator), client_request)
         .answered(Event::answers)
         .counts("elections", |event| matches!(event, Event::Elected { .. }))
         .lasts(30.s(), 20.s())
@@ -376,10 +405,11 @@ fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
         }))
 }
 
-/// Returns a client's k-th request; every other one is a read. The fourth client is the operator.
+/// Returns a client's k-th request; every other one is a read.
 fn client_request(_: &Counter, client: ClientId, serial: u32) -> Option<(To, Input<Add>)> {
     let input = match (client, (serial + u32::from(client.0)) % 2) {
-        (ClientId(3), _) => Input::Transfer(NodeId(serial as u8 % 3)),
+        // The target rotates over n0 to n2, the servers of a default cluster.
+        (OPERATOR, _) => Input::Transfer(NodeId(serial as u8 % 3)),
         (_, 0) => {
             Input::Command(Request { client, serial: Serial(serial), command: Add { add: 1 } })
         }

@@ -17,7 +17,7 @@ use splitbrain::{NodeId, Outbox, data};
 use splitbrain_async::tokio;
 use splitbrain_async::{Async, Net, Service};
 
-use network::{Answer, Peers, Request};
+use network::{Response, Peers, Request};
 use store::{Disk, Log, Machine};
 
 pub use scenarios::{searched, simulated};
@@ -39,8 +39,8 @@ pub struct Cluster {
 #[data(Saved)]
 pub enum Message {
     Asks(Keyed<Request>),
-    /// The answer to that request.
-    Answers(Keyed<Request>, Keyed<Answer>),
+    /// The response to that request.
+    Answers(Keyed<Request>, Keyed<Response>),
 }
 
 /// An event for the invariants.
@@ -87,7 +87,7 @@ async fn serve(net: Net<Cluster>, disk: Option<Keyed<Disk>>) {
             (from, Message::Asks(request)) => {
                 tokio::spawn(answer(raft.clone(), net.clone(), from, request));
             }
-            (from, Message::Answers(request, answer)) => peers.answered(from, request, &answer),
+            (from, Message::Answers(request, response)) => peers.on_response(from, request, &response),
         }
     }
 }
@@ -108,12 +108,12 @@ static CONFIG: LazyLock<Arc<Config>> = LazyLock::new(|| {
 
 /// Answers another node.
 async fn answer(raft: Raft<Types>, net: Net<Cluster>, to: NodeId, request: Keyed<Request>) {
-    let answer = match Request::clone(&request) {
-        Request::Append(request) => raft.append_entries(request).await.map(Answer::Append),
-        Request::Vote(request) => raft.vote(request).await.map(Answer::Vote),
+    let response = match Request::clone(&request) {
+        Request::Append(request) => raft.append_entries(request).await.map(Response::Append),
+        Request::Vote(request) => raft.vote(request).await.map(Response::Vote),
     };
-    let answer = answer.expect("a node that runs");
-    net.send(to, Message::Answers(request, Keyed::new(answer)));
+    let response = response.expect("a node that runs");
+    net.send(to, Message::Answers(request, Keyed::new(response)));
 }
 
 /// Handles client writes concurrently.

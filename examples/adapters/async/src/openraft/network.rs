@@ -16,7 +16,7 @@ use splitbrain::adapters::Keyed;
 use splitbrain_async::Net;
 use splitbrain_async::tokio::sync::oneshot;
 
-use super::store::in_short;
+use super::store::format_entry;
 use super::{Cluster, Message, Types};
 
 #[derive(Clone)]
@@ -30,44 +30,44 @@ impl fmt::Debug for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Request::Vote(VoteRequest { vote, last_log_id }) => {
-                write!(f, "vote {vote} with {}", id(last_log_id))
+                write!(f, "vote {vote} with {}", format_log_id(last_log_id))
             }
             Request::Append(request) => {
                 let AppendEntriesRequest { vote, prev_log_id, entries, leader_commit } = request;
-                let entries = entries.iter().map(in_short).collect::<Vec<_>>().join(", ");
-                let (prev, committed) = (id(prev_log_id), id(leader_commit));
+                let entries = entries.iter().map(format_entry).collect::<Vec<_>>().join(", ");
+                let prev = format_log_id(prev_log_id); let committed = format_log_id(leader_commit);
                 write!(f, "append {vote} [{entries}] behind {prev}, committed {committed}")
             }
         }
     }
 }
 
-pub enum Answer {
+pub enum Response {
     Append(AppendEntriesResponse<u64>),
     Vote(VoteResponse<u64>),
 }
 
-impl fmt::Debug for Answer {
+impl fmt::Debug for Response {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Answer::Append(response) => write!(f, "{response}"),
-            Answer::Vote(VoteResponse { vote, vote_granted, last_log_id }) => {
-                write!(f, "{vote} with {}, vote_granted: {vote_granted}", id(last_log_id))
+            Response::Append(response) => write!(f, "{response}"),
+            Response::Vote(VoteResponse { vote, vote_granted, last_log_id }) => {
+                write!(f, "{vote} with {}, vote_granted: {vote_granted}", format_log_id(last_log_id))
             }
         }
     }
 }
 
-fn id(id: &Option<LogId<u64>>) -> String {
+fn format_log_id(id: &Option<LogId<u64>>) -> String {
     id.map_or("nothing".to_string(), |id| id.to_string())
 }
 
-impl Clone for Answer {
-    fn clone(&self) -> Answer {
+impl Clone for Response {
+    fn clone(&self) -> Response {
         use AppendEntriesResponse::*;
         match self {
-            Answer::Vote(response) => Answer::Vote(response.clone()),
-            Answer::Append(response) => Answer::Append(match response {
+            Response::Vote(response) => Response::Vote(response.clone()),
+            Response::Append(response) => Response::Append(match response {
                 Success => Success,
                 PartialSuccess(until) => PartialSuccess(*until),
                 Conflict => Conflict,
@@ -79,7 +79,7 @@ impl Clone for Answer {
 
 /// The callers that wait for a response, by node and request. Requests have no ids: equal requests
 /// can share a response, and ids would distinguish states that are otherwise equal.
-type Waiting = BTreeMap<(NodeId, Keyed<Request>), oneshot::Sender<Answer>>;
+type Waiting = BTreeMap<(NodeId, Keyed<Request>), oneshot::Sender<Response>>;
 
 /// One node's connections to the others.
 #[derive(Clone)]
@@ -89,23 +89,25 @@ pub struct Peers {
 }
 
 /// The connection to one node.
-pub struct Peer(Peers, NodeId);
+pub struct Peer { peers: Peers, to: NodeId }
 
 impl Peers {
     pub fn new(net: &Net<Cluster>) -> Peers {
         Peers { net: net.clone(), waiting: Arc::default() }
     }
 
-    pub fn answered(&self, from: NodeId, request: Keyed<Request>, response: &Answer) {
+    pub fn on_response(&self, from: NodeId, request: Keyed<Request>, response: &Response) {
         let waiter = self.waiting.lock().unwrap().remove(&(from, request));
-        // The caller may have timed out.
-        let _ = waiter.map(|waiter| waiter.send(response.clone()));
+        if let Some(waiter) = waiter {
+// The caller may have timed out.
+let _ = waiter.send(response.clone());
+}
     }
 }
 
 impl Peer {
-    async fn ask(&self, request: Request) -> Result<Answer, Unreachable> {
-        let Peer(Peers { net, waiting }, to) = self;
+    async fn call(&self, request: Request) -> Result<Response, Unreachable> {
+        let Peer { peers: Peers { net, waiting }, to } = self;
         let (sender, receiver) = oneshot::channel();
         let request = Keyed::new(request);
         {
@@ -122,21 +124,21 @@ impl RaftNetworkFactory<Types> for Peers {
     type Network = Peer;
 
     async fn new_client(&mut self, target: u64, _: &EmptyNode) -> Peer {
-        Peer(self.clone(), NodeId(target as u8))
+        Peer { peers: self.clone(), to: NodeId(target as u8) }
     }
 }
 
-type Answered<T, E = RaftError<u64>> = Result<T, RPCError<u64, EmptyNode, E>>;
+type RpcResult<T, E = RaftError<u64>> = Result<T, RPCError<u64, EmptyNode, E>>;
 
 impl RaftNetwork<Types> for Peer {
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Answered<AppendEntriesResponse<u64>> {
-        match self.ask(Request::Append(request)).await? {
-            Answer::Append(response) => Ok(response),
-            Answer::Vote(_) => unreachable!("an answer says to which request"),
+    ) -> RpcResult<AppendEntriesResponse<u64>> {
+        match self.call(Request::Append(request)).await? {
+            Response::Append(response) => Ok(response),
+            Response::Vote(_) => unreachable!("an answer says to which request"),
         }
     }
 
@@ -144,10 +146,10 @@ impl RaftNetwork<Types> for Peer {
         &mut self,
         request: VoteRequest<u64>,
         _: RPCOption,
-    ) -> Answered<VoteResponse<u64>> {
-        match self.ask(Request::Vote(request)).await? {
-            Answer::Vote(response) => Ok(response),
-            Answer::Append(_) => unreachable!("an answer says to which request"),
+    ) -> RpcResult<VoteResponse<u64>> {
+        match self.call(Request::Vote(request)).await? {
+            Response::Vote(response) => Ok(response),
+            Response::Append(_) => unreachable!("an answer says to which request"),
         }
     }
 
@@ -155,7 +157,7 @@ impl RaftNetwork<Types> for Peer {
         &mut self,
         _: InstallSnapshotRequest<Types>,
         _: RPCOption,
-    ) -> Answered<InstallSnapshotResponse<u64>, RaftError<u64, InstallSnapshotError>> {
+    ) -> RpcResult<InstallSnapshotResponse<u64>, RaftError<u64, InstallSnapshotError>> {
         unreachable!("there are no snapshots")
     }
 }

@@ -10,7 +10,7 @@ use splitbrain::{
 };
 use splitbrain_async::Async;
 
-use super::store::{Disk, in_short};
+use super::store::{Disk, format_entry};
 use super::{Cluster, Event};
 
 /// A leader and its term. A term may have several leaders: the last one counts.
@@ -58,7 +58,7 @@ fn leader_completeness(
     match event {
         Event::Applies { place: index, entry } => committed.commit(index, entry, &lead),
         Event::Leads => committed.lead(node, &lead, |index, entry| {
-            log.get(index).is_some_and(|own| in_short(own) == *entry)
+            log.get(index).is_some_and(|own| format_entry(own) == *entry)
         })?,
         Event::Confirms(_) => {}
     }

@@ -28,13 +28,13 @@ pub struct Disk {
 impl fmt::Debug for Disk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let vote = self.vote.map(|vote| vote.to_string());
-        let log: Vec<String> = self.log.values().map(in_short).collect();
+        let log: Vec<String> = self.log.values().map(format_entry).collect();
         f.debug_struct("Disk").field("vote", &vote).field("log", &log).finish()
     }
 }
 
 /// Prints an entry's log id and value: `T1-N0-3: 7` is index 3, from n0 in term 1.
-pub fn in_short(entry: &Entry<Types>) -> String {
+pub fn format_entry(entry: &Entry<Types>) -> String {
     match &entry.payload {
         EntryPayload::Normal(value) => format!("{}: {value}", entry.log_id),
         EntryPayload::Membership(_) | EntryPayload::Blank => entry.log_id.to_string(),
@@ -150,7 +150,7 @@ impl RaftStateMachine<Types> for Machine {
     {
         let apply = |entry: Entry<Types>| {
             self.last = Some(entry.log_id);
-            let (index, text) = (entry.log_id.index, in_short(&entry));
+            let (index, text) = (entry.log_id.index, format_entry(&entry));
             self.net.emit(Event::Applies { place: index, entry: text });
             if let EntryPayload::Membership(members) = entry.payload {
                 self.members = StoredMembership::new(self.last, members);
