@@ -17,7 +17,7 @@ use splitbrain::{NodeId, Outbox, data};
 use splitbrain_async::tokio;
 use splitbrain_async::{Async, Net, Service};
 
-use network::{Response, Peers, Request};
+use network::{Peers, Request, Response};
 use store::{Disk, Log, Machine};
 
 pub use scenarios::{searched, simulated};
@@ -87,7 +87,9 @@ async fn serve(net: Net<Cluster>, disk: Option<Keyed<Disk>>) {
             (from, Message::Asks(request)) => {
                 tokio::spawn(answer(raft.clone(), net.clone(), from, request));
             }
-            (from, Message::Answers(request, response)) => peers.on_response(from, request, &response),
+            (from, Message::Answers(request, response)) => {
+                peers.on_response(from, request, &response)
+            }
         }
     }
 }

@@ -35,7 +35,8 @@ impl fmt::Debug for Request {
             Request::Append(request) => {
                 let AppendEntriesRequest { vote, prev_log_id, entries, leader_commit } = request;
                 let entries = entries.iter().map(format_entry).collect::<Vec<_>>().join(", ");
-                let prev = format_log_id(prev_log_id); let committed = format_log_id(leader_commit);
+                let prev = format_log_id(prev_log_id);
+                let committed = format_log_id(leader_commit);
                 write!(f, "append {vote} [{entries}] behind {prev}, committed {committed}")
             }
         }
@@ -52,7 +53,11 @@ impl fmt::Debug for Response {
         match self {
             Response::Append(response) => write!(f, "{response}"),
             Response::Vote(VoteResponse { vote, vote_granted, last_log_id }) => {
-                write!(f, "{vote} with {}, vote_granted: {vote_granted}", format_log_id(last_log_id))
+                write!(
+                    f,
+                    "{vote} with {}, vote_granted: {vote_granted}",
+                    format_log_id(last_log_id)
+                )
             }
         }
     }
@@ -89,7 +94,10 @@ pub struct Peers {
 }
 
 /// The connection to one node.
-pub struct Peer { peers: Peers, to: NodeId }
+pub struct Peer {
+    peers: Peers,
+    to: NodeId,
+}
 
 impl Peers {
     pub fn new(net: &Net<Cluster>) -> Peers {
@@ -99,9 +107,9 @@ impl Peers {
     pub fn on_response(&self, from: NodeId, request: Keyed<Request>, response: &Response) {
         let waiter = self.waiting.lock().unwrap().remove(&(from, request));
         if let Some(waiter) = waiter {
-// The caller may have timed out.
-let _ = waiter.send(response.clone());
-}
+            // The caller may have timed out.
+            let _ = waiter.send(response.clone());
+        }
     }
 }
 
