@@ -11,10 +11,8 @@ use splitbrain::invariants::CasRegisterOperation::{CompareAndSet, Read, Write};
 use splitbrain::invariants::{CasRegister, CasRegisterOperation, CasRegisterOutput};
 use splitbrain::invariants::{LinearizableRequests, Specification};
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::{
-    ClientId, Faults, Goal, Invariant, InvariantResult, NodeId, Observed, Outbox, Protocol,
-};
-use splitbrain::{Scenario, To, Units, data};
+use splitbrain::{ClientId, Faults, Goal, Invariant, InvariantResult, NodeId, Observed};
+use splitbrain::{Outbox, Protocol, Scenario, To, Units, data};
 
 #[data(Saved)]
 pub struct CasPaxos {

@@ -4,10 +4,8 @@
 use std::collections::BTreeSet;
 
 use splitbrain::invariants::Durability;
-use splitbrain::{
-    Faults, Goal, Invariant, InvariantResult, NodeId, Observed, Outbox, Protocol, Scenario,
-};
-use splitbrain::{To, Units, data};
+use splitbrain::{Faults, Goal, Invariant, InvariantResult, NodeId, Observed, Outbox};
+use splitbrain::{Protocol, Scenario, To, Units, data};
 
 const PRIMARY: NodeId = NodeId(0);
 

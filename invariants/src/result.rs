@@ -18,8 +18,8 @@ impl<T: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static> Value for T {}
 /// ```
 /// use splitbrain_invariants::InvariantError;
 ///
-/// let broken = InvariantError::new("term 2 has two leaders: n0, then n2");
-/// assert_eq!(broken.to_string(), "term 2 has two leaders: n0, then n2");
+/// let error = InvariantError::new("term 2 has two leaders: n0, then n2");
+/// assert_eq!(error.to_string(), "term 2 has two leaders: n0, then n2");
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[doc(alias = "Violation")]

@@ -80,7 +80,7 @@ fn cluster<'de, D: serde::Deserializer<'de>>(from: D) -> Result<usize, D::Error>
     }
 }
 
-/// Parses a counterexample, decoding the protocol's values with `files`. `file_name` names the file in
+/// Parses a counterexample, decoding the protocol's values with `codec`. `file_name` names the file in
 /// errors.
 ///
 /// # Errors

@@ -1,6 +1,6 @@
 //! Renders a trace as a list of steps and as a space-time diagram.
 //!
-//! [`tell`] replays a trace and returns a [`RenderedTrace`]: the rendered trace, as plain data without the
+//! [`render`] replays a trace and returns a [`RenderedTrace`]: the rendered trace, as plain data without the
 //! protocol's types. [`render_run`] does the same for a stalled simulation run, which it repeats.
 //! Every format is derived from a `RenderedTrace`: [`RenderedTrace::steps_in_words`], [`RenderedTrace::to_text`] for a
 //! terminal, [`RenderedTrace::to_svg`] for a page or a slide, [`RenderedTrace::to_mermaid`] for a README and

@@ -340,7 +340,7 @@ impl RenderedTrace {
         if visible.is_empty() { all.collect() } else { visible }
     }
 
-    /// Lists the nodes that [`visible`](RenderedTrace::visible_nodes) omits.
+    /// Lists the nodes that [`visible_nodes`](RenderedTrace::visible_nodes) omits.
     pub(super) fn hidden_nodes(&self) -> Option<String> {
         let visible = self.visible_nodes();
         let names: Vec<&str> = (0..self.nodes.len())

@@ -79,7 +79,7 @@ pub(crate) fn add_counterexamples(
     Ok(())
 }
 
-/// See [`distinct`](super::distinct()). `known` is a counterexample that was already found. Also returns
+/// See [`super::distinct_counterexamples`]. `known` is a counterexample that was already found. Also returns
 /// the reason if the search stopped early.
 pub(super) fn distinct_counterexamples(
     scenario: &AnyScenario,

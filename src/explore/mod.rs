@@ -1,8 +1,8 @@
 //! Exhaustive model checking: a breadth-first search of every schedule of a small cluster.
 //!
 //! - [`explore`] checks a scenario with the fastest search that suits it, within [`Limits`].
-//! - [`reach`](fn@reach) finds a shortest run to a goal, and [`path`] one through waypoints.
-//! - [`distinct`](fn@ways) finds distinct counterexamples to one invariant.
+//! - [`reach`](fn@reach) finds a shortest run to a goal, and [`path_to`] one through waypoints.
+//! - [`distinct_counterexamples`] finds distinct counterexamples to one invariant.
 //! - [`reference`](mod@reference) is the simple search over [`World`](crate::World), with which
 //!   tests compare the others.
 //! - [`coverage`] reports which messages, timers, inputs and faults occurred, and what makes the
@@ -206,7 +206,7 @@ pub struct Limits {
     /// Stops only at a violation of this invariant. Other violations are recorded, and the search
     /// continues.
     pub only: Option<String>,
-    /// The maximum number of [distinct counterexamples](fn@ways) in a report for each violated
+    /// The maximum number of [distinct counterexamples](distinct_counterexamples) in a report for each violated
     /// invariant. The default, 0, gives one.
     pub ways: usize,
     /// Whether to use the [`reference`](mod@reference) search, which stores whole states.

@@ -120,7 +120,7 @@ pub(super) fn check_recovery<'a>(
                 }
                 if found.is_none() {
                     let reason = "a run seems not to recover, but a replay does not find it again \
-                               within its limits on states and timeouts (Calm::timeouts)";
+                               within its limits on states and timeouts (RecoveryConfig::timeouts)";
                     results.unknown.push(Omission::Recovery {
                         invariant: name.to_string(),
                         why: reason.to_string(),

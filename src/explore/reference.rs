@@ -41,7 +41,7 @@ pub fn explore<P: Protocol>(
         .map_steps(typed_steps))
 }
 
-/// Like [`path`](super::path), but uses the reference search.
+/// Like [`path_to`](super::path_to), but uses the reference search.
 ///
 /// # Errors
 /// Returns an error message if the scenario is invalid or a waypoint is not reached.

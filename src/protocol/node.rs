@@ -79,7 +79,7 @@ impl Panicked {
 }
 
 impl<P: Protocol> Node<P> {
-    /// Like [`begin`](Node::init), but returns a panic as an error.
+    /// Like [`init`](Node::init), but returns a panic as an error.
     pub(crate) fn try_init(
         protocol: &P,
         me: NodeId,

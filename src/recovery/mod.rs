@@ -133,11 +133,13 @@ impl<'a> Recovery<'a> {
                 None => return RecoveryResult::Within(analysis.summary.timeouts()),
                 Some(CutOff::Timeouts) => {
                     let max = pluralize(config.timeouts, "timeout");
-                    format!("a run has not recovered after {max} (Calm::timeouts)")
+                    format!("a run has not recovered after {max} (RecoveryConfig::timeouts)")
                 }
                 Some(CutOff::Steps) => {
                     let max = pluralize(config.steps(), "step");
-                    format!("a run has not recovered after {max} (100 times Calm::timeouts)")
+                    format!(
+                        "a run has not recovered after {max} (100 times RecoveryConfig::timeouts)"
+                    )
                 }
             },
         };

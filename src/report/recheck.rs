@@ -272,7 +272,7 @@ impl<'a> Rechecker<'a> {
                 let Ok(walked) = walk_near(&bounded, trace, &file.invariant, walks) else {
                     let invariant = file.invariant.clone();
                     let why = "near the saved trace, a sampled schedule had not recovered at its \
-                               limit (Calm::timeouts for each node)";
+                               limit (RecoveryConfig::timeouts for each node)";
                     return Break(RecheckEnd::Blocked(Omission::Recovery {
                         invariant,
                         why: why.to_string(),

@@ -37,7 +37,7 @@ impl<P: Protocol> Scenario<P> {
     ) -> Scenario<WithByzantine<P>> {
         assert!(
             self.protocol.byzantine_nodes().is_none(),
-            "name all Byzantine nodes in one call of `with_liars`"
+            "name all Byzantine nodes in one call of `with_byzantine`"
         );
         if let Some(call) = self.unconvertible_setting() {
             panic!(

@@ -74,7 +74,7 @@ impl<P: Protocol> Scenario<P> {
     /// Like [`client`](Scenario::client), but simulated clients send each input once, unless the
     /// storm sets `repeats` or `fault_kinds`.
     #[doc(hidden)]
-    #[deprecated(since = "0.1.1", note = "use `client` with `Storm::repeats(false)`")]
+    #[deprecated(since = "0.1.1", note = "use `client` with `SimulationConfig::repeats(false)`")]
     pub fn lane(self, inputs: impl IntoIterator<Item = (To, P::Input)>) -> Self {
         Scenario { asked_once: true, ..self }.client(inputs)
     }

@@ -22,7 +22,7 @@ impl<P: Protocol> Invariant<P> {
         self.with_incremental(CheckFactory::new(check))
     }
 
-    /// Like [`check`](Invariant::incremental), with a cache of type `N`. This helps when a state is large
+    /// Like [`incremental`](Invariant::incremental), with a cache of type `N`. This helps when a state is large
     /// and changes little. Each run starts with `N::default()`.
     ///
     /// The cache is not part of the explored state and must not affect the result. Record in it

@@ -8,7 +8,7 @@ use crate::scenario::Scenario;
 /// The fairness assumptions and limits that apply after faults stop; see
 /// [`Invariant::recovers`](crate::Invariant::recovers).
 ///
-/// Start from the default: `RecoveryConfig { overtaken: 5, ..Calm::default() }`.
+/// Start from the default: `RecoveryConfig { overtaken: 5, ..RecoveryConfig::default() }`.
 #[doc(alias("fairness", "GST"))]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RecoveryConfig {

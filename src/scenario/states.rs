@@ -34,7 +34,7 @@ impl<T: Transitions> Scenario<T> {
         self.invariant(state_invariant(name, description, check).with_predicate(holds as usize))
     }
 
-    /// Like [`always`](Scenario::always), but `check` gives a reason for a violation: `broken("the
+    /// Like [`always`](Scenario::always), but `check` gives a reason for a violation: `violated("the
     /// jugs hold 4 gallons")`.
     pub fn always_ok(
         self,

@@ -66,7 +66,7 @@ fn three_messages(links: Links) -> Scenario<Puppet> {
 
 const SENT: [&str; 3] = ["n0: input", "n0: input", "n0: input"];
 
-/// Returns the steps that send the messages of `letters`, followed by `then`.
+/// Returns the steps that send the messages of `three_messages`, followed by `then`.
 fn sent<'a>(then: &[&'a str]) -> Vec<&'a str> {
     SENT.iter().copied().chain(then.iter().copied()).collect()
 }

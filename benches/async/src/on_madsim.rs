@@ -51,7 +51,7 @@ pub fn run(Work { orders, careful: rechecks }: Work, seed: u64) -> Seen {
     config.net.packet_loss_rate = 0.05;
     config.net.send_latency = Duration::from_millis(1)..Duration::from_millis(100);
     let runtime = Runtime::with_seed_and_config(seed, config);
-    let [customer, shop, backup] = [1, 2, 3].map(|last| Node::parent(([10, 0, 0, last], 700)));
+    let [customer, shop, backup] = [1, 2, 3].map(|last| Node::from(([10, 0, 0, last], 700)));
     let create_node =
         |name: &str, address: Node| runtime.create_node().name(name).ip(address.ip()).build();
     let watcher = Watcher::default();

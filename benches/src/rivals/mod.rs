@@ -106,7 +106,7 @@ pub type Tester = LinearizabilityTester<Id, Register<char>>;
 /// A model of servers, and of clients that each put one value and then get the current one.
 pub type RegisterModel<A> = ActorModel<RegisterActor<A>, (), Tester>;
 
-/// Builds a [`RegisterModel`] model on an unordered, non-duplicating network.
+/// Builds a [`RegisterModel`] on an unordered, non-duplicating network.
 pub fn register_model<A, M>(
     servers: impl IntoIterator<Item = A>,
     clients: usize,

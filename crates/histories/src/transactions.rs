@@ -10,7 +10,7 @@
 //!      {:process 1, :type :ok, :value [[:r :y []] [:append :x 1]]}",
 //! )?;
 //! let history = Transactions::of(records, None)?;
-//! let found = history.judge(Level::Serializable.into(), &mut |_steps| true)?;
+//! let found = history.check_level(Level::Serializable.into(), &mut |_steps| true)?;
 //! assert!(matches!(found, Serialization::Violated(_)), "each comes before the other");
 //! # Ok::<(), splitbrain_histories::Misread>(())
 //! ```
@@ -152,7 +152,7 @@ impl Transactions {
         Transactions::assemble(records, initial, &mut || true)
     }
 
-    /// Like [`from_name`](Transactions::of), but calls `should_continue` for each transaction and returns `None`
+    /// Like [`of`](Transactions::of), but calls `should_continue` for each transaction and returns `None`
     /// as soon as that returns `false`.
     pub fn of_while(
         records: Records,

@@ -20,7 +20,7 @@ use proc_macro::{TokenStream, TokenTree};
 /// ```ignore
 /// #[splitbrain::data(Copy, Saved)]
 /// enum Message {
-///     ScenarioRequest { term: u64 },
+///     Ask { term: u64 },
 ///     Granted,
 /// }
 /// ```

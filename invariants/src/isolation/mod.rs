@@ -166,7 +166,7 @@ pub fn serialize<N: Debug, K: Ord + Debug, V: Ord + Debug>(
 /// Checks one history against any number of levels, including those that consider sessions and real
 /// time. See [`serialize`] for the method.
 ///
-/// Both methods call `may_go_on` often and stop when it returns `false`. Its argument is `None`
+/// Both methods call `should_continue` often and stop when it returns `false`. Its argument is `None`
 /// during the passes over the history, and the number of steps during the search for an order of
 /// the writes.
 ///
@@ -342,9 +342,9 @@ impl<'a, N> InternedHistory<'a, N> {
 ///     accesses: vec![Read(0, None), Write(0, sum)],
 /// };
 /// let mut bank = Isolated::new(Isolation::SnapshotIsolation);
-/// bank.emit_changes(adds('a', 10))?;
+/// bank.record(adds('a', 10))?;
 /// assert_eq!(
-///     bank.emit_changes(adds('b', 20)).unwrap_err().reason(),
+///     bank.record(adds('b', 20)).unwrap_err().reason(),
 ///     "lost update: 'a' and 'b' both read key 0 as empty, and both wrote it",
 /// );
 /// # Ok::<(), splitbrain_invariants::InvariantError>(())

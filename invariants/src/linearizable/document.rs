@@ -8,7 +8,7 @@ pub trait Append: Value {
     /// Appends `suffix` to this value.
     fn append(&mut self, suffix: &Self);
 
-    /// Returns the rest of this value after the prefix `beginning`, or `None` if that is not a
+    /// Returns the rest of this value after `prefix`, or `None` if that is not a
     /// proper prefix.
     ///
     /// This lets long histories of appends be checked without a search

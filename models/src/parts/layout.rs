@@ -63,7 +63,7 @@ impl fmt::Debug for Replica {
 /// use splitbrain_models::parts::layout::{Layout, Life, Replica};
 ///
 /// let [a, b, c] = [NodeId(1), NodeId(2), NodeId(3)];
-/// let layout = Layout::from_widths([a, b, c]).without(a);
+/// let layout = Layout::of([a, b, c]).without(a);
 /// assert_eq!((layout.head(), layout.tail()), (Some(b), Some(c)));
 /// let layout = layout.with_joining(Replica { server: a, life: Life(2) });
 /// assert_eq!((layout.successor(c), layout.tail()), (Some(a), None));

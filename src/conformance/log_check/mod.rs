@@ -10,7 +10,7 @@
 //! - `cuts` records every run that is not tried, and `torn_writes` finds crashes that the model
 //!   cannot express.
 //! - `witness` checks the invariants on the run that was found, and `inevitable` on all other runs.
-//! - `mismatch` explains why no run gets further, and `check_untyped` is the report.
+//! - `mismatch` explains why no run gets further, and `report` holds the result.
 
 mod advance;
 mod beam;

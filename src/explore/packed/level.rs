@@ -1,6 +1,6 @@
 //! The main loop: expands each level batch by batch, in the order of the reference search.
 //!
-//! A batch is a range of states of one depth. It is split among [workers](super::workers), and goes
+//! A batch is a range of states of one depth. It is split among [workers](super::worker), and goes
 //! through these phases:
 //!
 //! 1. Expand each state to the keys of its successors, [fill](super::fill) in the table entries
@@ -374,7 +374,7 @@ impl Core<'_> {
         })
     }
 
-    /// Expands the states from `self.at` to `end`, and stores their new successors. Returns `false`
+    /// Expands the states from `self.cursor` to `end`, and stores their new successors. Returns `false`
     /// if the ids have outgrown the layout.
     pub(super) fn process_batch<W: Word + std::hash::Hash>(
         &mut self,
@@ -390,7 +390,7 @@ impl Core<'_> {
         Ok(fits)
     }
 
-    /// Finds the successors of the states from `self.at` to `end`, in canonical form. Returns
+    /// Finds the successors of the states from `self.cursor` to `end`, in canonical form. Returns
     /// `false` if the ids have outgrown the layout.
     pub(super) fn expand_batch<W: Word>(
         &mut self,

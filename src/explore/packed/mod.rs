@@ -161,7 +161,7 @@ fn explore_once(
     Ok(explored)
 }
 
-/// Returns a path through a scenario's waypoints; see [`path`](super::path).
+/// Returns a path through a scenario's waypoints; see [`path_to`](super::path_to).
 pub(super) fn path(
     scenario: &AnyScenario,
     limits: &Limits,

@@ -60,7 +60,7 @@ pub(super) struct Tables {
 
 /// The cached results of a scenario's `offered`: 1 for no, and 2 for yes. The key is
 /// `(tuple of local states or slots, node and input)`, or
-/// `(local state of the node that the input is subjects, input)`.
+/// `(local state of the node that the input is about, input)`.
 #[derive(Debug, Default)]
 pub(super) struct InputGuardCache {
     pub(super) tuples: Pairs,

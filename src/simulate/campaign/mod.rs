@@ -411,7 +411,7 @@ impl CampaignTotals {
             });
             let invariant = recovers.map(|it| it.name).collect::<Vec<_>>().join("` or `");
             let mut why = format!(
-                "after {}, a sampled schedule had not recovered at its limit (Calm::timeouts for \
+                "after {}, a sampled schedule had not recovered at its limit (RecoveryConfig::timeouts for \
                  each node); if terms or counters grow for ever, name them in Protocol::terms_in_state",
                 pluralize(results.recovery_undecided, "run")
             );

@@ -150,7 +150,7 @@ impl Plan {
         let (at, min): (Span, u8) = (timed.at, min_available.of(nodes));
         let why = format!(
             "{}: from {at} on, no {min} of the {} would be up and connected, which the \
-             scenario requires (Storm::keeps); remove this fault, or end others earlier",
+             scenario requires (SimulationConfig::keeps); remove this fault, or end others earlier",
             timed.fault,
             pluralize(nodes, "node")
         );

@@ -45,7 +45,7 @@ impl PlanStrategy {
     fn omitted_faults(&self, scenario: &AnyScenario) -> Option<String> {
         let (requested, possible) = (self.kinds, self.injectable());
         let missing = if !scenario.has_explicit_kinds() {
-            // `may_crash` is a declared bound of both engines, but `min_available` limits only simulation.
+            // `may_crash` is a declared bound of both engines, but `keeps` limits only simulation.
             let crashes = requested.crashes && !possible.crashes && !self.may_crash.is_empty();
             FaultKinds { crashes, ..FaultKinds::NONE }
         } else if possible == FaultKinds::NONE {
@@ -62,7 +62,7 @@ impl PlanStrategy {
         };
         (missing != FaultKinds::NONE).then(|| {
             format!(
-                "{}: no node is eligible (Scenario::clocks, Scenario::may_crash, Storm::keeps)",
+                "{}: no node is eligible (Scenario::clocks, Scenario::may_crash, SimulationConfig::keeps)",
                 missing.describe()
             )
         })

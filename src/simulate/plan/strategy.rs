@@ -101,7 +101,7 @@ impl PlanStrategy {
                 if self.lacks_faults_of(*preset) && !scenario.has_explicit_kinds() {
                     return Err(format!(
                         "it allows no fault of the preset `{preset}`: allow some \
-                         (Scenario::faults, Scenario::clocks, Storm::fault_kinds), or choose \
+                         (Scenario::faults, Scenario::clocks, SimulationConfig::fault_kinds), or choose \
                          another preset"
                     ));
                 }
@@ -112,7 +112,7 @@ impl PlanStrategy {
         let is_sampled = !matches!(plans, Plans::Given(_));
         if is_sampled && scenario.lost_only_when_down && (loss || partitions || patterns) {
             return Err("it assumes that messages are lost only at nodes that are down: remove \
-                        loss and partitions from Storm::fault_kinds"
+                        loss and partitions from SimulationConfig::fault_kinds"
                 .to_string());
         }
         self.plans = plans.clone();
@@ -408,7 +408,7 @@ pub(in crate::simulate) fn whole_millis(micros: u64) -> Span {
     Span::millis(micros / 1_000 + 1)
 }
 
-/// Samples a multiple of 1,000 in `-most..=max`.
+/// Samples a multiple of 1,000 in `-max..=max`.
 pub(in crate::simulate) fn sample_signed(stream: &mut impl Rng, max: u64) -> i64 {
     (between(stream, 0, 2 * max) as i64 - max as i64) / 1_000 * 1_000
 }

@@ -48,7 +48,7 @@ impl Program for Workload {
         let net = Net { socket: Arc::new(socket), host: host.clone() };
         let node = |name: &str| {
             let index = host.names().iter().position(|it| it == name).expect("the host is known");
-            Node::parent((host.address(NodeId::at(index)), PORT))
+            Node::from((host.address(NodeId::at(index)), PORT))
         };
         match (self, host.name()) {
             (Workload::Shop { orders, .. }, "customer") => {

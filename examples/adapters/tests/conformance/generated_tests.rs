@@ -3,7 +3,9 @@
 use std::sync::LazyLock;
 
 use serde_json::{Value as Json, from_value};
-use splitbrain::conformance::{GeneratedTests, Response, Stimulus, System, TestStep, cover};
+use splitbrain::conformance::{
+    GeneratedTests, Response, Stimulus, System, TestStep, generate_tests,
+};
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain_models::raft::{Input, Timer};
 

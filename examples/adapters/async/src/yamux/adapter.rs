@@ -26,7 +26,7 @@ pub struct Post {
 
 #[data]
 pub enum Event {
-    /// This letter is written, and its stream closed.
+    /// This message is written, and its stream closed.
     Sends(u8),
     /// The connection is closed, and these letters have come.
     Receives(BTreeSet<u8>),
@@ -34,7 +34,7 @@ pub enum Event {
 
 impl Service for Post {
     type Message = Keyed<Frame>;
-    /// A letter to be sent.
+    /// A message to be sent.
     type Input = u8;
     type Event = Event;
     type Memory = ();
@@ -53,10 +53,10 @@ async fn send(mut remaining: u8, net: Net<Post>) {
     let mut writers = JoinSet::new();
     while remaining > 0 || !writers.is_empty() {
         tokio::select! {
-            letter = net.input(), if remaining > 0 => {
+            message = net.input(), if remaining > 0 => {
                 remaining -= 1;
                 let stream = poll_fn(|context| connection.poll_new_outbound(context)).await;
-                writers.spawn(write(stream.expect("an open connection"), letter, net.clone()));
+                writers.spawn(write(stream.expect("an open connection"), message, net.clone()));
             },
             Some(_) = writers.join_next() => {},
             end = poll_fn(|context| connection.poll_next_inbound(context)) => {
