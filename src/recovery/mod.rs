@@ -263,7 +263,7 @@ impl<'a> Recovery<'a> {
         result
     }
 
-    /// Like [`lost`](Self::lost), but searches only if a sampled schedule does not recover. If one
+    /// Like [`sample`](Self::sample), but searches only if a sampled schedule does not recover. If one
     /// fails, the search for a shorter one ends after about `max` states.
     ///
     /// # Errors

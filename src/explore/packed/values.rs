@@ -2,7 +2,7 @@
 //!
 //! A handler's result is cached by local state and cause, because it does not depend on the
 //! mailbox, the budgets, the monitors or other nodes. Handlers are called through [`Node::try_handle`],
-//! and their effects are applied by the same [`Mailbox`], [`BudgetUsage`] and `Dispatcher` as in `World` and
+//! and their effects are applied by the same `Mailbox`, [`BudgetUsage`] and `Dispatcher` as in `World` and
 //! `SearchState`.
 
 use std::sync::Arc;
