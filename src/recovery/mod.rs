@@ -263,7 +263,7 @@ impl<'a> Recovery<'a> {
         result
     }
 
-    /// Like [`sample`](Self::sample), but searches only if a sampled schedule does not recover. If one
+    /// Like [`Self::failing_run`], but searches only if a sampled schedule does not recover. If one
     /// fails, the search for a shorter one ends after about `max` states.
     ///
     /// # Errors
