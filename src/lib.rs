@@ -170,6 +170,7 @@ mod folder;
 #[cfg(test)]
 #[path = "../tests/golden.rs"]
 mod golden;
+mod graph;
 mod lists;
 mod names;
 mod observer;

@@ -3,9 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use indexmap::IndexSet;
-use rustc_hash::FxBuildHasher;
-
 use crate::explore::findings::Findings;
 use crate::explore::reference::state_bytes;
 use crate::explore::{Exploration, Found, Limits};
@@ -17,7 +14,7 @@ use crate::shape::{Shape, simplified_debug};
 use crate::simulate::campaign::kinds::kind_of;
 use crate::system::behaviour::LivenessViolation;
 use crate::system::replay;
-use crate::system::search_state::SearchState;
+use crate::system::search_tree::{ReachedBy, SearchTree};
 use crate::system::starts::Start;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
@@ -33,14 +30,6 @@ struct DistinctCounterexamples<'a> {
     invariant: &'a str,
     kinds: Vec<CounterexampleKind>,
     found: Vec<Found>,
-}
-
-/// The visited states, each with its predecessor and the step from there, or else its initial
-/// steps.
-#[derive(Default)]
-struct VisitedStates {
-    states: IndexSet<SearchState, FxBuildHasher>,
-    parents: Vec<Result<(usize, AnyStep), Vec<AnyStep>>>,
 }
 
 /// Adds further counterexamples after each violation of an exploration. Adds a warning where they
@@ -101,25 +90,25 @@ pub(super) fn distinct_counterexamples(
     if let Some(Found { reason, trace, .. }) = known {
         distinct.record(&reason, trace);
     }
-    let (mut visited, mut stop_reason) = (VisitedStates::default(), None);
-    for Start { steps, state, in_constraint: within, .. } in Start::of_search(scenario, &prefix) {
+    let mut visited = SearchTree::default();
+    let mut stop_reason = None;
+    for Start { steps, state, in_constraint, .. } in Start::of_search(scenario, &prefix) {
         let start = [&prefix[..], &steps].concat();
         match state.violation(scenario, None, Some(invariant)) {
             Some(violation) => distinct.record(&violation.reason, start),
-            None if within => visited.add(state, Err(start)),
+            None if in_constraint => _ = visited.add(state, ReachedBy::Prefix(start)),
             None => {}
         }
     }
     let (mut out, mut findings) = (scenario.outbox(), Findings::<AnyStep>::new(scenario));
-    let (mut index, mut level_end) = (0, visited.states.len());
-    while index < visited.states.len() && distinct.found.len() < max {
+    let (mut index, mut level_end) = (0, visited.len());
+    while index < visited.len() && distinct.found.len() < max {
         if index == level_end {
             findings.levels.push(index);
-            level_end = visited.states.len();
+            level_end = visited.len();
         }
-        let reached = (index, visited.states.len());
-        let bytes =
-            visited.states.len() * state_bytes(scenario) + size_of_val(&visited.parents[..]);
+        let reached = (index, visited.len());
+        let bytes = visited.len() * (state_bytes(scenario) + size_of::<ReachedBy>());
         let too_deep = scenario.depth.is_some_and(|depth| findings.depth_of(index) >= depth);
         stop_reason = match too_deep {
             true => Some("the depth bound was reached".to_string()),
@@ -131,7 +120,7 @@ pub(super) fn distinct_counterexamples(
         if stop_reason.is_some() {
             break;
         }
-        let state = visited.states[index].clone();
+        let state = visited.state(index).clone();
         for act in state.acts(scenario, &mut findings.cut) {
             state.outcomes(scenario, &act, &mut out, |step, next, _| {
                 match next.violation(scenario, Some(step.node), Some(invariant)) {
@@ -140,7 +129,7 @@ pub(super) fn distinct_counterexamples(
                         distinct.record(&violation.reason, trace);
                     }
                     None if next.panicked.is_none() && scenario.includes(&next.world) => {
-                        visited.add(next, Ok((index, step)));
+                        visited.add(next, ReachedBy::Step(index, step));
                     }
                     None => {}
                 }
@@ -150,30 +139,6 @@ pub(super) fn distinct_counterexamples(
     }
     distinct.found.truncate(max);
     Ok((distinct.found, stop_reason))
-}
-
-impl VisitedStates {
-    fn add(&mut self, state: SearchState, parent: Result<(usize, AnyStep), Vec<AnyStep>>) {
-        if self.states.insert(state) {
-            self.parents.push(parent);
-        }
-    }
-
-    fn path_to(&self, state: usize) -> Vec<AnyStep> {
-        let (mut index, mut steps) = (state, Vec::new());
-        loop {
-            match &self.parents[index] {
-                Ok((parent, step)) => {
-                    steps.push(step.clone());
-                    index = *parent;
-                }
-                Err(start) => {
-                    steps.reverse();
-                    return [&start[..], &steps].concat();
-                }
-            }
-        }
-    }
 }
 
 impl DistinctCounterexamples<'_> {

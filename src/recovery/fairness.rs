@@ -5,11 +5,12 @@
 //! message waits at its node, so its delivery is strongly fair: one that is enabled again and again
 //! happens.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
+use crate::graph::shortest_path;
 use crate::lists::collect_by_insert;
 use crate::recovery::graph::Graph;
 use crate::recovery::interned::{Obligation, RecoveryAction};
@@ -34,7 +35,7 @@ pub(super) type LoopStep = (u32, (usize, RecoveryAction));
 struct InnerStep {
     action: (usize, RecoveryAction),
     to: u32,
-    /// The duties of its source that it carries out or ends.
+    /// The obligations of its source that it carries out or ends.
     served: Vec<Obligation>,
 }
 
@@ -45,7 +46,7 @@ pub(super) struct Cycles {
     deliverable: BTreeSet<u32>,
 }
 
-/// Returns the message that a duty is to deliver.
+/// Returns the message that an obligation is to deliver.
 fn delivered(obligation: &Obligation) -> Option<u32> {
     match obligation {
         Obligation::Action(_, RecoveryAction::Deliver(message)) => Some(*message),
@@ -166,7 +167,7 @@ impl Cycles {
         }
     }
 
-    /// Returns a short loop from `first` that serves every duty. The component must be a livelock.
+    /// Returns a short loop from `first` that serves every obligation of a livelock.
     pub(super) fn fair_loop(&self, first: u32) -> Vec<LoopStep> {
         let mut pending = self.obligations_from(first);
         let (mut state, mut cycle) = (first, Vec::new());
@@ -186,25 +187,9 @@ impl Cycles {
 
     /// Returns a shortest path from a state that ends with a wanted step.
     fn path(&self, from: u32, is_wanted: impl Fn(&InnerStep) -> bool) -> Vec<&InnerStep> {
-        let mut reached: IndexMap<u32, (u32, &InnerStep), FxBuildHasher> = IndexMap::default();
-        let mut queue = VecDeque::from([from]);
-        while let Some(mut state) = queue.pop_front() {
-            for step in &self.steps[&state].1 {
-                if is_wanted(step) {
-                    let mut path = vec![step];
-                    while let Some(&(before, step)) = reached.get(&state) {
-                        path.push(step);
-                        state = before;
-                    }
-                    path.reverse();
-                    return path;
-                }
-                if step.to != from && !reached.contains_key(&step.to) {
-                    reached.insert(step.to, (state, step));
-                    queue.push_back(step.to);
-                }
-            }
-        }
-        unreachable!("a strongly connected component has a path to each of its steps")
+        let index = |state: u32| self.steps.get_index_of(&state).expect("a state of the component");
+        let steps = |from: usize| self.steps[from].1.iter().map(|step| (step, index(step.to)));
+        shortest_path(index(from), steps, |step, _| is_wanted(step))
+            .expect("a strongly connected component has a path to each of its steps")
     }
 }

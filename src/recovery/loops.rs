@@ -1,12 +1,12 @@
 //! The strongly connected components of the recovery graph: where runs can loop, and how long the
 //! others take.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
+use std::convert::Infallible;
 
-use indexmap::IndexMap;
-use rustc_hash::FxBuildHasher;
 use splitbrain_invariants::interrupt;
 
+use crate::graph::{Tarjan, shortest_path};
 use crate::recovery::graph::{Edge, Graph};
 
 /// Whether the system can still recover from a state.
@@ -107,31 +107,17 @@ impl LoopSummary {
     /// Returns the states of a shortest loop through `first` on which a timer fires, `first` first.
     pub(super) fn timed_loop(&self, graph: &Graph<'_>, first: u32) -> Option<Vec<u32>> {
         let own = self.scc[first as usize];
-        let mut parents: IndexMap<(u32, bool), (u32, bool), FxBuildHasher> = IndexMap::default();
-        let mut queue = VecDeque::from([(first, false)]);
-        while let Some(current) = queue.pop_front() {
+        // A vertex is `2 * state`, plus 1 once a timer has fired.
+        let edges = |vertex: usize| {
             interrupt::poll();
-            let within = |edge: &&Edge| edge.to().is_some_and(|to| self.scc[to as usize] == own);
-            for edge in graph.edges(current.0).iter().filter(within) {
-                let next =
-                    (edge.to().expect("a state of the same component"), current.1 || edge.fires());
-                if next == (first, true) {
-                    let mut found = vec![current.0];
-                    let mut back = current;
-                    while back != (first, false) {
-                        back = parents[&back];
-                        found.push(back.0);
-                    }
-                    found.reverse();
-                    return Some(found);
-                }
-                if next != (first, false) && !parents.contains_key(&next) {
-                    parents.insert(next, current);
-                    queue.push_back(next);
-                }
-            }
-        }
-        None
+            let state = (vertex / 2) as u32;
+            graph.edges(state).iter().filter_map(move |edge| {
+                let to = edge.to().filter(|to| self.scc[*to as usize] == own)?;
+                Some((state, 2 * to as usize + usize::from(vertex % 2 == 1 || edge.fires())))
+            })
+        };
+        let start = 2 * first as usize;
+        shortest_path(start, edges, |_, target| target == start + 1)
     }
 }
 
@@ -154,51 +140,23 @@ pub(super) fn components_within(graph: &Graph<'_>, members: &[u32]) -> Vec<Vec<u
     components.into_values().collect()
 }
 
-/// Finds the strongly connected components of a graph (Tarjan, "Depth-first search and linear graph
-/// algorithms", 1972). Returns the component of each state, and all states ordered by component.
+/// Returns the strongly connected component of each state, and all states ordered by component.
 fn find_sccs<'e>(count: usize, edges: impl Fn(u32) -> &'e [Edge]) -> (Vec<u32>, Vec<u32>) {
-    const UNVISITED: u32 = u32::MAX;
-    let (mut number, mut low) = (vec![UNVISITED; count], vec![0; count]);
-    let (mut scc, mut order) = (vec![UNVISITED; count], Vec::with_capacity(count));
-    let (mut stack, mut path, mut next, mut scc_count) = (Vec::new(), Vec::new(), 0, 0);
+    let mut tarjan = Tarjan::new(count, |_| true);
+    let mut scc = vec![0; count];
+    let mut order = Vec::with_capacity(count);
+    let mut number = 0;
+    let targets = |state, taken: usize| edges(state)[taken..].iter().map(|edge| edge.to());
+    let poll = || {
+        interrupt::poll();
+        Ok::<_, Infallible>(())
+    };
     for root in 0..count as u32 {
-        if number[root as usize] != UNVISITED {
-            continue;
-        }
-        path.push((root, 0));
-        while let Some((world, edge)) = path.pop() {
-            interrupt::poll();
-            let index = world as usize;
-            if number[index] == UNVISITED {
-                (number[index], low[index]) = (next, next);
-                next += 1;
-                stack.push(world);
-            }
-            let mut rest = edges(world).iter().enumerate().skip(edge);
-            let unvisited = rest.find_map(|(edge, to)| {
-                let to = to.to()?;
-                if number[to as usize] == UNVISITED {
-                    return Some((edge, to));
-                }
-                if scc[to as usize] == UNVISITED {
-                    low[index] = low[index].min(low[to as usize]);
-                }
-                None
-            });
-            if let Some((edge, to)) = unvisited {
-                // This edge is examined again after its target has been visited.
-                path.extend([(world, edge), (to, 0)]);
-                continue;
-            }
-            if low[index] == number[index] {
-                let first = stack.iter().rposition(|other| *other == world).expect("on the stack");
-                for member in stack.drain(first..) {
-                    scc[member as usize] = scc_count;
-                    order.push(member);
-                }
-                scc_count += 1;
-            }
-        }
+        let Ok(()) = tarjan.search(root, targets, poll, |states| {
+            states.iter().for_each(|&state| scc[state as usize] = number);
+            order.extend_from_slice(states);
+            number += 1;
+        });
     }
     (scc, order)
 }

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::lists::collect_by_insert;
 use crate::shrink::TraceShrinker;
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, fails_from};
 use crate::shrink::search::within_budget_of;
 use crate::system::search_state::SearchState;
+use crate::system::search_tree::{ReachedBy, SearchTree};
 use crate::system::starts::{Start, initial_step_count};
 use crate::system::untyped::{AnyScenario, AnyStep, Value};
 
@@ -50,12 +50,15 @@ fn replace_one(
     {
         let rest = shrinker.failing[start + width..].to_vec();
         let path = shrinker.failing[..start].to_vec();
-        for (steps, current) in reachable_within(&scenario, &state, width - 1) {
+        let reachable = reachable_within(&scenario, &state, width - 1);
+        for number in 0..reachable.len() {
             if shrinker.is_exhausted() {
                 return false;
             }
             shrinker.tries += 1;
-            let taken: Vec<AnyStep> = path.iter().cloned().chain(steps).collect();
+            let current = reachable.state(number).clone();
+            let taken: Vec<AnyStep> =
+                path.iter().cloned().chain(reachable.path_to(number)).collect();
             let target = &shrinker.violation;
             if let Some((trace, violation)) =
                 fails_from(&scenario, (current, taken), &rest, target, &mut replayer)
@@ -72,28 +75,19 @@ fn replace_one(
 }
 
 /// Returns the states within `max_steps` steps of `state`, nearest first, each with a shortest path.
-fn reachable_within(
-    scenario: &AnyScenario,
-    state: &SearchState,
-    max_steps: usize,
-) -> Vec<(Vec<AnyStep>, SearchState)> {
+fn reachable_within(scenario: &AnyScenario, state: &SearchState, max_steps: usize) -> SearchTree {
     let mut out = scenario.outbox();
-    let mut visited: BTreeSet<SearchState> = collect_by_insert([state.clone()]);
-    let mut found = vec![(Vec::new(), state.clone())];
+    let mut tree = SearchTree::default();
+    tree.add(state.clone(), ReachedBy::Prefix(Vec::new()));
     let mut next = 0;
-    while next < found.len() && found.len() < MAX_STATES {
-        let (path, current) = found[next].clone();
-        next += 1;
-        if path.len() >= max_steps {
-            break;
-        }
+    while next < tree.len() && tree.len() < MAX_STATES && tree.path_to(next).len() < max_steps {
+        let current = tree.state(next).clone();
         for act in current.acts(scenario, &mut BTreeSet::new()) {
             current.outcomes(scenario, &act, &mut out, |step, after, _| {
-                if visited.insert(after.clone()) {
-                    found.push((path.iter().cloned().chain([step]).collect(), after));
-                }
+                tree.add(after, ReachedBy::Step(next, step));
             });
         }
+        next += 1;
     }
-    found
+    tree
 }

@@ -8,6 +8,7 @@
 //!   decides whether a trace is a lasso that violates a liveness property.
 //! - `handler_result` compares the results of two calls of a handler.
 //! - `untested` reports invariants that may hold vacuously.
+//! - `search_tree` stores the states of a small search.
 //! - `replay` replays traces.
 //! - `untyped` erases the protocol's type, so that the engines are compiled once.
 
@@ -21,6 +22,7 @@ pub(crate) mod monitors;
 pub(crate) mod refinement;
 pub(crate) mod replay;
 pub(crate) mod search_state;
+pub(crate) mod search_tree;
 pub(crate) mod starts;
 pub(crate) mod untested;
 pub(crate) mod untyped;

@@ -11,6 +11,7 @@ use crate::protocol::step::Act;
 use crate::scenario::budget::TimerBound;
 use crate::system::monitors::Observations;
 use crate::system::search_state::SearchState;
+use crate::system::search_tree::{ReachedBy, SearchTree};
 use crate::system::starts::{Start, initial_step_count};
 use crate::system::untyped::{AnyOutbox, AnyScenario, AnyStep};
 
@@ -28,9 +29,7 @@ pub(super) fn relax(scenario: &AnyScenario) -> AnyScenario {
 /// A search that prefers states in which a node has just done something new.
 pub(super) struct CaseSearch<'a> {
     scenario: &'a AnyScenario,
-    states: IndexSet<SearchState, FxBuildHasher>,
-    /// For each state, the steps from its parent, and the parent.
-    paths: Vec<(Vec<AnyStep>, Option<usize>)>,
+    states: SearchTree,
     /// The unvisited states: those after a new step, and all others.
     queues: [VecDeque<usize>; 2],
     /// The ids of the steps seen so far.
@@ -42,19 +41,18 @@ pub(super) struct CaseSearch<'a> {
 impl<'a> CaseSearch<'a> {
     /// Starts a search after the steps `path`, or in every initial state if it is empty.
     pub(super) fn with_prefix(scenario: &'a AnyScenario, path: &[AnyStep]) -> CaseSearch<'a> {
-        let (states, paths, queues, calls) = Default::default();
-        let mut search = CaseSearch { scenario, states, paths, queues, calls, panics: 0 };
+        let (states, queues, calls) = Default::default();
+        let mut search = CaseSearch { scenario, states, queues, calls, panics: 0 };
         for start in
             Start::of_search(scenario, path).into_iter().filter(|start| start.in_constraint)
         {
-            search.add(start.state, ([path, &start.steps].concat(), None), true);
+            search.add(start.state, ReachedBy::Prefix([path, &start.steps].concat()), true);
         }
         search
     }
 
-    fn add(&mut self, current: SearchState, path: (Vec<AnyStep>, Option<usize>), is_new: bool) {
-        if let (number, true) = self.states.insert_full(current) {
-            self.paths.push(path);
+    fn add(&mut self, state: SearchState, reached_by: ReachedBy, is_new: bool) {
+        if let Some(number) = self.states.add(state, reached_by) {
             self.queues[usize::from(!is_new)].push_back(number);
         }
     }
@@ -68,17 +66,6 @@ impl<'a> CaseSearch<'a> {
         self.queues.iter().all(VecDeque::is_empty)
     }
 
-    fn run_to(&self, state: usize, last: &AnyStep) -> Vec<AnyStep> {
-        let paths = std::iter::successors(Some(&self.paths[state]), |(_, before)| {
-            Some(&self.paths[(*before)?])
-        });
-        let mut steps: Vec<AnyStep> =
-            paths.flat_map(|(steps, _)| steps.iter().rev().cloned()).collect();
-        steps.reverse();
-        steps.push(last.clone());
-        steps
-    }
-
     /// Visits the next state, and returns the runs to those of its steps whose cases are `wanted`.
     pub(super) fn visit(
         &mut self,
@@ -90,7 +77,8 @@ impl<'a> CaseSearch<'a> {
         let (is_deep, [new, others]) = (self.visited() % 2 == 1, &mut self.queues);
         let other = || if is_deep { others.pop_back() } else { others.pop_front() };
         let Some(state) = new.pop_front().or_else(other) else { return Vec::new() };
-        let (scenario, current, mut runs) = (self.scenario, self.states[state].clone(), Vec::new());
+        let (scenario, current, mut runs) =
+            (self.scenario, self.states.state(state).clone(), Vec::new());
         for act in current.acts(scenario, &mut BTreeSet::new()) {
             current.outcomes(scenario, &act, out, |step, after, (observed, out)| {
                 if after.panicked.is_some() {
@@ -101,10 +89,10 @@ impl<'a> CaseSearch<'a> {
                     cases_of(scenario, cases, (&current, &step, &after), (&observed, out));
                 let is_new = self.calls.insert(call);
                 if wanted(&ids) {
-                    runs.push(self.run_to(state, &step));
+                    runs.push([self.states.path_to(state), vec![step.clone()]].concat());
                 }
                 if after != current && scenario.includes(&after.world) {
-                    self.add(after, (vec![step], Some(state)), is_new);
+                    self.add(after, ReachedBy::Step(state, step), is_new);
                 }
             });
         }

@@ -5,13 +5,12 @@
 //! it is strongly fair, a fair behaviour must avoid the states that enable it, so those are removed
 //! and the rest is split again. A single state is a component too, because a behaviour may stutter.
 
-use std::mem::take;
-
 use crate::explore::liveness::Poll;
 use crate::explore::liveness::state_graph::StateGraph;
+use crate::graph::Tarjan;
 use crate::system::labels::{ClaimLabels, Labeller, LoopLabels, has_bit};
 
-/// The component of a state that is in none.
+/// The component of a state that is in no fair one.
 const NO_COMPONENT: u32 = u32::MAX;
 
 /// The number of states that are visited between two polls.
@@ -28,41 +27,25 @@ pub(super) enum ComponentKind {
     FairWithRequest,
 }
 
-#[derive(Clone, Copy)]
-struct StateMark {
-    component: u32,
-    /// Tarjan's low link, as a position on the stack from 1. It is 0 until the state is visited.
-    low: u32,
-}
-
-/// A state on the path of the depth-first search.
-struct PathEntry {
-    state: u32,
-    /// Its position on the stack, from 1.
-    position: u32,
-    next_step: usize,
-}
-
 /// The components of the part of a graph that has no response to a claim.
 pub(super) struct FairComponents<'a> {
     graph: &'a StateGraph,
     labeller: &'a Labeller<'a>,
     /// `None` to find the fair components of the whole graph.
     claim: Option<&'a ClaimLabels>,
-    marks: Vec<StateMark>,
-    /// By component. Component 0 holds the states that were not visited.
+    /// The component of each state.
+    components: Vec<u32>,
+    /// The kind of each component.
     kinds: Vec<ComponentKind>,
-    /// The components that must be split again, each with its remaining states.
-    unsplit: Vec<(u32, Vec<u32>)>,
+    /// The remaining states of each component that must be split again.
+    unsplit: Vec<Vec<u32>>,
     /// Whether some component is fair. The claim is then violated.
     pub(super) has_fair: bool,
     /// Whether some component would violate the claim if it were fair, and no step of the graph
     /// leaves it.
     pub(super) has_dead_end: bool,
-    stack: Vec<u32>,
     labels: LoopLabels,
     neglected: Vec<usize>,
-    visited: usize,
 }
 
 impl<'a> FairComponents<'a> {
@@ -72,46 +55,57 @@ impl<'a> FairComponents<'a> {
     /// # Errors
     /// Returns the reason that `poll` gives to stop.
     pub(super) fn find(
-        (graph, labeller): (&'a StateGraph, &'a Labeller<'a>),
+        graph: &'a StateGraph,
+        labeller: &'a Labeller<'a>,
         claim: Option<&'a ClaimLabels>,
         pending: usize,
         poll: &mut Poll<'_>,
     ) -> Result<FairComponents<'a>, String> {
-        let mark = |state| {
-            let responds = claim.is_some_and(|claim| claim.responds(graph.state(state)));
-            StateMark { component: if responds { NO_COMPONENT } else { 0 }, low: 0 }
-        };
         let mut found = FairComponents {
             graph,
             labeller,
             claim,
-            marks: (0..graph.states()).map(mark).collect(),
-            kinds: vec![ComponentKind::Harmless],
+            components: vec![NO_COMPONENT; graph.states()],
+            kinds: Vec::new(),
             unsplit: Vec::new(),
             has_fair: false,
             has_dead_end: false,
-            stack: Vec::new(),
             labels: labeller.empty_loop(),
             neglected: Vec::new(),
-            visited: 0,
         };
-        let mut path = Vec::new();
-        for state in 0..graph.states() {
-            if state < pending || claim.is_none_or(|claim| claim.requests(graph.state(state))) {
-                found.split(0, state, &mut path, poll)?;
+        let mut tarjan = Tarjan::new(graph.states(), |state| {
+            !claim.is_some_and(|claim| claim.responds(graph.state(state)))
+        });
+        let targets = |state: u32, taken: usize| {
+            let steps = graph.steps(state as usize);
+            (steps.start + taken..steps.end).map(move |step| {
+                let responds = claim.is_some_and(|claim| claim.step_responds(graph.step(step)));
+                (!responds).then(|| graph.target(step) as u32)
+            })
+        };
+        let mut visited = 0_usize;
+        let mut poll = || {
+            visited += 1;
+            if visited.is_multiple_of(POLL_INTERVAL) { poll() } else { Ok(()) }
+        };
+        for root in 0..graph.states() {
+            if root < pending || claim.is_none_or(|claim| claim.requests(graph.state(root))) {
+                tarjan.search(root as u32, targets, &mut poll, |states| {
+                    found.classify(states, true)
+                })?;
             }
         }
-        while let Some((component, states)) = found.unsplit.pop() {
-            for state in states {
-                found.split(component, state as usize, &mut path, poll)?;
+        while let Some(rest) = found.unsplit.pop() {
+            tarjan.reopen(&rest);
+            for root in rest {
+                tarjan.search(root, targets, &mut poll, |states| found.classify(states, false))?;
             }
         }
-        found.stack = Vec::new();
         Ok(found)
     }
 
     pub(super) fn component_of(&self, state: usize) -> u32 {
-        self.marks[state].component
+        self.components[state]
     }
 
     pub(super) fn kind_at(&self, state: usize) -> ComponentKind {
@@ -122,63 +116,8 @@ impl<'a> FairComponents<'a> {
     /// Whether a step leads into `component`, and is no response.
     #[inline]
     pub(super) fn stays_in(&self, component: u32, step: usize) -> bool {
-        self.marks.get(self.graph.target(step)).is_some_and(|mark| mark.component == component)
+        self.components.get(self.graph.target(step)) == Some(&component)
             && !self.claim.is_some_and(|claim| claim.step_responds(self.graph.step(step)))
-    }
-
-    /// Runs Tarjan's algorithm from `root`, on the states that are still in `within`.
-    fn split(
-        &mut self,
-        within: u32,
-        root: usize,
-        path: &mut Vec<PathEntry>,
-        poll: &mut Poll<'_>,
-    ) -> Result<(), String> {
-        if self.marks[root].component == within {
-            path.push(self.visit(root, poll)?);
-        }
-        while let Some(entry) = path.last_mut() {
-            let (state, step) = (entry.state as usize, entry.next_step);
-            let low = if step < self.graph.steps(state).end {
-                entry.next_step += 1;
-                if !self.stays_in(within, step) {
-                    continue;
-                }
-                let target = self.graph.target(step);
-                if self.marks[target].low == 0 {
-                    path.push(self.visit(target, poll)?);
-                    continue;
-                }
-                self.marks[target].low
-            } else {
-                let (position, low) = (entry.position, self.marks[state].low);
-                path.pop();
-                if low == position {
-                    let mut stack = take(&mut self.stack);
-                    self.classify(&stack[position as usize - 1..], within == 0);
-                    stack.truncate(position as usize - 1);
-                    self.stack = stack;
-                    continue;
-                }
-                low
-            };
-            let last = path.last().expect("the root ends a component");
-            let mark = &mut self.marks[last.state as usize];
-            mark.low = mark.low.min(low);
-        }
-        Ok(())
-    }
-
-    #[inline]
-    fn visit(&mut self, state: usize, poll: &mut Poll<'_>) -> Result<PathEntry, String> {
-        self.visited += 1;
-        if self.visited.is_multiple_of(POLL_INTERVAL) {
-            poll()?;
-        }
-        self.stack.push(state as u32);
-        let position = self.stack.len() as u32;
-        self.marks[state].low = position;
-        Ok(PathEntry { state: state as u32, position, next_step: self.graph.steps(state).start })
     }
 
     /// Numbers a new component and decides its kind. It `is_maximal` unless states were removed.
@@ -187,15 +126,16 @@ impl<'a> FairComponents<'a> {
         let component = self.kinds.len() as u32;
         self.labels.clear();
         for &state in states {
-            self.marks[state as usize] = StateMark { component, low: 0 };
+            self.components[state as usize] = component;
             self.labels.add_state(graph.state(state as usize));
         }
         let mut has_exit = false;
         for &state in states {
             for step in graph.steps(state as usize) {
-                match states.len() > 1 && self.stays_in(component, step) {
-                    true => self.labels.add_step(graph.step(step)),
-                    false => has_exit = true,
+                if states.len() > 1 && self.stays_in(component, step) {
+                    self.labels.add_step(graph.step(step));
+                } else {
+                    has_exit = true;
                 }
             }
         }
@@ -214,14 +154,13 @@ impl<'a> FairComponents<'a> {
         let mut rest = Vec::new();
         for &state in states {
             let enables = |&index: &usize| has_bit(graph.state(state as usize), index);
-            match may_have_fair_part && !self.neglected.iter().any(enables) {
-                true => rest.push(state),
-                false => self.marks[state as usize].component = NO_COMPONENT,
+            self.components[state as usize] = NO_COMPONENT;
+            if may_have_fair_part && !self.neglected.iter().any(enables) {
+                rest.push(state);
             }
         }
         if !rest.is_empty() {
-            self.kinds.push(ComponentKind::Harmless);
-            self.unsplit.push((component, rest));
+            self.unsplit.push(rest);
         }
     }
 }

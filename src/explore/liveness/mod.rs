@@ -130,7 +130,7 @@ impl<'a> LivenessCheck<'a> {
                 None => claim.starts_pending(),
             };
             let pending = if was_pending { starts } else { 0 };
-            let components = &FairComponents::find((graph, labeller), Some(claim), pending, poll)?;
+            let components = &FairComponents::find(graph, labeller, Some(claim), pending, poll)?;
             if components.has_fair {
                 let search = LassoSearch { graph, labeller, claim, components };
                 let lasso = search.shortest(starts, was_pending);
@@ -151,7 +151,7 @@ impl<'a> LivenessCheck<'a> {
         Ok(if extent == GraphExtent::Partial {
             LivenessResult::Unknown("the search stopped early".to_string())
         } else if extent == GraphExtent::Bounded
-            && !FairComponents::find((graph, labeller), None, 0, poll)?.has_fair
+            && !FairComponents::find(graph, labeller, None, 0, poll)?.has_fair
         {
             LivenessResult::Vacuous(format!("a fair behaviour within the bounds, for `{name}`"))
         } else if let Some(claim) = cut_off {

@@ -2,6 +2,7 @@
 
 use crate::explore::liveness::components::{ComponentKind, FairComponents};
 use crate::explore::liveness::state_graph::StateGraph;
+use crate::graph::{BreadthFirst, shortest_path};
 use crate::system::labels::{ClaimLabels, Labeller, has_bit};
 
 /// The number of loops that are compared, among those with an equally short prefix.
@@ -19,8 +20,6 @@ pub(super) struct GraphLasso {
 /// A state and whether a request is pending in it, as `2 * state + pending`.
 type PendingState = usize;
 
-const UNREACHED: usize = usize::MAX;
-
 pub(super) struct LassoSearch<'a> {
     pub(super) graph: &'a StateGraph,
     pub(super) labeller: &'a Labeller<'a>,
@@ -31,37 +30,41 @@ pub(super) struct LassoSearch<'a> {
 impl LassoSearch<'_> {
     /// Returns a lasso from one of the first `starts` states. Some component must be fair.
     pub(super) fn shortest(&self, starts: usize, was_pending: bool) -> GraphLasso {
-        let graph = self.graph;
-        // The predecessor of a start is the start itself.
-        let mut parent = vec![UNREACHED; 2 * graph.states()];
-        let starts = 0..starts.min(graph.states());
-        let mut level: Vec<PendingState> = starts.map(|it| self.enter(was_pending, it)).collect();
-        level.iter().for_each(|&start| parent[start] = start);
-        while !level.iter().any(|&current| self.starts_loop(current)) {
+        let lassos = self.prefixes(starts, was_pending).into_iter().map(|(mut lasso, entry)| {
+            lasso.steps.extend(self.fair_loop(entry));
+            lasso
+        });
+        lassos.min_by_key(|lasso| lasso.steps.len()).expect("there is a prefix")
+    }
+
+    /// Returns a few shortest paths to a state in which a loop can start, each with that state.
+    fn prefixes(&self, starts: usize, was_pending: bool) -> Vec<(GraphLasso, PendingState)> {
+        let edges = |from: PendingState| {
+            self.graph
+                .steps(from / 2)
+                .filter_map(move |step| Some((step, self.successor(from, step)?)))
+        };
+        let starts = 0..starts.min(self.graph.states());
+        let mut search = BreadthFirst::from_roots(starts.map(|it| self.enter(was_pending, it)));
+        let mut level = 0..search.len();
+        while !level.clone().any(|index| self.starts_loop(search.vertex(index))) {
             assert!(!level.is_empty(), "a fair component is reachable");
-            for from in std::mem::take(&mut level) {
-                for to in graph.steps(from / 2).filter_map(|step| self.successor(from, step)) {
-                    if parent[to] == UNREACHED {
-                        parent[to] = from;
-                        level.push(to);
-                    }
+            for index in level.clone() {
+                for (_, target) in edges(search.vertex(index)) {
+                    search.add(index, target);
                 }
             }
+            level = level.end..search.len();
         }
-        level.retain(|&current| self.starts_loop(current));
-        let (mut current, cycle) = self.shortest_loop(&level);
-        let mut steps = Vec::new();
-        while parent[current] != current {
-            let from = parent[current];
-            steps.extend(
-                graph.steps(from / 2).find(|&step| self.successor(from, step) == Some(current)),
-            );
-            current = from;
+        let prefix = |index| {
+            let (start, steps) = search.path_to(index, edges);
+            (GraphLasso { start: start / 2, prefix: steps.len(), steps }, search.vertex(index))
+        };
+        let entries = level.filter(|&index| self.starts_loop(search.vertex(index)));
+        match entries.clone().find(|&index| self.can_stutter(search.vertex(index))) {
+            Some(index) => vec![prefix(index)],
+            None => entries.take(MAX_LOOP_CANDIDATES).map(prefix).collect(),
         }
-        steps.reverse();
-        let prefix = steps.len();
-        steps.extend(cycle);
-        GraphLasso { start: current / 2, steps, prefix }
     }
 
     fn enter(&self, was_pending: bool, state: usize) -> PendingState {
@@ -81,28 +84,24 @@ impl LassoSearch<'_> {
         }
     }
 
-    /// Returns the entry with the shortest loop that is found, and that loop.
-    fn shortest_loop(&self, entries: &[PendingState]) -> (PendingState, Vec<usize>) {
-        for &entry in entries {
-            let labels = self.graph.state(entry / 2);
-            if (entry % 2 == 1 || self.claim.requests(labels))
-                && !(0..self.labeller.fair.len()).any(|fair| has_bit(labels, fair))
-            {
-                return (entry, Vec::new());
-            }
-        }
-        let mut reached = vec![UNREACHED; self.graph.states()];
-        let loops = entries.iter().take(MAX_LOOP_CANDIDATES);
-        let loops = loops.map(|&entry| (entry, self.fair_loop(entry, &mut reached)));
-        loops.min_by_key(|(_, cycle)| cycle.len()).expect("there is an entry")
+    /// Whether staying in `entry` forever is fair and violates the claim, so that its loop is empty.
+    fn can_stutter(&self, entry: PendingState) -> bool {
+        let labels = self.graph.state(entry / 2);
+        (entry % 2 == 1 || self.claim.requests(labels))
+            && !(0..self.labeller.fair.len()).any(|fair| has_bit(labels, fair))
     }
 
     /// Builds a loop greedily: it goes to the nearest state or step that it still lacks, and then
-    /// back. The way back may enable a strongly fair action, and the loop then goes on.
-    fn fair_loop(&self, entry: PendingState, reached: &mut [usize]) -> Vec<usize> {
+    /// back. The path back may enable a strongly fair action, and the loop then goes on.
+    fn fair_loop(&self, entry: PendingState) -> Vec<usize> {
         let (graph, fair, first) = (self.graph, &self.labeller.fair, entry / 2);
         let (mut labels, mut neglected) = (self.labeller.empty_loop(), Vec::new());
         let (mut cycle, mut current) = (Vec::new(), first);
+        let component = self.components.component_of(first);
+        let edges = |state| {
+            let inner = graph.steps(state).filter(|&it| self.components.stays_in(component, it));
+            inner.map(|step| (step, graph.target(step)))
+        };
         labels.add_state(graph.state(first));
         loop {
             labels.list_neglected(fair, &mut neglected);
@@ -111,8 +110,8 @@ impl LassoSearch<'_> {
             if is_complete && current == first {
                 return cycle;
             }
-            let helps = |step: usize| {
-                let (target, taken) = (graph.target(step), graph.step(step));
+            let helps = |&step: &usize, target| {
+                let taken = graph.step(step);
                 let state = graph.state(target);
                 let satisfies = |&action: &usize| {
                     has_bit(taken, action) || !fair[action].is_strong && !has_bit(state, action)
@@ -121,48 +120,12 @@ impl LassoSearch<'_> {
                     || lacks_request && self.claim.requests(state)
                     || neglected.iter().any(satisfies)
             };
-            for step in self.path_to(current, &helps, reached) {
+            for step in shortest_path(current, edges, helps).expect("the component is fair") {
                 current = graph.target(step);
                 labels.add_state(graph.state(current));
                 labels.add_step(graph.step(step));
                 cycle.push(step);
             }
         }
-    }
-
-    /// Returns a shortest path within the component of `from` whose last step `is_wanted`.
-    /// `reached` is scratch space, which is all [`UNREACHED`] before and after.
-    fn path_to(
-        &self,
-        from: usize,
-        is_wanted: &dyn Fn(usize) -> bool,
-        reached: &mut [usize],
-    ) -> Vec<usize> {
-        let (graph, component) = (self.graph, self.components.component_of(from));
-        let inner =
-            |state| graph.steps(state).filter(|&it| self.components.stays_in(component, it));
-        let (mut queue, mut next) = (vec![from as u32], 0);
-        reached[from] = from;
-        let (mut current, last) = loop {
-            let state = *queue.get(next).expect("the component is fair") as usize;
-            if let Some(step) = inner(state).find(|&step| is_wanted(step)) {
-                break (state, step);
-            }
-            for target in inner(state).map(|step| graph.target(step)) {
-                if reached[target] == UNREACHED {
-                    reached[target] = state;
-                    queue.push(target as u32);
-                }
-            }
-            next += 1;
-        };
-        let mut path = vec![last];
-        while current != from {
-            path.extend(inner(reached[current]).find(|&step| graph.target(step) == current));
-            current = reached[current];
-        }
-        queue.into_iter().for_each(|state| reached[state as usize] = UNREACHED);
-        path.reverse();
-        path
     }
 }

@@ -1,10 +1,10 @@
 //! Network topologies and link properties.
 
-use std::collections::VecDeque;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::graph::BreadthFirst;
 use crate::protocol::NodeId;
 use crate::protocol::time::Span;
 use crate::simulate::plan::latency::Latency;
@@ -201,18 +201,17 @@ impl Network {
         let neighbours: Vec<Vec<NodeId>> = all()
             .map(|from| all().filter(|to| self.link(nodes, from, *to).is_some()).collect())
             .collect();
-        // Search breadth first from each destination.
-        for target in all() {
-            let mut reached = vec![false; nodes];
-            reached[target.index()] = true;
-            let mut queue = VecDeque::from([target]);
-            while let Some(node) = queue.pop_front() {
-                for &neighbour in &neighbours[node.index()] {
-                    if !std::mem::replace(&mut reached[neighbour.index()], true) {
-                        hops[neighbour.index()][target.index()] = node;
-                        queue.push_back(neighbour);
+        for target in 0..nodes {
+            let mut search = BreadthFirst::from_roots([target]);
+            let mut next = 0;
+            while next < search.len() {
+                let node = search.vertex(next);
+                for neighbour in &neighbours[node] {
+                    if search.add(next, neighbour.index()) {
+                        hops[neighbour.index()][target] = NodeId::at(node);
                     }
                 }
+                next += 1;
             }
         }
         hops
