@@ -11,7 +11,6 @@
 
 mod canvas;
 mod captions;
-pub(crate) mod causes;
 mod highlights;
 mod itf;
 pub(crate) mod liveness;

@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use crate::protocol::NodeId;
 use crate::simulate::StallKind;
+use crate::system::causality::CausalStep;
 use crate::words::pluralize;
 
 /// A rendered trace: what each step did, and how the trace ended.
@@ -69,6 +70,16 @@ pub struct RenderedStep {
     pub changes: Vec<String>,
     /// Whether the node is up after the step.
     pub up: bool,
+}
+
+impl RenderedStep {
+    /// Returns the facts that determine the step's causes, as far as they are rendered.
+    pub(crate) fn causality(&self) -> CausalStep {
+        let emits = !self.events.is_empty();
+        let has_effect = emits || !self.changes.is_empty() || !self.sends.is_empty();
+        let is_idle = self.kind == StepKind::Deliver && !has_effect;
+        CausalStep { number: self.number, node: self.node, sent_at: self.sent_at, is_idle, emits }
+    }
 }
 
 /// The kinds of steps.

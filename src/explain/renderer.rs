@@ -1,6 +1,5 @@
 //! Replays a trace and records what each step did.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::changes::{ParseCache, ParsedDebug};
@@ -12,6 +11,7 @@ use crate::protocol::{NodeId, Protocol};
 use crate::shape::{Shape, simplified_debug};
 use crate::system::replay::{Replay, replay, try_step, without_monitors};
 use crate::system::search_state::SearchState;
+use crate::system::sent_messages::SentMessages;
 use crate::system::starts::{Start, initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
 
@@ -156,18 +156,6 @@ fn described_choices(
     Some(parts.join(", and "))
 }
 
-/// Equal messages on one link, in send order. Each entry has the number of the sending step, if
-/// that is shown, and the message's index among that step's sends.
-#[derive(Clone, Default)]
-struct Copies {
-    sent: Vec<(Option<usize>, usize)>,
-    /// The number of leading entries that have been delivered or dropped.
-    ended: usize,
-}
-
-/// All messages that were sent, by sender, receiver and content.
-type SentMessages = BTreeMap<(NodeId, NodeId, Value), Copies>;
-
 /// Takes steps and records their effects.
 #[derive(Clone)]
 pub(crate) struct Renderer<'a> {
@@ -184,8 +172,6 @@ pub(crate) struct Renderer<'a> {
     /// The printed state of each node since its last change, if it has changed.
     states: Vec<Option<Arc<ParsedDebug>>>,
     cache: Option<&'a ParseCache>,
-    /// Whether to record only that a node changed, without describing the change.
-    skip_diffs: bool,
 }
 
 impl<'a> Renderer<'a> {
@@ -195,14 +181,13 @@ impl<'a> Renderer<'a> {
         let mut renderer = Renderer {
             scenario,
             state: Start::of_trace(scenario, trace).state,
-            messages: SentMessages::new(),
+            messages: SentMessages::default(),
             down: Vec::new(),
             initial_sends: vec![Vec::new(); scenario.nodes],
             steps: Vec::new(),
             remarks: Vec::new(),
             states: (0..scenario.nodes).map(|_| None).collect(),
             cache: None,
-            skip_diffs: false,
         };
         // If a node panics at its start there is no state to show. The ending reports the panic.
         let _ = AnyWorld::initial(scenario, initial_choices(trace), &mut out, |me, _, out| {
@@ -243,7 +228,7 @@ impl<'a> Renderer<'a> {
     pub(crate) fn at(scenario: &'a AnyScenario, state: SearchState) -> Self {
         let mut renderer = Renderer { state, ..Renderer::new(scenario, &[]) };
         renderer.initial_sends.iter_mut().for_each(Vec::clear);
-        renderer.messages.clear();
+        renderer.messages = SentMessages::default();
         let nodes = renderer.state.world.nodes.iter().enumerate();
         renderer.down = nodes.filter(|(_, node)| !node.up).map(|(index, _)| index).collect();
         // Set links keep delivered messages, so none is known to be still on its way.
@@ -252,17 +237,10 @@ impl<'a> Renderer<'a> {
         }
         for (to, mailbox) in scenario.node_ids().zip(&renderer.state.world.mail) {
             for envelope in mailbox.envelopes() {
-                let copies = renderer.messages.entry((envelope.from, to, envelope.message.clone()));
-                copies.or_default().sent.push((None, 0));
+                renderer.messages.add(envelope.from, to, &envelope.message, None);
             }
         }
         renderer
-    }
-
-    /// Skips describing state changes, which can take longer than the step itself. For callers that
-    /// only need causality.
-    pub(crate) fn skip_diffs(self) -> Self {
-        Renderer { skip_diffs: true, ..self }
     }
 
     /// Looks up printed states in `cache`.
@@ -295,8 +273,7 @@ impl<'a> Renderer<'a> {
 
     /// Returns the sender, receiver and content of each message in flight.
     pub(crate) fn in_flight(&self) -> impl Iterator<Item = (NodeId, NodeId, &Value)> {
-        let open = self.messages.iter().filter(|(_, copies)| copies.ended < copies.sent.len());
-        open.map(|((from, to, message), _)| (*from, *to, message))
+        self.messages.in_flight()
     }
 
     /// Takes `step` exactly as given, and records it.
@@ -310,8 +287,7 @@ impl<'a> Renderer<'a> {
             return Err(format!("the cluster has no {}", step.node));
         };
         let number = self.steps.len() + 1;
-        let known = (!self.skip_diffs).then_some(&*before);
-        let described = subject(self.scenario, known, &step.act);
+        let described = subject(self.scenario, Some(&before), &step.act);
         let fired = match &step.act {
             AnyAct::Timeout(timer) => Some(timer),
             _ => None,
@@ -332,26 +308,22 @@ impl<'a> Renderer<'a> {
             sent_at: None,
             sends: Vec::new(),
             events: Vec::new(),
-            changes: match self.skip_diffs {
-                false => node_changes(
-                    self.scenario,
-                    (&mut self.states[at], self.cache),
-                    &before,
-                    after,
-                    fired,
-                ),
-                true if *before == **after => Vec::new(),
-                true => vec![String::new()],
-            },
+            changes: node_changes(
+                self.scenario,
+                &mut self.states[at],
+                self.cache,
+                &before,
+                after,
+                fired,
+            ),
             up: after.up,
         };
         match &step.act {
-            AnyAct::Deliver { from, message }
-            | AnyAct::Drop { from, message }
-            | AnyAct::Duplicate { from, message } => {
+            AnyAct::Deliver { from, .. }
+            | AnyAct::Drop { from, .. }
+            | AnyAct::Duplicate { from, .. } => {
                 rendered.from = Some(from.index());
-                rendered.sent_at =
-                    self.sending_step(rendered.kind, (*from, step.node, message.clone()), number);
+                rendered.sent_at = self.link_to_send(step, *from, number);
             }
             AnyAct::Input { client, .. } => rendered.client = Some(client.to_string()),
             AnyAct::Timeout(timer) => {
@@ -367,32 +339,20 @@ impl<'a> Renderer<'a> {
         Ok(())
     }
 
-    /// Returns the number of the step that sent a message: that of the oldest copy in flight or, if
-    /// links keep delivered messages, that of the last delivered copy.
-    fn sending_step(
-        &mut self,
-        kind: StepKind,
-        message: (NodeId, NodeId, Value),
-        number: usize,
-    ) -> Option<usize> {
-        let from = message.0.index();
-        let copies = self.messages.get_mut(&message)?;
-        let at = copies.ended.min(copies.sent.len().checked_sub(1)?);
-        let (sent_at, index) = copies.sent[at];
-        if kind == StepKind::Duplicate {
-            copies.sent.insert(at + 1, (sent_at, index));
-        } else {
-            copies.ended = at + 1;
-            let sends = match sent_at {
-                None => None,
-                Some(0) => self.initial_sends.get_mut(from),
-                Some(step) => self.steps.get_mut(step - 1).map(|rendered| &mut rendered.sends),
-            };
-            if let Some(sent) = sends.and_then(|sends| sends.get_mut(index)) {
-                sent.ends.push(number);
-            }
+    /// Returns the number of the step that sent the message of `step`, and notes there if the step
+    /// `number` delivers or drops it.
+    fn link_to_send(&mut self, step: &AnyStep, from: NodeId, number: usize) -> Option<usize> {
+        let origin = self.messages.take(step)?;
+        let sends = match origin.step {
+            0 => self.initial_sends.get_mut(from.index()),
+            sent_at => self.steps.get_mut(sent_at - 1).map(|rendered| &mut rendered.sends),
+        };
+        if !matches!(step.act, AnyAct::Duplicate { .. })
+            && let Some(sent) = sends.and_then(|sends| sends.get_mut(origin.index))
+        {
+            sent.ends.push(number);
         }
-        sent_at
+        Some(origin.step)
     }
 }
 
@@ -403,13 +363,9 @@ fn record_sends(
     sent_at: usize,
     out: &AnyOutbox,
 ) -> Vec<Sent> {
-    let mut sends = Vec::with_capacity(out.sends.len());
-    for (index, (to, message)) in out.sends.iter().enumerate() {
-        let (to, message) = (*to, message.clone());
-        sends.push(Sent { to: to.index(), message: simplified_debug(&message), ends: Vec::new() });
-        messages.entry((from, to, message)).or_default().sent.push((Some(sent_at), index));
-    }
-    sends
+    messages.add_sends(from, sent_at, out);
+    let sends = out.sends.iter().map(|(to, message)| (to.index(), simplified_debug(message)));
+    sends.map(|(to, message)| Sent { to, message, ends: Vec::new() }).collect()
 }
 
 /// Returns the transition-system action that a timer stands for, using the node's state if given.
@@ -445,7 +401,8 @@ fn subject(scenario: &AnyScenario, before: Option<&AnyNode>, act: &AnyAct) -> (S
 /// it.
 fn node_changes(
     scenario: &AnyScenario,
-    (state, cache): (&mut Option<Arc<ParsedDebug>>, Option<&ParseCache>),
+    state: &mut Option<Arc<ParsedDebug>>,
+    cache: Option<&ParseCache>,
     before: &AnyNode,
     after: &AnyNode,
     fired: Option<&Value>,

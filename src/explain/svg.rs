@@ -5,11 +5,11 @@
 
 use crate::explain::canvas::{Anchor, Canvas, Point, chars_in, width_of};
 use crate::explain::captions::{Captioner, Epoch, NodeSnapshot, StepCaption};
-use crate::explain::causes::conflicting_steps;
 use crate::explain::highlights::Highlights;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::wrap;
 use crate::shape::folded;
+use crate::system::causality::conflicting_steps;
 
 /// The height of a step.
 const ROW: f64 = 34.0;
@@ -114,7 +114,7 @@ impl<'a> Layout<'a> {
         // Captions on the right may cross other lines.
         let ends = visible.iter().filter_map(|node| Some(lines[*node]? + widest(*node, 1.0)));
         let width = ends.fold(WIDTH, f64::max) + 8.0;
-        let steps: Vec<&RenderedStep> = trace.steps.iter().collect();
+        let steps: Vec<_> = trace.steps.iter().map(RenderedStep::causality).collect();
         let conflicts = match &trace.ending {
             Ending::Breaks { step, reason, .. } => {
                 conflicting_steps(&steps[..steps.len().min(*step)], &trace.nodes, reason)

@@ -16,7 +16,6 @@ use serde::Serialize;
 
 use self::long_run::{WindowCache, WindowStart};
 use crate::counterexample::{Counterexample, FoundBy};
-use crate::explain::causes::{causes, conflicting_steps};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::renderer::Renderer;
 use crate::explain::{RenderedStep, Sent};
@@ -33,6 +32,7 @@ use crate::scenario::invariant::{Scope, Violation};
 use crate::shape::{Shape, simplified_debug};
 use crate::shrink::Minimality;
 use crate::system::behaviour::LivenessViolation;
+use crate::system::causality::{causes, conflicting_steps};
 use crate::system::replay::{enabled_steps, step_in_place, try_step, without_monitors};
 use crate::system::search_state::SearchState;
 use crate::system::starts::{Start, initial_step_count};
@@ -384,15 +384,14 @@ impl Play {
         let mut remarks = self.remarks(&steps);
         remarks.retain(|(after, _)| *after >= skipped);
         remarks.iter_mut().for_each(|(after, _)| *after -= skipped);
-        let rendered_steps: Vec<&RenderedStep> =
-            effects.iter().map(|effect| &effect.moment).collect();
+        let causal_steps: Vec<_> = effects.iter().map(|effect| effect.moment.causality()).collect();
         let nodes = self.scenario.node_ids().map(|node| self.scenario.node_name(node));
         let nodes: Vec<String> = nodes.collect();
         let first_violation = effects.iter().position(|effect| !effect.broken.is_empty());
         let conflicts = first_violation.into_iter().flat_map(|at| {
             let reasons = effects[at].broken.iter();
             distinct(
-                reasons.flat_map(|(_, why)| conflicting_steps(&rendered_steps[..=at], &nodes, why)),
+                reasons.flat_map(|(_, why)| conflicting_steps(&causal_steps[..=at], &nodes, why)),
             )
         });
         let initial_sends = position
@@ -409,7 +408,7 @@ impl Play {
             scenario: name.clone(),
             bug: bug.clone(),
             highlights: self.highlights,
-            causes: causes(&rendered_steps),
+            causes: causes(&causal_steps),
             proof: conflicts.collect(),
             nodes,
             invariants: invariants.iter().map(|it| named(it.name, it.sentence)).collect(),

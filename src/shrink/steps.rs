@@ -1,10 +1,7 @@
 //! Removes steps: in chunks, singly, by causality, and in pairs.
 
-use crate::explain::RenderedStep;
-use crate::explain::causes::{causal_past, causes, conflicting_steps};
-use crate::explain::renderer::Renderer;
 use crate::shrink::TraceShrinker;
-use crate::system::replay::without_monitors;
+use crate::system::causality::{causal_past, causal_steps, causes, conflicting_steps};
 use crate::system::starts::initial_step_count;
 
 /// Keeps only the causal past of the conflicting steps or, failing that, of all steps that emitted
@@ -12,16 +9,12 @@ use crate::system::starts::initial_step_count;
 /// step precedes the later ones causally.
 pub(super) fn keep_causal_past(shrinker: &mut TraceShrinker<'_>) {
     let scenario = shrinker.scenario.clone();
-    let unmonitored = without_monitors(&scenario);
     let starts = initial_step_count(&shrinker.failing);
-    let mut renderer = Renderer::new(&unmonitored, &shrinker.failing).skip_diffs();
-    // The last step may panic, but is still recorded.
-    let _ = shrinker.failing[starts..].iter().try_for_each(|step| renderer.take(step));
-    let rendered: Vec<&RenderedStep> = renderer.steps.iter().collect();
+    let replayed = causal_steps(&scenario, &shrinker.failing);
     let nodes: Vec<String> = scenario.node_ids().map(|node| node.to_string()).collect();
-    let causes = causes(&rendered);
-    let conflicts = conflicting_steps(&rendered, &nodes, &shrinker.violation.reason);
-    let emitting = rendered.iter().filter(|it| !it.events.is_empty());
+    let causes = causes(&replayed);
+    let conflicts = conflicting_steps(&replayed, &nodes, &shrinker.violation.reason);
+    let emitting = replayed.iter().filter(|it| it.emits);
     for roots in [conflicts, emitting.map(|it| it.number).collect()] {
         let past = causal_past(&causes, (1..=starts).chain(roots).chain([shrinker.failing.len()]));
         let steps = (1..).zip(&shrinker.failing).filter(|(number, _)| past.contains(number));

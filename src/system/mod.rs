@@ -9,11 +9,12 @@
 //! - `handler_result` compares the results of two calls of a handler.
 //! - `untested` reports invariants that may hold vacuously.
 //! - `search_tree` stores the states of a small search.
-//! - `replay` replays traces.
+//! - `replay` replays traces. `sent_messages` and `causality` find the causes of their steps.
 //! - `untyped` erases the protocol's type, so that the engines are compiled once.
 
 pub(crate) mod apply;
 pub(crate) mod behaviour;
+pub(crate) mod causality;
 pub(crate) mod checks;
 pub(crate) mod convergence;
 pub(crate) mod handler_result;
@@ -23,6 +24,7 @@ pub(crate) mod refinement;
 pub(crate) mod replay;
 pub(crate) mod search_state;
 pub(crate) mod search_tree;
+pub(crate) mod sent_messages;
 pub(crate) mod starts;
 pub(crate) mod untested;
 pub(crate) mod untyped;
