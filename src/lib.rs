@@ -173,7 +173,7 @@ mod golden;
 mod graph;
 mod lists;
 mod names;
-mod observer;
+mod offset_index;
 mod parallel;
 mod random;
 mod reason_format;
@@ -182,6 +182,8 @@ mod shape;
 pub mod shell;
 mod verdict;
 mod words;
+
+use simulate::observer;
 
 // Lets `#[data(Saved)]` work without a direct dependency on serde.
 pub use serde;

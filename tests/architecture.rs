@@ -90,6 +90,15 @@ fn no_folder_of_the_engine_uses_a_later_one() {
 }
 
 #[test]
+fn files_outside_the_folders_use_no_engine() {
+    let mut files = sources("src");
+    files.retain(|(path, _)| path.matches('/').count() == 1 && path != "src/lib.rs");
+    for folder in FOLDERS.iter().skip_while(|folder| **folder != "recovery") {
+        assert_eq!(with_parts(&files, &[&format!("crate::{folder}")]), [""; 0], "{folder}");
+    }
+}
+
+#[test]
 fn only_the_node_calls_handlers() {
     let handlers = [".on_message(", ".on_timeout(", ".on_input(", ".restart(", ".start("];
     assert_eq!(with_parts(&sources("src"), &handlers[..3]), ["src/protocol/node.rs"]);

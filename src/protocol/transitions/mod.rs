@@ -5,7 +5,6 @@
 
 pub(crate) mod compact;
 pub(crate) mod fair_actions;
-pub(crate) mod offset_index;
 pub(crate) mod small_set;
 pub(crate) mod state_expander;
 pub(crate) mod storage;

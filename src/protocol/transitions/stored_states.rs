@@ -1,6 +1,6 @@
 //! The visited states of a transition system.
 
-use crate::protocol::transitions::offset_index::OffsetIndex;
+use crate::offset_index::OffsetIndex;
 use crate::protocol::transitions::state_expander::StateExpander;
 use crate::protocol::transitions::storage::StateList;
 

@@ -6,14 +6,14 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use crate::parallel::for_each;
 
-/// Finds the places of states by hash, with linear probing. Unlike hashbrown's table, it exposes
+/// Finds the offsets of states by hash, with linear probing. Unlike hashbrown's table, it exposes
 /// where a lookup starts, so that cells can be prefetched.
 ///
 /// The cell that an entry gets depends on the timing of threads, but the result of a lookup does
 /// not. Relaxed ordering is enough, because the states that entries refer to are written before the
 /// threads start.
 pub(crate) struct OffsetIndex {
-    /// Each has a hash in its upper half and a place in its lower. Their number is a power of two.
+    /// Each has a hash in its upper half and an offset in its lower. Their number is a power of two.
     cells: Vec<AtomicU64>,
 }
 
@@ -42,7 +42,7 @@ impl OffsetIndex {
     }
 
     /// Returns the peak size of a table with `entries` entries while `additional` are added.
-    pub(super) fn peak_bytes(entries: usize, additional: usize) -> usize {
+    pub(crate) fn peak_bytes(entries: usize, additional: usize) -> usize {
         let (current, grown) = (cells_for(entries), cells_for(entries + additional));
         // While the table doubles, the old one is still there.
         size_of::<AtomicU64>() * if grown == current { current } else { grown + grown / 2 }
@@ -50,7 +50,7 @@ impl OffsetIndex {
 
     /// Grows the table on `threads` threads, unless it has room for `entries` entries in total.
     #[inline]
-    pub(super) fn ensure_capacity(&mut self, entries: usize, threads: usize) {
+    pub(crate) fn ensure_capacity(&mut self, entries: usize, threads: usize) {
         if entries > self.cells.len() / 4 * 3 {
             self.grow(entries, threads);
         }
@@ -68,7 +68,7 @@ impl OffsetIndex {
         self.cells.len()
     }
 
-    /// Returns the place in a cell.
+    /// Returns the offset in a cell.
     pub(crate) fn offset_in(&self, cell: usize) -> u32 {
         self.cells[cell].load(Relaxed) as u32
     }
@@ -84,9 +84,9 @@ impl OffsetIndex {
         black_box(self.cells[self.wrapped(hash as usize)].load(Relaxed));
     }
 
-    /// Returns the first place with this hash that passes the test.
+    /// Returns the first offset with this hash that passes the test.
     #[inline]
-    pub(super) fn find(&self, hash: u32, matches: impl Fn(u32) -> bool) -> Option<u32> {
+    pub(crate) fn find(&self, hash: u32, matches: impl Fn(u32) -> bool) -> Option<u32> {
         let mut index = self.wrapped(hash as usize);
         loop {
             match self.cells[index].load(Relaxed) {
@@ -99,12 +99,12 @@ impl OffsetIndex {
         }
     }
 
-    /// Inserts the place of a state that is not in the table.
+    /// Inserts the offset of a state that is not in the table.
     pub(crate) fn insert(&self, hash: u32, offset: u32) {
         self.insert_min(hash, offset, |_| false);
     }
 
-    /// Inserts a place and returns its cell. Of the places whose states are equal according to
+    /// Inserts an offset and returns its cell. Of the offsets whose states are equal according to
     /// `is_equal`, the table keeps the least, in whatever order they are inserted.
     #[inline]
     pub(crate) fn insert_min(

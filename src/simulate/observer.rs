@@ -1,4 +1,5 @@
-//! Progress reporting and cancellation for the engines.
+//! Progress reporting and cancellation for simulation and all later engines. It belongs to this
+//! layer because a campaign calls its observer, and the observer saves the campaign.
 
 use std::time::Duration;
 
