@@ -1,5 +1,7 @@
 //! Checks refinement mappings and predicates on steps in the search for transition systems.
 
+use std::any::Any;
+
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
@@ -40,13 +42,14 @@ impl MappedSteps {
     pub(super) fn check(
         &mut self,
         scenario: &AnyScenario,
+        action: &dyn Any,
         next: &SearchState,
         unchanged: &mut Vec<usize>,
     ) -> Vec<Violation> {
         let (from, (to, after)) = (self.from, self.map(scenario, next));
-        let mut results = self.before.check_step(&after);
+        let mut results = self.before.check_step(Some(action), &after);
         if from != to && self.checked.insert((from, to)) {
-            let of_mappings = self.mapped[from].check_step(&self.mapped[to]);
+            let of_mappings = self.mapped[from].check_step(None, &self.mapped[to]);
             results.changed.extend(of_mappings.changed);
             results.violations.extend(of_mappings.violations);
             results.violations.shared_sort_by_key(|(index, _)| *index);

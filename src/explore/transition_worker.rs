@@ -95,7 +95,8 @@ impl<'a> TransitionWorker<'a> {
             // A step to an equal state may still change a part that `Eq` ignores.
             if targets_from.is_none_or(|from| stored.contains(&*self.expander, successor, from)) {
                 self.read_successor(successor);
-                for violation in steps.check(self.scenario, &self.current, unchanged) {
+                let action = self.expander.action(successor);
+                for violation in steps.check(self.scenario, action, &self.current, unchanged) {
                     violations.push((violation, successor));
                 }
             }

@@ -1,23 +1,27 @@
-//! Invariants, goals, and the observations that monitors receive.
+//! Invariants: the properties that must hold.
 
-use std::any::Any;
-use std::cmp::Ordering;
 use std::fmt::{self, Debug};
-use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use splitbrain_invariants::{InvariantError, InvariantResult, violated};
+use splitbrain_invariants::{InvariantResult, violated};
 
 use crate::protocol::cluster::{Nodes, World};
 use crate::protocol::node::{Node, Panicked};
 use crate::protocol::shared::Shared;
 use crate::protocol::time::Span;
-use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol};
+use crate::protocol::{Data, Embeds, NodeId, Protocol};
 use crate::scenario::function_id::FunctionId;
 use crate::scenario::incremental::CheckFactory;
+use crate::scenario::monitor::{LiftedMonitor, Projection};
 use crate::scenario::recovery::{RecoveryConfig, RecoveryRules};
-use crate::scenario::refinement::{AbstractState, RefinementKind};
-use crate::scenario::temporal::{Claims, InnerLiveness, LivenessProperty};
+use crate::scenario::refinement::RefinementKind;
+use crate::scenario::temporal::{InnerLiveness, LivenessProperty};
+use crate::scenario::text::intern;
+
+pub use crate::scenario::goal::Goal;
+pub(crate) use crate::scenario::goal::GoalCondition;
+pub(crate) use crate::scenario::monitor::Monitor;
+pub use crate::scenario::monitor::{MonitorState, Observed};
 
 /// The name of the built-in invariant that no handler panics.
 pub const NO_PANIC: &str = "no-panic";
@@ -36,48 +40,6 @@ pub struct Violation {
     pub reason: String,
 }
 
-/// An externally visible occurrence at a node. [History invariants](Invariant::history) and
-/// [goals](Goal::seen) receive these in order.
-#[derive(Debug)]
-pub enum Observed<'a, P: Protocol> {
-    /// The node received an input from a client.
-    Input {
-        /// The node.
-        node: NodeId,
-        /// The client.
-        client: ClientId,
-        /// The input.
-        input: &'a P::Input,
-        /// The node's state after it handled the input.
-        state: &'a P::State,
-    },
-    /// The node [emitted](crate::Outbox::emit) an event.
-    Event {
-        /// The node.
-        node: NodeId,
-        /// The event.
-        event: &'a P::Event,
-        /// The node's state after the step that emitted the event.
-        state: &'a P::State,
-    },
-    /// The node crashed.
-    Crash {
-        /// The node.
-        node: NodeId,
-        /// The node's state when it crashed.
-        state: &'a P::State,
-    },
-    /// The node restarted.
-    Restart {
-        /// The node.
-        node: NodeId,
-        /// Whether its disk was wiped.
-        wiped: bool,
-        /// The node's state after the restart.
-        state: &'a P::State,
-    },
-}
-
 /// A property that must hold; see [`Scenario::invariant`](crate::Scenario::invariant).
 ///
 /// Every constructor takes a short name, a one-sentence description for reports, and a function
@@ -92,6 +54,16 @@ pub enum Observed<'a, P: Protocol> {
 /// - [`quiescent`](Invariant::quiescent): holds whenever no message can be delivered.
 /// - [`recovers`](Invariant::recovers): liveness, on every schedule after faults stop.
 /// - [`converges`](Invariant::converges): liveness, on one schedule after faults stop.
+///
+/// # Capturing variables
+///
+/// These constructors take function pointers, so that Rust can infer the protocol from where the
+/// invariant is used. For a closure that captures variables, add `_capturing` to the constructor's
+/// name, and name the protocol: `Invariant::<Election>::node_capturing(name, description, move |_,
+/// _, node| ..)`. The same goes for a [`Goal`] and a [`Mapping`](crate::Mapping).
+///
+/// No file records a captured value. So a scenario that has one cannot use checkpoints, several
+/// machines or shards, and cannot resume a campaign.
 #[doc(alias("Property", "safety"))]
 #[derive(Clone, Debug)]
 pub struct Invariant<P: Protocol> {
@@ -103,7 +75,7 @@ pub struct Invariant<P: Protocol> {
     pub(crate) scope: Scope<P>,
     /// An incremental check for when a single node has changed.
     pub(crate) incremental: Option<CheckFactory<P>>,
-    /// The user's predicate on states. A checkpoint vouches only for the one that was checked.
+    /// The user's predicate. A checkpoint vouches only for the one that was checked.
     pub(crate) predicate: FunctionId,
     /// Whether states outside the state constraint are exempt.
     pub(crate) only_within_constraint: bool,
@@ -171,18 +143,13 @@ pub(crate) type WorldFn<P, T> = dyn Fn(&P, &World<P>) -> T + Send + Sync;
 pub(crate) type ObservedFn<P, T> = dyn Fn(&P, &Observed<'_, P>) -> T + Send + Sync;
 
 impl<P: Protocol> Invariant<P> {
-    pub(crate) fn new(
-        name: &'static str,
-        description: &'static str,
-        scope: Scope<P>,
-    ) -> Invariant<P> {
-        let predicate = FunctionId::default();
+    pub(crate) fn new(name: &str, description: &str, scope: Scope<P>) -> Invariant<P> {
         Invariant {
-            name,
-            sentence: description,
+            name: intern(name),
+            sentence: intern(description),
             scope,
             incremental: None,
-            predicate,
+            predicate: FunctionId::Untracked,
             only_within_constraint: false,
             ignores_responses: false,
         }
@@ -190,13 +157,18 @@ impl<P: Protocol> Invariant<P> {
 
     /// Records the address of the user's predicate.
     pub(super) fn with_predicate(self, address: usize) -> Invariant<P> {
-        Invariant { predicate: FunctionId::at(address), ..self }
+        self.with_id(FunctionId::at(address))
+    }
+
+    /// Records the id of the user's predicate.
+    pub(super) fn with_id(self, predicate: FunctionId) -> Invariant<P> {
+        Invariant { predicate, ..self }
     }
 
     /// Creates an invariant of each node on its own. It is checked whenever a node changes.
     pub fn node(
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         check: fn(&P, NodeId, &Node<P>) -> InvariantResult,
     ) -> Invariant<P> {
         Invariant::new(name, description, Scope::Node(Arc::new(check)))
@@ -207,8 +179,8 @@ impl<P: Protocol> Invariant<P> {
     /// messages.
     #[doc(alias = "always")]
     pub fn nodes(
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         check: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
         Invariant::new(name, description, Scope::Nodes(Arc::new(check)))
@@ -219,8 +191,8 @@ impl<P: Protocol> Invariant<P> {
     /// most expensive kind of state invariant.
     #[doc(alias = "global")]
     pub fn world(
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         check: fn(&P, &World<P>) -> InvariantResult,
     ) -> Invariant<P> {
         Invariant::new(name, description, Scope::World(Arc::new(check)))
@@ -235,19 +207,11 @@ impl<P: Protocol> Invariant<P> {
     /// request. Accept such a node ([`Node::has_set`]), or use [`recovers`](Invariant::recovers).
     #[doc(alias = "deadlock")]
     pub fn quiescent(
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         check: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        let unless_working = move |protocol: &P, nodes: &Nodes<P>| {
-            let mut timers = nodes.iter().flat_map(|node| &node.timers);
-            match timers.any(|(timer, _)| protocol.is_work(timer)) {
-                true => Ok(()),
-                false => check(protocol, nodes),
-            }
-        };
-        Invariant::new(name, description, Scope::Quiescent(Arc::new(unless_working)))
-            .with_predicate(check as usize)
+        Invariant::quiescent_capturing(name, description, check).with_predicate(check as usize)
     }
 
     /// Creates a limited liveness property: from every reachable combination of node states, *one*
@@ -270,8 +234,8 @@ impl<P: Protocol> Invariant<P> {
     /// state, with the messages in flight delivered, or the simulation is inconclusive.
     #[doc(alias = "convergence")]
     pub fn converges(
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         within: Span,
         recovered: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
@@ -297,8 +261,8 @@ impl<P: Protocol> Invariant<P> {
     /// few schedules when its faults stop.
     #[doc(alias("eventually", "liveness", "leads to"))]
     pub fn recovers(
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         config: RecoveryConfig,
         recovered: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
@@ -313,8 +277,8 @@ impl<P: Protocol> Invariant<P> {
     /// when faults stop, unless the links are FIFO, timers wait for messages, or the scenario
     /// assumes [`lost_only_when_down`](crate::Scenario::lost_only_when_down).
     pub fn recovers_despite_loss(
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         config: RecoveryConfig,
         recovered: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
@@ -330,10 +294,20 @@ impl<P: Protocol> Invariant<P> {
     #[doc(alias("monitor", "history variable", "linearizability"))]
     #[doc(alias("record_msg_in", "record_msg_out"))]
     pub fn history<M: Data>(
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         monitor: M,
         project: fn(&mut M, &Observed<'_, P>) -> InvariantResult,
+    ) -> Invariant<P> {
+        Invariant::of_monitor(name, description, monitor, project)
+    }
+
+    /// Creates an invariant of the history. `project` is cloned with each state of the monitor.
+    pub(super) fn of_monitor<M: Data>(
+        name: &str,
+        description: &str,
+        monitor: M,
+        project: impl Fn(&mut M, &Observed<'_, P>) -> InvariantResult + Clone + Send + Sync + 'static,
     ) -> Invariant<P> {
         let monitor = Projection { monitor, project };
         let ignores_responses = std::any::type_name::<M>().contains("LinearizableRequests<");
@@ -454,118 +428,6 @@ impl<P: Protocol> Debug for Scope<P> {
     }
 }
 
-/// A condition that must be *reachable*; see [`Scenario::goal`](crate::Scenario::goal).
-///
-/// Goals guard against vacuous passes: a protocol that does nothing violates no safety invariant.
-/// If a goal is never reached, the verdict is [vacuous](crate::Verdict::Vacuous).
-#[doc(alias("sometimes", "reachability", "witness"))]
-#[derive(Clone, Debug)]
-pub struct Goal<P: Protocol> {
-    /// The name, such as `leader-elected`.
-    pub name: &'static str,
-    /// The description, such as "A leader is elected."
-    pub sentence: &'static str,
-    pub(crate) condition: GoalCondition<P>,
-    /// The user's predicate. A checkpoint vouches only for the one that was checked.
-    pub(crate) predicate: FunctionId,
-}
-
-/// The predicate of a goal.
-pub(crate) enum GoalCondition<P: Protocol> {
-    Nodes(Arc<NodesFn<P, bool>>),
-    Observed(Arc<ObservedFn<P, bool>>),
-}
-
-impl<P: Protocol> Clone for GoalCondition<P> {
-    fn clone(&self) -> Self {
-        match self {
-            GoalCondition::Nodes(reached) => GoalCondition::Nodes(Arc::clone(reached)),
-            GoalCondition::Observed(reached) => GoalCondition::Observed(Arc::clone(reached)),
-        }
-    }
-}
-
-impl<P: Protocol> Debug for GoalCondition<P> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            GoalCondition::Nodes(_) => "Nodes",
-            GoalCondition::Observed(_) => "Seen",
-        })
-    }
-}
-
-impl<P: Protocol> Goal<P> {
-    /// Creates a goal. `address` is that of the user's predicate.
-    pub(super) fn new(
-        name: &'static str,
-        description: &'static str,
-        condition: GoalCondition<P>,
-        address: usize,
-    ) -> Goal<P> {
-        Goal { name, sentence: description, condition, predicate: FunctionId::at(address) }
-    }
-
-    /// Creates a goal that is reached when `reached` holds for the nodes together.
-    pub fn nodes(
-        name: &'static str,
-        description: &'static str,
-        reached: fn(&P, &Nodes<P>) -> bool,
-    ) -> Goal<P> {
-        Goal::new(name, description, GoalCondition::Nodes(Arc::new(reached)), reached as usize)
-    }
-
-    /// Creates a goal that is reached when `reached` holds for an input, event, crash or restart.
-    pub fn seen(
-        name: &'static str,
-        description: &'static str,
-        reached: fn(&P, &Observed<'_, P>) -> bool,
-    ) -> Goal<P> {
-        Goal::new(name, description, GoalCondition::Observed(Arc::new(reached)), reached as usize)
-    }
-
-    /// Creates a goal that is reached when some node emits a matching event: `|event|
-    /// matches!(event, Event::Elected { .. })`.
-    pub fn event(
-        name: &'static str,
-        description: &'static str,
-        reached: fn(&P::Event) -> bool,
-    ) -> Goal<P> {
-        let matches = move |_: &P, observed: &Observed<'_, P>| match observed {
-            Observed::Event { event, .. } => reached(event),
-            Observed::Input { .. } | Observed::Crash { .. } | Observed::Restart { .. } => false,
-        };
-        Goal::new(name, description, GoalCondition::Observed(Arc::new(matches)), reached as usize)
-    }
-
-    /// Creates a goal that is reached when some node matches, whether it is up or down: `|node|
-    /// node.state.leads()`.
-    pub fn node(
-        name: &'static str,
-        description: &'static str,
-        reached: fn(&Node<P>) -> bool,
-    ) -> Goal<P> {
-        let matches = move |_: &P, nodes: &Nodes<P>| nodes.iter().any(|node| reached(node));
-        Goal::new(name, description, GoalCondition::Nodes(Arc::new(matches)), reached as usize)
-    }
-
-    /// Lifts the goal to a protocol that [embeds](Embeds) this one.
-    pub fn seen_through<O: Embeds<P>>(self) -> Goal<O> {
-        let condition = match self.condition {
-            GoalCondition::Nodes(reached) => {
-                GoalCondition::Nodes(Arc::new(move |outer: &O, nodes: &Nodes<O>| {
-                    reached(outer.inner(), &nodes_in(nodes))
-                }))
-            }
-            GoalCondition::Observed(reached) => {
-                GoalCondition::Observed(Arc::new(move |outer: &O, observed: &Observed<'_, O>| {
-                    observed_in(observed).is_some_and(|observed| reached(outer.inner(), &observed))
-                }))
-            }
-        };
-        Goal { name: self.name, sentence: self.sentence, condition, predicate: self.predicate }
-    }
-}
-
 /// Lifts a check on the nodes of an inner protocol to the outer one.
 pub(crate) fn lift_check<O: Embeds<P>, P: Protocol>(
     check: Arc<NodesFn<P, InvariantResult>>,
@@ -589,162 +451,6 @@ fn inner_nodes<O: Embeds<P>, P: Protocol>(outer: &World<O>) -> World<P> {
     World { nodes: nodes_in(&outer.nodes), mail: Vec::new() }
 }
 
-/// Maps an observation to the inner protocol, if it concerns that protocol.
-fn observed_in<'a, O: Embeds<P>, P: Protocol>(outer: &Observed<'a, O>) -> Option<Observed<'a, P>> {
-    Some(match *outer {
-        Observed::Input { node, client, input, state } => {
-            Observed::Input { node, client, input: O::input_in(input)?, state: O::state_in(state)? }
-        }
-        Observed::Event { node, event, state } => {
-            Observed::Event { node, event: O::event_in(event)?, state: O::state_in(state)? }
-        }
-        Observed::Crash { node, state } => Observed::Crash { node, state: O::state_in(state)? },
-        Observed::Restart { node, wiped, state } => {
-            Observed::Restart { node, wiped, state: O::state_in(state)? }
-        }
-    })
-}
-
-/// A type-erased history invariant: a monitor and its projection.
-pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
-    fn observe(&mut self, observed: &Observed<'_, P>) -> InvariantResult;
-    fn clone_box(&self) -> Box<dyn Monitor<P>>;
-    fn dyn_cmp(&self, other: &dyn Monitor<P>) -> Ordering;
-    fn dyn_eq(&self, other: &dyn Monitor<P>) -> bool;
-    fn dyn_hash(&self, hasher: &mut dyn Hasher);
-    /// Whether the monitor has state that can change.
-    fn is_stateful(&self) -> bool;
-    fn as_any(&self) -> &dyn Any;
-    /// Returns what the monitor reads, if it checks a refinement.
-    fn refinement(&self) -> Option<RefinementKind> {
-        None
-    }
-    /// Whether it has an [`abstract_state`](Monitor::abstract_state).
-    fn maps_states(&self) -> bool {
-        self.refinement().is_some_and(RefinementKind::maps_states)
-    }
-    /// Applies the refinement mapping, if it has one.
-    fn abstract_state(&self, _: &P, _: &World<P>) -> Option<Box<dyn AbstractState>> {
-        None
-    }
-    /// Returns the fairness of its specification under the mapping, if there is any to check.
-    fn fairness<'a>(&'a self, _: &'a P) -> Option<Box<dyn Claims + 'a>> {
-        None
-    }
-    /// Observes an action of a transition system. Only [`RefinementKind::Actions`] needs this call.
-    fn observe_action(&mut self, _: &P::Timer) -> InvariantResult {
-        Ok(())
-    }
-    /// Whether it has observed a visible action of a specification. Comparisons ignore this.
-    fn has_seen_action(&self) -> bool {
-        false
-    }
-}
-
-/// A monitor and the function that feeds observations to it.
-struct Projection<P: Protocol, M> {
-    monitor: M,
-    project: fn(&mut M, &Observed<'_, P>) -> InvariantResult,
-}
-
-impl<P: Protocol, M: Data> Projection<P, M> {
-    /// Downcasts another state of the same monitor.
-    fn downcast(other: &dyn Monitor<P>) -> &M {
-        let other: &Self = other.as_any().downcast_ref().expect("monitors of one invariant");
-        &other.monitor
-    }
-}
-
-impl<P: Protocol, M: Data> Debug for Projection<P, M> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.monitor.fmt(f)
-    }
-}
-
-impl<P: Protocol, M: Data> Monitor<P> for Projection<P, M> {
-    fn observe(&mut self, observed: &Observed<'_, P>) -> InvariantResult {
-        (self.project)(&mut self.monitor, observed)
-    }
-    fn clone_box(&self) -> Box<dyn Monitor<P>> {
-        Box::new(Projection { monitor: self.monitor.clone(), project: self.project })
-    }
-    fn dyn_cmp(&self, other: &dyn Monitor<P>) -> Ordering {
-        self.monitor.cmp(Self::downcast(other))
-    }
-    fn dyn_eq(&self, other: &dyn Monitor<P>) -> bool {
-        self.monitor == *Self::downcast(other)
-    }
-    fn dyn_hash(&self, mut hasher: &mut dyn Hasher) {
-        self.monitor.hash(&mut hasher);
-    }
-    fn is_stateful(&self) -> bool {
-        size_of::<M>() > 0
-    }
-    fn as_any(&self) -> &dyn Any {
-        self
-    }
-}
-
-/// A monitor of an inner protocol, lifted to the outer one.
-struct LiftedMonitor<O: Protocol, P: Protocol> {
-    monitor: Box<dyn Monitor<P>>,
-    /// Converts the global state for a refinement mapping.
-    inner: fn(&World<O>) -> World<P>,
-}
-
-impl<O: Embeds<P>, P: Protocol> LiftedMonitor<O, P> {
-    /// Downcasts another state of the same monitor.
-    fn downcast(other: &dyn Monitor<O>) -> &dyn Monitor<P> {
-        let other: &Self = other.as_any().downcast_ref().expect("monitors of one invariant");
-        &*other.monitor
-    }
-}
-
-impl<O: Protocol, P: Protocol> Debug for LiftedMonitor<O, P> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.monitor.fmt(f)
-    }
-}
-
-impl<O: Embeds<P>, P: Protocol> Monitor<O> for LiftedMonitor<O, P> {
-    fn observe(&mut self, observed: &Observed<'_, O>) -> InvariantResult {
-        observed_in(observed).map_or(Ok(()), |observed| self.monitor.observe(&observed))
-    }
-    fn clone_box(&self) -> Box<dyn Monitor<O>> {
-        Box::new(LiftedMonitor { monitor: self.monitor.clone_box(), inner: self.inner })
-    }
-    fn dyn_cmp(&self, other: &dyn Monitor<O>) -> Ordering {
-        self.monitor.dyn_cmp(Self::downcast(other))
-    }
-    fn dyn_eq(&self, other: &dyn Monitor<O>) -> bool {
-        self.monitor.dyn_eq(Self::downcast(other))
-    }
-    fn dyn_hash(&self, hasher: &mut dyn Hasher) {
-        self.monitor.dyn_hash(hasher);
-    }
-    fn is_stateful(&self) -> bool {
-        self.monitor.is_stateful()
-    }
-    fn refinement(&self) -> Option<RefinementKind> {
-        self.monitor.refinement()
-    }
-    fn abstract_state(&self, outer: &O, world: &World<O>) -> Option<Box<dyn AbstractState>> {
-        self.monitor.abstract_state(outer.inner(), &(self.inner)(world))
-    }
-    fn fairness<'a>(&'a self, outer: &'a O) -> Option<Box<dyn Claims + 'a>> {
-        self.monitor.fairness(outer.inner())
-    }
-    fn observe_action(&mut self, action: &O::Timer) -> InvariantResult {
-        O::timer_in(action).map_or(Ok(()), |action| self.monitor.observe_action(&action))
-    }
-    fn has_seen_action(&self) -> bool {
-        self.monitor.has_seen_action()
-    }
-    fn as_any(&self) -> &dyn Any {
-        self
-    }
-}
-
 /// Treats a panic in an invariant as a violation.
 pub(crate) fn panic_as_violation(result: Result<InvariantResult, Panicked>) -> InvariantResult {
     result.unwrap_or_else(|panicked| violated(describe_check_panic(panicked)))
@@ -752,57 +458,4 @@ pub(crate) fn panic_as_violation(result: Result<InvariantResult, Panicked>) -> I
 
 pub(crate) fn describe_check_panic(Panicked(description): Panicked) -> String {
     format!("its check panicked: {description}")
-}
-
-/// A running monitor, and its violation once there is one.
-#[derive(Debug)]
-pub struct MonitorState<P: Protocol> {
-    pub(crate) monitor: Box<dyn Monitor<P>>,
-    pub(crate) violation: Option<InvariantError>,
-}
-
-impl<P: Protocol> MonitorState<P> {
-    /// Feeds one observation to the monitor, unless it has already failed. The caller catches
-    /// panics.
-    #[inline]
-    pub(crate) fn observe(&mut self, observed: &Observed<'_, P>) {
-        if self.violation.is_none() {
-            self.violation = self.monitor.observe(observed).err();
-        }
-    }
-}
-
-// These traits cannot be derived for a boxed monitor. They use only its value.
-
-impl<P: Protocol> Clone for MonitorState<P> {
-    fn clone(&self) -> Self {
-        MonitorState { monitor: self.monitor.clone_box(), violation: self.violation.clone() }
-    }
-}
-
-impl<P: Protocol> PartialEq for MonitorState<P> {
-    fn eq(&self, other: &Self) -> bool {
-        self.violation == other.violation && self.monitor.dyn_eq(&*other.monitor)
-    }
-}
-
-impl<P: Protocol> Eq for MonitorState<P> {}
-
-impl<P: Protocol> PartialOrd for MonitorState<P> {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl<P: Protocol> Ord for MonitorState<P> {
-    fn cmp(&self, other: &Self) -> Ordering {
-        self.monitor.dyn_cmp(&*other.monitor).then_with(|| self.violation.cmp(&other.violation))
-    }
-}
-
-impl<P: Protocol> Hash for MonitorState<P> {
-    fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.monitor.dyn_hash(hasher);
-        self.violation.hash(hasher);
-    }
 }

@@ -3,7 +3,8 @@
 //! - `rules`: timer bounds, input guards, clocks and state constraints.
 //! - `budget`: how many faults and timeouts exploration allows.
 //! - `bounds`: the bounds and assumptions, as reports state them.
-//! - `invariant`: invariants and goals; `incremental`: faster checks for simulation.
+//! - `invariant`, `goal`: what must hold and be reached; `capturing`: the same for closures.
+//! - `monitor`: the state of history invariants; `incremental`: faster checks for simulation.
 //! - `refinement`: mappings to a specification; `append_only_log`: a ready-made specification.
 //! - `recovery`: the assumptions after faults stop.
 //! - `simulation`: the fault and workload settings of a simulation.
@@ -15,11 +16,14 @@ pub(crate) mod append_only_log;
 pub(crate) mod bounds;
 pub(crate) mod budget;
 pub(crate) mod byzantine;
+pub(crate) mod capturing;
 mod deprecated;
 pub(crate) mod document;
 pub(crate) mod function_id;
+mod goal;
 pub(crate) mod incremental;
 pub(crate) mod invariant;
+mod monitor;
 pub(crate) mod recovery;
 pub(crate) mod refinement;
 pub(crate) mod replica;
@@ -57,9 +61,9 @@ pub use rules::{
 /// and configure it with the builder methods. Then call [`explore`](Scenario::explore) or
 /// [`simulate`](Scenario::simulate). The [crate documentation](crate) has an example.
 ///
-/// A scenario holds only values and function pointers, so it can be printed with a verdict, rebuilt
-/// from a saved counterexample, and reduced by the shrinker. Its closures therefore cannot capture
-/// variables. Put parameters into the protocol value, which most of them receive.
+/// Invariants, goals and mappings can [capture variables](Invariant#capturing-variables).
+/// Constraints, input guards and timer bounds are function pointers. A constraint receives the
+/// protocol value, so put its parameters there.
 #[doc(alias("CheckerBuilder", "ActorModel"))]
 #[derive(Clone, Debug)]
 pub struct Scenario<P: Protocol> {

@@ -18,8 +18,11 @@ use crate::protocol::node::scenario_error;
 use crate::protocol::transitions::Transitions;
 use crate::protocol::{Data, Protocol};
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{Invariant, Monitor, Observed, Scope};
-use crate::scenario::step_monitor::StepMonitor;
+use crate::scenario::function_id::FunctionId;
+use crate::scenario::invariant::{Invariant, Scope};
+use crate::scenario::monitor::{Monitor, Observed, downcast};
+use crate::scenario::step_monitor::{StateFn, StepMonitor};
+use crate::scenario::text::intern;
 
 /// How an implementation `P` corresponds to a specification `S`; see [`Scenario::refines`].
 ///
@@ -37,11 +40,12 @@ pub struct Mapping<P: Protocol, S: Transitions> {
     name: &'static str,
     description: &'static str,
     kind: MappingKind<P, S>,
+    id: FunctionId,
 }
 
 enum MappingKind<P: Protocol, S: Transitions> {
     /// A function of the state of a transition system.
-    State(fn(&P, &P::State) -> S::State),
+    State(Arc<StateFn<P, S::State>>),
     /// Creates the monitor for a specification.
     Monitor(Box<dyn FnOnce(S) -> Box<dyn Monitor<P>>>),
 }
@@ -69,48 +73,81 @@ impl RefinementKind {
 }
 
 impl<P: Protocol, S: Transitions> Mapping<P, S> {
-    fn new(kind: MappingKind<P, S>) -> Self {
+    fn new(id: FunctionId, kind: MappingKind<P, S>) -> Self {
         let description = "Every behaviour is one that the specification allows.";
-        Mapping { name: "refinement", description, kind }
+        Mapping { name: "refinement", description, kind, id }
+    }
+
+    /// Records that the mapping holds only function pointers.
+    fn without_captures(self) -> Self {
+        Mapping { id: FunctionId::Untracked, ..self }
     }
 
     fn of_states<H: Data>(
         kind: RefinementKind,
-        (history, record): (H, fn(&mut H, &Observed<'_, P>)),
+        history: H,
+        record: impl Fn(&mut H, &Observed<'_, P>) + Send + Sync + 'static,
         map: impl Fn(&P, &World<P>, &H) -> S::State + Send + Sync + 'static,
     ) -> Self {
-        Mapping::new(MappingKind::Monitor(Box::new(move |spec| {
-            Box::new(StateMapping {
+        let id = FunctionId::of_both(&record, &map);
+        let functions = Arc::new(StateFunctions { record: Box::new(record), map: Box::new(map) });
+        let monitor = move |spec| -> Box<dyn Monitor<P>> {
+            Box::new(StateMapping::<P, S, H> {
                 kind,
                 spec: Specification::new(spec),
                 history,
-                record,
-                map: Arc::new(map),
+                functions,
             })
-        })))
+        };
+        Mapping::new(id, MappingKind::Monitor(Box::new(monitor)))
     }
 
-    fn of_traces(visible: Visible<P, S>, is_visible: fn(&S::Action) -> bool) -> Self {
-        Mapping::new(MappingKind::Monitor(Box::new(move |spec| {
-            let possible = with_hidden_steps(&spec, is_visible, spec.first());
-            let spec = Arc::new(spec);
-            Box::new(TraceInclusion { spec, visible, is_visible, possible, has_seen_action: false })
-        })))
+    fn of_traces(
+        id: FunctionId,
+        visible: Visible<P, S>,
+        is_visible: Box<ActionFn<S::Action, bool>>,
+    ) -> Self {
+        let monitor = move |system: S| -> Box<dyn Monitor<P>> {
+            let possible = with_hidden_steps(&system, &*is_visible, system.first());
+            let spec = Arc::new(TraceSpecification { system, visible, is_visible });
+            Box::new(TraceInclusion { spec, possible, has_seen_action: false })
+        };
+        Mapping::new(id, MappingKind::Monitor(Box::new(monitor)))
     }
 
     /// Creates a mapping from all nodes, including those that are down.
     pub fn nodes(map: fn(&P, &Nodes<P>) -> S::State) -> Self {
-        Mapping::of_states(RefinementKind::Nodes, ((), |(), _| {}), move |protocol, world, ()| {
-            map(protocol, &world.nodes)
-        })
+        Self::nodes_capturing(map).without_captures()
+    }
+
+    /// Like [`nodes`](Self::nodes), for closures that [capture](crate::Invariant#capturing-variables).
+    pub fn nodes_capturing(
+        map: impl Fn(&P, &Nodes<P>) -> S::State + Send + Sync + 'static,
+    ) -> Self {
+        Mapping::of_states(
+            RefinementKind::Nodes,
+            (),
+            |(), _| {},
+            move |protocol, world, ()| map(protocol, &world.nodes),
+        )
     }
 
     /// Creates a mapping from the nodes and the messages in flight. Exploration then keeps obsolete
     /// messages.
     pub fn world(map: fn(&P, &World<P>) -> S::State) -> Self {
-        Mapping::of_states(RefinementKind::World, ((), |(), _| {}), move |protocol, world, ()| {
-            map(protocol, world)
-        })
+        Self::world_capturing(map).without_captures()
+    }
+
+    /// Like [`world`](Self::world), for closures that [capture](crate::Invariant#capturing-variables).
+    pub fn world_capturing(
+        map: impl Fn(&P, &World<P>) -> S::State + Send + Sync + 'static,
+    ) -> Self {
+        Mapping::of_states(
+            RefinementKind::World,
+            (),
+            |(), _| {},
+            move |protocol, world, ()| map(protocol, world),
+        )
     }
 
     /// Creates a mapping from the nodes and a history variable, which remembers what the nodes
@@ -124,7 +161,16 @@ impl<P: Protocol, S: Transitions> Mapping<P, S> {
         record: fn(&mut H, &Observed<'_, P>),
         map: fn(&P, &Nodes<P>, &H) -> S::State,
     ) -> Self {
-        Mapping::of_states(RefinementKind::Nodes, (history, record), move |protocol, world, it| {
+        Self::history_capturing(history, record, map).without_captures()
+    }
+
+    /// Like [`history`](Self::history), for closures that [capture](crate::Invariant#capturing-variables).
+    pub fn history_capturing<H: Data>(
+        history: H,
+        record: impl Fn(&mut H, &Observed<'_, P>) + Send + Sync + 'static,
+        map: impl Fn(&P, &Nodes<P>, &H) -> S::State + Send + Sync + 'static,
+    ) -> Self {
+        Mapping::of_states(RefinementKind::Nodes, history, record, move |protocol, world, it| {
             map(protocol, &world.nodes, it)
         })
     }
@@ -135,7 +181,16 @@ impl<P: Protocol, S: Transitions> Mapping<P, S> {
         record: fn(&mut H, &Observed<'_, P>),
         map: fn(&P, &World<P>, &H) -> S::State,
     ) -> Self {
-        Mapping::of_states(RefinementKind::World, (history, record), map)
+        Self::world_and_history_capturing(history, record, map).without_captures()
+    }
+
+    /// Like [`world_and_history`](Self::world_and_history), for closures that [capture](crate::Invariant#capturing-variables).
+    pub fn world_and_history_capturing<H: Data>(
+        history: H,
+        record: impl Fn(&mut H, &Observed<'_, P>) + Send + Sync + 'static,
+        map: impl Fn(&P, &World<P>, &H) -> S::State + Send + Sync + 'static,
+    ) -> Self {
+        Mapping::of_states(RefinementKind::World, history, record, map)
     }
 
     /// Checks trace inclusion, which needs no mapping of states: the specification must be able to
@@ -153,21 +208,37 @@ impl<P: Protocol, S: Transitions> Mapping<P, S> {
         action_of: fn(&Observed<'_, P>) -> Option<S::Action>,
         is_visible: fn(&S::Action) -> bool,
     ) -> Self {
-        Mapping::of_traces(Visible::Events(action_of), is_visible)
+        Self::events_capturing(action_of, is_visible).without_captures()
+    }
+
+    /// Like [`events`](Self::events), for closures that [capture](crate::Invariant#capturing-variables).
+    pub fn events_capturing(
+        action_of: impl Fn(&Observed<'_, P>) -> Option<S::Action> + Send + Sync + 'static,
+        is_visible: impl Fn(&S::Action) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let id = FunctionId::of_both(&action_of, &is_visible);
+        Mapping::of_traces(id, Visible::Events(Box::new(action_of)), Box::new(is_visible))
     }
 
     /// Sets the name and the description of the invariant. The default name is `refinement`, so a
     /// second refinement of a scenario needs this.
     #[must_use]
-    pub fn named(self, name: &'static str, description: &'static str) -> Self {
-        Mapping { name, description, ..self }
+    pub fn named(self, name: &str, description: &str) -> Self {
+        Mapping { name: intern(name), description: intern(description), ..self }
     }
 }
 
 impl<T: Transitions, S: Transitions> Mapping<T, S> {
     /// Creates a mapping from the state of a transition system, like `INSTANCE S WITH …` in TLA+.
     pub fn state(map: fn(&T, &T::State) -> S::State) -> Self {
-        Mapping::new(MappingKind::State(map))
+        Self::state_capturing(map).without_captures()
+    }
+
+    /// Like [`state`](Self::state), for closures that [capture](crate::Invariant#capturing-variables).
+    pub fn state_capturing(
+        map: impl Fn(&T, &T::State) -> S::State + Send + Sync + 'static,
+    ) -> Self {
+        Mapping::new(FunctionId::of(&map), MappingKind::State(Arc::new(map)))
     }
 
     /// Like [`events`](Mapping::events), for a transition system: `action_of` receives each action
@@ -179,7 +250,16 @@ impl<T: Transitions, S: Transitions> Mapping<T, S> {
         action_of: fn(&T::Action) -> Option<S::Action>,
         is_visible: fn(&S::Action) -> bool,
     ) -> Self {
-        Mapping::of_traces(Visible::Actions(action_of), is_visible)
+        Self::actions_capturing(action_of, is_visible).without_captures()
+    }
+
+    /// Like [`actions`](Self::actions), for closures that [capture](crate::Invariant#capturing-variables).
+    pub fn actions_capturing(
+        action_of: impl Fn(&T::Action) -> Option<S::Action> + Send + Sync + 'static,
+        is_visible: impl Fn(&S::Action) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let id = FunctionId::of_both(&action_of, &is_visible);
+        Mapping::of_traces(id, Visible::Actions(Box::new(action_of)), Box::new(is_visible))
     }
 }
 
@@ -232,7 +312,7 @@ impl<P: Protocol> Scenario<P> {
     /// ```
     #[doc(alias("implements", "INSTANCE", "refinement"))]
     pub fn refines<S: Transitions>(self, spec: S, mapping: Mapping<P, S>) -> Self {
-        let Mapping { name, description, kind } = mapping;
+        let Mapping { name, description, kind, id } = mapping;
         let monitor: Box<dyn Monitor<P>> = match kind {
             MappingKind::State(map) => {
                 let wrap = |spec, state| Box::new(SpecState::<S> { spec, state }) as _;
@@ -240,7 +320,7 @@ impl<P: Protocol> Scenario<P> {
             }
             MappingKind::Monitor(monitor) => monitor(spec),
         };
-        self.invariant(Invariant::new(name, description, Scope::History(monitor)))
+        self.invariant(Invariant::new(name, description, Scope::History(monitor)).with_id(id))
     }
 
     /// Whether the scenario has a refinement that maps states.
@@ -258,8 +338,9 @@ impl<P: Protocol> Scenario<P> {
 pub(crate) trait AbstractState: Any + Send + Sync {
     /// Checks that this is an initial state.
     fn check_initial(&self) -> InvariantResult;
-    /// Checks that one step leads from this state to `next`.
-    fn check_step(&self, next: &dyn AbstractState) -> InvariantResult;
+    /// Checks that one step leads from this state to `next`. If the implementation takes an
+    /// action, a state that [sees every step](Self::sees_every_step) receives it.
+    fn check_step(&self, action: Option<&dyn Any>, next: &dyn AbstractState) -> InvariantResult;
     /// Whether [`check_step`](Self::check_step) may read what `dyn_eq` ignores, like a predicate on
     /// the steps of a system with a view. It must then see every step, even one between equal states.
     fn sees_every_step(&self) -> bool {
@@ -322,7 +403,7 @@ impl<S: Transitions> AbstractState for SpecState<S> {
         ))
     }
 
-    fn check_step(&self, next: &dyn AbstractState) -> InvariantResult {
+    fn check_step(&self, _: Option<&dyn Any>, next: &dyn AbstractState) -> InvariantResult {
         let (before, after) = (&self.state, Self::state_in(next));
         let steps = self.spec.system.successors(before);
         if steps.iter().any(|(_, allowed)| allowed == after) {
@@ -347,6 +428,7 @@ impl<S: Transitions> AbstractState for SpecState<S> {
     }
 }
 
+type RecordFn<P, H> = dyn Fn(&mut H, &Observed<'_, P>) + Send + Sync;
 type MapFn<P, H, T> = dyn Fn(&P, &World<P>, &H) -> T + Send + Sync;
 
 /// The monitor of a mapping of states. Its own state is the history variable.
@@ -355,8 +437,13 @@ struct StateMapping<P: Protocol, S: Transitions, H> {
     kind: RefinementKind,
     spec: Arc<Specification<S>>,
     history: H,
-    record: fn(&mut H, &Observed<'_, P>),
-    map: Arc<MapFn<P, H, S::State>>,
+    functions: Arc<StateFunctions<P, H, S::State>>,
+}
+
+/// The user's functions in a mapping of states.
+struct StateFunctions<P: Protocol, H, T> {
+    record: Box<RecordFn<P, H>>,
+    map: Box<MapFn<P, H, T>>,
 }
 
 impl<P: Protocol, S: Transitions, H: Data> Debug for StateMapping<P, S, H> {
@@ -365,14 +452,9 @@ impl<P: Protocol, S: Transitions, H: Data> Debug for StateMapping<P, S, H> {
     }
 }
 
-/// Downcasts another state of the same monitor.
-fn downcast<P: Protocol, M: Monitor<P>>(other: &dyn Monitor<P>) -> &M {
-    other.as_any().downcast_ref().expect("monitors of one invariant")
-}
-
 impl<P: Protocol, S: Transitions, H: Data> Monitor<P> for StateMapping<P, S, H> {
     fn observe(&mut self, observed: &Observed<'_, P>) -> InvariantResult {
-        (self.record)(&mut self.history, observed);
+        (self.functions.record)(&mut self.history, observed);
         Ok(())
     }
     fn clone_box(&self) -> Box<dyn Monitor<P>> {
@@ -397,24 +479,31 @@ impl<P: Protocol, S: Transitions, H: Data> Monitor<P> for StateMapping<P, S, H> 
         Some(self.kind)
     }
     fn abstract_state(&self, protocol: &P, world: &World<P>) -> Option<Box<dyn AbstractState>> {
-        let state = (self.map)(protocol, world, &self.history);
+        let state = (self.functions.map)(protocol, world, &self.history);
         Some(Box::new(SpecState { spec: Arc::clone(&self.spec), state }))
     }
 }
 
 /// What trace inclusion observes, and the action of the specification that each stands for.
-#[derive(Clone)]
 enum Visible<P: Protocol, S: Transitions> {
-    Events(fn(&Observed<'_, P>) -> Option<S::Action>),
-    Actions(fn(&P::Timer) -> Option<S::Action>),
+    Events(Box<EventFn<P, Option<S::Action>>>),
+    Actions(Box<ActionFn<P::Timer, Option<S::Action>>>),
+}
+
+type EventFn<P, T> = dyn Fn(&Observed<'_, P>) -> T + Send + Sync;
+type ActionFn<A, T> = dyn Fn(&A) -> T + Send + Sync;
+
+/// The specification of trace inclusion, and its visible actions.
+struct TraceSpecification<P: Protocol, S: Transitions> {
+    system: S,
+    visible: Visible<P, S>,
+    is_visible: Box<ActionFn<S::Action, bool>>,
 }
 
 /// The monitor of trace inclusion: the subset construction, performed as the actions happen.
 #[derive(Clone)]
 struct TraceInclusion<P: Protocol, S: Transitions> {
-    spec: Arc<S>,
-    visible: Visible<P, S>,
-    is_visible: fn(&S::Action) -> bool,
+    spec: Arc<TraceSpecification<P, S>>,
     /// The states that the specification may be in after the visible actions so far.
     possible: Arc<BTreeSet<S::State>>,
     /// Whether there was a visible action. One need not change `possible`.
@@ -427,7 +516,7 @@ const MAX_POSSIBLE: usize = 100_000;
 /// Returns `states`, and all that hidden actions lead to from them.
 fn with_hidden_steps<S: Transitions>(
     spec: &S,
-    is_visible: fn(&S::Action) -> bool,
+    is_visible: &ActionFn<S::Action, bool>,
     mut states: Vec<S::State>,
 ) -> Arc<BTreeSet<S::State>> {
     let mut reached = BTreeSet::new();
@@ -453,32 +542,33 @@ fn with_hidden_steps<S: Transitions>(
 
 impl<P: Protocol, S: Transitions> TraceInclusion<P, S> {
     fn take(&mut self, action: &S::Action) -> InvariantResult {
-        if !(self.is_visible)(action) {
+        if !(self.spec.is_visible)(action) {
             scenario_error(&format!(
                 "the mapping returns the action {action:?}, which its `is_visible` calls hidden"
             ));
         }
-        let steps = self.possible.iter().flat_map(|state| self.spec.successors(state));
+        let steps = self.possible.iter().flat_map(|state| self.spec.system.successors(state));
         let next: Vec<_> = steps.filter(|(it, _)| it == action).map(|(_, next)| next).collect();
         if next.is_empty() {
             return violated(self.explain_rejection(action));
         }
-        self.possible = with_hidden_steps(&*self.spec, self.is_visible, next);
+        self.possible = with_hidden_steps(&self.spec.system, &*self.spec.is_visible, next);
         self.has_seen_action = true;
         Ok(())
     }
 
     /// Explains why the specification cannot take `action`.
     fn explain_rejection(&self, action: &S::Action) -> String {
-        let enabled = self.possible.iter().flat_map(|state| self.spec.enabled(state));
-        let allowed: BTreeSet<_> = enabled.filter(self.is_visible).collect();
-        let allowed = allowed.iter().map(|it| (self.spec.in_words(it), self.spec.in_words(it)));
+        let enabled = self.possible.iter().flat_map(|state| self.spec.system.enabled(state));
+        let allowed: BTreeSet<_> = enabled.filter(&self.spec.is_visible).collect();
+        let allowed =
+            allowed.iter().map(|it| (self.spec.system.in_words(it), self.spec.system.in_words(it)));
         let shown = self.possible.iter().take(MAX_SHOWN).map(|state| format!("{state:?}"));
         let mut states = shown.collect::<Vec<_>>().join(" or ");
         if self.possible.len() > MAX_SHOWN {
             states += &format!(" or {} more", self.possible.len() - MAX_SHOWN);
         }
-        let action = self.spec.in_words(action);
+        let action = self.spec.system.in_words(action);
         format!(
             "the last step stands for {action}, which the specification does not allow in the \
              abstract state {}; closest allowed steps: {}",
@@ -496,11 +586,11 @@ impl<P: Protocol, S: Transitions> Debug for TraceInclusion<P, S> {
 
 impl<P: Protocol, S: Transitions> Monitor<P> for TraceInclusion<P, S> {
     fn observe(&mut self, observed: &Observed<'_, P>) -> InvariantResult {
-        let Visible::Events(action_of) = self.visible else { return Ok(()) };
+        let Visible::Events(action_of) = &self.spec.visible else { return Ok(()) };
         action_of(observed).map_or(Ok(()), |action| self.take(&action))
     }
     fn observe_action(&mut self, action: &P::Timer) -> InvariantResult {
-        let Visible::Actions(action_of) = self.visible else { return Ok(()) };
+        let Visible::Actions(action_of) = &self.spec.visible else { return Ok(()) };
         action_of(action).map_or(Ok(()), |action| self.take(&action))
     }
     fn has_seen_action(&self) -> bool {
@@ -525,7 +615,7 @@ impl<P: Protocol, S: Transitions> Monitor<P> for TraceInclusion<P, S> {
         self
     }
     fn refinement(&self) -> Option<RefinementKind> {
-        Some(match self.visible {
+        Some(match &self.spec.visible {
             Visible::Events(_) => RefinementKind::Events,
             Visible::Actions(_) => RefinementKind::Actions,
         })

@@ -1,14 +1,11 @@
 //! Builder methods for scenarios of transition systems, which have states but no nodes.
 
-use std::sync::Arc;
-
 use splitbrain_invariants::{InvariantResult, violated};
 
-use crate::protocol::cluster::Nodes;
 use crate::protocol::transitions::Transitions;
 use crate::reason_format::DEADLOCK;
 use crate::scenario::Scenario;
-use crate::scenario::invariant::{Goal, GoalCondition, Invariant, Scope};
+use crate::scenario::invariant::{Goal, Invariant};
 use crate::scenario::simulation::FaultKinds;
 
 impl<T: Transitions> Scenario<T> {
@@ -23,23 +20,29 @@ impl<T: Transitions> Scenario<T> {
     /// Adds an invariant: `holds` must return `true` in every reachable state.
     pub fn always(
         self,
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         holds: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        let check = move |system: &T, state: &T::State| match holds(system, state) {
-            true => Ok(()),
-            false => violated(format!("it is not so in {state:?}")),
-        };
-        self.invariant(state_invariant(name, description, check).with_predicate(holds as usize))
+        self.invariant(predicate_invariant(name, description, holds).with_predicate(holds as usize))
+    }
+
+    /// Like [`always`](Self::always), for closures that [capture](crate::Invariant#capturing-variables).
+    pub fn always_capturing(
+        self,
+        name: &str,
+        description: &str,
+        holds: impl Fn(&T, &T::State) -> bool + Send + Sync + 'static,
+    ) -> Scenario<T> {
+        self.invariant(predicate_invariant(name, description, holds))
     }
 
     /// Like [`always`](Scenario::always), but `check` gives a reason for a violation: `violated("the
     /// jugs hold 4 gallons")`.
     pub fn always_ok(
         self,
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         check: fn(&T, &T::State) -> InvariantResult,
     ) -> Scenario<T> {
         self.invariant(state_invariant(name, description, check).with_predicate(check as usize))
@@ -48,17 +51,21 @@ impl<T: Transitions> Scenario<T> {
     /// Adds a goal: `reached` must return `true` in some reachable state.
     pub fn sometimes(
         self,
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         reached: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        let condition = move |system: &T, nodes: &Nodes<T>| reached(system, &nodes[0].state);
-        self.goal(Goal::new(
-            name,
-            description,
-            GoalCondition::Nodes(Arc::new(condition)),
-            reached as usize,
-        ))
+        self.goal(state_goal(name, description, reached).with_predicate(reached as usize))
+    }
+
+    /// Like [`sometimes`](Self::sometimes), for closures that [capture](crate::Invariant#capturing-variables).
+    pub fn sometimes_capturing(
+        self,
+        name: &str,
+        description: &str,
+        reached: impl Fn(&T, &T::State) -> bool + Send + Sync + 'static,
+    ) -> Scenario<T> {
+        self.goal(state_goal(name, description, reached))
     }
 
     /// Adds the invariant `no-deadlock`: some action is enabled in every state. As in TLC, states
@@ -78,13 +85,34 @@ impl<T: Transitions> Scenario<T> {
     }
 }
 
+fn state_goal<T: Transitions>(
+    name: &str,
+    description: &str,
+    reached: impl Fn(&T, &T::State) -> bool + Send + Sync + 'static,
+) -> Goal<T> {
+    Goal::<T>::nodes_capturing(name, description, move |system, nodes| {
+        reached(system, &nodes[0].state)
+    })
+}
+
+fn predicate_invariant<T: Transitions>(
+    name: &str,
+    description: &str,
+    holds: impl Fn(&T, &T::State) -> bool + Send + Sync + 'static,
+) -> Invariant<T> {
+    state_invariant::<T>(name, description, move |system, state| {
+        if holds(system, state) { Ok(()) } else { violated(format!("it is not so in {state:?}")) }
+    })
+}
+
 fn state_invariant<T: Transitions>(
-    name: &'static str,
-    description: &'static str,
+    name: &str,
+    description: &str,
     check: impl Fn(&T, &T::State) -> InvariantResult + Send + Sync + 'static,
 ) -> Invariant<T> {
-    let scope = Scope::Node(Arc::new(move |system: &T, _, node| check(system, &node.state)));
-    Invariant::new(name, description, scope)
+    Invariant::<T>::node_capturing(name, description, move |system, _, node| {
+        check(system, &node.state)
+    })
 }
 
 // Former names.
@@ -92,8 +120,8 @@ fn state_invariant<T: Transitions>(
 impl<T: Transitions> Scenario<T> {
     pub fn always_held(
         self,
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         check: fn(&T, &T::State) -> InvariantResult,
     ) -> Scenario<T> {
         self.always_ok(name, description, check)

@@ -8,15 +8,18 @@ use std::any::Any;
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::iter::once;
 use std::sync::{Arc, OnceLock};
 
 use splitbrain_invariants::{InvariantResult, violated};
 
 use crate::protocol::Protocol;
 use crate::protocol::cluster::World;
+use crate::protocol::node::scenario_error;
 use crate::protocol::transitions::fair_actions::Fairness;
 use crate::protocol::transitions::{Transitions, merged_successors};
 use crate::scenario::Scenario;
+use crate::scenario::function_id::FunctionId;
 use crate::scenario::invariant::{Invariant, Monitor, Observed, Scope};
 use crate::scenario::refinement::{AbstractState, RefinementKind, Specification};
 use crate::scenario::temporal::{Claim, ClaimKind, Claims, LivenessProperty, state_of};
@@ -30,26 +33,64 @@ impl<T: Transitions> Scenario<T> {
     #[doc(alias("action property", "step invariant"))]
     pub fn always_step(
         self,
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         holds: fn(&T, &T::State, &T::State) -> bool,
     ) -> Scenario<T> {
-        let map = move |system: &T, state: &T::State| -> Box<dyn AbstractState> {
-            let (system, state) = (system.clone(), state.clone());
-            Box::new(StateBeforeStep { system, state, holds, merged: OnceLock::new() })
-        };
-        let monitor = StepMonitor { map: Arc::new(map), fairness: None };
-        self.invariant(Invariant::new(name, description, Scope::History(Box::new(monitor))))
+        self.invariant(step_invariant(name, description, StepPredicate::States(holds)))
+    }
+
+    /// Like [`always_step`](Self::always_step), but `holds` also receives the action, and must
+    /// return `true` even for an action that leaves the state unchanged. It may
+    /// [capture variables](Invariant#capturing-variables).
+    ///
+    /// For example, only a reset lowers a counter:
+    /// `|_, before, action, after| after.count >= before.count || *action == Action::Reset`.
+    pub fn always_transition(
+        self,
+        name: &str,
+        description: &str,
+        holds: impl Fn(&T, &T::State, &T::Action, &T::State) -> bool + Send + Sync + 'static,
+    ) -> Scenario<T> {
+        let id = FunctionId::of(&holds);
+        let predicate = StepPredicate::Transition(Arc::new(holds));
+        self.invariant(step_invariant(name, description, predicate).with_id(id))
     }
 }
+
+fn step_invariant<T: Transitions>(
+    name: &str,
+    description: &str,
+    predicate: StepPredicate<T>,
+) -> Invariant<T> {
+    let map = move |system: &T, state: &T::State| -> Box<dyn AbstractState> {
+        Box::new(StateBeforeStep {
+            system: system.clone(),
+            state: state.clone(),
+            predicate: predicate.clone(),
+            merged: OnceLock::new(),
+        })
+    };
+    let monitor = StepMonitor { map: Arc::new(map), fairness: None };
+    Invariant::new(name, description, Scope::History(Box::new(monitor)))
+}
+
+/// The predicate of [`Scenario::always_step`] or of [`Scenario::always_transition`].
+#[derive(Clone)]
+enum StepPredicate<T: Transitions> {
+    States(fn(&T, &T::State, &T::State) -> bool),
+    Transition(Arc<TransitionFn<T, T::State, T::Action>>),
+}
+
+type TransitionFn<T, S, A> = dyn Fn(&T, &S, &A, &S) -> bool + Send + Sync;
 
 /// A state, with the predicate that the next step must satisfy.
 struct StateBeforeStep<T: Transitions> {
     system: T,
     state: T::State,
-    holds: fn(&T, &T::State, &T::State) -> bool,
+    predicate: StepPredicate<T>,
     /// The successors that no engine takes, because they equal another of the same action.
-    merged: OnceLock<Vec<T::State>>,
+    merged: OnceLock<Vec<(T::Action, T::State)>>,
 }
 
 impl<T: Transitions> StateBeforeStep<T> {
@@ -63,14 +104,38 @@ impl<T: Transitions> AbstractState for StateBeforeStep<T> {
         Ok(())
     }
 
-    fn check_step(&self, next: &dyn AbstractState) -> InvariantResult {
-        let (before, after) = (&self.state, Self::state_in(next));
-        let merged = self.merged.get_or_init(|| merged_successors(&self.system, before));
-        for after in std::iter::once(after).chain(merged.iter().filter(|it| *it == after)) {
-            // Under a view, only `Debug` shows whether a hidden part has changed.
-            let stutters = before == after && format!("{before:?}") == format!("{after:?}");
-            if !stutters && !(self.holds)(&self.system, before, after) {
-                return violated(format!("it is false of the step from {before:?} to {after:?}"));
+    fn check_step(&self, action: Option<&dyn Any>, next: &dyn AbstractState) -> InvariantResult {
+        let StateBeforeStep { system, state: before, predicate, merged } = self;
+        let after = Self::state_in(next);
+        let merged = merged.get_or_init(|| merged_successors(system, before));
+        let merged = merged.iter().filter(|(_, state)| state == after);
+        match predicate {
+            StepPredicate::States(holds) => {
+                for after in once(after).chain(merged.map(|(_, state)| state)) {
+                    // Under a view, only `Debug` shows whether a hidden part has changed.
+                    let stutters = before == after && format!("{before:?}") == format!("{after:?}");
+                    if !stutters && !holds(system, before, after) {
+                        return violated(format!(
+                            "it is false of the step from {before:?} to {after:?}"
+                        ));
+                    }
+                }
+            }
+            StepPredicate::Transition(holds) => {
+                // A fault is not an action.
+                let Some(action) = action else { return Ok(()) };
+                let Some(action) = action.downcast_ref::<T::Action>() else {
+                    scenario_error("`always_transition` cannot be seen through an outer protocol")
+                };
+                let merged = merged.filter(|(other, _)| other == action);
+                for after in once(after).chain(merged.map(|(_, state)| state)) {
+                    if !holds(system, before, action, after) {
+                        let action = system.in_words(action);
+                        return violated(format!(
+                            "it is false of the step {action} from {before:?} to {after:?}"
+                        ));
+                    }
+                }
             }
         }
         Ok(())
@@ -89,12 +154,13 @@ impl<T: Transitions> AbstractState for StateBeforeStep<T> {
     }
 }
 
-type StateMapFn<P> = dyn Fn(&P, &<P as Protocol>::State) -> Box<dyn AbstractState> + Send + Sync;
+/// A function of the state of a transition system.
+pub(super) type StateFn<P, T> = dyn Fn(&P, &<P as Protocol>::State) -> T + Send + Sync;
 
 /// A monitor without state, for a property that reads only the state of a transition system.
 #[derive(Clone)]
 pub(super) struct StepMonitor<P: Protocol> {
-    map: Arc<StateMapFn<P>>,
+    map: Arc<StateFn<P, Box<dyn AbstractState>>>,
     fairness: Option<Arc<dyn LivenessProperty<P>>>,
 }
 
@@ -106,14 +172,16 @@ impl<P: Protocol> StepMonitor<P> {
     /// check.
     pub(super) fn of_refinement<S: Transitions>(
         spec: S,
-        map: fn(&P, &P::State) -> S::State,
+        map: Arc<StateFn<P, S::State>>,
         wrap: Wrap<S>,
     ) -> StepMonitor<P> {
         let spec = Specification::new(spec);
         let fairness: Option<Arc<dyn LivenessProperty<P>>> = match spec.system.fairness().is_empty()
         {
             true => None,
-            false => Some(Arc::new(SpecFairness { spec: Arc::clone(&spec), map })),
+            false => {
+                Some(Arc::new(SpecFairness { spec: Arc::clone(&spec), map: Arc::clone(&map) }))
+            }
         };
         let map = move |system: &P, state: &P::State| wrap(Arc::clone(&spec), map(system, state));
         StepMonitor { map: Arc::new(map), fairness }
@@ -161,7 +229,7 @@ impl<P: Protocol> Monitor<P> for StepMonitor<P> {
 /// The fairness conditions of a specification, as a liveness property of its implementation.
 struct SpecFairness<P: Protocol, S: Transitions> {
     spec: Arc<Specification<S>>,
-    map: fn(&P, &P::State) -> S::State,
+    map: Arc<StateFn<P, S::State>>,
 }
 
 impl<P: Protocol, S: Transitions> LivenessProperty<P> for SpecFairness<P, S> {

@@ -75,11 +75,11 @@ impl<T: Transitions> Scenario<T> {
     /// returns `true`. See [`temporal`](Scenario::temporal) for how it is checked.
     pub fn eventually(
         self,
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         holds: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        self.formulas(name, description, move |system| {
+        self.temporal_capturing(name, description, move |system| {
             vec![Temporal::eventually(move |state| holds(system, state))]
         })
     }
@@ -88,11 +88,11 @@ impl<T: Transitions> Scenario<T> {
     /// infinitely often. See [`temporal`](Scenario::temporal) for how it is checked.
     pub fn always_eventually(
         self,
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         holds: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        self.formulas(name, description, move |system| {
+        self.temporal_capturing(name, description, move |system| {
             vec![Temporal::always_eventually(move |state| holds(system, state))]
         })
     }
@@ -102,11 +102,11 @@ impl<T: Transitions> Scenario<T> {
     #[doc(alias = "stabilizes")]
     pub fn eventually_always(
         self,
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         holds: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        self.formulas(name, description, move |system| {
+        self.temporal_capturing(name, description, move |system| {
             vec![Temporal::eventually_always(move |state| holds(system, state))]
         })
     }
@@ -116,12 +116,12 @@ impl<T: Transitions> Scenario<T> {
     /// [`temporal`](Scenario::temporal) for how it is checked.
     pub fn leads_to(
         self,
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         left: fn(&T, &T::State) -> bool,
         right: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
-        self.formulas(name, description, move |system| {
+        self.temporal_capturing(name, description, move |system| {
             let (left, right) = (move |it: &_| left(system, it), move |it: &_| right(system, it));
             vec![Temporal::leads_to(left, right)]
         })
@@ -191,19 +191,48 @@ impl<T: Transitions> Scenario<T> {
     #[doc(alias("PROPERTY", "liveness"))]
     pub fn temporal(
         self,
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
         formulas: fn(&T) -> Vec<Temporal<'_, T>>,
     ) -> Scenario<T> {
-        self.formulas(name, description, formulas)
+        self.temporal_capturing(name, description, formulas)
     }
 
-    fn formulas(
+    /// Adds a liveness property with one formula for each of `values`, like `\A v \in values : …` in
+    /// TLA+. Reports name a formula by its value, unless it is [labelled](Temporal::labelled). See
+    /// [`temporal`](Scenario::temporal) for how it is checked.
+    ///
+    /// For example, with `0..clients` as the values: `|_, client|
+    /// Temporal::always_eventually(move |holder| *holder == Some(client))`.
+    #[doc(alias = "forall")]
+    pub fn temporal_for_each<V: Clone + fmt::Debug + Send + Sync + 'static>(
         self,
-        name: &'static str,
-        description: &'static str,
+        name: &str,
+        description: &str,
+        values: impl IntoIterator<Item = V>,
+        formula: impl Fn(&T, V) -> Temporal<'_, T> + Send + Sync + 'static,
+    ) -> Scenario<T> {
+        let values = Vec::from_iter(values);
+        self.temporal_capturing(name, description, move |system| {
+            let labelled = |value: &V| {
+                let mut formula = formula(system, value.clone());
+                if formula.claim.label.is_empty() {
+                    formula.claim.label = format!("{value:?}");
+                }
+                formula
+            };
+            values.iter().map(labelled).collect()
+        })
+    }
+
+    /// Like [`temporal`](Self::temporal), for a closure that captures variables.
+    pub fn temporal_capturing(
+        self,
+        name: &str,
+        description: &str,
         formulas: impl Fn(&T) -> Vec<Temporal<'_, T>> + Send + Sync + 'static,
     ) -> Scenario<T> {
+        // No checkpoint or campaign holds the result of a liveness check, so this needs no id.
         self.invariant(Invariant::new(
             name,
             description,

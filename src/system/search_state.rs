@@ -17,7 +17,7 @@ use crate::scenario::invariant::{
 use crate::scenario::refinement::RefinementKind;
 use crate::system::checks::check_invariant;
 use crate::system::monitors::{Dispatcher, Observations};
-use crate::system::refinement::{MappedStates, observe_action};
+use crate::system::refinement::{MappedStates, observe_action, typed_action};
 use crate::system::starts::{Start, initial_step_count};
 use crate::system::untyped::AnyProtocol;
 
@@ -183,7 +183,11 @@ impl<P: Protocol> SearchState<P> {
             observe_action(Arc::make_mut(&mut self.watches).as_mut_slice(), action);
         }
         if let Some(before) = before {
-            let results = before.check_step(&self.mapped(scenario));
+            let action = match &step.act {
+                Act::Timeout(timer) => Some(typed_action(timer)),
+                _ => None,
+            };
+            let results = before.check_step(action, &self.mapped(scenario));
             if !results.violations.is_empty() {
                 results.mark(Arc::make_mut(&mut self.watches).as_mut_slice());
             }

@@ -7,6 +7,8 @@ mod byzantine;
 #[cfg(thorough)]
 mod campaigns;
 #[cfg(thorough)]
+mod closures;
+#[cfg(thorough)]
 mod commit;
 #[cfg(thorough)]
 mod convergence;

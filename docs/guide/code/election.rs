@@ -129,6 +129,20 @@ fn half_of_the_votes_are_not_enough() {
     explore(4, Some(Bug::HalfIsEnough)).assert_violates("one-leader");
 }
 
+fn terms_up_to(bound: u64) -> Invariant<Election> {
+    let description = format!("No term exceeds {bound}.");
+    Invariant::<Election>::node_capturing("low-terms", &description, move |_, _, node| {
+        let term = node.state.term;
+        if term <= bound { Ok(()) } else { violated(format!("the term is {term}")) }
+    })
+}
+
+#[test]
+fn two_elections_reach_term_two() {
+    cluster(3, 2, None).invariant(terms_up_to(2)).explore().assert_holds();
+    cluster(3, 2, None).invariant(terms_up_to(1)).explore().assert_violates("low-terms");
+}
+
 use splitbrain::invariants::Agreement;
 use splitbrain::{InvariantResult, Observed};
 

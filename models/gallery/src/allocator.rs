@@ -86,42 +86,8 @@ impl Transitions for Allocator {
     }
 }
 
-type Formulas<'a> = Vec<Temporal<'a, Allocator>>;
-
-fn clients_will_return(allocator: &Allocator) -> Formulas<'_> {
-    let returns = |me: usize| {
-        Temporal::<Allocator>::leads_to(
-            move |clients| clients[me].wants.is_empty(),
-            move |clients| clients[me].holds.is_empty(),
-        )
-        .labelled(format!("client {me}"))
-    };
-    (0..allocator.clients).map(returns).collect()
-}
-
-fn clients_will_obtain(allocator: &Allocator) -> Formulas<'_> {
-    let mut formulas = Formulas::new();
-    for me in 0..allocator.clients {
-        for resource in 0..allocator.resources {
-            let obtains = Temporal::<Allocator>::leads_to(
-                move |clients| clients[me].wants.contains(&resource),
-                move |clients| clients[me].holds.contains(&resource),
-            );
-            formulas.push(obtains.labelled(format!("client {me} and resource {resource}")));
-        }
-    }
-    formulas
-}
-
-fn infinitely_often_satisfied(allocator: &Allocator) -> Formulas<'_> {
-    let is_satisfied = |me: usize| {
-        Temporal::<Allocator>::always_eventually(move |clients| clients[me].wants.is_empty())
-            .labelled(format!("client {me}"))
-    };
-    (0..allocator.clients).map(is_satisfied).collect()
-}
-
 pub fn scenario(allocator: Allocator) -> Scenario<Allocator> {
+    let Allocator { clients, resources, .. } = allocator;
     Scenario::of("allocator", allocator)
         .always("resource-mutex", "No two clients hold the same resource.", |_, clients| {
             let is_exclusive = |me: usize| {
@@ -129,20 +95,40 @@ pub fn scenario(allocator: Allocator) -> Scenario<Allocator> {
             };
             (0..clients.len()).all(is_exclusive)
         })
-        .temporal(
+        .temporal_for_each(
             "clients-will-return",
             "A satisfied client eventually returns all resources.",
-            clients_will_return,
+            0..clients,
+            |_, me| {
+                Temporal::<Allocator>::leads_to(
+                    move |clients| clients[me].wants.is_empty(),
+                    move |clients| clients[me].holds.is_empty(),
+                )
+                .labelled(format!("client {me}"))
+            },
         )
-        .temporal(
+        .temporal_for_each(
             "clients-will-obtain",
             "A client eventually holds each resource that it requests.",
-            clients_will_obtain,
+            (0..clients).flat_map(|me| (0..resources).map(move |resource| (me, resource))),
+            |_, (me, resource)| {
+                Temporal::<Allocator>::leads_to(
+                    move |clients| clients[me].wants.contains(&resource),
+                    move |clients| clients[me].holds.contains(&resource),
+                )
+                .labelled(format!("client {me} and resource {resource}"))
+            },
         )
-        .temporal(
+        .temporal_for_each(
             "inf-often-satisfied",
             "Each client is without open requests infinitely often.",
-            infinitely_often_satisfied,
+            0..clients,
+            |_, me| {
+                Temporal::<Allocator>::always_eventually(move |clients| {
+                    clients[me].wants.is_empty()
+                })
+                .labelled(format!("client {me}"))
+            },
         )
         .sometimes("waits", "A client holds a resource and waits for another.", |_, clients| {
             clients.iter().any(|client| !client.wants.is_empty() && !client.holds.is_empty())

@@ -84,7 +84,7 @@ impl StepCheck {
         if from == to || !self.checked.insert((from, to)) {
             return Vec::new();
         }
-        let results = self.mapped[from].check_step(&self.mapped[to]);
+        let results = self.mapped[from].check_step(None, &self.mapped[to]);
         for index in results.changed {
             if !self.changed.contains(&index) {
                 self.changed.push(index);

@@ -254,17 +254,24 @@ fn enabled_on_entry<T: Transitions>(
     system.enabled(state)
 }
 
-/// Returns the next states that [`Transitions::successors`] leaves out, because the same action
-/// leads to an equal one. They may still differ in a part that `Eq` ignores.
-pub(crate) fn merged_successors<T: Transitions>(system: &T, state: &T::State) -> Vec<T::State> {
+/// Returns the steps that [`Transitions::successors`] leaves out, because the same action
+/// leads to an equal state. The states may still differ in a part that `Eq` ignores.
+pub(crate) fn merged_successors<T: Transitions>(
+    system: &T,
+    state: &T::State,
+) -> Vec<(T::Action, T::State)> {
     let mut states = WholeDrafts::new();
     let steps = Enabled::collect(system, state, ActionsTaken::Each(&mut states), Vec::new());
     let mut merged = Vec::new();
     for same_action in steps.chunk_by(|(one, _), (other, _)| one == other) {
         let mut distinct = Vec::new();
-        for (_, draft) in same_action {
+        for (action, draft) in same_action {
             let next = states.take_draft(*draft);
-            if distinct.contains(&next) { merged.push(next) } else { distinct.push(next) }
+            if distinct.contains(&next) {
+                merged.push((action.clone(), next))
+            } else {
+                distinct.push(next)
+            }
         }
     }
     merged

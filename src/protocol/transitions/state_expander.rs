@@ -34,6 +34,8 @@ pub trait StateExpander {
     fn changes_state(&self, stored: &StoredStates, successor: usize) -> bool;
     /// Returns the [`Transitions::State`] of a successor.
     fn successor(&mut self, successor: usize) -> &dyn Any;
+    /// Returns the [`Transitions::Action`] that leads to a successor.
+    fn action(&self, successor: usize) -> &dyn Any;
     /// Asks the system for its fairness conditions.
     fn load_fairness(&mut self) -> Vec<FairAction>;
     /// Calls `includes` with the index of each loaded condition that accepts the step to a
@@ -155,6 +157,10 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
     fn successor(&mut self, successor: usize) -> &dyn Any {
         self.drafts.read_draft(self.successors[successor].1, &mut self.next);
         &self.next
+    }
+
+    fn action(&self, successor: usize) -> &dyn Any {
+        &self.successors[successor].0
     }
 
     fn load_fairness(&mut self) -> Vec<FairAction> {

@@ -14,7 +14,7 @@ use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::Sampler;
-use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, chain_digest};
+use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, capture_in, chain_digest};
 use crate::system::untyped::AnyScenario;
 
 /// Executes a shard's remaining runs. Returns its state, and the reason if the observer stopped it.
@@ -87,6 +87,9 @@ fn runner<'a>(
     campaign: &'a Campaign,
     sampler: Sampler,
 ) -> Result<Runner<'a>, String> {
+    if let Some(capture) = capture_in(scenario) {
+        return Err(capture.refusal("shards"));
+    }
     match campaign.guided {
         Some(_) => Err("a guided campaign has no shards".to_string()),
         None => Runner::new(scenario, campaign, sampler),

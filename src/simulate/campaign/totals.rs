@@ -8,6 +8,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::facts::Note;
 use crate::protocol::mailbox::Links;
 use crate::protocol::time::Span;
+use crate::scenario::capturing::Capture;
 use crate::scenario::invariant::DETERMINISTIC;
 use crate::simulate::campaign::kinds::{DistinctFailure, FailureKinds};
 use crate::simulate::campaign::runner::Runner;
@@ -128,6 +129,8 @@ pub(in crate::simulate) struct CampaignTotals {
     pub(in crate::simulate) first_digest: u64,
     /// How releases up to 0.1.1 simulated this campaign differently, if they did.
     correction: Option<&'static str>,
+    /// The predicate that prevents resuming, if any.
+    capture: Option<Capture>,
     /// Whether resuming failed because the saved state may be from such a release.
     pub(in crate::simulate) is_outdated: bool,
 }
@@ -160,6 +163,12 @@ fn correction(scenario: &AnyScenario, plans: &Plans) -> Option<&'static str> {
     }
 }
 
+/// Returns the first predicate of a simulation that captures a value.
+pub(super) fn capture_in(scenario: &AnyScenario) -> Option<Capture> {
+    Capture::find(&scenario.invariants, &scenario.goals)
+        .or_else(|| Capture::find(&[], scenario.storm.progress.as_slice()))
+}
+
 impl CampaignTotals {
     /// Returns the totals before the first run.
     pub(in crate::simulate) fn new(scenario: &AnyScenario, campaign: &Campaign) -> CampaignTotals {
@@ -172,12 +181,21 @@ impl CampaignTotals {
             ..CampaignState::default()
         };
         let correction = correction(scenario, &campaign.plans);
-        CampaignTotals { results, digest: 0, first_digest: 0, correction, is_outdated: false }
+        CampaignTotals {
+            results,
+            digest: 0,
+            first_digest: 0,
+            correction,
+            capture: capture_in(scenario),
+            is_outdated: false,
+        }
     }
 
     /// Returns the saved form of the first run's fingerprint. A correction changes it, because that
-    /// run may be one that the correction does not affect.
+    /// run may be one that the correction does not affect. So does a captured value, so that the
+    /// state is refused even by a scenario that no longer captures it.
     pub(in crate::simulate) fn stamped(&self, digest: u64) -> u64 {
+        let digest = if self.capture.is_some() { chain_digest(digest, 2) } else { digest };
         if self.correction.is_some() { chain_digest(digest, 1) } else { digest }
     }
 
@@ -235,7 +253,7 @@ impl CampaignTotals {
     ///
     /// # Errors
     ///
-    /// The state belongs to another campaign, or the model has changed.
+    /// The state belongs to another campaign, the model has changed, or it captures a value.
     pub(super) fn resume(
         &mut self,
         results: &CampaignState,
@@ -244,6 +262,9 @@ impl CampaignTotals {
         interrupt: &Interrupt,
     ) -> Result<Option<String>, String> {
         let (scenario, campaign) = (runner.prepared.scenario, runner.campaign);
+        if let Some(capture) = self.capture {
+            return Err(capture.refusal("a saved campaign"));
+        }
         self.load(results, campaign)?;
         let names = |goals: Vec<&str>| goals.join(", ");
         let saved = names(results.goals.iter().map(|(name, _)| name.as_str()).collect());

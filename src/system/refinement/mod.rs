@@ -6,6 +6,8 @@
 
 pub(crate) mod simulation;
 
+use std::any::Any;
+
 use splitbrain_invariants::{InvariantError, InvariantResult};
 
 use crate::facts::Note;
@@ -15,6 +17,7 @@ use crate::protocol::node::{Panicked, try_user_code};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::{Invariant, InvariantKind, MonitorState, panic_as_violation};
 use crate::scenario::refinement::{AbstractState, RefinementKind};
+use crate::system::untyped::Value;
 use crate::verdict::Evidence;
 
 /// The abstract states that one state maps to, by monitor. A monitor has none if it is not a
@@ -72,17 +75,22 @@ impl MappedStates {
         results
     }
 
-    /// Checks that each specification stutters or takes one step from here to `next`.
-    pub(crate) fn check_step(&self, next: &MappedStates) -> MappingResults {
+    /// Checks that each specification stutters or takes one step from here to `next`. Predicates on
+    /// steps also need the step's [`action`](typed_action), if it has one.
+    pub(crate) fn check_step(
+        &self,
+        action: Option<&dyn Any>,
+        next: &MappedStates,
+    ) -> MappingResults {
         let mut results = MappingResults::default();
         for (index, states) in self.0.iter().zip(&next.0).enumerate() {
             match states {
                 (Ok(Some(before)), Ok(Some(after))) if before != after => {
                     results.changed.push(index);
-                    results.add(index, try_user_code(|| before.check_step(&**after)));
+                    results.add(index, try_user_code(|| before.check_step(action, &**after)));
                 }
                 (Ok(Some(before)), Ok(Some(after))) if before.sees_every_step() => {
-                    results.add(index, try_user_code(|| before.check_step(&**after)));
+                    results.add(index, try_user_code(|| before.check_step(action, &**after)));
                 }
                 (_, Ok(_)) => {}
                 (_, Err(panicked)) => results.add(index, Err(panicked.clone())),
@@ -115,6 +123,11 @@ pub(crate) fn check_initial_state<P: Protocol>(
     if scenario.maps_states() {
         MappedStates::of(&scenario.protocol, world, monitors).check_initial().mark(monitors);
     }
+}
+
+/// Returns the action that a timer stands for, whether or not its type was erased.
+pub(crate) fn typed_action(timer: &dyn Any) -> &dyn Any {
+    timer.downcast_ref().map_or(timer, Value::as_any)
 }
 
 /// Passes an action of a transition system to the monitors.

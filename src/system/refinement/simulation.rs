@@ -7,7 +7,7 @@ use crate::protocol::{NodeId, Outbox, Protocol};
 use crate::scenario::Scenario;
 use crate::scenario::invariant::MonitorState;
 use crate::scenario::refinement::RefinementKind;
-use crate::system::refinement::MappedStates;
+use crate::system::refinement::{MappedStates, observe_action, typed_action};
 use crate::system::untested::UnchangedMonitors;
 
 /// Checks the mappings along a simulated run.
@@ -23,6 +23,8 @@ pub(crate) struct RunRefinement<'a, P: Protocol> {
     reads_messages: bool,
     /// The message that the current step delivers, with its sender.
     delivered: Option<(NodeId, P::Message)>,
+    /// The timer that the current step fires.
+    fired: Option<P::Timer>,
 }
 
 /// The parts of a simulated run that a [`RunRefinement`] reads and updates.
@@ -44,6 +46,7 @@ impl<'a, P: Protocol> RunRefinement<'a, P> {
                 shadow: World { nodes: Vec::new(), mail: mailboxes },
                 reads_messages: scenario.has_refinement(RefinementKind::World),
                 delivered: None,
+                fired: None,
             })
         })
     }
@@ -65,11 +68,17 @@ impl<'a, P: Protocol> RunRefinement<'a, P> {
         self.delivered = self.reads_messages.then(|| (from, message.clone()));
     }
 
+    /// Records the timer that the current step fires, and passes it to the monitors.
+    pub(crate) fn on_timeout(&mut self, timer: &P::Timer, monitors: &mut [MonitorState<P>]) {
+        observe_action(monitors, timer);
+        self.fired = Some(timer.clone());
+    }
+
     /// Checks a tick that precedes the current step.
     pub(crate) fn on_tick(&mut self, node: NodeId, run: RunParts<'_, P>) {
         let clock = &mut self.shadow.nodes[node.index()].make_mut().clock;
         *clock = clock.map(|clock| clock + 1);
-        self.check(run);
+        self.check(None, run);
     }
 
     /// Checks a step whose handler has returned, and whose events the monitors have seen.
@@ -85,7 +94,8 @@ impl<'a, P: Protocol> RunRefinement<'a, P> {
         if let Some(node) = self.shadow.nodes.get_mut(me.index()) {
             node.clone_from(&run.world.nodes[me.index()]);
         }
-        self.check(run);
+        let fired = self.fired.take();
+        self.check(fired.as_ref(), run);
     }
 
     /// Checks the loss or, if `is_duplicate` is set, the duplication of a message.
@@ -101,7 +111,7 @@ impl<'a, P: Protocol> RunRefinement<'a, P> {
                 true => mailbox.duplicate(self.scenario.links, from, message),
                 false => mailbox.take(self.scenario.links, from, message),
             };
-            self.check(run);
+            self.check(None, run);
         }
     }
 
@@ -122,9 +132,9 @@ impl<'a, P: Protocol> RunRefinement<'a, P> {
         mapped
     }
 
-    fn check(&mut self, mut run: RunParts<'_, P>) {
+    fn check(&mut self, fired: Option<&P::Timer>, mut run: RunParts<'_, P>) {
         let next = self.mapped(&mut run);
-        let results = self.last.check_step(&next);
+        let results = self.last.check_step(fired.map(|timer| typed_action(timer)), &next);
         results.mark(run.monitors);
         run.unchanged.remove(&results.changed);
         run.unchanged.update(run.monitors);

@@ -60,6 +60,11 @@ impl Value {
         value.downcast_ref().expect("a value of this protocol")
     }
 
+    /// Returns the typed value, for code that knows its type.
+    pub(crate) fn as_any(&self) -> &dyn Any {
+        &*self.0
+    }
+
     /// Unwraps the value, cloning it if it is shared.
     pub(crate) fn into_typed<T: Data>(self) -> T {
         let value: Arc<dyn Any + Send + Sync> = self.0;

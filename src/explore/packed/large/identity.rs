@@ -2,7 +2,8 @@
 //!
 //! Changed handlers and monitors are detected by calling them again, but a changed predicate would
 //! have to be evaluated in every state. So the identity includes the executable, and which of its
-//! functions the invariants, the goals and the state constraint are.
+//! functions the invariants, the goals and the state constraint are. A search with a predicate that
+//! captures a value has no identity.
 
 use std::fs::{File, TryLockError};
 use std::io::{self, Read, Write};
@@ -14,6 +15,7 @@ use crate::explore::packed::large::archive::{archives_in, io_context, open_or_cr
 use crate::explore::packed::large::encoding::checksum;
 use crate::explore::peers::{Peers, gather};
 use crate::folder::{create_dir_synced, sync_dir};
+use crate::scenario::capturing::Capture;
 use crate::scenario::function_id::FunctionId;
 use crate::system::untyped::AnyScenario;
 
@@ -36,6 +38,9 @@ pub(super) struct Identity(String);
 
 impl Identity {
     pub(super) fn of(scenario: &AnyScenario, limits: &Limits) -> Result<Identity, String> {
+        if let Some(capture) = Capture::find(&scenario.invariants, &scenario.goals) {
+            return Err(capture.refusal("checkpoints or several machines"));
+        }
         let or_none = |it: Option<String>| it.unwrap_or_else(|| "none".to_string());
         let no_symmetry = limits.by_name == Some(usize::MAX) || limits.states.is_some();
         let mut lines = vec![

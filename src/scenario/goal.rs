@@ -1,0 +1,111 @@
+//! Goals: the conditions that must be reachable.
+
+use std::fmt::{self, Debug};
+use std::sync::Arc;
+
+use crate::protocol::cluster::Nodes;
+use crate::protocol::node::Node;
+use crate::protocol::{Embeds, Protocol};
+use crate::scenario::function_id::FunctionId;
+use crate::scenario::invariant::{NodesFn, ObservedFn, nodes_in};
+use crate::scenario::monitor::{Observed, observed_in};
+use crate::scenario::text::intern;
+
+/// A condition that must be *reachable*; see [`Scenario::goal`](crate::Scenario::goal).
+///
+/// Goals guard against vacuous passes: a protocol that does nothing violates no safety invariant.
+/// If a goal is never reached, the verdict is [vacuous](crate::Verdict::Vacuous).
+#[doc(alias("sometimes", "reachability", "witness"))]
+#[derive(Clone, Debug)]
+pub struct Goal<P: Protocol> {
+    /// The name, such as `leader-elected`.
+    pub name: &'static str,
+    /// The description, such as "A leader is elected."
+    pub sentence: &'static str,
+    pub(crate) condition: GoalCondition<P>,
+    /// The user's predicate. A checkpoint vouches only for the one that was checked.
+    pub(crate) predicate: FunctionId,
+}
+
+/// The predicate of a goal.
+pub(crate) enum GoalCondition<P: Protocol> {
+    Nodes(Arc<NodesFn<P, bool>>),
+    Observed(Arc<ObservedFn<P, bool>>),
+}
+
+impl<P: Protocol> Clone for GoalCondition<P> {
+    fn clone(&self) -> Self {
+        match self {
+            GoalCondition::Nodes(reached) => GoalCondition::Nodes(Arc::clone(reached)),
+            GoalCondition::Observed(reached) => GoalCondition::Observed(Arc::clone(reached)),
+        }
+    }
+}
+
+impl<P: Protocol> Debug for GoalCondition<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            GoalCondition::Nodes(_) => "Nodes",
+            GoalCondition::Observed(_) => "Seen",
+        })
+    }
+}
+
+impl<P: Protocol> Goal<P> {
+    pub(super) fn new(
+        name: &str,
+        description: &str,
+        condition: GoalCondition<P>,
+        predicate: FunctionId,
+    ) -> Goal<P> {
+        Goal { name: intern(name), sentence: intern(description), condition, predicate }
+    }
+
+    /// Records the address of the user's predicate.
+    pub(super) fn with_predicate(self, address: usize) -> Goal<P> {
+        Goal { predicate: FunctionId::at(address), ..self }
+    }
+
+    /// Creates a goal that is reached when `reached` holds for the nodes together.
+    pub fn nodes(name: &str, description: &str, reached: fn(&P, &Nodes<P>) -> bool) -> Goal<P> {
+        Goal::nodes_capturing(name, description, reached).with_predicate(reached as usize)
+    }
+
+    /// Creates a goal that is reached when `reached` holds for an input, event, crash or restart.
+    pub fn seen(
+        name: &str,
+        description: &str,
+        reached: fn(&P, &Observed<'_, P>) -> bool,
+    ) -> Goal<P> {
+        Goal::seen_capturing(name, description, reached).with_predicate(reached as usize)
+    }
+
+    /// Creates a goal that is reached when some node emits a matching event: `|event|
+    /// matches!(event, Event::Elected { .. })`.
+    pub fn event(name: &str, description: &str, reached: fn(&P::Event) -> bool) -> Goal<P> {
+        Goal::event_capturing(name, description, reached).with_predicate(reached as usize)
+    }
+
+    /// Creates a goal that is reached when some node matches, whether it is up or down: `|node|
+    /// node.state.leads()`.
+    pub fn node(name: &str, description: &str, reached: fn(&Node<P>) -> bool) -> Goal<P> {
+        Goal::node_capturing(name, description, reached).with_predicate(reached as usize)
+    }
+
+    /// Lifts the goal to a protocol that [embeds](Embeds) this one.
+    pub fn seen_through<O: Embeds<P>>(self) -> Goal<O> {
+        let condition = match self.condition {
+            GoalCondition::Nodes(reached) => {
+                GoalCondition::Nodes(Arc::new(move |outer: &O, nodes: &Nodes<O>| {
+                    reached(outer.inner(), &nodes_in(nodes))
+                }))
+            }
+            GoalCondition::Observed(reached) => {
+                GoalCondition::Observed(Arc::new(move |outer: &O, observed: &Observed<'_, O>| {
+                    observed_in(observed).is_some_and(|observed| reached(outer.inner(), &observed))
+                }))
+            }
+        };
+        Goal { name: self.name, sentence: self.sentence, condition, predicate: self.predicate }
+    }
+}

@@ -1,0 +1,341 @@
+//! Closures that capture values are checked, and no saved result is used for them.
+
+use std::sync::Arc;
+
+use splitbrain::catalog::{AnyModel, Request, Scenarios};
+use splitbrain::engine::{NoObserver, Observer, Progress};
+use splitbrain::explore::{Limits, Peers, explore};
+use splitbrain::simulate::{Campaign, CampaignState, simulate};
+use splitbrain::{
+    Enabled, Fairness, Goal, Invariant, InvariantResult, Mapping, NodeId, Nodes, Nothing, Observed,
+    Outbox, Protocol, RecoveryConfig, Scenario, Temporal, Transitions, Units, Verdict, data,
+    violated,
+};
+
+/// Counts to 3 by messages to itself, and emits each count.
+#[data(Saved)]
+struct Counter;
+
+impl Protocol for Counter {
+    type State = u8;
+    type Message = ();
+    type Timer = Nothing;
+    type Input = Nothing;
+    type Event = u8;
+
+    fn start(&self, out: &mut Outbox<Self>) -> u8 {
+        out.send(out.me(), ());
+        0
+    }
+
+    fn on_message(&self, count: &mut u8, _: NodeId, (): (), out: &mut Outbox<Self>) {
+        *count += 1;
+        out.emit(*count);
+        if *count < 3 {
+            out.send(out.me(), ());
+        }
+    }
+}
+
+/// Counts to 3 by either of two actions. At 1 it may also wait.
+#[data(Saved)]
+struct Stairs;
+
+#[data(Saved)]
+enum Action {
+    Walk,
+    Run,
+    Wait,
+}
+
+impl Transitions for Stairs {
+    type State = u8;
+    type Action = Action;
+
+    fn first(&self) -> Vec<u8> {
+        vec![0]
+    }
+
+    fn next(&self, count: &u8, enabled: &mut Enabled<'_, Self>) {
+        if *count < 3 {
+            enabled.add(Action::Walk, |count| *count += 1);
+            enabled.add(Action::Run, |count| *count += 1);
+        }
+        if *count == 1 {
+            enabled.add(Action::Wait, |_| {});
+        }
+    }
+
+    fn fairness(&self) -> Vec<Fairness<'_, Self>> {
+        vec![Fairness::weak("Walk", |_, action| *action == Action::Walk)]
+    }
+}
+
+fn counter() -> Scenario<Counter> {
+    Scenario::new("counter", Counter, 1).links(splitbrain::Links::Fifo)
+}
+
+fn stairs() -> Scenario<Stairs> {
+    Scenario::of("stairs", Stairs)
+}
+
+fn require(holds: bool) -> InvariantResult {
+    if holds { Ok(()) } else { violated("it is false") }
+}
+
+/// Returns a scenario for each constructor. Its property `p` passes for 3, and fails for 4.
+fn capturing(n: u8) -> Vec<Scenario<Counter>> {
+    type I = Invariant<Counter>;
+    type G = Goal<Counter>;
+    type M = Mapping<Counter, Stairs>;
+    let is_low = move |count: u8| require(count + n <= 6);
+    let is_done = move |_: &Counter, nodes: &Nodes<Counter>| require(nodes[0].state == n);
+    let count_in = |observed: &Observed<'_, Counter>| match observed {
+        Observed::Event { event, .. } => **event,
+        _ => 0,
+    };
+    let invariants = [
+        I::node_capturing("p", "", move |_, _, node| is_low(node.state)),
+        I::nodes_capturing("p", "", move |_, nodes| is_low(nodes[0].state)),
+        I::world_capturing("p", "", move |_, world| is_low(world.nodes[0].state)),
+        I::history_capturing("p", "", (), move |(), observed| is_low(count_in(observed))),
+        I::quiescent_capturing("p", "", is_done),
+        I::converges_capturing("p", "", 1.s(), is_done),
+        I::recovers_capturing("p", "", RecoveryConfig::default(), is_done),
+        I::recovers_despite_loss_capturing("p", "", RecoveryConfig::default(), is_done),
+    ];
+    let goals = [
+        G::node_capturing("p", "", move |node| node.state == n),
+        G::nodes_capturing("p", "", move |_, nodes| nodes[0].state == n),
+        G::event_capturing("p", "", move |count| *count == n),
+        G::seen_capturing("p", "", move |_, observed| count_in(observed) == n),
+    ];
+    let mappings = [
+        M::nodes_capturing(move |_, nodes| nodes[0].state * n / 3),
+        M::world_capturing(move |_, world| world.nodes[0].state * n / 3),
+        M::history_capturing(0, move |sum, _| *sum += n, |_, _, sum| sum / 3),
+        M::world_and_history_capturing(0, |sum, _| *sum += 1, move |_, _, sum| sum * n / 3),
+        M::events_capturing(
+            move |_| Some(if n == 3 { Action::Run } else { Action::Wait }),
+            |_| true,
+        ),
+    ];
+    let mut scenarios = Vec::from(invariants.map(|it| counter().invariant(it)));
+    scenarios.extend(goals.map(|it| counter().goal(it)));
+    scenarios.extend(mappings.map(|it| counter().refines(Stairs, it.named("p", ""))));
+    scenarios
+}
+
+/// Like [`capturing`], for transition systems.
+fn capturing_systems(n: u8) -> [Scenario<Stairs>; 5] {
+    type M = Mapping<Stairs, Stairs>;
+    let action_of = move |action: &Action| Some(if n == 3 { action.clone() } else { Action::Wait });
+    [
+        stairs().always_capturing("p", "", move |_, count| count + n <= 6),
+        stairs().sometimes_capturing("p", "", move |_, count| *count == n),
+        stairs().always_transition("p", "", move |_, _, _, after| after + n <= 6),
+        stairs().refines(Stairs, M::state_capturing(move |_, it| it * n / 3).named("p", "")),
+        stairs().refines(Stairs, M::actions_capturing(action_of, |_| true).named("p", "")),
+    ]
+}
+
+/// Returns scenarios that pass, with different functions that hold no data.
+fn stateless() -> [Scenario<Counter>; 4] {
+    fn below<const N: u8>(_: &Counter, nodes: &Nodes<Counter>) -> InvariantResult {
+        require(nodes[0].state < N)
+    }
+    fn wrapping(check: impl Fn(u8) -> bool + Send + Sync + 'static) -> Invariant<Counter> {
+        Invariant::<Counter>::nodes_capturing("p", "", move |_, it| require(check(it[0].state)))
+    }
+    let [first, second] =
+        [below::<4>, below::<5>].map(|pointer| Invariant::nodes("p", "", pointer));
+    [first, second, wrapping(|it| it < 4), wrapping(|it| it < 5)].map(|it| counter().invariant(it))
+}
+
+fn search<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Result<Verdict, String> {
+    explore(scenario, limits, &mut NoObserver).map(|it| it.verdict)
+}
+
+struct Saver(CampaignState);
+
+impl Observer for Saver {
+    fn look(&mut self, _: &Progress<'_>) -> Option<String> {
+        None
+    }
+
+    fn keep(&mut self, state: &dyn Fn() -> CampaignState, _: bool) {
+        self.0 = state();
+    }
+}
+
+/// Saves a campaign of two runs of `before`, and resumes it with `after`, up to `runs` runs.
+fn resume<P: Protocol>(
+    before: &Scenario<P>,
+    after: &Scenario<P>,
+    runs: u64,
+) -> Result<Verdict, String> {
+    let mut saver = Saver(CampaignState::default());
+    simulate(before, &Campaign::new(2, 1), &mut saver).expect("a valid scenario");
+    let campaign = Campaign { from: Some(Box::new(saver.0)), ..Campaign::new(runs, 1) };
+    simulate(after, &campaign, &mut NoObserver).map(|it| it.verdict)
+}
+
+#[track_caller]
+fn assert_refuses_p<T: std::fmt::Debug>(result: Result<T, String>) {
+    let error = result.expect_err("it is refused");
+    assert!(error.contains("`p`") && error.contains("Scenario::parameter"), "{error}");
+}
+
+#[test]
+fn the_captured_value_decides_the_verdict() {
+    for n in [3, 4] {
+        let protocols = capturing(n).into_iter().map(|it| it.explore().verdict);
+        let systems = capturing_systems(n).map(|it| it.explore().verdict);
+        for (index, verdict) in protocols.chain(systems).enumerate() {
+            assert_eq!(verdict.holds(), n == 3, "scenario {index}: {verdict}");
+        }
+    }
+}
+
+#[test]
+fn a_checkpoint_is_neither_written_nor_read_with_a_captured_value() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let limits = Limits { checkpoint: Some(folder.path().into()), ..Limits::default() };
+    capturing(3).iter().for_each(|it| assert_refuses_p(search(it, &limits)));
+    assert_eq!(folder.path().read_dir().expect("a folder").count(), 0);
+    assert!(search(&stateless()[0], &limits).is_ok_and(|it| it.holds()));
+    capturing(4).iter().for_each(|it| assert_refuses_p(search(it, &limits)));
+}
+
+#[test]
+fn a_checkpoint_distinguishes_functions_that_hold_no_data() {
+    for (writer, scenario) in stateless().iter().enumerate() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let limits = Limits { checkpoint: Some(folder.path().into()), ..Limits::default() };
+        search(scenario, &limits).expect("a new checkpoint");
+        for (reader, scenario) in stateless().iter().enumerate() {
+            assert_eq!(search(scenario, &limits).is_ok(), reader == writer);
+        }
+    }
+}
+
+#[test]
+fn a_distributed_search_refuses_a_captured_value() {
+    #[derive(Debug)]
+    struct Disconnected(usize);
+
+    impl Peers for Disconnected {
+        fn me(&self) -> usize {
+            self.0
+        }
+        fn workers(&self) -> usize {
+            2
+        }
+        fn send(&self, _: usize, _: Vec<u8>) {}
+        fn receive(&self, _: usize) -> std::io::Result<Vec<u8>> {
+            Err(std::io::ErrorKind::NotConnected.into())
+        }
+    }
+    for me in 0..2 {
+        let limits = Limits { peers: Some(Arc::new(Disconnected(me))), ..Limits::default() };
+        assert_refuses_p(search(&capturing(3)[0], &limits));
+    }
+}
+
+#[test]
+fn a_campaign_resumes_only_if_neither_side_captures() {
+    let mut scenarios = capturing(3);
+    let mut with_progress = counter();
+    with_progress.storm.progress = scenarios.iter().find_map(|it| it.goals.first().cloned());
+    scenarios.push(with_progress);
+    for runs in [2, 4] {
+        scenarios.iter().for_each(|it| assert_refuses_p(resume(it, it, runs)));
+        capturing_systems(3).iter().for_each(|it| assert_refuses_p(resume(it, it, runs)));
+        for plain in &stateless() {
+            assert!(resume(plain, plain, runs).is_ok_and(|it| it.holds()));
+            assert_refuses_p(resume(plain, &scenarios[1], runs));
+            assert!(resume(&scenarios[1], plain, runs).is_err());
+        }
+    }
+}
+
+#[test]
+fn a_wrapped_function_pointer_is_not_a_captured_value() {
+    let system = stairs()
+        .always("always", "", |_, _| true)
+        .always_ok("ok", "", |_, _| Ok(()))
+        .always_step("step", "", |_, _, _| true)
+        .sometimes("sometimes", "", |_, _| true)
+        .refines(Stairs, Mapping::state(|_, count| *count));
+    assert!(resume(&system, &system, 4).is_ok_and(|it| it.holds()));
+    let protocol = counter()
+        .invariant(Invariant::quiescent("quiescent", "", |_, _| Ok(())))
+        .goal(Goal::node("up", "", |node| node.up))
+        .refines(Stairs, Mapping::nodes(|_, nodes| nodes[0].state));
+    assert!(resume(&protocol, &protocol, 4).is_ok_and(|it| it.holds()));
+}
+
+#[test]
+fn shards_are_neither_run_nor_merged_with_a_captured_value() {
+    let plain: &dyn AnyModel = &Scenarios::new("m").simulate(stateless()[0].clone());
+    let captures: &dyn AnyModel = &Scenarios::new("m").simulate(capturing(3).remove(1));
+    let request = Request { scenario: "counter".to_string(), ..Request::default() };
+    let campaign = Campaign::new(2, 1);
+    let mut digests = Vec::new();
+    let mut run = |model: &dyn AnyModel| {
+        model.run_shard(&request, &campaign, &mut |it| digests.push(it), &mut NoObserver)
+    };
+    assert_refuses_p(run(captures).map_err(|error| error.to_string()));
+    let (shard, _) = run(plain).expect("a shard");
+    let merge = |model: &dyn AnyModel| model.append_shard(&request, &campaign, &shard, &digests);
+    assert!(merge(plain).is_ok());
+    assert_refuses_p(merge(captures).map_err(|error| error.to_string()));
+}
+
+#[test]
+fn names_may_be_built_at_run_time_and_are_stored_once() {
+    let built = Goal::<Counter>::node(&format!("n{}", 1), String::from("Up.").leak(), |it| it.up);
+    for name in &["n1"] {
+        let literal = Goal::<Counter>::node(name, "Up.", |it| it.up);
+        assert!(std::ptr::eq(built.name, literal.name));
+    }
+    assert_eq!([built.name, built.sentence], ["n1", "Up."]);
+}
+
+#[test]
+fn every_engine_passes_the_action_to_a_predicate_on_transitions() {
+    // `Run` has the same effect as `Walk`, and `Wait` has none.
+    for (action, to) in [(Action::Walk, 2), (Action::Run, 2), (Action::Wait, 1)] {
+        let last = splitbrain::Act::Timeout(action.clone());
+        let scenario = stairs().always_transition("p", "", move |_, before, taken, after| {
+            (*before, taken, *after) != (1, &action, to)
+        });
+        for plain in [false, true] {
+            let limits = Limits { plain, ..Limits::default() };
+            let explored = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
+            let trace = &explored.found[0].trace;
+            assert_eq!((trace.len(), &trace[1].act), (2, &last));
+        }
+        let simulated = simulate(&scenario, &Campaign::new(50, 1), &mut NoObserver);
+        let failure = simulated.expect("a valid scenario").failure.expect("a violation");
+        assert!(failure.replays);
+        assert_eq!(failure.trace.last().map(|step| &step.act), Some(&last));
+    }
+}
+
+#[test]
+fn a_temporal_property_is_checked_for_each_value() {
+    let reaches = |values: Vec<u8>| {
+        let scenario = stairs().temporal_for_each("p", "", values, |_, value| {
+            Temporal::eventually(move |count| *count == value)
+        });
+        scenario.explore().verdict
+    };
+    assert!(reaches(vec![1, 2, 3]).holds());
+    assert!(matches!(reaches(vec![]), Verdict::Vacuous { .. }));
+    let verdict = reaches(vec![1, 77, 3]);
+    assert!(
+        matches!(&verdict, Verdict::Violated { reason, .. } if reason.contains("77")),
+        "{verdict}"
+    );
+}
