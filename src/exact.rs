@@ -12,10 +12,7 @@ pub const ROUNDED_FROM: u64 = 1 << 53;
 
 /// Returns `number` as JSON: a string if a float would round it.
 pub fn json(number: u64) -> Value {
-    match number < ROUNDED_FROM {
-        true => Value::from(number),
-        false => Value::from(number.to_string()),
-    }
+    if number < ROUNDED_FROM { Value::from(number) } else { Value::from(number.to_string()) }
 }
 
 /// Serializes a field as [`json`] does: `#[serde(with = "exact")]`.

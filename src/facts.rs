@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use crate::protocol::time::Span;
+use crate::protocol::Span;
 use crate::scenario::bounds::Assumption;
 use crate::verdict::Omission;
 use crate::words::pluralize;

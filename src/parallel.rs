@@ -284,7 +284,8 @@ mod tests {
 
     #[test]
     fn an_interrupt_ends_work_in_the_pool() {
-        let (caller, is_late) = (thread::current().id(), Arc::new(AtomicBool::new(false)));
+        let caller = thread::current().id();
+        let is_late = Arc::new(AtomicBool::new(false));
         let flag = Arc::clone(&is_late);
         let interrupt = Interrupt::when(move || flag.load(Relaxed).then(|| "late".to_string()));
         let endless_in_the_pool = || {

@@ -7,18 +7,16 @@ pub fn word(text: &str) -> String {
             || "-_.,:+@".contains(envelope)
             || std::path::is_separator(envelope)
     };
-    match !text.is_empty() && text.chars().all(plain) {
-        true => text.to_string(),
-        false => format!("'{}'", text.replace('\'', r"'\''")),
+    if !text.is_empty() && text.chars().all(plain) {
+        text.to_string()
+    } else {
+        format!("'{}'", text.replace('\'', r"'\''"))
     }
 }
 
 /// Quotes a path, and prefixes `./` if it would be taken for a flag.
 pub fn path(text: &str) -> String {
-    match text.starts_with('-') {
-        true => word(&format!("./{text}")),
-        false => word(text),
-    }
+    if text.starts_with('-') { word(&format!("./{text}")) } else { word(text) }
 }
 
 #[cfg(test)]

@@ -9,8 +9,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::Protocol;
-use crate::scenario::Scenario;
-use crate::scenario::invariant::Violation;
+use crate::scenario::{Scenario, Violation};
 use crate::words::pluralize;
 
 /// Requested work that a check did not do. Any omission rules out [`Verdict::Holds`].

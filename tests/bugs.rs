@@ -109,9 +109,10 @@ fn with_each_bug(cost: fn(&Row) -> usize, check: impl Fn(&dyn AnyModel, &BugInfo
             row.unwrap_or_else(|| panic!("docs/bugs.md has no row for {}", bug.name))
         };
         let bugs = model.bugs().iter().map(|bug| (model, bug, row(bug)));
-        match thorough() {
-            true => selected.extend(bugs),
-            false => selected.extend(bugs.min_by_key(|(.., row)| cost(row))),
+        if thorough() {
+            selected.extend(bugs)
+        } else {
+            selected.extend(bugs.min_by_key(|(.., row)| cost(row)))
         }
     }
     with_each(selected, |(model, bug, row)| check(model, bug, row));
@@ -162,9 +163,10 @@ fn simulation_finds(model: &dyn AnyModel, bug: &BugInfo, row: &Row) {
     let is_violated = matches!(&report.verdict, Verdict::Violated { invariant, .. } if *invariant == bug.invariant);
     assert!(is_violated, "{}: {}", bug.name, report.verdict);
     let (line_ran_in, _) = report.marks.get(bug.name).copied().unwrap_or_default();
-    match before + 1 == row.runs {
-        true => assert_eq!(line_ran_in, row.line_ran_in, "{}", bug.name),
-        false => assert!(line_ran_in > 0, "{}: the buggy line did not run", bug.name),
+    if before + 1 == row.runs {
+        assert_eq!(line_ran_in, row.line_ran_in, "{}", bug.name)
+    } else {
+        assert!(line_ran_in > 0, "{}: the buggy line did not run", bug.name)
     }
     let replayed = failure.counterexample.unwrap_or_else(|| panic!("{}: no replay", bug.name));
     assert_eq!(replayed.invariant, bug.invariant, "{}", bug.name);

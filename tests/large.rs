@@ -127,7 +127,8 @@ pub fn assert_same_in_every_mode(
 ) {
     let folder = tempfile::tempdir().expect("a folder");
     let expected = search(limits, &mut NoObserver);
-    let (spill, in_memory) = (Some(folder.path().to_path_buf()), Some(states / 10 + 2));
+    let spill = Some(folder.path().to_path_buf());
+    let in_memory = Some(states / 10 + 2);
     let small = Limits { spill, in_memory, ..limits.clone() };
     for workers in (0..=4).filter(|workers| thorough() || workers % 3 == 0) {
         let found = with_workers(workers, search, &small, &mut NoObserver);
@@ -208,7 +209,8 @@ fn small_scenarios_of_every_model_give_the_same_result_in_every_mode() {
         };
         let scenarios = explored.filter(|info| compare_to_depth(info.name, None));
         let bugs = model.bugs().iter().filter(|bug| {
-            let (scenario, name) = (bug.explored.0.to_string(), Some(bug.name.to_string()));
+            let scenario = bug.explored.0.to_string();
+            let name = Some(bug.name.to_string());
             let limits = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
             compare(model, &Request { scenario, bug: name, ..Request::default() }, &limits)
         });

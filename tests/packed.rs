@@ -269,9 +269,10 @@ fn many(nodes: usize, sends: bool) -> Scenario<Alone> {
         "No node counts to two once another has counted.",
         |_, nodes| {
             let counted = nodes.iter().filter(|node| node.state > 0).count();
-            match counted > 1 && nodes.iter().any(|node| node.state == 2) {
-                true => violated("one has"),
-                false => Ok(()),
+            if counted > 1 && nodes.iter().any(|node| node.state == 2) {
+                violated("one has")
+            } else {
+                Ok(())
             }
         },
     ))

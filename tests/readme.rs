@@ -199,9 +199,10 @@ fn every_link_of_the_guide_has_a_target_in_rustdoc() {
         let text = read(page);
         assert_eq!(inline_links(&text).next(), None, "{page}: define the link at the end instead");
         for (label, target) in link_definitions(&text) {
-            let target = match page.starts_with("docs/guide/") {
-                true => target.strip_prefix("../").map_or(format!("guide/{target}"), Into::into),
-                false => target.to_string(),
+            let target = if page.starts_with("docs/guide/") {
+                target.strip_prefix("../").map_or(format!("guide/{target}"), Into::into)
+            } else {
+                target.to_string()
             };
             let is_defined = module.contains(&format!("\"[{label}]: crate::guide::"))
                 || module.contains(&format!("\"{label}\" => \"{target}\""));

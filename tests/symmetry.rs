@@ -124,7 +124,8 @@ fn symmetry_reduction_counts_all_states_of_every_model() {
 fn symmetry_reduction_finds_every_bug_with_an_equally_short_trace() {
     with_each(splitbrain_models::catalog().models(), |model| {
         for bug in model.bugs() {
-            let (scenario, name) = (bug.explored.0.to_string(), Some(bug.name.to_string()));
+            let scenario = bug.explored.0.to_string();
+            let name = Some(bug.name.to_string());
             let request = Request { scenario, bug: name, ..Request::default() };
             let only = Some(bug.invariant.to_string());
             let found = |limits: Limits| {
@@ -194,7 +195,8 @@ fn bugs_have_equally_short_traces_if_any_server_may_act() {
                 let (scenario, bug) = (scenario.to_string(), Some(name.to_string()));
                 report(model, &Request { scenario, bug, parameters, depth: None }, &limits)
             };
-            let (symmetric, own) = (search(scenario, settings), search(bug.explored.0, &[]));
+            let symmetric = search(scenario, settings);
+            let own = search(bug.explored.0, &[]);
             assert!(matches!(symmetric.searched.symmetry, Symmetry::Found { .. }), "{name}");
             let steps = |report: ExploreReport| report.counterexamples.first().expect(name).steps;
             assert_eq!(steps(symmetric), steps(own), "{name}");
@@ -380,13 +382,12 @@ fn asymmetry_is_detected() {
         matches!(symmetry, Symmetry::Found { interchangeable, .. } if interchangeable == *nodes)
     );
 
-    let in_order = |_: &Calls, nodes: &Nodes<Calls>| match nodes
-        .iter()
-        .filter_map(|it| it.state.follows)
-        .is_sorted()
-    {
-        true => Ok(()),
-        false => violated("a higher node follows a lower one"),
+    let in_order = |_: &Calls, nodes: &Nodes<Calls>| {
+        if nodes.iter().filter_map(|it| it.state.follows).is_sorted() {
+            Ok(())
+        } else {
+            violated("a higher node follows a lower one")
+        }
     };
     let in_order = Invariant::nodes("in-order", "Higher nodes follow higher ones.", in_order);
     let follows_lower = Goal::seen(
@@ -494,11 +495,13 @@ impl Observer for StopsSecondSearch {
 
 #[test]
 fn a_violation_found_with_symmetry_is_kept_if_there_is_no_time_to_search_without_it() {
-    let all_follow =
-        |_: &Calls, nodes: &Nodes<Calls>| match nodes.iter().all(|it| it.state.follows.is_some()) {
-            true => violated("nobody is left"),
-            false => Ok(()),
-        };
+    let all_follow = |_: &Calls, nodes: &Nodes<Calls>| {
+        if nodes.iter().all(|it| it.state.follows.is_some()) {
+            violated("nobody is left")
+        } else {
+            Ok(())
+        }
+    };
     let scenario =
         calls(Flaw::None).invariant(Invariant::nodes("one-is-left", "One is left.", all_follow));
     let limits = Limits { by_name: Some(1), ..Limits::default() };

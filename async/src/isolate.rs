@@ -34,9 +34,12 @@ pub(crate) fn silence_panics() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let previous = take_hook();
-        set_hook(Box::new(move |panic| match IS_OWN.get() {
-            true => PANICKED_AT.set(panic.location().map(|at| (at.file().to_string(), at.line()))),
-            false => previous(panic),
+        set_hook(Box::new(move |panic| {
+            if IS_OWN.get() {
+                PANICKED_AT.set(panic.location().map(|at| (at.file().to_string(), at.line())))
+            } else {
+                previous(panic)
+            }
         }));
     });
     IS_OWN.set(true);

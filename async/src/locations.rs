@@ -31,10 +31,7 @@ pub(crate) fn await_locations(
     let stacks = CLONED_AT.take().unwrap_or_default();
     let mut locations: Vec<String> = stacks.iter().filter_map(describe).collect();
     locations.dedup();
-    match locations.is_empty() {
-        true => "nothing".to_string(),
-        false => locations.join(" or "),
-    }
+    if locations.is_empty() { "nothing".to_string() } else { locations.join(" or ") }
 }
 
 /// Records that the future which has just stored the waker was created at `at`. That gives a sleep

@@ -97,7 +97,9 @@ pub struct MergeTable<S: Service>(Option<Arc<Mutex<Table<S>>>>);
 
 impl<S: Service> MergeTable<S> {
     pub(crate) fn enabled() -> MergeTable<S> {
-        let (probes, learned, classes) = (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
+        let probes = BTreeMap::new();
+        let learned = BTreeSet::new();
+        let classes = BTreeMap::new();
         MergeTable(Some(Arc::new(Mutex::new(Table { probes, learned, classes }))))
     }
 

@@ -69,7 +69,9 @@ pub(crate) struct Summary<S: Service> {
 impl<S: Service> Summary<S> {
     /// Returns the state after a step that started with `disk`.
     fn after(disk: &Arc<S::Memory>, effects: &Effects<S>, tasks: &mut Executor) -> Summary<S> {
-        let (is_stuck, is_paused, accepts) = (tasks.is_stuck(), tasks.is_paused(), tasks.accepts());
+        let is_stuck = tasks.is_stuck();
+        let is_paused = tasks.is_paused();
+        let accepts = tasks.accepts();
         let inner = tasks.shared.inner();
         let (disk, unsaved) = saves::disks(disk, &effects.outputs, inner.schedule.is_v1());
         Summary {
@@ -199,8 +201,12 @@ impl<S: Service> Process<S> {
     /// Returns the same history without its tasks, and with its last step complete.
     pub(crate) fn snapshot(&self) -> Process<S> {
         let Process { start, first, events, summary, class, .. } = self;
-        let (start, first, events) = (start.clone(), first.clone(), events.clone());
-        let (summary, class, running) = (summary.clone(), class.clone(), Mutex::new(None));
+        let start = start.clone();
+        let first = first.clone();
+        let events = events.clone();
+        let summary = summary.clone();
+        let class = class.clone();
+        let running = Mutex::new(None);
         let (timers, deviations) = (Vec::new(), None);
         Process {
             start,

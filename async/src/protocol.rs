@@ -123,9 +123,12 @@ impl<S: Service> Async<S> {
         Scenario::new(name, Async::new(service), nodes).invariant(Invariant::node(
             "tasks-go-on",
             "The tasks of a node do not deadlock.",
-            |_, _, node: &Node<Async<S>>| match node.up && node.state.is_stuck() {
-                true => violated(node.state.describe_waits()),
-                false => Ok(()),
+            |_, _, node: &Node<Async<S>>| {
+                if node.up && node.state.is_stuck() {
+                    violated(node.state.describe_waits())
+                } else {
+                    Ok(())
+                }
             },
         ))
     }

@@ -30,7 +30,9 @@ pub enum Notice<S: Service> {
 
 impl<S: Service> Real<S> {
     fn announce(&self, memory: S::Memory, out: &mut Outbox<Self>) -> S::Memory {
-        let (service, me, nodes) = (self.0.clone(), out.me(), out.cluster() as u8);
+        let service = self.0.clone();
+        let me = out.me();
+        let nodes = out.cluster() as u8;
         out.emit(Notice::Start { service, me, nodes, memory: memory.clone() });
         memory
     }
@@ -195,7 +197,8 @@ where
     let started = started.recv().map_err(|_| io::Error::other("the node stopped while starting"));
     let (service, net, memory, stopped) = started?;
     let spawned = Arc::new(Mutex::new(Some(Vec::new())));
-    let (guard, run) = (AbortOnDrop(spawned.clone()), service.run(net.clone(), memory));
+    let guard = AbortOnDrop(spawned.clone());
+    let run = service.run(net.clone(), memory);
     let mut service = JoinSet::new();
     service.spawn(Owner(Some(spawned)).scope(async move {
         let _guard = guard;

@@ -58,8 +58,9 @@ impl<S: Service> RunningProcess<S> {
     /// Creates a process that has not taken its first step yet.
     pub(crate) fn new(start: &Start<S>) -> RunningProcess<S> {
         let net = Net::new(start.me, start.nodes, Sink::default());
-        let (service, memory, task_net) =
-            (start.service.clone(), start.memory.clone(), net.clone());
+        let service = start.service.clone();
+        let memory = start.memory.clone();
+        let task_net = net.clone();
         // The call of `run` belongs to the task, too.
         let run = Box::pin(async move { service.run(task_net, memory).await });
         RunningProcess {

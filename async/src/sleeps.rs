@@ -236,7 +236,9 @@ impl Sleeps {
         if std::mem::replace(&mut sleep.state, State::Elapsed) == State::Working {
             return (waker, false);
         }
-        let (from, expires_at, elapsed) = (sleep.from, sleep.expires_at, sleep.offset());
+        let from = sleep.from;
+        let expires_at = sleep.expires_at;
+        let elapsed = sleep.offset();
         self.now =
             StepTime { clock: self.now.clock.max(expires_at), epoch: from.epoch, ..self.now };
         let mut is_tied = false;

@@ -150,9 +150,10 @@ impl Executor {
     pub(crate) fn step(&mut self, cause: Cause<'_>, script: Script) -> Result<Script, Retry> {
         let _node = NodeGuard::enter(&self.shared);
         let _watchdog = watchdog::begin();
-        let result = match self.enters_runtime {
-            true => runtime::enter(|| self.advance(cause, script)),
-            false => Ok(self.advance(cause, script)),
+        let result = if self.enters_runtime {
+            runtime::enter(|| self.advance(cause, script))
+        } else {
+            Ok(self.advance(cause, script))
         };
         let script = self.shared.inner().schedule.end();
         match result {
@@ -207,7 +208,10 @@ impl Executor {
 
     /// Polls tasks until all of them wait, or until the node pauses.
     fn run(&mut self, is_event: bool) -> Result<Option<Pause>, Retry> {
-        let (mut polls, mut load, mut slice, mut yielded) = (0, 0, POLLS_PER_SLICE, None);
+        let mut polls = 0;
+        let mut load = 0;
+        let mut slice = POLLS_PER_SLICE;
+        let mut yielded = None;
         loop {
             self.shared.inner().parked.iter().for_each(|gate| gate.forward_wake_up());
             self.register_spawned();
@@ -279,9 +283,10 @@ impl Executor {
             if let Some(Some(task)) = self.tasks.get_mut(id)
                 && !std::mem::replace(&mut task.is_queued, true)
             {
-                match should_defer(id) {
-                    true => self.deferred.push(id),
-                    false => self.next.insert(self.next.partition_point(|it| *it < id), id),
+                if should_defer(id) {
+                    self.deferred.push(id)
+                } else {
+                    self.next.insert(self.next.partition_point(|it| *it < id), id)
                 }
             }
         }
@@ -323,9 +328,12 @@ impl Executor {
                 poll_budget.undecided.map(|index| (index, poll_budget.budget - budget::drain())),
             )
         };
-        let polled = catch_unwind(AssertUnwindSafe(|| match self.is_v1 {
-            true => poll(),
-            false => budget::with(poll_budget.budget, &task.waker, &mut poll),
+        let polled = catch_unwind(AssertUnwindSafe(|| {
+            if self.is_v1 {
+                poll()
+            } else {
+                budget::with(poll_budget.budget, &task.waker, &mut poll)
+            }
         }));
         let (is_ready, is_spent, undecided) =
             polled.unwrap_or_else(|panic| resume_with_context(panic, &name(id, origin)));
@@ -436,11 +444,10 @@ impl Executor {
         let tasks = self.tasks.iter_mut().enumerate();
         let tasks = tasks.filter_map(|(id, task)| {
             let Task { future, origin, task_waker, is_queued, .. } = task.as_mut()?;
-            let waits = match is_queued {
-                true => "its turn".to_string(),
-                false => {
-                    locations::await_locations(task_waker, |context| future.as_mut().poll(context))
-                }
+            let waits = if is_queued {
+                "its turn".to_string()
+            } else {
+                locations::await_locations(task_waker, |context| future.as_mut().poll(context))
             };
             Some((name(id, *origin), waits))
         });
@@ -452,8 +459,8 @@ impl Drop for Executor {
     /// A destructor may spawn or send. That belongs to this node, too, and has no effect.
     fn drop(&mut self) {
         let _node = NodeGuard::enter(&self.shared);
-        let (tasks, spawned) =
-            (std::mem::take(&mut self.tasks), std::mem::take(&mut self.shared.inner().spawned));
+        let tasks = std::mem::take(&mut self.tasks);
+        let spawned = std::mem::take(&mut self.shared.inner().spawned);
         drop((tasks, spawned));
         // Their channels and locks are gone now, so the parked functions can usually finish.
         let parked = std::mem::take(&mut self.shared.inner().parked);

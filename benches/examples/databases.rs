@@ -22,7 +22,8 @@ fn main() -> Result<(), Box<dyn Error>> {
             Some("--deep"),
         ),
     ] {
-        let (args, version) = (command.split(' ').chain(extra_flag), env!("CARGO_PKG_VERSION"));
+        let args = command.split(' ').chain(extra_flag);
+        let version = env!("CARGO_PKG_VERSION");
         let (out, err) = (&mut io::stdout(), &mut io::stderr());
         if splitbrain_cli::run_with_args("splitbrain", version, &catalog, args, out, err) != 0 {
             return Err(format!("`{command}` failed").into());

@@ -135,10 +135,9 @@ fn run_command(session: &Session<'_>, command: &str) -> Result<(), String> {
         .stdin(Stdio::null())
         .output()
         .map_err(|error| format!("cannot start cargo: {error}"))?;
-    match output.status.success() {
-        true => Ok(()),
-        false => {
-            Err(String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned())
-        }
+    if output.status.success() {
+        Ok(())
+    } else {
+        Err(String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned())
     }
 }

@@ -117,9 +117,12 @@ pub(crate) fn list(page: &mut Page, workloads: &[&Workload]) {
         let counts = workload.counts.map(format_counts);
         page.row("expected", counts.as_deref().unwrap_or("the same for every engine"));
         let engines = workload.engines(true, false).into_iter();
-        let names = engines.map(|engine| match workload.slow_engines.contains(&engine) {
-            true => format!("{} (with --long)", engine.name()),
-            false => engine.name().to_string(),
+        let names = engines.map(|engine| {
+            if workload.slow_engines.contains(&engine) {
+                format!("{} (with --long)", engine.name())
+            } else {
+                engine.name().to_string()
+            }
         });
         page.list("engines", &names.collect::<Vec<_>>(), " · ");
         page.row(

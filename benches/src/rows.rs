@@ -185,7 +185,8 @@ pub struct Scaling {
 pub fn scaling(row: &Row, rows: &[Row]) -> Option<Scaling> {
     let sequential =
         rows.iter().find(|it| it.engine == row.engine.sequential() && it.engine != row.engine);
-    let (sequential, clock) = (sequential?.measured()?.clock, row.measured()?.clock);
+    let sequential = sequential?.measured()?.clock;
+    let clock = row.measured()?.clock;
     let serial = (!row.phases.is_empty()).then(|| clock - row.phases.values().sum::<f64>());
     Some(Scaling {
         speedup: sequential / clock,
@@ -247,7 +248,8 @@ mod tests {
 
     #[test]
     fn several_threads_are_compared_by_wall_clock_time() {
-        let (one, mut two) = (row(Engine::Splitbrain, 1, None), row(Engine::TwoThreads, 1, None));
+        let one = row(Engine::Splitbrain, 1, None);
+        let mut two = row(Engine::TwoThreads, 1, None);
         let Outcome::Measured(measured) = &mut two.outcome else { unreachable!("it is one") };
         (measured.seconds, measured.clock) = (2.4, 1.5);
         assert_eq!((one.seconds(), two.seconds()), (Some(2.0), Some(1.5)));
@@ -256,8 +258,8 @@ mod tests {
 
     #[test]
     fn the_serial_share_is_relative_to_the_time_on_one_thread() {
-        let (one, mut two) =
-            (row(Engine::Symmetry, 1, None), timed(Engine::SymmetryTwoThreads, 2.0));
+        let one = row(Engine::Symmetry, 1, None);
+        let mut two = timed(Engine::SymmetryTwoThreads, 2.0);
         two.phases = [("expand".to_string(), 1.0), ("lookup".to_string(), 0.25)].into();
         let rows = [timed(Engine::Splitbrain, 9.0), one];
         assert_eq!(scaling(&two, &rows), Some(Scaling { speedup: 1.5, serial_share: Some(0.25) }));

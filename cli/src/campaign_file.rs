@@ -296,7 +296,9 @@ impl CampaignFile {
     }
 
     fn malformed(&self, error: &serde_json::Error) -> CliError {
-        let (path, line, column) = (self.path.display(), error.line(), error.column());
+        let path = self.path.display();
+        let line = error.line();
+        let column = error.column();
         let what = what_is_wrong(error);
         CliError(format!("{path}, line {line}, column {column}: {what}; {START_OVER}"))
     }
@@ -420,7 +422,8 @@ fn difference(name: &str, left: &Value, right: &Value) -> Option<(String, String
             let names = fields.keys().chain(others.keys());
             let part = |field: &String| {
                 let (left, right) = (fields.get(field), others.get(field));
-                let (left, right) = (left.unwrap_or(&Value::Null), right.unwrap_or(&Value::Null));
+                let left = left.unwrap_or(&Value::Null);
+                let right = right.unwrap_or(&Value::Null);
                 difference(&child_path(field), left, right)
             };
             names.into_iter().find_map(part)

@@ -20,18 +20,12 @@ pub(crate) fn is_stdio(path: &Path) -> bool {
 
 /// Returns the name of an input file for messages.
 pub(crate) fn input_name(path: &Path) -> String {
-    match is_stdio(path) {
-        true => STANDARD_INPUT.to_string(),
-        false => path.display().to_string(),
-    }
+    if is_stdio(path) { STANDARD_INPUT.to_string() } else { path.display().to_string() }
 }
 
 /// Reads a file, and returns its name for messages and its text.
 pub(crate) fn read_input(path: &Path) -> Result<(String, String), CliError> {
-    match is_stdio(path) {
-        true => read_stdin(decoded, "a file"),
-        false => Ok((input_name(path), read(path)?)),
-    }
+    if is_stdio(path) { read_stdin(decoded, "a file") } else { Ok((input_name(path), read(path)?)) }
 }
 
 /// Reads standard input, and returns its name for messages and its text.

@@ -479,7 +479,8 @@ mod tests {
             };
             format_progress(&progress, Duration::from_secs(10), 0)
         };
-        let (early, late) = (render(&levels[..11], 60_000), render(&levels, 14_600_000));
+        let early = render(&levels[..11], 60_000);
+        let late = render(&levels, 14_600_000);
         pin(&early);
         pin(&late);
         // An estimate that has been passed is not shown.

@@ -129,7 +129,9 @@ impl<'a> Session<'a> {
         let terminal = std::io::stdout().is_terminal();
         let colour = terminal && !plain && !common.json;
         let progress = !common.json && !common.no_progress;
-        let (json, closed, saved) = (common.json, false, Vec::new());
+        let json = common.json;
+        let closed = false;
+        let saved = Vec::new();
         Session {
             program,
             version,

@@ -275,9 +275,10 @@ pub(crate) fn find<'a, T>(
 ) -> Result<&'a T, RequestError> {
     entries.iter().find(|entry| name_of(entry) == name).ok_or_else(|| {
         let names: Vec<&str> = entries.iter().map(&name_of).collect();
-        let hint = match names.is_empty() {
-            true => format!("it has no {kind}s"),
-            false => choose_among(&names, name),
+        let hint = if names.is_empty() {
+            format!("it has no {kind}s")
+        } else {
+            choose_among(&names, name)
         };
         RequestError(format!("{owner} has no {kind} `{name}`; {hint}"))
     })

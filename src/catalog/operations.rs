@@ -23,7 +23,7 @@ use crate::report::{
     CounterexampleReport, ExploreReport, FailureReport, Recheck, ReplayReport, ShrinkReport,
     SimulateReport, SystemReport,
 };
-use crate::scenario::invariant::Violation;
+use crate::scenario::Violation;
 use crate::shrink::{Effort, Minimality, Origin};
 use crate::simulate::campaign::shards;
 use crate::simulate::{
@@ -264,7 +264,8 @@ pub(super) fn simulate(
     effort: Option<Effort>,
     observer: &mut dyn Observer,
 ) -> Result<(SimulateReport, PacedRuns, Facts), Error> {
-    let (scenario, campaign) = (build_requested(model, request)?, &campaign.numbered_for(sampler));
+    let scenario = build_requested(model, request)?;
+    let campaign = &campaign.numbered_for(sampler);
     let simulated =
         simulate::simulate_with(&scenario, campaign, sampler, observer).map_err(Error::Scenario)?;
     let report = SimulateReport::new(&scenario, campaign, &simulated, effort, observer);

@@ -2,8 +2,7 @@
 
 use crate::catalog::{BugInfo, Engine, Model, Parameter, ScenarioInfo, ScenarioRequest};
 use crate::protocol::{Protocol, Saved};
-use crate::scenario::Scenario;
-use crate::scenario::invariant::InvariantKind;
+use crate::scenario::{InvariantKind, Scenario};
 
 /// A model that consists of ready-made scenarios, without parameters or named bugs. Each scenario
 /// is selected by its own name.
@@ -44,9 +43,10 @@ impl<P: Protocol> Scenarios<P> {
     /// If the model already has a scenario of that name. The same goes for the methods below.
     #[track_caller]
     pub fn check(self, scenario: Scenario<P>) -> Self {
-        match scenario.has_invariant(InvariantKind::Temporal) {
-            true => self.explore(scenario),
-            false => self.with(scenario, &[Engine::Explore, Engine::Simulate]),
+        if scenario.has_invariant(InvariantKind::Temporal) {
+            self.explore(scenario)
+        } else {
+            self.with(scenario, &[Engine::Explore, Engine::Simulate])
         }
     }
 

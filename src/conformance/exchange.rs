@@ -6,14 +6,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::fields::{self, abbreviate};
-use crate::protocol::choices::Chooser;
-use crate::protocol::node::Node;
 use crate::protocol::raw::{Effects, RawNode};
-use crate::protocol::step::{Act, Step};
-use crate::protocol::{NodeId, Protocol, Saved};
+use crate::protocol::{Act, Chooser, Node, NodeId, Protocol, Saved, Step};
 use crate::scenario::Scenario;
+use crate::system::Start;
 use crate::system::replay::{step_in_place, without_monitors};
-use crate::system::starts::{Start, initial_choices, initial_step_count};
+use crate::system::starts::{initial_choices, initial_step_count};
 use crate::system::untyped::{
     AnyAct, AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, ValueRole, untyped_steps,
 };

@@ -84,9 +84,12 @@ pub(super) fn state<P: Protocol>(protocol: &P, state: &P::State) -> Json {
 fn from_shape(shape: Shape, field: &str) -> Json {
     let all = |items: Vec<Shape>| items.into_iter().map(|item| from_shape(item, "")).collect();
     // Drop a type name that only repeats the field's name.
-    let named = |name: &str, inner: Json| match normalize(field).contains(&normalize(name)) {
-        true => inner,
-        false => Json::Object(collect_by_insert([(snake_case(name), inner)])),
+    let named = |name: &str, inner: Json| {
+        if normalize(field).contains(&normalize(name)) {
+            inner
+        } else {
+            Json::Object(collect_by_insert([(snake_case(name), inner)]))
+        }
     };
     match shape {
         Shape::Atom(text) => from_atom(&text),

@@ -57,7 +57,9 @@ impl Pairing {
 
     /// Returns up to `limit` matchings, including this one, that leave different values free.
     pub(super) fn alternatives(&self, matches: Matcher<'_>, limit: usize) -> Vec<Pairing> {
-        let (mut all, mut next, values) = (vec![self.clone()], 0, 0..self.line_of.len());
+        let mut all = vec![self.clone()];
+        let mut next = 0;
+        let values = 0..self.line_of.len();
         while let Some(current) = all.get(next).cloned() {
             let pairs = || values.clone().filter_map(|it| Some((it, current.line_of[it]?)));
             let is_open =

@@ -21,9 +21,12 @@ impl TypeMismatch {
     pub(super) fn detect(logged: &Json, model: &Json, names: &NodeNames) -> Option<TypeMismatch> {
         let word = scalar(logged).map(|it| normalize(&it));
         let is = |text: &str| word.as_deref() == Some(text);
-        let expected = |description| match is("none") {
-            true => Some(TypeMismatch::UnlessOptional(description)),
-            false => Some(TypeMismatch::Always(description)),
+        let expected = |description| {
+            if is("none") {
+                Some(TypeMismatch::UnlessOptional(description))
+            } else {
+                Some(TypeMismatch::Always(description))
+            }
         };
         match (logged, model) {
             (_, Json::Bool(_)) if !is("true") && !is("false") => expected("true or false"),

@@ -284,7 +284,8 @@ impl TempFile {
 
 /// Overwrites a file in place, and restores its old contents on an error.
 fn overwrite(path: &Path, new: &[u8]) -> Result<()> {
-    let (mut file, mut old) = (File::options().read(true).write(true).open(path)?, Vec::new());
+    let mut file = File::options().read(true).write(true).open(path)?;
+    let mut old = Vec::new();
     file.read_to_end(&mut old)?;
     let (head, tail) = new.split_at(new.len().min(old.len()));
     // The file grows first, so that a full disk is noticed before an old byte changes.

@@ -9,9 +9,7 @@ use crate::counterexample::{
     Counterexample, FileError, FoundBy, Header, ViolationKind, parse_at, what_has_changed,
 };
 use crate::exact;
-use crate::protocol::mailbox::Links;
-use crate::protocol::step::Step;
-use crate::protocol::{Protocol, Saved};
+use crate::protocol::{Links, Protocol, Saved, Step};
 use crate::shrink::Minimality;
 use crate::simulate::Rerun;
 use crate::system::untyped::{AnyAct, AnyStep, Codec, SavedValue, Value, ValueRole};

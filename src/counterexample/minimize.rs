@@ -4,10 +4,10 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found};
 use crate::observer::{GRACE, Observer};
 use crate::reason_format::replace_cause;
-use crate::scenario::invariant::Violation;
+use crate::scenario::Violation;
 use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Stage, shrink, shrink_run};
 use crate::simulate::{Failure, Rerun, RunId, StallKind};
-use crate::system::behaviour::LivenessViolation;
+use crate::system::LivenessViolation;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// Returns the counterexample of a violation found by exploration. A breadth-first search from the
@@ -27,15 +27,18 @@ pub(crate) fn from_violation(
         // Only the prefix of a lasso is a shortest one.
         let is_lasso = LivenessViolation::find(scenario, &trace, Some(&found.invariant)).is_some();
         let minimality =
-            match !is_lasso && shortest.is_none_or(|shortest| found.trace.len() <= shortest) {
-                true => Minimality::Shortest { within: scenario.in_words() },
-                false => Minimality::AsFound,
+            if !is_lasso && shortest.is_none_or(|shortest| found.trace.len() <= shortest) {
+                Minimality::Shortest { within: scenario.in_words() }
+            } else {
+                Minimality::AsFound
             };
         let file = Counterexample::new(scenario, trace, violation, FoundBy::Explore, minimality);
         return (scenario.clone(), file);
     }
     observer.found(&format!("`{}` is violated", found.invariant));
-    let (target, found_by, effort) = (&found.invariant, FoundBy::Explore, Effort::default());
+    let target = &found.invariant;
+    let found_by = FoundBy::Explore;
+    let effort = Effort::default();
     match minimize_trace((scenario, &trace, target), None, found_by.clone(), effort, observer) {
         Ok(shrunk) => (shrunk.scenario, shrunk.file),
         Err(_) => {
@@ -104,9 +107,10 @@ pub(crate) fn from_failure(
     let found_by = FoundBy::Simulate { seed: *seed, run: *run };
     let origin = Origin { seed: *seed, run: *run, plan: plan.clone() };
     let target = violation.invariant.as_str();
-    let shrunk = effort.and_then(|effort| match stalls {
-        true => minimize_run((scenario, &origin, target), found_by.clone(), effort, observer).ok(),
-        false => {
+    let shrunk = effort.and_then(|effort| {
+        if stalls {
+            minimize_run((scenario, &origin, target), found_by.clone(), effort, observer).ok()
+        } else {
             let input = (scenario, &trace[..], target);
             minimize_trace(input, Some(&origin), found_by.clone(), effort, observer).ok()
         }

@@ -15,16 +15,14 @@ use serde::{Deserialize, Serialize};
 use crate::exact;
 use crate::explain::liveness::Unrecovered;
 use crate::explain::{RenderedTrace, render, render_run, run_to_itf, to_itf, unrecovered_to_itf};
-use crate::protocol::mailbox::Links;
-use crate::protocol::step::{Act, Step};
-use crate::protocol::{ClientId, Embeds, NodeId, Protocol, Saved};
+use crate::protocol::{Act, ClientId, Embeds, Links, NodeId, Protocol, Saved, Step};
 use crate::reason_format::matches_recorded;
-use crate::scenario::Scenario;
-use crate::scenario::invariant::{DETERMINISTIC, Invariant, InvariantKind, Scope, Violation};
+use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Scope, Violation};
 use crate::shape::simplified_debug;
 use crate::shrink::Minimality;
 use crate::simulate::{Rerun, RunId};
-use crate::system::replay::{Replay, replay, replay_all};
+use crate::system::Replay;
+use crate::system::replay::{replay, replay_all};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyProtocol, TypedCodec, typed_steps, untyped_steps};
 use crate::words::pluralize;
@@ -239,10 +237,7 @@ impl Header {
 pub fn what_is_wrong(error: &serde_json::Error) -> String {
     let message = error.to_string();
     let message = message.split(" at line ").next().unwrap_or_default();
-    match error.is_eof() {
-        true => format!("{message}; is the file cut off?"),
-        false => message.to_string(),
-    }
+    if error.is_eof() { format!("{message}; is the file cut off?") } else { message.to_string() }
 }
 
 /// Like [`what_is_wrong`], for a saved value of one of the protocol's own types. If the error
@@ -378,9 +373,10 @@ impl<P: Protocol> Counterexample<P> {
     }
 
     fn check_step(&self, step: &Step<P>) -> Result<(), String> {
-        let exists = |node: NodeId| match node.index() < self.nodes {
-            true => Ok(()),
-            false => {
+        let exists = |node: NodeId| {
+            if node.index() < self.nodes {
+                Ok(())
+            } else {
                 Err(format!("the cluster has no {node}: it has {}", pluralize(self.nodes, "node")))
             }
         };

@@ -96,7 +96,9 @@ pub(super) struct Canvas {
 impl Canvas {
     /// Draws a text with its baseline at `at`.
     pub(super) fn text(&mut self, at: Point, anchor: Anchor, class: &str, text: &str) {
-        let (Point { x, y }, anchor, text) = (at, anchor.name(), escaped(text));
+        let Point { x, y } = at;
+        let anchor = anchor.name();
+        let text = escaped(text);
         self.element(format_args!(
             "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\" class=\"{class}\">\
              {text}</text>"
@@ -138,7 +140,9 @@ impl Canvas {
             let (x, y) = (to.x - dx * back - dy * aside, to.y - dy * back + dx * aside);
             format!("{x:.1},{y:.1}")
         };
-        let (tip, one, other) = (corner(10.0, 0.0), corner(21.0, 4.5), corner(21.0, -4.5));
+        let tip = corner(10.0, 0.0);
+        let one = corner(21.0, 4.5);
+        let other = corner(21.0, -4.5);
         self.element(format_args!("<polygon points=\"{tip} {one} {other}\" class=\"{class}\"/>"));
     }
 

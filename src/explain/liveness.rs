@@ -2,11 +2,10 @@
 //! lasso of a transition system.
 
 use crate::lists::SharedSort;
-use crate::scenario::invariant::Violation;
-use crate::system::behaviour::LivenessViolation;
-use crate::system::search_state::SearchState;
+use crate::scenario::Violation;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::{LivenessViolation, SearchState};
 
 /// A trace and its continuation after faults stop. Diagrams and the `play` page show both; a saved
 /// file holds only the trace. The trace of a lasso includes its loop, and has no continuation.
@@ -59,16 +58,17 @@ impl Unrecovered {
             None => "and nothing happens any more".to_string(),
         };
         remarks.push((trace_len + run.steps.len(), end));
-        let (steps, loop_start) =
-            ([trace, &run.steps].concat(), run.loop_start.map(|it| trace_len + it));
+        let steps = [trace, &run.steps].concat();
+        let loop_start = run.loop_start.map(|it| trace_len + it);
         Some(Unrecovered { steps, trace_len, loop_start, violation, remarks })
     }
 
     fn of_lasso(trace: &[AnyStep], prefix: usize, violation: Violation) -> Unrecovered {
         let trace_len = trace.len();
-        let remarks = match prefix == trace_len {
-            true => vec![(trace_len, "the behaviour stutters forever".to_string())],
-            false => vec![(prefix, REPEATS.to_string()), (trace_len, loop_remark(prefix, trace))],
+        let remarks = if prefix == trace_len {
+            vec![(trace_len, "the behaviour stutters forever".to_string())]
+        } else {
+            vec![(prefix, REPEATS.to_string()), (trace_len, loop_remark(prefix, trace))]
         };
         Unrecovered {
             steps: trace.to_vec(),

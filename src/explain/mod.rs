@@ -24,8 +24,7 @@ mod text;
 #[cfg(test)]
 pub(crate) mod toy;
 
-use crate::protocol::Protocol;
-use crate::protocol::step::Step;
+use crate::protocol::{Protocol, Step};
 use crate::scenario::Scenario;
 use crate::simulate::Rerun;
 use crate::system::untyped::untyped_steps;

@@ -5,15 +5,13 @@ use std::sync::Arc;
 use crate::changes::{ParseCache, ParsedDebug};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind, at_node};
-use crate::protocol::mailbox::Links;
-use crate::protocol::shared::Shared;
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::{Links, NodeId, Protocol, Shared};
 use crate::shape::{Shape, simplified_debug};
-use crate::system::replay::{Replay, replay, try_step, without_monitors};
-use crate::system::search_state::SearchState;
+use crate::system::replay::{replay, try_step, without_monitors};
 use crate::system::sent_messages::SentMessages;
-use crate::system::starts::{Start, initial_choices, initial_step_count};
+use crate::system::starts::{initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
+use crate::system::{Replay, SearchState, Start};
 
 /// See [`render`](super::render).
 pub(super) fn render(
@@ -94,9 +92,10 @@ fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> Ending {
 
 /// Describes a step, or a node's start if `starts`, using the scenario's node names.
 pub(super) fn describe_step(scenario: &AnyScenario, step: &AnyStep, starts: bool) -> String {
-    let what = match starts {
-        true => format!("{START}, choosing {:?}", step.choices),
-        false => label(scenario, step, &subject(scenario, None, &step.act), None),
+    let what = if starts {
+        format!("{START}, choosing {:?}", step.choices)
+    } else {
+        label(scenario, step, &subject(scenario, None, &step.act), None)
     };
     at_node(&scenario.node_name(step.node), &what)
 }
@@ -293,9 +292,10 @@ impl<'a> Renderer<'a> {
             _ => None,
         };
         let returned = self.state.panicked.is_none().then_some(&**after);
-        let choices = match step.choices.is_empty() {
-            true => None,
-            false => described_choices(self.scenario, &mut out, returned),
+        let choices = if step.choices.is_empty() {
+            None
+        } else {
+            described_choices(self.scenario, &mut out, returned)
         };
         let mut rendered = RenderedStep {
             number,

@@ -9,7 +9,7 @@ use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::explain::renderer::{START, render_from};
 use crate::lists::SharedSort;
 use crate::protocol::NodeId;
-use crate::scenario::invariant::Violation;
+use crate::scenario::Violation;
 use crate::shape::{Shape, simplified_debug};
 use crate::simulate::Rerun;
 use crate::system::starts::initial_step_count;
@@ -34,7 +34,8 @@ pub(super) fn render_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> Ren
     trace.ending = if scenario.progress_named(&invariant).is_some() {
         let nodes =
             scenario.node_ids().zip(&nodes).map(|(me, node)| describe_node(scenario, me, node));
-        let (later, plan) = (run.later, run.plan.to_string().lines().map(str::to_string).collect());
+        let later = run.later;
+        let plan = run.plan.to_string().lines().map(str::to_string).collect();
         let (before, nodes) = (kinds(before), nodes.collect());
         Ending::Stalls { later, plan, before, nodes, invariant, sentence: description, reason }
     } else {

@@ -74,8 +74,8 @@ impl<'a> Layout<'a> {
         let captioner = Captioner { trace, highlights };
         let snapshots = captioner.snapshots();
         let captions = trace.steps.iter().enumerate().map(|(at, rendered)| {
-            let (before, after) =
-                (&snapshots[at][rendered.node], &snapshots[at + 1][rendered.node]);
+            let before = &snapshots[at][rendered.node];
+            let after = &snapshots[at + 1][rendered.node];
             captioner.caption(rendered, before, after)
         });
         let captions: Vec<StepCaption> = captions.collect();
@@ -185,7 +185,8 @@ impl<'a> Layout<'a> {
                 top = y;
             };
             for (at, step) in self.trace.steps.iter().enumerate() {
-                let (before, after) = (&self.snapshots[at][node], &self.snapshots[at + 1][node]);
+                let before = &self.snapshots[at][node];
+                let after = &self.snapshots[at + 1][node];
                 if step.node == node && before != after {
                     let y = self.position(node, step.number).map_or(0.0, |point| point.y);
                     segment(before, y);
@@ -208,9 +209,10 @@ impl<'a> Layout<'a> {
             _ => format!("flight {hue}"),
         };
         let middle = Point { x: (from.x + to.x) / 2.0, y: (from.y + to.y) / 2.0 };
-        let control = match sender == step.node {
-            true => Point { x: to.x - self.sides[step.number - 1] * 80.0, ..middle },
-            false => Point { y: middle.y + self.bend(from, to), ..middle },
+        let control = if sender == step.node {
+            Point { x: to.x - self.sides[step.number - 1] * 80.0, ..middle }
+        } else {
+            Point { y: middle.y + self.bend(from, to), ..middle }
         };
         let number = self.trace.number_of(step.number);
         canvas.with_tooltip(&format!("step {number}: {}", step.label), |canvas| {

@@ -157,10 +157,7 @@ impl<'a> Page<'a> {
         let names: Vec<(usize, &str)> = names.collect();
         // A box takes five columns more than its name.
         let fits = |(_, name): &(usize, &str)| name.chars().count() + 5 <= self.pitch;
-        let rows = match names.iter().all(fits) {
-            true => self.boxes(&names),
-            false => self.staggered(&names),
-        };
+        let rows = if names.iter().all(fits) { self.boxes(&names) } else { self.staggered(&names) };
         self.rows.extend(rows);
     }
 

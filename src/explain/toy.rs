@@ -4,11 +4,9 @@
 //! in memory, so a restarted node can vote twice in one term.
 
 use crate::invariants::{Agreement, InvariantResult};
-use crate::protocol::time::Units;
-use crate::protocol::{NodeId, Protocol};
-use crate::scenario::budget::{Faults, TimerBound};
+use crate::protocol::{NodeId, Protocol, Units};
 use crate::scenario::invariant::Observed;
-use crate::scenario::{Clocks, To};
+use crate::scenario::{Clocks, Faults, TimerBound, To};
 use crate::{Act, Invariant, Outbox, Scenario, Step};
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

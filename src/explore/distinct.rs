@@ -9,14 +9,11 @@ use crate::explore::{Exploration, Found, Limits};
 use crate::lists::collect_by_insert;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
-use crate::scenario::invariant::{DETERMINISTIC, InvariantKind};
+use crate::scenario::{DETERMINISTIC, InvariantKind};
 use crate::shape::{Shape, simplified_debug};
 use crate::simulate::campaign::kinds::kind_of;
-use crate::system::behaviour::LivenessViolation;
-use crate::system::replay;
-use crate::system::search_tree::{ReachedBy, SearchTree};
-use crate::system::starts::Start;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::system::{LivenessViolation, ReachedBy, SearchTree, Start, replay};
 
 /// What distinguishes counterexamples: the reason without its values, and the kinds of step.
 struct CounterexampleKind {
@@ -100,7 +97,8 @@ pub(super) fn distinct_counterexamples(
             None => {}
         }
     }
-    let (mut out, mut findings) = (scenario.outbox(), Findings::<AnyStep>::new(scenario));
+    let mut out = scenario.outbox();
+    let mut findings = Findings::<AnyStep>::new(scenario);
     let (mut index, mut level_end) = (0, visited.len());
     while index < visited.len() && distinct.found.len() < max {
         if index == level_end {
@@ -110,12 +108,13 @@ pub(super) fn distinct_counterexamples(
         let reached = (index, visited.len());
         let bytes = visited.len() * (state_bytes(scenario) + size_of::<ReachedBy>());
         let too_deep = scenario.depth.is_some_and(|depth| findings.depth_of(index) >= depth);
-        stop_reason = match too_deep {
-            true => Some("the depth bound was reached".to_string()),
-            false => limits
+        stop_reason = if too_deep {
+            Some("the depth bound was reached".to_string())
+        } else {
+            limits
                 .out_of_memory(bytes)
                 .or_else(|| findings.check_limits(scenario, limits, reached, observer))
-                .map(|reason| reason.to_string()),
+                .map(|reason| reason.to_string())
         };
         if stop_reason.is_some() {
             break;

@@ -21,7 +21,8 @@ pub(super) fn or_interrupted(
     observer: &mut dyn Observer,
     search: impl FnOnce(&mut dyn Observer) -> Result<Exploration, String>,
 ) -> Result<Exploration, String> {
-    let (overdue, stopping) = (observer.interrupt(GRACE), Arc::new(AtomicBool::new(false)));
+    let overdue = observer.interrupt(GRACE);
+    let stopping = Arc::new(AtomicBool::new(false));
     let (states, transitions, recovering) = (0, 0, false);
     let mut last =
         LastProgress { observer, stopping: Arc::clone(&stopping), states, transitions, recovering };

@@ -6,10 +6,9 @@ use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
 use crate::lists::SharedSort;
-use crate::scenario::invariant::Violation;
-use crate::system::refinement::MappedStates;
-use crate::system::search_state::SearchState;
+use crate::scenario::Violation;
 use crate::system::untyped::AnyScenario;
+use crate::system::{MappedStates, SearchState};
 
 /// The number of entries at which the caches are cleared.
 const MAX_CACHED: usize = 1 << 16;

@@ -41,10 +41,8 @@ use crate::explore::liveness::separate_search::add_liveness;
 use crate::explore::transition_search::TransitionSearch;
 use crate::facts::{Facts, Note, StopReason};
 use crate::observer::Observer;
-use crate::protocol::Protocol;
-use crate::protocol::step::Step;
-use crate::scenario::Scenario;
-use crate::scenario::budget::Bound;
+use crate::protocol::{Protocol, Step};
+use crate::scenario::{Bound, Scenario};
 use crate::system::untyped::{AnyProtocol, AnyScenario, ConvertSteps, typed_steps};
 use crate::verdict::{Evidence, Omission, Verdict};
 
@@ -77,12 +75,14 @@ pub fn explore<P: Protocol>(
 ) -> Result<Exploration<P>, String> {
     limits.only.as_deref().map_or(Ok(()), |only| scenario.require_property(only))?;
     scenario.nodes_named(&limits.alike)?;
-    let (system, limits) = (scenario.erased(), &limits.for_protocol(&scenario.protocol));
+    let system = scenario.erased();
+    let limits = &limits.for_protocol(&scenario.protocol);
     let search = |observer: &mut dyn Observer| run_best_search(&system, limits, observer);
     // A checkpoint, or another worker, needs the search to end between two batches.
-    let explored = match limits.needs_packed_search() {
-        true => search(observer),
-        false => interrupted::or_interrupted(observer, search),
+    let explored = if limits.needs_packed_search() {
+        search(observer)
+    } else {
+        interrupted::or_interrupted(observer, search)
     };
     Ok(explored?.map_steps(typed_steps))
 }

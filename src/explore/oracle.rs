@@ -16,12 +16,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use stateright::{Checker, Model, Property};
 
-use crate::protocol::Protocol;
-use crate::protocol::step::Step;
+use crate::protocol::{Protocol, Step};
 use crate::scenario::Scenario;
-use crate::system::replay;
-use crate::system::search_state::SearchState;
-use crate::system::starts::Start;
+use crate::system::{SearchState, Start, replay};
 
 /// A scenario as a `stateright::Model`.
 #[derive(Clone, Debug)]

@@ -10,8 +10,10 @@ use crate::explore::{Limits, explore};
 use crate::invariants::{InvariantResult, violated};
 use crate::names::choose_among;
 use crate::observer::Observer;
-use crate::scenario::invariant::{Goal, GoalCondition, Monitor, Observed, ObservedFn, Scope};
-use crate::system::replay::{Replay, replay};
+use crate::scenario::Scope;
+use crate::scenario::invariant::{Goal, GoalCondition, Monitor, Observed, ObservedFn};
+use crate::system::Replay;
+use crate::system::replay::replay;
 use crate::system::untyped::{AnyInvariant, AnyProtocol, AnyScenario, AnyStep};
 
 /// Returns a shortest run that reaches a goal; see [`reach`](fn@super::reach).
@@ -48,9 +50,8 @@ fn unreached_invariant(protocol: &AnyProtocol, goal: &Goal<AnyProtocol>) -> AnyI
     let scope = match &goal.condition {
         GoalCondition::Nodes(reached) => {
             let reached = Arc::clone(reached);
-            Scope::Nodes(Arc::new(move |protocol, nodes| match reached(protocol, nodes) {
-                true => violated(description),
-                false => Ok(()),
+            Scope::Nodes(Arc::new(move |protocol, nodes| {
+                if reached(protocol, nodes) { violated(description) } else { Ok(()) }
             }))
         }
         GoalCondition::Observed(reached) => {
@@ -76,10 +77,7 @@ impl Debug for GoalMonitor {
 
 impl Monitor<AnyProtocol> for GoalMonitor {
     fn observe(&mut self, observed: &Observed<'_, AnyProtocol>) -> InvariantResult {
-        match (self.reached)(&self.protocol, observed) {
-            true => violated(self.description),
-            false => Ok(()),
-        }
+        if (self.reached)(&self.protocol, observed) { violated(self.description) } else { Ok(()) }
     }
     fn clone_box(&self) -> Box<dyn Monitor<AnyProtocol>> {
         let (protocol, reached) = (self.protocol.clone(), Arc::clone(&self.reached));

@@ -7,8 +7,8 @@ use crate::facts::{RecoveryBound, StopReason};
 use crate::observer::{Observer, Progress};
 use crate::recovery::interned::InFlightFate;
 use crate::recovery::{Batching, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
-use crate::scenario::invariant::{Scope, Violation};
-use crate::system::search_state::SearchState;
+use crate::scenario::{Scope, Violation};
+use crate::system::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::Omission;
 

@@ -11,19 +11,11 @@ use rustc_hash::FxBuildHasher;
 use crate::explore::findings::{self, Findings, Parent, Search, SearchEnd, explore_via_waypoints};
 use crate::explore::{Exploration, Limits, SearchStats};
 use crate::observer::Observer;
-use crate::protocol::Protocol;
-use crate::protocol::choices::Chooser;
-use crate::protocol::step::Step;
+use crate::protocol::{Chooser, Protocol, Step};
 use crate::recovery::OriginVisitor;
-use crate::scenario::Scenario;
-use crate::scenario::budget::Bound;
-use crate::scenario::invariant::{DETERMINISTIC, Violation};
-use crate::system::handler_result::Answer;
-use crate::system::monitors::Observations;
-use crate::system::search_state::SearchState;
-use crate::system::starts::Start;
-use crate::system::untested::UnchangedMonitors;
+use crate::scenario::{Bound, DETERMINISTIC, Scenario, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
+use crate::system::{Answer, Observations, SearchState, Start, UnchangedMonitors};
 
 /// Checks a scenario on every schedule within its bounds, without any reduction.
 ///

@@ -27,13 +27,10 @@ use crate::explore::mapped_steps::MappedSteps;
 use crate::explore::transition_worker::TransitionWorker;
 use crate::offset_index::OffsetIndex;
 use crate::parallel::{WorkQueue, for_each, on_threads};
-use crate::protocol::NodeId;
 use crate::protocol::node::try_user_code;
-use crate::protocol::transitions::storage::StateList;
-use crate::protocol::transitions::stored_states::StoredStates;
-use crate::system::labels::Labeller;
-use crate::system::search_state::SearchState;
+use crate::protocol::{NodeId, StateList, StoredStates};
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::{Labeller, SearchState};
 
 /// The number of stored states from which a search uses several threads.
 const PARALLEL_THRESHOLD: usize = 1 << 14;
@@ -409,7 +406,8 @@ impl StateChunk {
                 .map_err(|reason| ChunkBailout::Failure(index, reason))?;
             self.is_cut_by_depth |= at_max_depth && successors > 0;
             if checks_steps {
-                let (state, from) = ((stored, index, successors), at_max_depth.then_some(outside));
+                let state = (stored, index, successors);
+                let from = at_max_depth.then_some(outside);
                 let violations = worker.check_steps(state, from, steps, &mut unchanged);
                 if violations.iter().any(|(violation, _)| findings.is_new(violation))
                     || unchanged != findings.unchanged_monitors
@@ -421,9 +419,10 @@ impl StateChunk {
                 self.record_steps(context, worker, labeller, (index, successors))?;
             } else if !at_max_depth {
                 for successor in 0..successors {
-                    match stored.contains(&*worker.expander, successor, outside) {
-                        true => self.transitions += 1,
-                        false => self.add_candidate(worker, index, successor)?,
+                    if stored.contains(&*worker.expander, successor, outside) {
+                        self.transitions += 1;
+                    } else {
+                        self.add_candidate(worker, index, successor)?
                     }
                 }
             }

@@ -25,19 +25,13 @@ use crate::explore::transition_worker::{IMPURE, TransitionWorker};
 use crate::explore::{Limits, SearchStats};
 use crate::facts::StopReason;
 use crate::observer::{Observer, Progress};
-use crate::protocol::node::{Panicked, try_user_code};
-use crate::protocol::shared::Shared;
-use crate::protocol::transitions::Steps;
-use crate::protocol::transitions::stored_states::StoredStates;
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::node::try_user_code;
+use crate::protocol::{NodeId, Panicked, Protocol, Shared, Steps, StoredStates};
 use crate::recovery::OriginVisitor;
-use crate::scenario::budget::{Bound, TimerBound};
-use crate::scenario::invariant::{Scope, Violation};
-use crate::scenario::refinement::RefinementKind;
+use crate::scenario::{Bound, RefinementKind, Scope, TimerBound, Violation};
 use crate::shape::Shape;
-use crate::system::behaviour::LivenessViolation;
-use crate::system::starts::Start;
 use crate::system::untyped::{AnyAct, AnyProtocol, AnyScenario, AnyState, AnyStep};
+use crate::system::{LivenessViolation, Start};
 
 /// Returns whether this search can check the scenario: everything that matters is in the system's
 /// state.
@@ -373,8 +367,8 @@ impl TransitionSearch<'_> {
         at_max_depth: bool,
     ) -> Result<(), String> {
         let Some(steps) = &mut self.mapped_steps else { return Ok(()) };
-        let (state, from) =
-            ((&self.stored, index, successors), at_max_depth.then_some(self.outside));
+        let state = (&self.stored, index, successors);
+        let from = at_max_depth.then_some(self.outside);
         let violations =
             self.worker.check_steps(state, from, steps, &mut self.findings.unchanged_monitors);
         for (violation, successor) in violations {
@@ -511,8 +505,8 @@ impl TransitionSearch<'_> {
     /// depend on the predicate.
     fn abandon_liveness(&mut self, index: usize, panicked: &Panicked) -> Result<(), String> {
         self.liveness = None;
-        let (trace, reason) =
-            (self.checked_trace(index)?, format!("a check panicked: {}", panicked.0));
+        let trace = self.checked_trace(index)?;
+        let reason = format!("a check panicked: {}", panicked.0);
         for name in self.properties.clone() {
             self.findings.liveness.answered.push(name);
             self.confirm(name, trace.clone(), &reason);

@@ -1,13 +1,10 @@
 //! What one thread of the search for transition systems does with a state and its successors.
 
 use crate::explore::mapped_steps::MappedSteps;
-use crate::protocol::Protocol;
 use crate::protocol::node::try_user_code;
-use crate::protocol::transitions::state_expander::StateExpander;
-use crate::protocol::transitions::storage::StateList;
-use crate::protocol::transitions::stored_states::StoredStates;
-use crate::scenario::invariant::Violation;
-use crate::system::search_state::SearchState;
+use crate::protocol::{Protocol, StateExpander, StateList, StoredStates};
+use crate::scenario::Violation;
+use crate::system::SearchState;
 use crate::system::untyped::AnyScenario;
 
 /// The reason to fall back to a search that calls each handler separately, and can name the step.

@@ -8,11 +8,9 @@ use serde::Serialize;
 use super::{Card, Detail, LONG_RUN, Play, PlayPosition, View};
 use crate::changes::ParseCache;
 use crate::explain::renderer::Renderer;
-use crate::protocol::NodeId;
-use crate::protocol::mailbox::Links;
-use crate::protocol::step::Act;
+use crate::protocol::{Act, Links, NodeId};
+use crate::system::SearchState;
 use crate::system::replay::step_in_place;
-use crate::system::search_state::SearchState;
 use crate::system::untyped::{AnyStep, Value};
 
 /// A window starts at a multiple of this, and has between one and two times as many steps.
@@ -72,7 +70,8 @@ impl WindowStart {
 
     /// Takes enabled steps.
     fn take(&mut self, play: &Play, steps: &[AnyStep]) {
-        let (mut out, mut unmonitored_out) = (play.scenario.outbox(), play.unmonitored.outbox());
+        let mut out = play.scenario.outbox();
+        let mut unmonitored_out = play.unmonitored.outbox();
         for step in steps {
             self.reached.extend(self.state.take(&play.scenario, step, &mut out).goals);
             for (at, goal) in play.scenario.goals.iter().enumerate() {

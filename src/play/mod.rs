@@ -22,21 +22,15 @@ use crate::explain::{RenderedStep, Sent};
 use crate::explore::{Limits, explore, reach};
 use crate::lists::distinct;
 use crate::observer::Observer;
-use crate::protocol::Protocol;
-use crate::protocol::mailbox::Links;
-use crate::protocol::shared::Shared;
-use crate::protocol::step::Act;
-use crate::protocol::step::Step;
-use crate::scenario::Scenario;
-use crate::scenario::invariant::{Scope, Violation};
+use crate::protocol::{Act, Links, Protocol, Shared, Step};
+use crate::scenario::{Scenario, Scope, Violation};
 use crate::shape::{Shape, simplified_debug};
 use crate::shrink::Minimality;
-use crate::system::behaviour::LivenessViolation;
 use crate::system::causality::{causes, conflicting_steps};
 use crate::system::replay::{enabled_steps, step_in_place, try_step, without_monitors};
-use crate::system::search_state::SearchState;
-use crate::system::starts::{Start, initial_step_count};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyInvariant, AnyNode, AnyScenario, AnyStep, untyped_steps};
+use crate::system::{LivenessViolation, SearchState, Start};
 
 #[doc(hidden)]
 pub use self::long_run::RunWindow;
@@ -304,7 +298,8 @@ impl Play {
     /// invariants are violated, the file ends at the step that first violates the last of them.
     pub fn save(&self, path: &str) -> Option<String> {
         let (_, mut steps) = self.decode(path);
-        let (mut state, mut out) = (self.initial_state(&self.scenario), self.scenario.outbox());
+        let mut state = self.initial_state(&self.scenario);
+        let mut out = self.scenario.outbox();
         let mut violations: Vec<(usize, Violation)> = Vec::new();
         for taken in 0..=steps.len() {
             if let Some(step) = taken.checked_sub(1).and_then(|last| steps.get(last)) {
@@ -466,7 +461,8 @@ impl Play {
         let Scenario { links, protocol, .. } = &self.scenario;
         let world = &position.state.world;
         let blocked = position.renderer.in_flight().filter_map(|(from, me, message)| {
-            let (node, mailbox) = (world.nodes.get(me.index())?, world.mail.get(me.index())?);
+            let node = world.nodes.get(me.index())?;
+            let mailbox = world.mail.get(me.index())?;
             let name = self.scenario.node_name(me);
             let why = if !node.up {
                 format!("in flight, but {name} is down")
@@ -549,7 +545,8 @@ impl Play {
     fn decode(&self, path: &str) -> (Vec<String>, Vec<AnyStep>) {
         let recorded = self.recorded_codes();
         let same = path.split('.').zip(recorded).take_while(|(one, other)| one == other).count();
-        let (mut codes, mut steps) = (recorded[..same].to_vec(), self.recorded[..same].to_vec());
+        let mut codes = recorded[..same].to_vec();
+        let mut steps = self.recorded[..same].to_vec();
         let (mut state, mut out) = (None, self.unmonitored.outbox());
         for token in path.split('.').skip(same) {
             let state = state.get_or_insert_with(|| self.unmonitored_after(&steps));
@@ -582,8 +579,8 @@ impl Play {
 
     /// Encodes the longest prefix of `steps` that can be replayed.
     fn encode(&self, steps: &[AnyStep]) -> Vec<String> {
-        let (mut state, mut out) =
-            (self.initial_state(&self.unmonitored), self.unmonitored.outbox());
+        let mut state = self.initial_state(&self.unmonitored);
+        let mut out = self.unmonitored.outbox();
         let same = steps.iter().zip(&self.recorded).take_while(|(one, other)| one == other).count();
         let coded = steps.iter().enumerate().map_while(|(taken, step)| {
             let code = if taken < same && self.recorded.len() > LONG_RUN {
@@ -614,9 +611,10 @@ impl Play {
             }
             let first = steps.len();
             state.outcomes(&self.unmonitored, act, &mut out, |step, _, _| {
-                let index = match taken.len() > LONG_RUN {
-                    true => format!("{at}-{}", steps.len() - first),
-                    false => steps.len().to_string(),
+                let index = if taken.len() > LONG_RUN {
+                    format!("{at}-{}", steps.len() - first)
+                } else {
+                    steps.len().to_string()
                 };
                 steps.push((code(&index, &step), step));
             });

@@ -9,13 +9,12 @@ use std::fmt::{self, Debug};
 
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::cluster::{Nodes, Rules};
-use crate::protocol::node::{Node, Occurrence, dispatch};
-use crate::protocol::runtime::{RuntimeHooks, Wrapper};
-use crate::protocol::shared::Shared;
-use crate::protocol::time::Delay;
-use crate::protocol::transitions::Steps;
-use crate::protocol::{Embeds, NodeId, Outbox, Protocol, Saved, Summary, Terms};
+use crate::protocol::node::dispatch;
+use crate::protocol::runtime::Wrapper;
+use crate::protocol::{
+    Delay, Embeds, Node, NodeId, Nodes, Occurrence, Outbox, Protocol, Rules, RuntimeHooks, Saved,
+    Shared, Steps, Summary, Terms,
+};
 
 /// The protocol `P` in a cluster with Byzantine nodes; see
 /// [`Scenario::with_byzantine`](crate::Scenario::with_byzantine).

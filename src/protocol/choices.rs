@@ -2,7 +2,7 @@
 
 use rand_chacha::ChaCha8Rng;
 
-use crate::protocol::time::Span;
+use crate::protocol::Span;
 use crate::random::below;
 
 /// The result of one call of [`Outbox::choose`](crate::Outbox::choose).

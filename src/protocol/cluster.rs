@@ -1,9 +1,6 @@
 //! The global state: the nodes and the messages in flight.
 
-use crate::protocol::mailbox::Mailbox;
-use crate::protocol::node::Node;
-use crate::protocol::shared::Shared;
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::{Mailbox, Node, NodeId, Protocol, Shared};
 use std::sync::Arc;
 
 /// All nodes, indexed by [`NodeId::index`]. Each element dereferences to a [`Node`].

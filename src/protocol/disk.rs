@@ -1,7 +1,7 @@
 //! A node's disk: an append-only list of records, of which a prefix is synced.
 
-use crate::protocol::choices::{Choice, Chooser};
-use crate::protocol::{Data, Outbox, Protocol};
+use crate::protocol::choices::Choice;
+use crate::protocol::{Chooser, Data, Outbox, Protocol};
 
 /// An append-only file, such as a write-ahead log, whose unsynced records a crash may lose.
 ///

@@ -1,8 +1,6 @@
 //! Runs one protocol inside the handlers of another.
 
-use crate::protocol::node::Node;
-use crate::protocol::shared::Shared;
-use crate::protocol::{Outbox, Protocol};
+use crate::protocol::{Node, Outbox, Protocol, Shared};
 
 /// A protocol that runs another protocol, `Q`, inside its handlers, on the first nodes of its
 /// cluster.

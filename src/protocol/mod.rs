@@ -29,20 +29,32 @@ pub(crate) mod step;
 pub(crate) mod time;
 pub(crate) mod transitions;
 
+pub(crate) use byzantine::ByzantineNodes;
+pub(crate) use choices::Chooser;
+pub(crate) use cluster::{InFlightRef, Nodes, Rules, World};
+pub(crate) use mailbox::{Envelope, Links, Mailbox};
+pub(crate) use node::{Node, Occurrence, Panicked};
+pub(crate) use runtime::RuntimeHooks;
+pub(crate) use shared::Shared;
+pub(crate) use step::{Act, Step};
+pub(crate) use time::{Delay, Span, Units};
+pub(crate) use transitions::fair_actions::{FairAction, Fairness};
+pub(crate) use transitions::state_expander::StateExpander;
+pub(crate) use transitions::storage::StateList;
+pub(crate) use transitions::stored_states::StoredStates;
+pub(crate) use transitions::{Steps, Transitions};
+
 use std::fmt::{self, Debug};
 use std::hash::Hash;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::byzantine::ByzantineNodes;
 pub use crate::protocol::choices::{Choice, Choices};
-use crate::protocol::cluster::Rules;
 pub use crate::protocol::embed::Embeds;
 pub use crate::protocol::ids::{ClientId, NodeId};
 pub use crate::protocol::outbox::Outbox;
-use crate::protocol::runtime::{NoRuntime, RuntimeHooks};
-use crate::protocol::transitions::Steps;
+use crate::protocol::runtime::NoRuntime;
 
 /// The traits that every type of a protocol needs. It is implemented for all types that have them;
 /// [`#[data]`](crate::data) derives them.

@@ -7,8 +7,7 @@ use std::sync::Once;
 
 use splitbrain_invariants::interrupt;
 
-use crate::protocol::time::Delay;
-use crate::protocol::{NodeId, Outbox, Protocol};
+use crate::protocol::{Delay, NodeId, Outbox, Protocol};
 use crate::reason_format::{GOAL_PANIC, is_goal_panic};
 
 /// A node as invariants and goals see it: its state, timers, clock, and whether it is up.
@@ -66,9 +65,10 @@ impl Panicked {
     /// Returns the reason of the violation, for a panic at `node`.
     pub(crate) fn reason(&self, node: NodeId) -> String {
         let Panicked(message) = self;
-        match self.is_from_handler() {
-            true => format!("{node}'s handler panicked: {message}"),
-            false => message.clone(),
+        if self.is_from_handler() {
+            format!("{node}'s handler panicked: {message}")
+        } else {
+            message.clone()
         }
     }
 

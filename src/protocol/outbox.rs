@@ -2,11 +2,10 @@
 
 use std::any::Any;
 
-use crate::protocol::choices::{Choice, Choices, Chooser};
+use crate::protocol::choices::{Choice, Choices};
 use crate::protocol::cluster::ConstraintPredicate;
 use crate::protocol::disk::{Disk, LostWrites};
-use crate::protocol::time::{Delay, Span};
-use crate::protocol::{Data, NodeId, Protocol};
+use crate::protocol::{Chooser, Data, Delay, NodeId, Protocol, Span};
 
 /// A handler's interface to its environment: it sends messages, sets timers, emits events and makes
 /// choices.

@@ -1,9 +1,7 @@
 //! A node without an engine, for unit tests of handlers and for running on a real network.
 
-use crate::protocol::choices::Chooser;
-use crate::protocol::node::{Node, Occurrence, print_panics};
-use crate::protocol::time::Delay;
-use crate::protocol::{Choice, NodeId, Outbox, Protocol};
+use crate::protocol::node::print_panics;
+use crate::protocol::{Choice, Chooser, Delay, Node, NodeId, Occurrence, Outbox, Protocol};
 use crate::random::{Purpose, stream};
 
 /// A single node whose handlers you call directly, for unit tests. Each call updates its

@@ -111,7 +111,8 @@ mod tests {
 
     #[test]
     fn compares_by_value_whether_shared_or_owned() {
-        let (shared, owned) = (Shared::new(vec![1, 2]), Shared::new(vec![1, 2]).into_owned());
+        let shared = Shared::new(vec![1, 2]);
+        let owned = Shared::new(vec![1, 2]).into_owned();
         assert_eq!(shared, owned);
         assert_eq!(shared.cmp(&owned), Ordering::Equal);
         assert!(Shared::new(vec![1]) < owned);

@@ -5,8 +5,7 @@ use std::fmt;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::node::Occurrence;
-use crate::protocol::{ClientId, NodeId, Protocol};
+use crate::protocol::{ClientId, NodeId, Occurrence, Protocol};
 
 /// One transition of the system, at one node. A step identifies a message by its content and not by
 /// a position, so a trace stays meaningful when other steps are removed.

@@ -143,10 +143,8 @@ impl Cycles {
     /// Returns what a fair loop through a state must serve. A timeout shows that nothing else was
     /// pending.
     fn obligations_from(&self, first: u32) -> Vec<Obligation> {
-        let mut obligations = match self.is_timed() {
-            true => vec![Obligation::Timeout],
-            false => self.steps[&first].0.clone(),
-        };
+        let mut obligations =
+            if self.is_timed() { vec![Obligation::Timeout] } else { self.steps[&first].0.clone() };
         obligations.extend(self.deliverable.iter().map(|message| Obligation::Deferred(*message)));
         obligations
     }
@@ -172,9 +170,12 @@ impl Cycles {
         let mut pending = self.obligations_from(first);
         let (mut state, mut cycle) = (first, Vec::new());
         while !pending.is_empty() || state != first {
-            let path = self.path(state, |step| match pending.is_empty() {
-                true => step.to == first,
-                false => step.served.iter().any(|obligation| pending.contains(obligation)),
+            let path = self.path(state, |step| {
+                if pending.is_empty() {
+                    step.to == first
+                } else {
+                    step.served.iter().any(|obligation| pending.contains(obligation))
+                }
             });
             for step in path {
                 pending.retain(|obligation| !step.served.contains(obligation));

@@ -18,8 +18,8 @@ use crate::protocol::node::try_user_code;
 use crate::recovery::interned::{InFlightFate, InternedParts, Key, WorldStep};
 use crate::recovery::lookahead::{Batching, CachedStep, CachedTarget, Lookahead};
 use crate::recovery::{RecoveryLimit, RecoverySize};
-use crate::scenario::invariant::{NodesFn, panic_as_violation};
-use crate::scenario::recovery::RecoveryRules;
+use crate::scenario::invariant::panic_as_violation;
+use crate::scenario::{NodesFn, RecoveryRules};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyWorld};
 
 /// The target of a step, and whether a timer fires in it.
@@ -233,7 +233,8 @@ impl<'a> Graph<'a> {
         if status == RecoveryStatus::Recovered {
             return None;
         }
-        let (in_flight, is_merged) = (self.parts.in_flight(&key).len(), normal.is_some());
+        let in_flight = self.parts.in_flight(&key).len();
+        let is_merged = normal.is_some();
         let key = normal.unwrap_or(key).into();
         Some(self.insert(key, is_merged, (timeouts, in_flight), steps))
     }
@@ -262,7 +263,8 @@ impl<'a> Graph<'a> {
         if self.cached_status(&nodes) == RecoveryStatus::Recovered {
             return;
         }
-        let (mut key, known) = (self.parts.initial_key(world, fate), self.worlds.len());
+        let mut key = self.parts.initial_key(world, fate);
+        let known = self.worlds.len();
         self.parts.flush(&mut key, |_, _| true);
         if let Some(world) = self.intern(key, 0, 0).filter(|world| *world as usize >= known) {
             self.origins.push(RecoveryOrigin { world, state: state as u32, depth });
@@ -283,8 +285,9 @@ impl<'a> Graph<'a> {
         count: usize,
         limit: &mut RecoveryLimit<'_>,
     ) -> Result<(), String> {
-        let (end, mut batch, mut lookahead) =
-            (self.expanded + count, Vec::new(), Lookahead::default());
+        let end = self.expanded + count;
+        let mut batch = Vec::new();
+        let mut lookahead = Lookahead::default();
         while self.expanded < end && !self.is_complete() && !self.parts.terms.merged_wrongly() {
             let size = self.batching.map_or(1, |batching| batching.size(self.expanded));
             self.take_batch(size.min(end - self.expanded), &mut batch);
@@ -340,15 +343,17 @@ impl<'a> Graph<'a> {
     /// Returns the limit that keeps a state from being expanded, if any.
     pub(super) fn cuts_off(&self, state: QueuedWorld) -> Option<CutOff> {
         let config = self.parts.rules.config;
-        match state.steps >= config.steps() {
-            true => Some(CutOff::Steps),
-            false => (state.timeouts >= config.timeouts).then_some(CutOff::Timeouts),
+        if state.steps >= config.steps() {
+            Some(CutOff::Steps)
+        } else {
+            (state.timeouts >= config.timeouts).then_some(CutOff::Timeouts)
         }
     }
 
     /// Takes every step from a state, and adds the edges.
     fn add_steps(&mut self, QueuedWorld { world, steps, timeouts }: QueuedWorld) {
-        let (first, mut reached) = (self.edges.len(), std::mem::take(&mut self.reached));
+        let first = self.edges.len();
+        let mut reached = std::mem::take(&mut self.reached);
         self.parts.steps(&self.worlds[world as usize], |taken, next| reached.push((taken, next)));
         for (taken, next) in reached.drain(..) {
             let fires = taken.fires();

@@ -8,17 +8,13 @@ use std::sync::Arc;
 use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
 
-use crate::protocol::choices::Chooser;
-use crate::protocol::cluster::InFlightRef;
-use crate::protocol::mailbox::{Envelope, Links};
-use crate::protocol::node::Occurrence;
-use crate::protocol::shared::Shared;
-use crate::protocol::step::{Act, Step};
-use crate::protocol::time::Delay;
-use crate::protocol::{ClientId, NodeId, Protocol};
+use crate::protocol::{
+    Act, Chooser, ClientId, Delay, Envelope, InFlightRef, Links, NodeId, Occurrence, Protocol,
+    Shared, Step,
+};
 use crate::recovery::obsolete::ObsoleteCache;
 use crate::recovery::terms::TermTables;
-use crate::scenario::recovery::RecoveryRules;
+use crate::scenario::RecoveryRules;
 use crate::system::untyped::{
     AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, AnyWorld, Value,
 };

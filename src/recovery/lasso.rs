@@ -59,9 +59,10 @@ impl fmt::Display for FailingRun {
         let cycle = pluralize(self.steps.len() - loop_start, "step");
         let loops = if self.unrecoverable_at.is_some() { "loops" } else { "can loop" };
         write!(f, "a run {loops} for ever ({cycle}): {reason}")?;
-        match self.can_recover {
-            true => f.write_str("; it could recover, but nothing forces it to"),
-            false => Ok(()),
+        if self.can_recover {
+            f.write_str("; it could recover, but nothing forces it to")
+        } else {
+            Ok(())
         }
     }
 }
@@ -237,7 +238,9 @@ impl Lasso {
         let Graph { parts, worlds, .. } = &mut *graph;
         let flushed = parts.flush(&mut state, |_, _| true);
         let mut steps: Vec<AnyStep> = parts.deliveries(&flushed).collect();
-        let (mut loop_start, mut unrecoverable_at, mut can_recover) = (None, None, false);
+        let mut loop_start = None;
+        let mut unrecoverable_at = None;
+        let mut can_recover = false;
         for (index, &(world, wanted)) in self.worlds.iter().enumerate() {
             if summary.recoverability(world) == Recoverability::Unrecoverable {
                 unrecoverable_at.get_or_insert(if index == 0 { 0 } else { steps.len() });

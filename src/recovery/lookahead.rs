@@ -153,12 +153,13 @@ fn target_of(
     if normal.as_ref().is_some_and(|normal| status_of(normal) != status) {
         return None;
     }
-    let target = match status == RecoveryStatus::Recovered {
-        true => CachedTarget::Recovered,
-        false => normal.as_deref().and_then(stored).unwrap_or_else(|| CachedTarget::New {
+    let target = if status == RecoveryStatus::Recovered {
+        CachedTarget::Recovered
+    } else {
+        normal.as_deref().and_then(stored).unwrap_or_else(|| CachedTarget::New {
             key: normal.as_deref().unwrap_or(key).into(),
             in_flight: graph.parts.in_flight(key).len(),
-        }),
+        })
     };
     Some((target, normal.is_some()))
 }

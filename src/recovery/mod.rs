@@ -35,16 +35,14 @@ pub(crate) mod terms;
 
 use splitbrain_invariants::InvariantResult;
 
-use crate::protocol::mailbox::Links;
-use crate::protocol::step::{Act, Step};
+use crate::protocol::{Act, Links, Step};
 use crate::recovery::graph::{CutOff, Graph, RecoveryStatus};
 use crate::recovery::interned::{InFlightFate, InternedParts};
 use crate::recovery::lasso::Analysis;
 use crate::recovery::loops::Recoverability;
 use crate::recovery::sampling::{Sample, sample};
-use crate::scenario::invariant::{NodesFn, Scope, Violation};
-use crate::scenario::recovery::RecoveryRules;
-use crate::system::search_state::SearchState;
+use crate::scenario::{NodesFn, RecoveryRules, Scope, Violation};
+use crate::system::SearchState;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, AnyWorld};
 use crate::words::pluralize;
 
@@ -108,9 +106,10 @@ impl<'a> Recovery<'a> {
     /// Returns the cases to check. The one without messages comes first, because it is much
     /// smaller.
     fn cases(&self) -> &'static [InFlightFate] {
-        match self.graph.parts.rules.may_lose_all(self.graph.parts.scenario) {
-            true => &[InFlightFate::Lost, InFlightFate::Delivered],
-            false => &[InFlightFate::Delivered],
+        if self.graph.parts.rules.may_lose_all(self.graph.parts.scenario) {
+            &[InFlightFate::Lost, InFlightFate::Delivered]
+        } else {
+            &[InFlightFate::Delivered]
         }
     }
 
@@ -237,10 +236,7 @@ impl<'a> Recovery<'a> {
         }
         let Some((fate, Analysis { summary, lasso: Some(lasso), .. })) = found else {
             let is_decided = found.is_some() && self.graph.cut_off.is_none();
-            return match is_decided {
-                true => None,
-                false => self.sample(world).ok().flatten(),
-            };
+            return if is_decided { None } else { self.sample(world).ok().flatten() };
         };
         let first = self.graph.parts.initial_key(world, fate);
         Some(lasso.run(&mut self.graph, &summary, first).after_dropping(self.drops(world, fate)))
@@ -297,8 +293,8 @@ impl<'a> Recovery<'a> {
             return Vec::new();
         }
         let parts = &mut self.graph.parts;
-        let (scenario, delivered) =
-            (parts.scenario, parts.initial_key(world, InFlightFate::Delivered));
+        let scenario = parts.scenario;
+        let delivered = parts.initial_key(world, InFlightFate::Delivered);
         let mut drops = Vec::new();
         for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
             for envelope in mailbox.envelopes() {

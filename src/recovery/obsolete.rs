@@ -9,8 +9,7 @@ use std::collections::btree_map::{BTreeMap, Entry};
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
-use crate::protocol::Protocol;
-use crate::protocol::mailbox::Links;
+use crate::protocol::{Links, Protocol};
 use crate::recovery::interned::{InFlightPayload, InternedParts, Key, RecoveryAction};
 
 pub(super) struct ObsoleteCache {
@@ -71,7 +70,8 @@ impl InternedParts<'_> {
         key: &mut Key,
         may_be_new: impl Fn(usize, u32) -> bool,
     ) -> Vec<u32> {
-        let (mut flushed, mut index) = (Vec::new(), key.len() - self.in_flight(key).len());
+        let mut flushed = Vec::new();
+        let mut index = key.len() - self.in_flight(key).len();
         while self.obsolete.are_flushed && index < key.len() {
             let to = self.receiver(key[index]).index();
             if may_be_new(to, key[index]) && self.is_flushed(key[to], key[index]) {

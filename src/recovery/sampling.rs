@@ -45,7 +45,9 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64) -> Sample {
     let max_steps = config.steps() as usize * nodes;
     let max_timeouts = usize::from(config.timeouts) * nodes;
     let mut rng = stream(SEED, run, Purpose::Run);
-    let (mut current, mut steps, mut timeouts) = (first.clone(), Vec::new(), 0);
+    let mut current = first.clone();
+    let mut steps = Vec::new();
+    let mut timeouts = 0;
     // The states in which a timer fired; a loop without a timeout may be unfair. Maps the normal
     // form to the number of steps before the state, and the actual state.
     let mut visited: IndexMap<Key, (usize, Key), FxBuildHasher> = IndexMap::default();

@@ -4,11 +4,11 @@
 use crate::explore::Exploration;
 use crate::facts::{Facts, Note};
 use crate::protocol::Protocol;
-use crate::scenario::budget::Faults;
-use crate::scenario::invariant::InvariantKind;
+use crate::scenario::{Faults, InvariantKind};
 use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::{Campaign, Simulation};
-use crate::system::refinement::{CheckedBy, refinement_caveats};
+use crate::system::CheckedBy;
+use crate::system::refinement::refinement_caveats;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::verdict::Verdict;
 

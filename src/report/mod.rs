@@ -312,8 +312,8 @@ impl SimulateReport {
         effort: Option<Effort>,
         observer: &mut dyn Observer,
     ) -> SimulateReport {
-        let (system, simulated) =
-            (scenario.erased_saved(), simulated.clone().map_steps(untyped_steps));
+        let system = scenario.erased_saved();
+        let simulated = simulated.clone().map_steps(untyped_steps);
         SimulateReport::new(&system, campaign, &simulated, effort, observer)
     }
 

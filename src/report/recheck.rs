@@ -7,17 +7,16 @@ use crate::counterexample::{Counterexample, FoundBy, ViolationKind};
 use crate::explore::{Exploration, Found, Limits, explore};
 use crate::observer::{Observer, ProgressOnly};
 use crate::protocol::Protocol;
-use crate::scenario::Scenario;
-use crate::scenario::invariant::{DETERMINISTIC, InvariantKind, NO_PANIC, Violation};
+use crate::scenario::{DETERMINISTIC, InvariantKind, NO_PANIC, Scenario, Violation};
 use crate::shrink::FixStatus;
 use crate::shrink::fix_status::{
     bounded_by, contains, has_cause, may_depend_on_samples, walk_near,
 };
 use crate::simulate::{Campaign, Rerun, RunId, simulate};
-use crate::system::behaviour::LivenessViolation;
-use crate::system::replay::{Replay, replay};
+use crate::system::replay::replay;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::{LivenessViolation, Replay};
 use crate::verdict::{Evidence, Omission};
 use crate::words::pluralize;
 
@@ -114,8 +113,8 @@ pub(crate) fn recheck(
         let violation = Some(Violation { reason, ..violation });
         return (Some(status), Evidence { violation, covered, ..Evidence::default() });
     }
-    let (restored, replay) =
-        (rescheduled.as_ref().unwrap_or(restored), replayed.as_ref().unwrap_or(replay));
+    let restored = rescheduled.as_ref().unwrap_or(restored);
+    let replay = replayed.as_ref().unwrap_or(replay);
     let mut stale = None;
     match replay {
         Replay::Breaks { violation, .. } => {
@@ -126,8 +125,8 @@ pub(crate) fn recheck(
         }
         Replay::RanToEnd => {}
         Replay::WentAnotherWay(divergence) => {
-            let (step, why) =
-                (format!("step {} ({})", divergence.at + 1, divergence.step), &divergence.why);
+            let step = format!("step {} ({})", divergence.at + 1, divergence.step);
+            let why = &divergence.why;
             if file.run.is_some() {
                 return (None, unchecked(format!("does not reach `{}`: {why}", file.invariant)));
             } else if file.breaks_nothing() {
@@ -140,8 +139,8 @@ pub(crate) fn recheck(
             }
         }
     }
-    let (restored, declared) =
-        (&with_only_invariant(restored, file), &with_only_invariant(declared, file));
+    let restored = &with_only_invariant(restored, file);
+    let declared = &with_only_invariant(declared, file);
     let interrupt = observer.interrupt(Duration::ZERO);
     let mut rechecker = Rechecker::new(file, (restored, declared), effort, observer);
     let end = interrupt.run(|| match &file.run {
@@ -436,7 +435,9 @@ impl<'a> Rechecker<'a> {
 
     /// Simulates the declared scenario, and the file's cluster unless that is only a smaller one.
     fn simulate(&mut self, seed: u64) -> ControlFlow<RecheckEnd> {
-        let (declared, restored, invariant) = (self.declared, self.restored, &self.file.invariant);
+        let declared = self.declared;
+        let restored = self.restored;
+        let invariant = &self.file.invariant;
         let differs = restored.nodes > declared.nodes || restored.links != declared.links;
         let campaign = Campaign {
             threads: std::thread::available_parallelism().map_or(1, usize::from),
@@ -497,7 +498,8 @@ impl<'a> Rechecker<'a> {
     fn covered(&self) -> String {
         let mut parts = Vec::new();
         if !self.proved.is_empty() {
-            let (scope, states) = (self.proved.join(" and "), pluralize(self.states, "state"));
+            let scope = self.proved.join(" and ");
+            let states = pluralize(self.states, "state");
             parts.push(format!("exhaustively within {scope} ({states})"));
         }
         if self.sampled > 0 || parts.is_empty() {
@@ -508,7 +510,8 @@ impl<'a> Rechecker<'a> {
 
     /// Returns the result of a hunt that found nothing.
     fn conclude(self) -> (Option<FixStatus>, Evidence) {
-        let (covered, unreached) = (self.covered(), self.unreached.unwrap_or_default());
+        let covered = self.covered();
+        let unreached = self.unreached.unwrap_or_default();
         let mut evidence = Evidence { covered, unreached, ..Evidence::default() };
         let Some(why) = self.unproved else {
             return (Some(FixStatus::Fixed { states: self.states }), evidence);

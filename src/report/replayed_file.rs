@@ -9,7 +9,7 @@ use crate::report::is_false;
 use crate::report::recheck::{Recheck, recheck};
 use crate::scenario::Scenario;
 use crate::shrink::FixStatus;
-use crate::system::replay::Replay;
+use crate::system::Replay;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::Verdict;

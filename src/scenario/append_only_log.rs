@@ -1,7 +1,7 @@
 //! The specification of a replicated log, for any protocol that emits [`ReplicaEvent`]s.
 
-use crate::protocol::Protocol;
-use crate::protocol::transitions::{Enabled, Transitions};
+use crate::protocol::transitions::Enabled;
+use crate::protocol::{Protocol, Transitions};
 use crate::scenario::invariant::Observed;
 use crate::scenario::refinement::Mapping;
 use crate::scenario::replica::ReplicaEvent;

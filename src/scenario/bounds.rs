@@ -2,10 +2,8 @@
 
 use std::fmt;
 
-use crate::protocol::mailbox::Links;
-use crate::protocol::{NodeId, Protocol};
-use crate::scenario::budget::{Bound, Faults, TimerBound};
-use crate::scenario::{Clocks, Scenario, TimerRule};
+use crate::protocol::{Links, NodeId, Protocol};
+use crate::scenario::{Bound, Clocks, Faults, Scenario, TimerBound, TimerRule};
 use crate::words::{pluralize, to_strings};
 
 /// A bound or an assumption to which a verdict is limited.

@@ -7,8 +7,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::step::{Act, Step};
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::{Act, NodeId, Protocol, Step};
 use crate::scenario::Scenario;
 
 /// The fault budget of exploration: the maximum number of each fault on one path, across the

@@ -5,14 +5,11 @@ use std::sync::Arc;
 
 use crate::lists::map_vec;
 use crate::protocol::byzantine::{TimerOrForgery, WithByzantine};
-use crate::protocol::cluster::World;
-use crate::protocol::node::Node;
-use crate::protocol::step::Step;
-use crate::protocol::{Embeds, NodeId, Protocol};
-use crate::scenario::budget::TimerBound;
-use crate::scenario::invariant::{Invariant, nodes_in};
-use crate::scenario::simulation::SimulationConfig;
-use crate::scenario::{ClientScript, Scenario, TimerRule, Timers, To};
+use crate::protocol::{Embeds, Node, NodeId, Protocol, Step, World};
+use crate::scenario::invariant::nodes_in;
+use crate::scenario::{
+    ClientScript, Invariant, Scenario, SimulationConfig, TimerBound, TimerRule, Timers, To,
+};
 use crate::shape::simplified_debug;
 
 impl<P: Protocol> Scenario<P> {

@@ -8,15 +8,11 @@ use std::sync::Arc;
 
 use splitbrain_invariants::InvariantResult;
 
-use crate::protocol::cluster::{Nodes, World};
-use crate::protocol::node::Node;
-use crate::protocol::time::Span;
-use crate::protocol::{Data, NodeId, Protocol};
-use crate::scenario::function_id::FunctionId;
+use crate::protocol::{Data, Node, NodeId, Nodes, Protocol, Span, World};
 use crate::scenario::goal::{Goal, GoalCondition};
-use crate::scenario::invariant::{Invariant, Scope};
 use crate::scenario::monitor::Observed;
-use crate::scenario::recovery::{RecoveryConfig, RecoveryRules};
+use crate::scenario::recovery::RecoveryConfig;
+use crate::scenario::{FunctionId, Invariant, RecoveryRules, Scope};
 
 impl<P: Protocol> Invariant<P> {
     /// Like [`node`](Self::node), for closures that [capture](crate::Invariant#capturing-variables).

@@ -2,13 +2,8 @@
 
 use splitbrain_invariants::InvariantResult;
 
-use crate::protocol::cluster::{InFlightRef, Nodes, World};
-use crate::protocol::node::Node;
-use crate::protocol::time::Span;
-use crate::protocol::{NodeId, Protocol};
-use crate::scenario::invariant::Invariant;
-use crate::scenario::simulation::{FaultKinds, SimulationConfig};
-use crate::scenario::{Scenario, To};
+use crate::protocol::{InFlightRef, Node, NodeId, Nodes, Protocol, Span, World};
+use crate::scenario::{FaultKinds, Invariant, Scenario, SimulationConfig, To};
 
 /// Deprecated methods.
 impl<P: Protocol> Scenario<P> {
@@ -226,7 +221,8 @@ mod tests {
 
     #[test]
     fn only_deprecated_kinds_stops_clients_from_repeating() {
-        let (config, none) = (|| SimulationConfig::default().lasts(5.s(), 0.s()), FaultKinds::NONE);
+        let config = || SimulationConfig::default().lasts(5.s(), 0.s());
+        let none = FaultKinds::NONE;
         let covered = |config| counter().storm(config).simulate(10, 1).covered;
         let once = covered(config().kinds(none));
         assert!((1..=50).contains(&once.requests), "{once:?}");

@@ -8,9 +8,9 @@ use splitbrain_invariants::violated;
 
 use crate::protocol::adapters::{Keyed, Machine, Replayed};
 use crate::protocol::{Data, NodeId, Nothing, Outbox, Protocol};
-use crate::scenario::Scenario;
-use crate::scenario::invariant::{Goal, Invariant};
+use crate::scenario::invariant::Goal;
 use crate::scenario::rules::To;
+use crate::scenario::{Invariant, Scenario};
 
 /// One replica of a shared document, such as a text or another CRDT. It applies local edits and
 /// receives those of other replicas. Check it with [`documents`].

@@ -3,13 +3,11 @@
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
-use crate::protocol::cluster::Nodes;
-use crate::protocol::node::Node;
-use crate::protocol::{Embeds, Protocol};
-use crate::scenario::function_id::FunctionId;
-use crate::scenario::invariant::{NodesFn, ObservedFn, nodes_in};
+use crate::protocol::{Embeds, Node, Nodes, Protocol};
+use crate::scenario::invariant::{ObservedFn, nodes_in};
 use crate::scenario::monitor::{Observed, observed_in};
 use crate::scenario::text::intern;
+use crate::scenario::{FunctionId, NodesFn};
 
 /// A condition that must be *reachable*; see [`Scenario::goal`](crate::Scenario::goal).
 ///

@@ -3,9 +3,9 @@
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
-use crate::protocol::cluster::Nodes;
-use crate::protocol::{Embeds, NodeId, Protocol};
-use crate::scenario::invariant::{Invariant, Scope, nodes_in};
+use crate::protocol::{Embeds, NodeId, Nodes, Protocol};
+use crate::scenario::invariant::nodes_in;
+use crate::scenario::{Invariant, Scope};
 
 impl<P: Protocol> Invariant<P> {
     /// Adds an incremental check. Given that the invariant held before one node changed, `check`

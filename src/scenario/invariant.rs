@@ -5,18 +5,12 @@ use std::sync::Arc;
 
 use splitbrain_invariants::{InvariantResult, violated};
 
-use crate::protocol::cluster::{Nodes, World};
-use crate::protocol::node::{Node, Panicked};
-use crate::protocol::shared::Shared;
-use crate::protocol::time::Span;
-use crate::protocol::{Data, Embeds, NodeId, Protocol};
-use crate::scenario::function_id::FunctionId;
-use crate::scenario::incremental::CheckFactory;
+use crate::protocol::{Data, Embeds, Node, NodeId, Nodes, Panicked, Protocol, Shared, Span, World};
 use crate::scenario::monitor::{LiftedMonitor, Projection};
-use crate::scenario::recovery::{RecoveryConfig, RecoveryRules};
-use crate::scenario::refinement::RefinementKind;
+use crate::scenario::recovery::RecoveryConfig;
 use crate::scenario::temporal::{InnerLiveness, LivenessProperty};
 use crate::scenario::text::intern;
+use crate::scenario::{CheckFactory, FunctionId, RecoveryRules, RefinementKind};
 
 pub use crate::scenario::goal::Goal;
 pub(crate) use crate::scenario::goal::GoalCondition;

@@ -34,19 +34,25 @@ mod step_monitor;
 pub(crate) mod temporal;
 pub(crate) mod text;
 
+pub(crate) use budget::{Bound, BudgetUsage, Faults, TimerBound};
+pub(crate) use function_id::FunctionId;
+pub(crate) use incremental::CheckFactory;
+pub(crate) use invariant::{
+    DETERMINISTIC, Invariant, InvariantKind, MonitorState, NO_PANIC, NodesFn, Scope, Violation,
+};
+pub(crate) use recovery::RecoveryRules;
+pub(crate) use refinement::{AbstractState, RefinementKind};
+pub(crate) use simulation::{FaultKinds, Operations, SampledOperation, SimulationConfig};
+pub(crate) use temporal::{ClaimKind, Claims};
+
 use std::collections::BTreeMap;
 
 use crate::lists::SharedSort;
 use crate::names::choose_among;
-use crate::protocol::cluster::{InFlightRef, Nodes, World};
-use crate::protocol::mailbox::Links;
-use crate::protocol::node::Node;
-use crate::protocol::step::Step;
-use crate::protocol::time::Span;
-use crate::protocol::{ClientId, NodeId, Outbox, Protocol};
-use crate::scenario::budget::{Faults, TimerBound};
-use crate::scenario::invariant::{DETERMINISTIC, Goal, Invariant, InvariantKind, NO_PANIC};
-use crate::scenario::simulation::SimulationConfig;
+use crate::protocol::{
+    ClientId, InFlightRef, Links, Node, NodeId, Nodes, Outbox, Protocol, Span, Step, World,
+};
+use crate::scenario::invariant::Goal;
 use crate::scenario::text::intern;
 
 pub use rules::{
@@ -474,9 +480,10 @@ impl<P: Protocol> Scenario<P> {
         if names.contains(&name) {
             return Ok(());
         }
-        let label = match self.model == self.name {
-            true => self.name.clone(),
-            false => format!("{} {}", self.model, self.name),
+        let label = if self.model == self.name {
+            self.name.clone()
+        } else {
+            format!("{} {}", self.model, self.name)
         };
         Err(format!("`{label}` has no invariant `{name}`; {}", choose_among(&names, name)))
     }

@@ -7,10 +7,8 @@ use std::hash::{Hash, Hasher};
 
 use splitbrain_invariants::{InvariantError, InvariantResult};
 
-use crate::protocol::cluster::World;
-use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol};
-use crate::scenario::refinement::{AbstractState, RefinementKind};
-use crate::scenario::temporal::Claims;
+use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol, World};
+use crate::scenario::{AbstractState, Claims, RefinementKind};
 
 /// An externally visible occurrence at a node. [History invariants](crate::Invariant::history) and
 /// [goals](crate::Goal::seen) receive these in order.

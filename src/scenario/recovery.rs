@@ -1,8 +1,7 @@
 //! The assumptions under which recovery is checked.
 
 use crate::facts::InFlightLoss;
-use crate::protocol::Protocol;
-use crate::protocol::mailbox::Links;
+use crate::protocol::{Links, Protocol};
 use crate::scenario::Scenario;
 
 /// The fairness assumptions and limits that apply after faults stop; see

@@ -13,16 +13,12 @@ use std::sync::{Arc, OnceLock};
 
 use splitbrain_invariants::{InvariantResult, violated};
 
-use crate::protocol::cluster::{Nodes, World};
 use crate::protocol::node::scenario_error;
-use crate::protocol::transitions::Transitions;
-use crate::protocol::{Data, Protocol};
-use crate::scenario::Scenario;
-use crate::scenario::function_id::FunctionId;
-use crate::scenario::invariant::{Invariant, Scope};
+use crate::protocol::{Data, Nodes, Protocol, Transitions, World};
 use crate::scenario::monitor::{Monitor, Observed, downcast};
 use crate::scenario::step_monitor::{StateFn, StepMonitor};
 use crate::scenario::text::intern;
+use crate::scenario::{FunctionId, Invariant, Scenario, Scope};
 
 /// How an implementation `P` corresponds to a specification `S`; see [`Scenario::refines`].
 ///

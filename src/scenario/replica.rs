@@ -6,7 +6,8 @@ use splitbrain_invariants::{
 
 use crate::protocol::adapters::{Keyed, Machine, Replayed};
 use crate::protocol::{NodeId, Outbox, Protocol};
-use crate::scenario::invariant::{Goal, Invariant, Observed};
+use crate::scenario::Invariant;
+use crate::scenario::invariant::{Goal, Observed};
 
 /// A node's view of a replicated log.
 ///

@@ -4,12 +4,8 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 pub use crate::protocol::cluster::ConstraintPredicate;
-use crate::protocol::cluster::{InFlightRef, Nodes, Rules, World};
-use crate::protocol::node::Node;
-use crate::protocol::time::{Span, Units};
-use crate::protocol::{NodeId, Protocol};
-use crate::scenario::Scenario;
-use crate::scenario::budget::TimerBound;
+use crate::protocol::{InFlightRef, Node, NodeId, Nodes, Protocol, Rules, Span, Units, World};
+use crate::scenario::{Scenario, TimerBound};
 
 /// An input guard: the condition under which a client may send an input.
 #[doc(alias = "Offered")]

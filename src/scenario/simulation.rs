@@ -1,11 +1,8 @@
 //! The settings of a simulation: its duration, kinds of fault and workload.
 
-use crate::protocol::mailbox::Links;
-use crate::protocol::time::{Span, Units};
-use crate::protocol::{ClientId, Protocol};
-use crate::scenario::budget::Faults;
+use crate::protocol::{ClientId, Links, Protocol, Span, Units};
 use crate::scenario::invariant::Goal;
-use crate::scenario::{Scenario, To};
+use crate::scenario::{Faults, Scenario, To};
 
 /// Returns a client's request with the given number (from 0) and its target, or `None` if the
 /// client is done.

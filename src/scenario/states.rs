@@ -2,11 +2,10 @@
 
 use splitbrain_invariants::{InvariantResult, violated};
 
-use crate::protocol::transitions::Transitions;
+use crate::protocol::Transitions;
 use crate::reason_format::DEADLOCK;
-use crate::scenario::Scenario;
-use crate::scenario::invariant::{Goal, Invariant};
-use crate::scenario::simulation::FaultKinds;
+use crate::scenario::invariant::Goal;
+use crate::scenario::{FaultKinds, Invariant, Scenario};
 
 impl<T: Transitions> Scenario<T> {
     /// Creates a scenario of a transition system. Its simulated runs have no faults: each step is a
@@ -76,9 +75,12 @@ impl<T: Transitions> Scenario<T> {
     #[doc(alias = "CHECK_DEADLOCK")]
     pub fn never_deadlocks(self) -> Scenario<T> {
         let description = "Some action is enabled in every state.";
-        let check = |system: &T, state: &T::State| match system.enabled(state).is_empty() {
-            true => violated(format!("{DEADLOCK}{state:?}")),
-            false => Ok(()),
+        let check = |system: &T, state: &T::State| {
+            if system.enabled(state).is_empty() {
+                violated(format!("{DEADLOCK}{state:?}"))
+            } else {
+                Ok(())
+            }
         };
         let invariant = state_invariant("no-deadlock", description, check);
         self.invariant(Invariant { only_within_constraint: true, ..invariant })

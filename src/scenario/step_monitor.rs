@@ -13,16 +13,15 @@ use std::sync::{Arc, OnceLock};
 
 use splitbrain_invariants::{InvariantResult, violated};
 
-use crate::protocol::Protocol;
-use crate::protocol::cluster::World;
 use crate::protocol::node::scenario_error;
-use crate::protocol::transitions::fair_actions::Fairness;
-use crate::protocol::transitions::{Transitions, merged_successors};
-use crate::scenario::Scenario;
-use crate::scenario::function_id::FunctionId;
-use crate::scenario::invariant::{Invariant, Monitor, Observed, Scope};
-use crate::scenario::refinement::{AbstractState, RefinementKind, Specification};
-use crate::scenario::temporal::{Claim, ClaimKind, Claims, LivenessProperty, state_of};
+use crate::protocol::transitions::merged_successors;
+use crate::protocol::{Fairness, Protocol, Transitions, World};
+use crate::scenario::invariant::{Monitor, Observed};
+use crate::scenario::refinement::Specification;
+use crate::scenario::temporal::{Claim, LivenessProperty, state_of};
+use crate::scenario::{
+    AbstractState, ClaimKind, Claims, FunctionId, Invariant, RefinementKind, Scenario, Scope,
+};
 
 impl<T: Transitions> Scenario<T> {
     /// Adds the safety property `[][holds]_vars`: `holds` must return `true` for the states before
@@ -176,12 +175,10 @@ impl<P: Protocol> StepMonitor<P> {
         wrap: Wrap<S>,
     ) -> StepMonitor<P> {
         let spec = Specification::new(spec);
-        let fairness: Option<Arc<dyn LivenessProperty<P>>> = match spec.system.fairness().is_empty()
-        {
-            true => None,
-            false => {
-                Some(Arc::new(SpecFairness { spec: Arc::clone(&spec), map: Arc::clone(&map) }))
-            }
+        let fairness: Option<Arc<dyn LivenessProperty<P>>> = if spec.system.fairness().is_empty() {
+            None
+        } else {
+            Some(Arc::new(SpecFairness { spec: Arc::clone(&spec), map: Arc::clone(&map) }))
         };
         let map = move |system: &P, state: &P::State| wrap(Arc::clone(&spec), map(system, state));
         StepMonitor { map: Arc::new(map), fairness }
@@ -295,9 +292,10 @@ impl<P: Protocol, S: Transitions> Claims for SpecClaims<'_, P, S> {
         }
         for (index, condition) in self.conditions.iter().enumerate() {
             let is_enabled = self.fair_steps.iter().any(|(of, _)| *of == index);
-            match condition.action.is_strong {
-                true => label(is_enabled, false),
-                false => label(true, !is_enabled),
+            if condition.action.is_strong {
+                label(is_enabled, false)
+            } else {
+                label(true, !is_enabled)
             }
         }
     }

@@ -8,10 +8,8 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use crate::protocol::transitions::Transitions;
-use crate::protocol::{Embeds, Protocol};
-use crate::scenario::Scenario;
-use crate::scenario::invariant::{Invariant, Scope};
+use crate::protocol::{Embeds, Protocol, Transitions};
+use crate::scenario::{Invariant, Scenario, Scope};
 
 /// A temporal formula over the states of a transition system; see [`Scenario::temporal`].
 #[doc(alias("LTL", "formula"))]
@@ -122,7 +120,8 @@ impl<T: Transitions> Scenario<T> {
         right: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
         self.temporal_capturing(name, description, move |system| {
-            let (left, right) = (move |it: &_| left(system, it), move |it: &_| right(system, it));
+            let left = move |it: &_| left(system, it);
+            let right = move |it: &_| right(system, it);
             vec![Temporal::leads_to(left, right)]
         })
     }

@@ -2,19 +2,16 @@
 
 use serde::Serialize;
 
-use crate::protocol::Protocol;
-use crate::protocol::choices::Chooser;
-use crate::protocol::node::Node;
+use crate::protocol::{Chooser, Node, Protocol};
 use crate::random::{Purpose, below, stream};
 use crate::recovery::Undecided;
-use crate::scenario::budget::{BudgetUsage, Faults};
-use crate::scenario::invariant::{InvariantKind, Violation};
+use crate::scenario::{BudgetUsage, Faults, InvariantKind, Violation};
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, adapt_step};
 use crate::shrink::search::within_budget_of;
 use crate::system::replay::{replay_with, sample_step, step_in_place, without_monitors};
-use crate::system::search_state::SearchState;
-use crate::system::starts::{Start, initial_step_count};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::system::{SearchState, Start};
 
 /// The result of searching again for the violation of a saved counterexample. See
 /// [`Recheck`](crate::report::Recheck).
@@ -198,12 +195,13 @@ pub(crate) fn walk_near(
         let mut rest = steps[initial_step_count(steps)..].iter();
         for _ in 0..steps.len() + steps.len() / 4 {
             let follows = below(&mut rng, 8) > 0;
-            let next = match follows {
-                true => rest.find_map(|step| {
+            let next = if follows {
+                rest.find_map(|step| {
                     adapt_step(scenario, &state, step, &mut replayer)
                         .filter(|step| is_within_budget(scenario, &state, step))
-                }),
-                false => None,
+                })
+            } else {
+                None
             };
             let step = match next {
                 Some(mut step) => {

@@ -7,13 +7,12 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use crate::protocol::mailbox::Envelope;
-use crate::protocol::{Data, NodeId};
-use crate::scenario::invariant::{DETERMINISTIC, Violation};
+use crate::protocol::{Data, Envelope, NodeId};
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::kinds::kind_of;
-use crate::system::search_state::SearchState;
-use crate::system::starts::{Start, initial_step_count};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, Value};
+use crate::system::{SearchState, Start};
 
 /// Which message to rewrite a step to when several match.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -32,18 +32,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::explore::order::minimize_switches;
 use crate::observer::{GRACE, Observer, Progress};
-use crate::protocol::Protocol;
-use crate::protocol::step::Step;
-use crate::scenario::Scenario;
-use crate::scenario::invariant::{NO_PANIC, Violation};
+use crate::protocol::{Protocol, Step};
+use crate::scenario::{NO_PANIC, Scenario, Violation};
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy};
 use crate::simulate::{Failure, Plan};
-use crate::system::behaviour::LivenessViolation;
-use crate::system::replay::{Replay, replay};
+use crate::system::replay::replay;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{
     AnyProtocol, AnyScenario, AnyStep, Value, typed_steps, untyped_steps,
 };
+use crate::system::{LivenessViolation, Replay};
 
 /// How short a counterexample is known to be.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -255,7 +253,9 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
         effort: Effort,
         observer: &'a mut dyn Observer,
     ) -> Self {
-        let (scenario, cache, stages) = (scenario.clone(), DebugCache::new(), Vec::new());
+        let scenario = scenario.clone();
+        let cache = DebugCache::new();
+        let stages = Vec::new();
         let (tries, stopped) = (0, false);
         Shrinker { scenario, failing, violation, cache, tries, effort, observer, stopped, stages }
     }

@@ -7,10 +7,8 @@
 use proptest::strategy::ValueTree;
 
 use crate::observer::{GRACE, Observer};
-use crate::protocol::Protocol;
-use crate::protocol::time::Span;
-use crate::scenario::Scenario;
-use crate::scenario::invariant::Violation;
+use crate::protocol::{Protocol, Span};
+use crate::scenario::{Scenario, Violation};
 use crate::shrink::{Effort, Minimality, Origin, Shrinkable, Shrinker, Stage};
 use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, StallKind, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
@@ -108,9 +106,10 @@ impl Shrinker<'_, Rerun> {
             let mut tree = PlanTree::new(before.clone());
             let mut more = tree.simplify();
             while more && !self.is_exhausted() {
-                more = match self.attempt(&scenario, tree.current()) {
-                    true => tree.simplify(),
-                    false => tree.try_another(),
+                more = if self.attempt(&scenario, tree.current()) {
+                    tree.simplify()
+                } else {
+                    tree.try_another()
                 };
             }
             self.shorten_fault_phase(&scenario);
@@ -133,9 +132,8 @@ impl Shrinker<'_, Rerun> {
                 break;
             }
         }
-        let end = |timed: &TimedFault| match timed.is_permanent() {
-            true => timed.at + Span::millis(1),
-            false => timed.at + timed.lasts,
+        let end = |timed: &TimedFault| {
+            if timed.is_permanent() { timed.at + Span::millis(1) } else { timed.at + timed.lasts }
         };
         let ends = self.failing.plan.faults.iter().map(end).max();
         let mut low = ends.unwrap_or(Span::millis(1)).as_micros();

@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::explore::{Limits, explore};
-use crate::scenario::ClientScript;
-use crate::scenario::budget::{Faults, TimerBound};
-use crate::scenario::invariant::Violation;
+use crate::scenario::{ClientScript, Faults, TimerBound, Violation};
 use crate::shrink::fix_status::may_depend_on_samples;
 use crate::shrink::lenient::same_kind;
 use crate::shrink::targets::Targets;

@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use crate::shrink::TraceShrinker;
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, fails_from};
 use crate::shrink::search::within_budget_of;
-use crate::system::search_state::SearchState;
-use crate::system::search_tree::{ReachedBy, SearchTree};
-use crate::system::starts::{Start, initial_step_count};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep, Value};
+use crate::system::{ReachedBy, SearchState, SearchTree, Start};
 
 /// The longest window that is replaced.
 const MAX_WIDTH: usize = 4;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::protocol::time::Span;
+use crate::protocol::Span;
 use crate::simulate::CampaignState;
 
 /// How long an engine may go on after a limit was reached, to record and render what it has found.

@@ -5,13 +5,10 @@
 
 use std::sync::Arc;
 
-use crate::protocol::choices::Chooser;
-use crate::protocol::cluster::{InFlightRef, World};
-use crate::protocol::mailbox::Envelope;
-use crate::protocol::node::{Node, Occurrence, Panicked};
-use crate::protocol::shared::Shared;
-use crate::protocol::step::{Act, Step};
-use crate::protocol::{NodeId, Outbox, Protocol};
+use crate::protocol::{
+    Act, Chooser, Envelope, InFlightRef, Node, NodeId, Occurrence, Outbox, Panicked, Protocol,
+    Shared, Step, World,
+};
 use crate::scenario::Scenario;
 use crate::words::pluralize;
 
@@ -61,9 +58,10 @@ impl<P: Protocol> World<P> {
             Act::Deliver { from, message } => {
                 up()?;
                 let message = in_mailbox(*from, message)?;
-                match node.can_receive(&scenario.protocol, me, *from, message) {
-                    true => Ok(()),
-                    false => Err(format!("{me} defers {message:?} from {from} now")),
+                if node.can_receive(&scenario.protocol, me, *from, message) {
+                    Ok(())
+                } else {
+                    Err(format!("{me} defers {message:?} from {from} now"))
                 }
             }
             Act::Drop { from, message } => {

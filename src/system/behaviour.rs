@@ -5,19 +5,16 @@
 //! itself, in which the behaviour then stutters. The trace is a counterexample if one of these
 //! loops is fair and violates the property.
 
-use crate::protocol::Protocol;
-use crate::protocol::node::{Panicked, try_user_code};
-use crate::protocol::transitions::fair_actions::FairAction;
-use crate::protocol::transitions::state_expander::StateExpander;
-use crate::protocol::transitions::stored_states::StoredStates;
+use crate::protocol::node::try_user_code;
+use crate::protocol::{FairAction, Panicked, Protocol, StateExpander, StoredStates};
 use crate::reason_format::FAIRNESS;
-use crate::scenario::invariant::{Violation, describe_check_panic};
-use crate::scenario::temporal::ClaimKind;
-use crate::system::labels::{ClaimLabels, LabelRows, Labeller, LoopLabels, has_bit};
+use crate::scenario::invariant::describe_check_panic;
+use crate::scenario::{ClaimKind, Violation};
+use crate::system::labels::{LabelRows, LoopLabels, has_bit};
 use crate::system::replay::replay_all;
-use crate::system::search_state::SearchState;
-use crate::system::starts::{Start, initial_step_count};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::system::{ClaimLabels, Labeller, SearchState, Start};
 use crate::verdict::Omission;
 
 /// The violation of a liveness property by a trace.

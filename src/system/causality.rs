@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::system::Start;
 use crate::system::replay::{step_in_place, without_monitors};
 use crate::system::sent_messages::SentMessages;
-use crate::system::starts::{Start, initial_choices, initial_step_count};
+use crate::system::starts::{initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, AnyWorld};
 
 /// The facts about a step that determine its causes.

@@ -3,14 +3,13 @@
 
 use splitbrain_invariants::InvariantResult;
 
-use crate::protocol::cluster::World;
 use crate::protocol::node::{scenario_error, try_user_code};
-use crate::protocol::{NodeId, Protocol};
-use crate::scenario::Scenario;
-use crate::scenario::incremental::{CheckFactory, IncrementalCheck};
-use crate::scenario::invariant::{Invariant, MonitorState, Scope, panic_as_violation};
+use crate::protocol::{NodeId, Protocol, World};
+use crate::scenario::incremental::IncrementalCheck;
+use crate::scenario::invariant::panic_as_violation;
+use crate::scenario::{CheckFactory, Invariant, MonitorState, Scenario, Scope};
+use crate::system::CheckScope;
 use crate::system::convergence::check_converges;
-use crate::system::search_state::CheckScope;
 
 /// The invariants of a scenario, grouped by when they are checked.
 pub(crate) struct Checks<'a, P: Protocol> {

@@ -22,16 +22,13 @@ use std::sync::Arc;
 use rand_chacha::ChaCha8Rng;
 use splitbrain_invariants::{InvariantError, InvariantResult, violated};
 
-use crate::protocol::choices::Chooser;
-use crate::protocol::cluster::Nodes;
-use crate::protocol::mailbox::{Deferred, Envelope};
-use crate::protocol::node::{Occurrence, try_user_code};
-use crate::protocol::shared::Shared;
-use crate::protocol::time::{Delay, Span};
-use crate::protocol::{NodeId, Outbox, Protocol};
+use crate::protocol::mailbox::Deferred;
+use crate::protocol::node::try_user_code;
+use crate::protocol::{
+    Chooser, Delay, Envelope, NodeId, Nodes, Occurrence, Outbox, Protocol, Shared, Span,
+};
 use crate::random::{Purpose, between, stream};
-use crate::scenario::Scenario;
-use crate::scenario::invariant::NodesFn;
+use crate::scenario::{NodesFn, Scenario};
 use crate::system::untyped::{
     AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld, Value,
     untyped_nodes, untyped_predicate,

@@ -2,11 +2,9 @@
 //! nondeterministic handler.
 
 use crate::changes::changes;
-use crate::protocol::NodeId;
-use crate::protocol::node::Panicked;
-use crate::protocol::time::Delay;
+use crate::protocol::{Delay, NodeId, Panicked};
 use crate::reason_format::NONDETERMINISM;
-use crate::scenario::invariant::{DETERMINISTIC, Violation};
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyState, AnyStep, Value};
 
 /// The new state and the output of one handler call. Its field names appear in saved violation

@@ -3,10 +3,9 @@
 //! Labels are rows of bits. Both kinds of row begin with one bit for each fair action: whether it
 //! is enabled in the state, or taken by the step. The bits of the [claims](Claim) follow.
 
-use crate::protocol::transitions::fair_actions::FairAction;
-use crate::protocol::transitions::state_expander::StateExpander;
-use crate::protocol::transitions::stored_states::StoredStates;
-use crate::scenario::temporal::{Claim, ClaimKind, Claims};
+use crate::protocol::{FairAction, StateExpander, StoredStates};
+use crate::scenario::temporal::Claim;
+use crate::scenario::{ClaimKind, Claims};
 use crate::system::untyped::AnyScenario;
 
 /// Returns a bit of a row.
@@ -146,7 +145,8 @@ impl<'a> Labeller<'a> {
                 step_bits += usize::from(reads_steps);
             }
         }
-        let (state, steps) = (LabelRows::of_bits(state_bits), LabelRows::of_bits(step_bits));
+        let state = LabelRows::of_bits(state_bits);
+        let steps = LabelRows::of_bits(step_bits);
         Labeller { fair, claims, properties, state, steps }
     }
 

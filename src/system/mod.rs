@@ -28,3 +28,14 @@ pub(crate) mod sent_messages;
 pub(crate) mod starts;
 pub(crate) mod untested;
 pub(crate) mod untyped;
+
+pub(crate) use behaviour::LivenessViolation;
+pub(crate) use handler_result::Answer;
+pub(crate) use labels::{ClaimLabels, Labeller};
+pub(crate) use monitors::{Dispatcher, Observations};
+pub(crate) use refinement::{CheckedBy, MappedStates};
+pub(crate) use replay::Replay;
+pub(crate) use search_state::{CheckScope, MessageAction, SearchState};
+pub(crate) use search_tree::{ReachedBy, SearchTree};
+pub(crate) use starts::Start;
+pub(crate) use untested::UnchangedMonitors;

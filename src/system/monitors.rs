@@ -1,9 +1,9 @@
 //! Passes steps and events to the monitors of history invariants, and to goals.
 
-use crate::protocol::node::{Node, Panicked, try_user_code};
-use crate::protocol::step::{Act, Step};
-use crate::protocol::{NodeId, Outbox, Protocol};
-use crate::scenario::invariant::{Goal, GoalCondition, MonitorState, Observed, panic_as_violation};
+use crate::protocol::node::try_user_code;
+use crate::protocol::{Act, Node, NodeId, Outbox, Panicked, Protocol, Step};
+use crate::scenario::MonitorState;
+use crate::scenario::invariant::{Goal, GoalCondition, Observed, panic_as_violation};
 
 /// What was observed during a step, apart from the resulting state.
 #[derive(Clone, Debug, Default)]

@@ -5,19 +5,14 @@ use std::collections::BTreeSet;
 use rand_chacha::ChaCha8Rng;
 
 use crate::lists::distinct;
-use crate::protocol::step::Step;
-use crate::protocol::{Outbox, Protocol};
+use crate::protocol::{Outbox, Protocol, Step};
 use crate::random::{Purpose, below, stream};
-use crate::scenario::Scenario;
-use crate::scenario::budget::{Faults, TimerBound};
-use crate::scenario::invariant::{DETERMINISTIC, Violation};
-use crate::system::behaviour::LivenessViolation;
-use crate::system::handler_result::Answer;
-use crate::system::search_state::SearchState;
-use crate::system::starts::{Start, check_start_count, initial_step_count};
+use crate::scenario::{DETERMINISTIC, Faults, Scenario, TimerBound, Violation};
+use crate::system::starts::{check_start_count, initial_step_count};
 use crate::system::untyped::{
     AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps, untyped_steps,
 };
+use crate::system::{Answer, LivenessViolation, SearchState, Start};
 use crate::words::pluralize;
 
 /// The result of replaying a trace.

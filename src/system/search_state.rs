@@ -3,23 +3,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::protocol::choices::Chooser;
-use crate::protocol::cluster::World;
-use crate::protocol::mailbox::{Envelope, Links};
-use crate::protocol::node::{Node, Panicked, try_user_code};
-use crate::protocol::step::{Act, Step};
-use crate::protocol::{ClientId, NodeId, Outbox, Protocol};
-use crate::scenario::Scenario;
-use crate::scenario::budget::{Bound, BudgetUsage};
-use crate::scenario::invariant::{
-    Goal, GoalCondition, Invariant, MonitorState, NO_PANIC, Scope, Violation,
+use crate::protocol::node::try_user_code;
+use crate::protocol::{
+    Act, Chooser, ClientId, Envelope, Links, Node, NodeId, Outbox, Panicked, Protocol, Step, World,
 };
-use crate::scenario::refinement::RefinementKind;
+use crate::scenario::invariant::{Goal, GoalCondition};
+use crate::scenario::{
+    Bound, BudgetUsage, Invariant, MonitorState, NO_PANIC, RefinementKind, Scenario, Scope,
+    Violation,
+};
 use crate::system::checks::check_invariant;
-use crate::system::monitors::{Dispatcher, Observations};
-use crate::system::refinement::{MappedStates, observe_action, typed_action};
-use crate::system::starts::{Start, initial_step_count};
+use crate::system::refinement::{observe_action, typed_action};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyProtocol;
+use crate::system::{Dispatcher, MappedStates, Observations, Start};
 
 /// A state of the explored graph: nodes and messages in flight, budget usage, and monitors.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -208,9 +205,10 @@ impl<P: Protocol> SearchState<P> {
         }
         let waits = |invariant: &Invariant<P>| matches!(invariant.scope, Scope::Quiescent(_));
         let quiescent = scenario.invariants.iter().any(waits) && self.world.is_idle(scenario);
-        let must_converge = match scenario.delivers_after_restart() {
-            true => self.world.mail.iter().all(|mailbox| mailbox.is_empty()),
-            false => scenario.allows_implicit_loss() || self.world.is_quiescent(),
+        let must_converge = if scenario.delivers_after_restart() {
+            self.world.mail.iter().all(|mailbox| mailbox.is_empty())
+        } else {
+            scenario.allows_implicit_loss() || self.world.is_quiescent()
         };
         let scope =
             CheckScope { quiescent, must_converge, changed, unchanged: false, observed: true };

@@ -4,7 +4,7 @@ use indexmap::IndexMap;
 use indexmap::map::Entry;
 use rustc_hash::FxBuildHasher;
 
-use crate::system::search_state::SearchState;
+use crate::system::SearchState;
 use crate::system::untyped::AnyStep;
 
 /// How a state was first reached.

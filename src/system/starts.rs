@@ -5,17 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::protocol::choices::Chooser;
-use crate::protocol::cluster::World;
-use crate::protocol::node::Node;
-use crate::protocol::step::{Act, Step};
-use crate::protocol::{NodeId, Outbox, Protocol};
-use crate::scenario::Scenario;
-use crate::scenario::budget::BudgetUsage;
-use crate::system::monitors::{Dispatcher, Observations};
+use crate::protocol::{Act, Chooser, Node, NodeId, Outbox, Protocol, Step, World};
+use crate::scenario::{BudgetUsage, Scenario};
 use crate::system::refinement::check_initial_state;
-use crate::system::search_state::{SearchState, initial_monitors};
+use crate::system::search_state::initial_monitors;
 use crate::system::untyped::AnyProtocol;
+use crate::system::{Dispatcher, Observations, SearchState};
 
 /// An initial state, with the choices that lead to it.
 pub(crate) struct Start<P: Protocol = AnyProtocol> {

@@ -2,8 +2,7 @@
 
 use crate::facts::Note;
 use crate::protocol::Protocol;
-use crate::scenario::Scenario;
-use crate::scenario::invariant::{InvariantKind, MonitorState};
+use crate::scenario::{InvariantKind, MonitorState, Scenario};
 use crate::system::search_state::initial_monitors;
 
 /// Tracks the monitors that are still in their initial state, by index among the history

@@ -15,7 +15,8 @@ use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
 use crate::shrink::Effort;
 use crate::simulate::{Campaign, RunId, Sampler, Tally, simulate_with};
-use crate::system::refinement::{CheckedBy, is_safety_only};
+use crate::system::CheckedBy;
+use crate::system::refinement::is_safety_only;
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 use crate::testing::failure::failure_message;
 use crate::testing::memory::cores;
@@ -229,7 +230,8 @@ fn run_simulation(
             "; shrinking reached its time limit, so the counterexample may not be minimal",
         );
     }
-    let (caveats, scenario) = (safety_only(scenario, CheckedBy::Simulation), scenario.clone());
+    let caveats = safety_only(scenario, CheckedBy::Simulation);
+    let scenario = scenario.clone();
     Ok(Checked {
         verdict,
         covered,

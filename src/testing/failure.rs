@@ -38,7 +38,8 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
         Some(_) => rendered.to_text(),
     };
     // Tests of other bugs, settings or engines may share the name, and run at the same time.
-    let (folder, stem) = (output_folder(), format!("{}-{}", file.scenario, file.invariant));
+    let folder = output_folder();
+    let stem = format!("{}-{}", file.scenario, file.invariant);
     let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
     let paths = (1..).map(|n| folder.join(name(n)));
     let path = match file.text().and_then(|json| write_to_first_free(paths, &json)) {
@@ -46,7 +47,8 @@ pub(super) fn failure_message(scenario: &AnyScenario, file: &Counterexample) -> 
         Err(error) => return format!("{text}{trace}\n\nnot saved: {error}\n"),
     };
     let _ = writeln!(text, "{}\n", abridged(&trace));
-    let (diagram, page) = (path.with_extension("svg"), path.with_extension("html"));
+    let diagram = path.with_extension("svg");
+    let page = path.with_extension("html");
     let mut files = vec![(&diagram, rendered.to_svg())];
     files.extend(play_page(scenario, file).map(|html| (&page, html)));
     let play_hint = match files.len() {
@@ -100,7 +102,8 @@ fn play_page(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
 /// Returns the destination for copying `found` into `folder`, with a new name if a different file
 /// has its name.
 fn copy_destination(found: &Path, folder: &Path) -> String {
-    let (stem, text) = (found.file_stem().unwrap_or_default().display(), std::fs::read(found).ok());
+    let stem = found.file_stem().unwrap_or_default().display();
+    let text = std::fs::read(found).ok();
     let mut name = format!("{stem}.json");
     let is_taken = |name: &str| {
         let existing = std::fs::read(folder.join(name)).ok();

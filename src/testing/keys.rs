@@ -4,15 +4,12 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use crate::changes::changes;
-use crate::protocol::Saved;
-use crate::protocol::shared::Shared;
-use crate::protocol::step::Act;
+use crate::protocol::{Act, Saved, Shared};
 use crate::random::{Purpose, stream};
 use crate::scenario::Scenario;
 use crate::system::replay::sample_step;
-use crate::system::search_state::SearchState;
-use crate::system::starts::Start;
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyScenario, AnyStep, Value};
+use crate::system::{SearchState, Start};
 
 /// The maximum length of a walk, for scenarios whose bounds do not end it.
 const MAX_STEPS: usize = 200;
@@ -183,9 +180,10 @@ mod tests {
 
         fn start(&self, _: &mut Outbox<Self>) -> Keyed<Shop> {
             let shop = Shop { open: true, visitors: 0, lamps: 0 };
-            match self.counts {
-                true => Keyed::by(shop, |shop| format!("{} {}", shop.open, shop.visitors)),
-                false => Keyed::by(shop, |shop| shop.open.to_string()),
+            if self.counts {
+                Keyed::by(shop, |shop| format!("{} {}", shop.open, shop.visitors))
+            } else {
+                Keyed::by(shop, |shop| shop.open.to_string())
             }
         }
         fn on_message(&self, _: &mut Keyed<Shop>, _: NodeId, m: Nothing, _: &mut Outbox<Self>) {

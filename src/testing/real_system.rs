@@ -31,8 +31,8 @@ impl<P: Saved> Scenario<P> {
     #[doc(alias("gen_tests", "model-based testing"))]
     #[track_caller]
     pub fn generate_tests(&self) -> GeneratedTests {
-        let (system, mut observer) =
-            ([self.erased_saved().into_owned()], TestObserver::new(&self.name));
+        let system = [self.erased_saved().into_owned()];
+        let mut observer = TestObserver::new(&self.name);
         match generate_untyped(&system, GeneratedTests::STATES, &mut |done, total| {
             observer.poll_count(done, total, "state")
         }) {

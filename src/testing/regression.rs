@@ -9,7 +9,7 @@ use crate::protocol::Saved;
 use crate::report::recheck::{Recheck, recheck};
 use crate::scenario::Scenario;
 use crate::shrink::FixStatus;
-use crate::system::replay::Replay;
+use crate::system::Replay;
 use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
 use crate::testing::progress::TestObserver;
 use crate::verdict::Verdict;

@@ -58,7 +58,9 @@ fn rotated_files_are_ordered_by_their_times() {
         },
     ];
     for lines in times.map(timed) {
-        let (old, middle, new) = (&lines[..5], &lines[5..7], &lines[7..]);
+        let old = &lines[..5];
+        let middle = &lines[5..7];
+        let new = &lines[7..];
         for order in [[old, middle, new], [new, middle, old], [middle, new, old]] {
             assert_eq!(assert_all_conform(files(&order), 10), ["ts"]);
         }

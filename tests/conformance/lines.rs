@@ -145,7 +145,8 @@ fn a_short_log_gets_a_hint_about_assuming_that_every_cause_is_logged() {
 
 #[test]
 fn an_interrupted_search_reports_where_it_was_stuck() {
-    let (log, mut polls) = (replaced("\"elected\",\"term\":1", "\"elected\",\"term\":0"), 0..500);
+    let log = replaced("\"elected\",\"term\":1", "\"elected\",\"term\":0");
+    let mut polls = 0..500;
     let log = log.sometimes("receive,timeout,send,event");
     let found = check_log(&raft("storm", None), &log, &mut |_, _| {
         polls.next().is_none().then(|| "enough".into())

@@ -208,9 +208,8 @@ fn invariants_are_checked_after_the_run_contradicts_an_assumption() {
 
 #[test]
 fn invariants_of_quiescent_states_are_checked_and_liveness_is_listed() {
-    let is_out = |_: &Door, nodes: &splitbrain::Nodes<Door>| match nodes[0].state {
-        true => violated("n0 is inside"),
-        false => Ok(()),
+    let is_out = |_: &Door, nodes: &splitbrain::Nodes<Door>| {
+        if nodes[0].state { violated("n0 is inside") } else { Ok(()) }
     };
     let log = complete(&[input(0, "Enter"), input(1, "Knock")]);
     let found =

@@ -38,8 +38,8 @@ fn a_truncated_log_wins_the_next_view_change() {
 #[test]
 fn a_forgotten_view_loses_a_write_after_two_crashes() {
     let steps = |crashes| {
-        let (settings, limits) =
-            ([("crashes", crashes)], common::only("acknowledged-survive", MAX_STATES));
+        let settings = [("crashes", crashes)];
+        let limits = common::only("acknowledged-survive", MAX_STATES);
         common::shortest(&ViewstampedModel, "two-crashes", "view-forgotten", &settings, &limits)
     };
     assert_eq!([steps(1), steps(2)], [None, Some(17)], "the model's prose has this number");

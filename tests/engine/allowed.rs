@@ -150,7 +150,8 @@ fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
         till().simulation(SimulationConfig::default().fault_kinds(FaultKinds::NONE).repeats(false));
     for (scenario, case) in [(once, "as it says"), (named, "as it did")] {
         let covered = scenario.simulate(20, 1).covered;
-        let (requests, max) = (covered.requests, 3 * (covered.runs + covered.paced_runs));
+        let requests = covered.requests;
+        let max = 3 * (covered.runs + covered.paced_runs);
         // Some runs end before all requests are made.
         assert!((max - 10..=max).contains(&requests), "{case}: {requests}");
     }

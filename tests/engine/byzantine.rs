@@ -252,7 +252,8 @@ fn play_offers_each_forged_message() {
 /// Forged messages would make every node believe something.
 #[test]
 fn recovery_does_not_depend_on_byzantine_nodes() {
-    let (name, description) = ("all-believe", "All honest nodes come to believe something.");
+    let name = "all-believe";
+    let description = "All honest nodes come to believe something.";
     let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
     for invariant in [
         Invariant::recovers(name, description, RecoveryConfig::default(), all_believe),

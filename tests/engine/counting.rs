@@ -68,9 +68,12 @@ fn a_timer_delay_is_part_of_the_state_only_if_an_invariant_needs_it() {
 
 #[test]
 fn a_run_ends_at_the_state_constraint_and_reports_it() {
-    let below = |scenario: Scenario<Counter>, by_world| match by_world {
-        true => scenario.constraint("below two", |_, world| world.nodes[0].state < 2),
-        false => scenario.node_constraint("below two", |_, _, node| node.state < 2),
+    let below = |scenario: Scenario<Counter>, by_world| {
+        if by_world {
+            scenario.constraint("below two", |_, world| world.nodes[0].state < 2)
+        } else {
+            scenario.node_constraint("below two", |_, _, node| node.state < 2)
+        }
     };
     counter(1.ms()).simulate(20, 1).assert_violates("no-three");
     for by_world in [false, true] {

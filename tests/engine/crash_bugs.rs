@@ -246,9 +246,10 @@ pub fn memories(fetches_after: Option<Span>) -> Scenario<Memories> {
     Scenario::new("memories", Memories { asks_after: fetches_after }, 3)
         .simulation(any_fault())
         .invariant(Invariant::nodes("kept", "Somebody has the value.", |_, nodes| {
-            match nodes.iter().any(|node| node.state.0) {
-                true => Ok(()),
-                false => violated("nobody has the value any more"),
+            if nodes.iter().any(|node| node.state.0) {
+                Ok(())
+            } else {
+                violated("nobody has the value any more")
             }
         }))
 }

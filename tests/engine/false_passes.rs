@@ -89,9 +89,8 @@ fn a_panic_in_a_recovery_predicate_violates_its_invariant() {
 
 #[test]
 fn the_recovery_search_and_the_reference_search_obey_the_memory_limit() {
-    let counted = recovers(|it, nodes| match nodes[1..].iter().all(|node| node.state == it.to) {
-        true => Ok(()),
-        false => violated("not yet"),
+    let counted = recovers(|it, nodes| {
+        if nodes[1..].iter().all(|node| node.state == it.to) { Ok(()) } else { violated("not yet") }
     });
     let limits = Limits { bytes: Some(4 << 20), by_name: Some(usize::MAX), ..Limits::default() };
     let scenario = counters(40, 4).invariant(counted);

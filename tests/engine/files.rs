@@ -9,7 +9,8 @@ use splitbrain::counterexample::write_whole;
 #[test]
 fn the_target_of_a_link_is_written_and_keeps_its_mode() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (file, link) = (folder.path().join("kept/file.json"), folder.path().join("link.json"));
+    let file = folder.path().join("kept/file.json");
+    let link = folder.path().join("link.json");
     write_whole(&file, "first").expect("a new file in a new folder");
     fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).expect("its mode");
     symlink("kept/file.json", &link).expect("a link");
@@ -36,7 +37,8 @@ fn a_pipe_is_written_into() {
 #[test]
 fn in_a_read_only_folder_an_existing_file_is_written_and_a_new_one_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (file, other) = (folder.path().join("file.json"), folder.path().join("other.json"));
+    let file = folder.path().join("file.json");
+    let other = folder.path().join("other.json");
     write_whole(&file, "first").expect("a new file");
     let mode = |mode| fs::set_permissions(folder.path(), fs::Permissions::from_mode(mode));
     mode(0o500).expect("a mode");

@@ -56,7 +56,8 @@ fn new_stones(
     changed: NodeId,
 ) -> bool {
     checked.resize(nodes.len(), 0);
-    let (wall, from) = (&nodes[changed.index()].state, &mut checked[changed.index()]);
+    let wall = &nodes[changed.index()].state;
+    let from = &mut checked[changed.index()];
     let holds = !wall[*from..].contains(&6);
     *from = wall.len();
     holds
@@ -69,7 +70,8 @@ fn run_with(invariant: Invariant<Masons>) -> Outcome {
 
 #[test]
 fn an_incremental_check_gives_the_same_verdict() {
-    let (plain, incremental) = (run_with(low()), run_with(low().incremental_with(new_stones)));
+    let plain = run_with(low());
+    let incremental = run_with(low().incremental_with(new_stones));
     assert_eq!(plain, incremental);
     let violation = incremental.violation.expect("the seventh stone of either is a six");
     assert_eq!((&*violation.invariant, &*violation.reason), ("low", "n0's stone 6 is a six"));

@@ -311,7 +311,8 @@ fn a_saved_stall_that_needed_a_forbidden_loss_says_so() {
     let (outcome, steps) = record(&lossy, &down_at_arrival(), (1, 0), None);
     let (plan, steps) = (down_at_arrival(), steps.len() as u64);
     let stall = Rerun { seed: 1, run: 0, plan, steps, later: StallKind::Stuck };
-    let (violation, by) = (outcome.violation.expect("it stalls"), counterexample::FoundBy::Hand);
+    let violation = outcome.violation.expect("it stalls");
+    let by = counterexample::FoundBy::Hand;
     let file =
         counterexample::Counterexample::of_run(&lossy, stall, violation, by, Minimality::AsFound);
     let Replay::WentAnotherWay(detour) = file.replay(&once(true, RESTART).simulation(arrival()))
@@ -368,7 +369,8 @@ fn a_campaign_from_before_crashes_were_corrected_is_not_continued() {
             self.0 = saved();
         }
     }
-    let (scenario, mut saves) = (once(true, RESTART), Saves(CampaignState::default()));
+    let scenario = once(true, RESTART);
+    let mut saves = Saves(CampaignState::default());
     simulate(&scenario, &Campaign::new(1, 1), &mut saves).expect("a valid scenario");
     let resume = |saved: CampaignState| {
         let campaign = Campaign { from: Some(Box::new(saved)), ..Campaign::new(9, 1) };

@@ -102,7 +102,8 @@ impl Observer for Fuse {
     }
 
     fn interrupt(&self, grace: Duration) -> Interrupt {
-        let (left, armed) = (Arc::clone(&self.left), !self.only_graceful || !grace.is_zero());
+        let left = Arc::clone(&self.left);
+        let armed = !self.only_graceful || !grace.is_zero();
         Interrupt::when(move || {
             let burn =
                 || left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |n| n.checked_sub(1));

@@ -95,9 +95,10 @@ pub fn parcels(tries_five_times: bool) -> Scenario<Parcels> {
     Scenario::new("parcels", Parcels { tries_five_times }, 2).simulation(any_fault()).invariant(
         Invariant::nodes("no-gap", "What the source goes on from has come.", |_, nodes| {
             let (sent, lost) = (nodes[0].state.number, nodes[1].state.awaits);
-            match lost < sent {
-                true => violated(format!("{lost} never came, and the source is at {sent}")),
-                false => Ok(()),
+            if lost < sent {
+                violated(format!("{lost} never came, and the source is at {sent}"))
+            } else {
+                Ok(())
             }
         }),
     )
@@ -162,9 +163,12 @@ pub fn probes(floods: bool, suspects_after: u32) -> Scenario<Probes> {
         .invariant(Invariant::node(
             "no-suspicion",
             "No live node is suspected.",
-            |_, me, node: &Node<Probes>| match node.state.suspects {
-                true => violated(format!("{me} suspects a live node")),
-                false => Ok(()),
+            |_, me, node: &Node<Probes>| {
+                if node.state.suspects {
+                    violated(format!("{me} suspects a live node"))
+                } else {
+                    Ok(())
+                }
             },
         ))
 }
@@ -410,9 +414,10 @@ pub fn pair(ignores_acks: bool) -> Scenario<Pair> {
     Scenario::new("pair", Pair { hearing_is_being_heard: ignores_acks }, 2)
         .simulation(any_fault())
         .invariant(Invariant::nodes("one-leader", "Not both lead.", |_, nodes| {
-            match nodes.iter().all(|node| node.state.leads) {
-                true => violated("n0 and n1 lead"),
-                false => Ok(()),
+            if nodes.iter().all(|node| node.state.leads) {
+                violated("n0 and n1 lead")
+            } else {
+                Ok(())
             }
         }))
 }

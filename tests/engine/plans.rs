@@ -185,13 +185,12 @@ fn shrinking_removes_a_network_that_the_failure_does_not_need() {
         let mut more = tree.simplify();
         while more {
             let now = tree.current();
-            more = match fails(&now) {
-                true => tree.simplify(),
-                false => {
-                    let changed = tree.complicate();
-                    assert_eq!(changed, tree.current() != now, "as proptest asks of its trees");
-                    changed
-                }
+            more = if fails(&now) {
+                tree.simplify()
+            } else {
+                let changed = tree.complicate();
+                assert_eq!(changed, tree.current() != now, "as proptest asks of its trees");
+                changed
             };
         }
         tree.current()

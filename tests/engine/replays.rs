@@ -178,7 +178,8 @@ fn names(folder: &Path) -> Vec<String> {
 #[test]
 fn a_file_is_saved_atomically() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (file, read) = (file(&scenario(), trace()), |path: &Path| std::fs::read_to_string(path));
+    let file = file(&scenario(), trace());
+    let read = |path: &Path| std::fs::read_to_string(path);
     let path = folder.path().join("new").join("one.json");
     file.save(&path).expect("missing folders are made");
     assert_eq!(read(&path).expect("it is there"), file.to_json());

@@ -68,7 +68,8 @@ struct Lossy {
 
 #[test]
 fn a_trace_that_would_not_be_read_back_is_shown_but_not_saved() {
-    let (scenario, folder) = (taking(Lossy { number: 7 }), tempfile::tempdir().expect("a folder"));
+    let scenario = taking(Lossy { number: 7 });
+    let folder = tempfile::tempdir().expect("a folder");
     let (checked, path) = (scenario.explore(), folder.path().join("found.json"));
     pin(&checked.assert_violates("idle").save(&path).expect_err("it would not replay"));
     assert!(!path.exists());

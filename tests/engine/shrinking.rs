@@ -83,10 +83,9 @@ fn shrinking_does_not_switch_to_a_shorter_failure_of_another_kind() {
 #[test]
 fn only_a_completed_search_proves_minimality() {
     let orders = [(A, Order::Send(B, 3)), (A, Order::Send(B, 8))];
-    let (scenario, steps) = (
-        puppets(2, &orders),
-        vec![input_step(A, orders[0].1.clone()), input_step(A, orders[1].1.clone()), deliver(8)],
-    );
+    let scenario = puppets(2, &orders);
+    let steps =
+        vec![input_step(A, orders[0].1.clone()), input_step(A, orders[1].1.clone()), deliver(8)];
     for (states, proved) in [(5_000, true), (2, false)] {
         let shrunk = shrunk(&scenario, &steps, Effort { states, ..EFFORT });
         assert_eq!(shrunk.trace, [input_step(A, Order::Send(B, 8)), deliver(8)]);

@@ -428,7 +428,8 @@ fn failing_invariants() -> Vec<Invariant<Beacon>> {
 #[test]
 fn invariants_of_every_scope_are_checked_in_runs_and_their_records_replay() {
     for invariant in failing_invariants() {
-        let (name, is_quiescent) = (invariant.name, invariant.kind() == InvariantKind::Quiescent);
+        let name = invariant.name;
+        let is_quiescent = invariant.kind() == InvariantKind::Quiescent;
         // On a slow network, numbers pile up and are never all received.
         let latency = if is_quiescent { Latency::Constant(1.ms()) } else { LATENCIES[0].clone() };
         let mut scenario = beacons(3).invariant(invariant);

@@ -433,9 +433,10 @@ fn nodes_that_are_correctly_idle_have_reached_the_goal() {
     let mut scenario = callers(2, true);
     let (stays, never) = ("stays", "never");
     for (name, holds) in [(stays, true), (never, false)] {
-        let goal = match holds {
-            true => Goal::nodes(stays, "All is well.", |_, _| true),
-            false => Goal::nodes(never, "Nothing is well.", |_, _| false),
+        let goal = if holds {
+            Goal::nodes(stays, "All is well.", |_, _| true)
+        } else {
+            Goal::nodes(never, "Nothing is well.", |_, _| false)
         };
         scenario.storm = SimulationConfig::default()
             .lasts(1.s(), 1.s())

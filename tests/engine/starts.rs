@@ -41,10 +41,7 @@ impl Protocol for Lots {
 fn scenario(choices: u32) -> Scenario<Lots> {
     Scenario::new("lots", Lots { of: choices }, 2).names(&["ann", "bob"]).invariant(
         Invariant::nodes("no-two-twos", "Not both have 2.", |_, nodes| {
-            match nodes.iter().all(|node| node.state == 2) {
-                true => violated("both have 2"),
-                false => Ok(()),
-            }
+            if nodes.iter().all(|node| node.state == 2) { violated("both have 2") } else { Ok(()) }
         }),
     )
 }
@@ -171,10 +168,7 @@ fn the_oracle_reports_a_violation_even_if_an_earlier_start_is_outside_the_constr
     let scenario = Scenario::new("timers", Timers, 1)
         .node_constraint("the node set a timer", |_, _, node| node.state != Some(0))
         .invariant(Invariant::nodes("never-2", "Timer 2 never fires.", |_, nodes| {
-            match nodes.iter().any(|node| node.state == Some(2)) {
-                true => violated("it did"),
-                false => Ok(()),
-            }
+            if nodes.iter().any(|node| node.state == Some(2)) { violated("it did") } else { Ok(()) }
         }));
     let ours = scenario.explore();
     assert_eq!(ours.assert_violates("never-2").steps.len(), 2);

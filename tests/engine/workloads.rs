@@ -349,7 +349,8 @@ fn a_simulation_with_only_requests_samples_the_same_workloads_as_before() {
         Some((To::Any, Wanted { client, number, operation: "", key: 0 }))
     });
     for run in 0..20 {
-        let (plan, rich) = (plan_of(&plain, 1, run), plan_of(&server(Some(5.ms())), 1, run));
+        let plan = plan_of(&plain, 1, run);
+        let rich = plan_of(&server(Some(5.ms())), 1, run);
         let Workload { clients, think, gives_up, .. } = plan.workload.clone();
         assert_eq!(plan.workload, Workload { clients, think, gives_up, ..Workload::default() });
         let cut = Workload { clients, think, gives_up, ..Workload::default() };

@@ -246,7 +246,9 @@ fn clocks(until: u64, skew: u64) -> Scenario<Puppet> {
 
 #[test]
 fn only_nodes_with_a_clock_tick_and_only_within_the_bounds() {
-    let (a, b, read) = ("n0: tick", "n1: tick", "n0: input Read of c0");
+    let a = "n0: tick";
+    let b = "n1: tick";
+    let read = "n0: input Read of c0";
     for (until, skew, taken, expected, cuts) in [
         (2, 9, vec![], vec![read, a, b], vec![]),
         (2, 9, vec![a, a], vec![read, b], vec![Bound::Clocks]),

@@ -26,7 +26,8 @@ fn a_lamport_clock_exceeds_its_own_time_and_the_time_received() {
 
 #[test]
 fn a_vector_clock_counts_its_own_events_and_those_received() {
-    let (mut one, mut other) = (VectorClock::of(NodeId(0)), VectorClock::of(NodeId(1)));
+    let mut one = VectorClock::of(NodeId(0));
+    let mut other = VectorClock::of(NodeId(1));
     let first = one.tick();
     other.tick();
     let third = other.receive(&first);

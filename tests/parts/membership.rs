@@ -62,7 +62,8 @@ fn merging_is_commutative_associative_idempotent_and_monotone() {
             assert_eq!(merged(&[a, b]), merged(&[b, a]), "commutative: {a}, {b}");
             assert!(merged(&[a, b]) >= a, "monotone: {a}, {b}");
             for c in all() {
-                let (left, right) = (merged(&[merged(&[a, b]), c]), merged(&[a, merged(&[b, c])]));
+                let left = merged(&[merged(&[a, b]), c]);
+                let right = merged(&[a, merged(&[b, c])]);
                 assert_eq!(left, right, "associative: {a}, {b}, {c}");
             }
         }

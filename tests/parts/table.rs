@@ -12,9 +12,10 @@ fn it_is_a_map() {
         for step in 0..4 {
             let operation = sequence / 6_u32.pow(step) % 6;
             let key = operation % 3;
-            let (previous, expected) = match operation < 3 {
-                true => (table.insert(key, step), map.insert(key, step)),
-                false => (table.remove(&key), map.remove(&key)),
+            let (previous, expected) = if operation < 3 {
+                (table.insert(key, step), map.insert(key, step))
+            } else {
+                (table.remove(&key), map.remove(&key))
             };
             assert_eq!(previous, expected);
             assert!(table.iter().eq(&map));

@@ -60,9 +60,10 @@ impl Protocol for Shell {
     type Event = Inner;
 
     fn start(&self, out: &mut Outbox<Self>) -> State {
-        match out.me().index() < self.nodes {
-            true => State::Inside(self.run(out, |table, inner| table.start(inner))),
-            false => State::Outside,
+        if out.me().index() < self.nodes {
+            State::Inside(self.run(out, |table, inner| table.start(inner)))
+        } else {
+            State::Outside
         }
     }
 
@@ -139,8 +140,9 @@ fn wrap(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
         .may_crash((0..bare.nodes).map(NodeId::at))
         .constraint("at most 3 messages in flight", |_, world| in_flight(world) <= 3);
     for (number, rule) in (0..).zip(&bare.timers) {
-        let (name, of, firing) =
-            (rule.name.clone(), Timers::Exactly(Inner(number)), rule.firing.clone());
+        let name = rule.name.clone();
+        let of = Timers::Exactly(Inner(number));
+        let firing = rule.firing.clone();
         scenario.timers.push(TimerRule { name, of, firing });
     }
     for script in &bare.lanes {

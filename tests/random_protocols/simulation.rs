@@ -110,7 +110,9 @@ fn scenarios() -> Vec<Scenario<Table>> {
         // The last kind of fault is clock skew.
         for faults in FAULTS.map(Some).into_iter().chain([None]) {
             for case in 0..3 * 3 * INVARIANTS {
-                let (constraint, timing, invariant) = (case % 3, case / 3 % 3, case / 9);
+                let constraint = case % 3;
+                let timing = case / 3 % 3;
+                let invariant = case / 9;
                 let name = format!("{links:?}, {faults:?}, {constraint}, {timing}, {invariant}");
                 let mut config = SimulationConfig::default().lasts(3.s(), 0.s()).repeats(false);
                 config.steps = 60;

@@ -187,18 +187,18 @@ fn scenario(
         .invariant(Invariant::node("node", "No node is in state 2 and down.", |_, _, node| {
             if node.up || node.state != 2 { Ok(()) } else { violated("down in state 2") }
         }))
-        .invariant(Invariant::nodes(
-            "nodes",
-            "Not all nodes are in state 1.",
-            |_, nodes| match nodes.iter().any(|node| node.state != 1) {
-                true => Ok(()),
-                false => violated("all nodes are in state 1"),
-            },
-        ))
+        .invariant(Invariant::nodes("nodes", "Not all nodes are in state 1.", |_, nodes| {
+            if nodes.iter().any(|node| node.state != 1) {
+                Ok(())
+            } else {
+                violated("all nodes are in state 1")
+            }
+        }))
         .invariant(Invariant::world("world", "No node has three messages waiting.", |_, world| {
-            match world.mail.iter().all(|mailbox| mailbox.envelopes().len() < 3) {
-                true => Ok(()),
-                false => violated("three messages wait at one node"),
+            if world.mail.iter().all(|mailbox| mailbox.envelopes().len() < 3) {
+                Ok(())
+            } else {
+                violated("three messages wait at one node")
             }
         }))
         .invariant(Invariant::history("history", "Event 2 comes once.", 0_u8, |seen, observed| {
@@ -236,12 +236,12 @@ fn scenario(
         }));
     if links != Links::Set {
         scenario = scenario
-            .invariant(Invariant::quiescent("quiet", "Quiet nodes agree.", |_, nodes| match nodes
-                .windows(2)
-                .all(|pair| pair[0].state == pair[1].state)
-            {
-                true => Ok(()),
-                false => violated("quiet nodes differ"),
+            .invariant(Invariant::quiescent("quiet", "Quiet nodes agree.", |_, nodes| {
+                if nodes.windows(2).all(|pair| pair[0].state == pair[1].state) {
+                    Ok(())
+                } else {
+                    violated("quiet nodes differ")
+                }
             }))
             .timers_wait_for(
                 "timer 2 waits for messages 2 to its node",

@@ -99,9 +99,10 @@ impl Protocol for Duel {
             Call::Promise | Call::Accepted => {
                 peer.votes.insert(from);
                 if 2 * peer.votes.len() > usize::from(self.acceptors) {
-                    match peer.accepting {
-                        true => peer.done = true,
-                        false => self.request(peer, Call::Accept, out),
+                    if peer.accepting {
+                        peer.done = true;
+                    } else {
+                        self.request(peer, Call::Accept, out)
                     }
                 }
                 if peer.done {

@@ -265,8 +265,8 @@ impl System {
                 unrecovered.insert(world, moves);
             }
         }
-        let (ends, loops) =
-            (unrecovered.values().any(Vec::is_empty), loops_fairly(&unrecovered, 4));
+        let ends = unrecovered.values().any(Vec::is_empty);
+        let loops = loops_fairly(&unrecovered, 4);
         if ends || loops {
             return Outcome::Never { ends, loops };
         }

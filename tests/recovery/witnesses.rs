@@ -99,9 +99,10 @@ const TAKEN: u8 = 9;
 
 impl Window {
     fn enter(&self, phase: u8, out: &mut Outbox<Self>) -> u8 {
-        match self.timed && phase == 0 {
-            true => out.set_timer((), 1.s()),
-            false => out.send(NodeId(0), ()),
+        if self.timed && phase == 0 {
+            out.set_timer((), 1.s())
+        } else {
+            out.send(NodeId(0), ())
         }
         phase
     }

@@ -123,7 +123,8 @@ fn brute_force(
         Some(_) => world.nodes[0].state != 1,
         None => world.mail.iter().map(|mailbox| mailbox.envelopes().len()).sum::<usize>() <= 3,
     };
-    let (mut starts, choices_at_start) = (vec![Vec::new()], scenario.protocol.starts.len() as u32);
+    let mut starts = vec![Vec::new()];
+    let choices_at_start = scenario.protocol.starts.len() as u32;
     for node in scenario.node_ids().filter(|_| choices_at_start > 1) {
         let start = |choice| Step { node, act: Act::Wiped, choices: vec![choice] };
         let longer = |choice| starts.iter().map(move |it| [&it[..], &[start(choice)]].concat());
@@ -136,7 +137,9 @@ fn brute_force(
     if queue.iter().any(|(state, ..)| is_within(&state.world)) {
         queue.retain(|(state, ..)| is_within(&state.world));
     }
-    let (mut steps, mut seen, mut has_event) = (BTreeMap::new(), BTreeSet::new(), false);
+    let mut steps = BTreeMap::new();
+    let mut seen = BTreeSet::new();
+    let mut has_event = false;
     while let Some((state, history, trace)) = queue.pop_front() {
         let depth = trace.len() - start_steps(&trace);
         if scenario.depth == Some(depth as u32) || !seen.insert((state.clone(), history)) {

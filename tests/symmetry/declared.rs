@@ -206,7 +206,8 @@ struct RandomSymmetric(u64);
 
 impl RandomSymmetric {
     fn react(self, node: &mut Pinger, cause: u64, peer: NodeId, out: &mut Outbox<Self>) {
-        let (known, same) = (node.answered.contains(&peer), node.remembered == Some(peer));
+        let known = node.answered.contains(&peer);
+        let same = node.remembered == Some(peer);
         let case = cause * 4 + u64::from(known) * 2 + u64::from(same);
         let mut bits = (self.0 * 16 + case + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         bits = (bits ^ bits >> 29).wrapping_mul(0xbf58_476d_1ce4_e5b9) >> 32;

@@ -53,7 +53,9 @@ pub struct Graph {
 impl Graph {
     /// Returns a graph that starts in state 0, and in which only the state `good` is good.
     pub fn new(edges: &[Edge], fair: &[Fair], good: u8) -> Graph {
-        let (edges, fair, map) = (edges.to_vec(), fair.to_vec(), [0, 1, 2, 3, 4, 5, 6, 7]);
+        let edges = edges.to_vec();
+        let fair = fair.to_vec();
+        let map = [0, 1, 2, 3, 4, 5, 6, 7];
         Graph { initial: 1, edges, fair, left: 1, good: 1 << good, within: !0, map }
     }
 

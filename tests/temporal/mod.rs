@@ -76,7 +76,8 @@ fn a_replay_checks_that_the_loop_closes_is_fair_and_violates_the_property() {
 
 #[test]
 fn a_saved_lasso_reproduces_until_it_is_fixed() {
-    let (folder, buggy) = (tempfile::tempdir().expect("a folder"), [looping(Fair::weak(1))]);
+    let folder = tempfile::tempdir().expect("a folder");
+    let buggy = [looping(Fair::weak(1))];
     let path = folder.path().join("lasso.json");
     buggy[0].explore().assert_violates("p").save(&path).expect("it is saved");
     assert_eq!(Counterexample::<Graph>::load(&path).expect("it loads").version, 1);
@@ -250,7 +251,8 @@ fn a_refinement_must_keep_the_fairness_of_its_specification() {
         let graph = Graph { map, ..Graph::new(&LOOP, &[Fair::weak(0), exit], 0) };
         graph.scenario(&Property::Refines(Graph::new(spec, &[Fair::weak(0)], 0)))
     };
-    let (fair, unfair) = (refines(Fair::strong(1), &LINE[..1]), refines(Fair::weak(1), &LINE[..1]));
+    let fair = refines(Fair::strong(1), &LINE[..1]);
+    let unfair = refines(Fair::weak(1), &LINE[..1]);
     let verdict = fair.explore().verdict;
     assert_verdict(verdict, "holds");
     let checked = unfair.explore();

@@ -39,7 +39,8 @@ impl Random {
 pub fn random_case(seed: u64) -> (Graph, Property) {
     let random = &mut Random(seed);
     let states = 3 + u16::from(random.below(4));
-    let (edges, conditions) = (states as u8 + random.below(2 * states + 1), random.below(6));
+    let edges = states as u8 + random.below(2 * states + 1);
+    let conditions = random.below(6);
     let initial = 1 | random.below(1 << states) & random.below(256) & random.below(256);
     let within = if random.below(4) == 0 { 1 | random.below(256) | random.below(256) } else { !0 };
     let graph = Graph {

@@ -308,9 +308,10 @@ impl<F: Future> Future for Timeout<F> {
             return Poll::Ready(Ok(output));
         }
         // As on tokio, a future that always spends the whole budget must still time out.
-        let elapsed = match had_budget && !has_budget_remaining() {
-            true => Pin::new(&mut unconstrained(&mut self.sleep)).poll(context),
-            false => Pin::new(&mut self.sleep).poll(context),
+        let elapsed = if had_budget && !has_budget_remaining() {
+            Pin::new(&mut unconstrained(&mut self.sleep)).poll(context)
+        } else {
+            Pin::new(&mut self.sleep).poll(context)
         };
         elapsed.map(|()| Err(error::Elapsed(())))
     }

@@ -66,12 +66,11 @@ fn run(dir: &Path, program: &str, arguments: &[&str]) -> Result<String, String> 
     let result = Command::new(program).args(arguments).current_dir(dir).output();
     let output = result.map_err(|error| format!("cannot run {program}: {error}"))?;
     let report = String::from_utf8_lossy(&output.stdout).into_owned();
-    match output.status.success() {
-        true => Ok(report),
-        false => {
-            let stderr = String::from_utf8_lossy(&output.stderr);
-            Err(format!("{program} ended with {}: {report}{stderr}", output.status))
-        }
+    if output.status.success() {
+        Ok(report)
+    } else {
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        Err(format!("{program} ended with {}: {report}{stderr}", output.status))
     }
 }
 

@@ -74,9 +74,10 @@ impl WholeHistory {
         let invoked = history.waiting.take().expect("a pending operation");
         history.finished.push(Finished { invoked, output });
         let mut placed = vec![0; self.clients.len()];
-        match self.can_linearize(&Register::new(Value::NOTHING), &mut placed) {
-            true => Ok(()),
-            false => violated(format!("{client}: no order of the operations explains {output:?}")),
+        if self.can_linearize(&Register::new(Value::NOTHING), &mut placed) {
+            Ok(())
+        } else {
+            violated(format!("{client}: no order of the operations explains {output:?}"))
         }
     }
 

@@ -279,8 +279,8 @@ impl Model for LockModel {
     }
 
     fn build(&self, scenario_request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
-        let (clients, crashes) =
-            (scenario_request.count("clients"), scenario_request.count("crashes"));
+        let clients = scenario_request.count("clients");
+        let crashes = scenario_request.count("crashes");
         if clients == 3 && crashes == 2 {
             return Err("3 clients and 2 crashes are more than a toy explores: take fewer of \
                         either"

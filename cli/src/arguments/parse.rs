@@ -136,9 +136,12 @@ fn with_prefixed_flags(
                 let prefixes = [subcommand].into_iter().chain(sub.get_all_aliases());
                 let names: Vec<String> =
                     prefixes.map(|it| format!("{it}-{}", parameter.name)).collect();
-                let sub = sub.mut_arg(id, |arg| match arg.get_long() == Some(parameter.name) {
-                    true => arg.long(&names[0]).aliases(&names[1..]),
-                    false => arg.alias(None).aliases(&names),
+                let sub = sub.mut_arg(id, |arg| {
+                    if arg.get_long() == Some(parameter.name) {
+                        arg.long(&names[0]).aliases(&names[1..])
+                    } else {
+                        arg.alias(None).aliases(&names)
+                    }
                 });
                 sub.arg(parameter_flag(parameter.name, parameter_help(parameter)))
             });
@@ -291,9 +294,10 @@ fn explain_error(
         Some(_) | None => String::new(),
     };
     let names: Vec<&str> = model.parameters().iter().map(|parameter| parameter.name).collect();
-    let available = match names.is_empty() {
-        true => "it has none".to_string(),
-        false => format!("it has: {}", names.join(", ")),
+    let available = if names.is_empty() {
+        "it has none".to_string()
+    } else {
+        format!("it has: {}", names.join(", "))
     };
     let name = model.name();
     ParseError::Message(format!(

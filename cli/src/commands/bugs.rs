@@ -69,9 +69,10 @@ pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, CliErro
         evidence.unreached.push("a known bug".to_string());
     }
     let code = evidence.verdict().exit_code();
-    match session.json {
-        true => session.print_json(&json!({ "bugs": rows, "exit_code": code }))?,
-        false => session.print(&print::bugs::table(&rows))?,
+    if session.json {
+        session.print_json(&json!({ "bugs": rows, "exit_code": code }))?
+    } else {
+        session.print(&print::bugs::table(&rows))?
     }
     Ok(code)
 }
@@ -206,8 +207,9 @@ fn simulated(
 fn format_scenario((scenario, settings): (&str, &[(&str, u64)])) -> String {
     let settings: Vec<String> =
         settings.iter().map(|(name, value)| format!("{name} {value}")).collect();
-    match settings.is_empty() {
-        true => scenario.to_string(),
-        false => format!("{scenario} with {}", settings.join(", ")),
+    if settings.is_empty() {
+        scenario.to_string()
+    } else {
+        format!("{scenario} with {}", settings.join(", "))
     }
 }

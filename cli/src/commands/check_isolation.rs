@@ -20,12 +20,16 @@ pub(super) fn check_isolation(
 ) -> Result<u8, CliError> {
     let (name, text) = read_history(&flags.history)?;
     let to_error = |error: ParseError| CliError(format!("{name}: {error}"));
-    let (level, initial) = (Isolation::from(flags.level), initial(flags.initial.as_deref())?);
+    let level = Isolation::from(flags.level);
+    let initial = initial(flags.initial.as_deref())?;
     let mut limits =
         Limits::new(Watcher::new("check-isolation", &flags.resources, session.progress)?, "step");
     let records = Records::read_transactions_while(&text, &mut || limits.allow(None));
     drop(text);
-    let (mut notes, mut unanswered, mut errors, mut history) = (Vec::new(), None, None, None);
+    let mut notes = Vec::new();
+    let mut unanswered = None;
+    let mut errors = None;
+    let mut history = None;
     if let Some(records) = records.map_err(to_error)? {
         (notes, unanswered, errors) = (records.notes(), records.unanswered(), records.errors());
         history = Transactions::of_while(records, initial.as_ref(), &mut || limits.allow(None))

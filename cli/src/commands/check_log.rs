@@ -80,11 +80,11 @@ pub(super) fn check_log(
 fn read_log(flags: &CheckLog) -> Result<Log, CliError> {
     let mut log = Log::default().names(&flags.names);
     for path in &flags.logs {
-        log = match is_stdio(path) {
-            true => log
-                .and_reader(&input_name(path), std::io::stdin())
-                .map_err(|error| stdin_error(&error, "a file"))?,
-            false => log.and_file(path)?,
+        log = if is_stdio(path) {
+            log.and_reader(&input_name(path), std::io::stdin())
+                .map_err(|error| stdin_error(&error, "a file"))?
+        } else {
+            log.and_file(path)?
         };
     }
     log = flags.always_logged.iter().fold(log, |log, kind| log.always(kind));

@@ -66,7 +66,8 @@ pub(super) fn gen_tests(
     generated.suite.save(&flags.out)?;
     names.retain(|name| generated.scenarios.iter().all(|rows| rows.name != *name));
 
-    let (tests, steps) = (generated.suite.tests.len() as u64, generated.suite.steps() as u64);
+    let tests = generated.suite.tests.len() as u64;
+    let steps = generated.suite.steps() as u64;
     let (tone, sign, code) = match tests {
         0 => (Tone::Unsure, "∅", exit::VACUOUS),
         _ => (Tone::Good, "✓", exit::HOLDS),
@@ -107,11 +108,12 @@ pub(super) fn gen_tests(
 }
 
 fn print_counts(page: &mut Page, generated: &GeneratedTests, omitted: &[&str]) {
-    let (arms, cases) =
-        (quantity(generated.arms.len() as u64, "arm"), quantity(generated.cases as u64, "case"));
+    let arms = quantity(generated.arms.len() as u64, "arm");
+    let cases = quantity(generated.cases as u64, "case");
     let missed: Vec<&str> =
         generated.goals.iter().filter(|(_, reached)| !reached).map(|(it, _)| it.as_str()).collect();
-    let (total, reached) = (generated.goals.len(), generated.goals.len() - missed.len());
+    let total = generated.goals.len();
+    let reached = generated.goals.len() - missed.len();
     page.row(
         "covered",
         &format!(

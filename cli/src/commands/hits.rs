@@ -42,9 +42,10 @@ fn request(bug: &BugInfo) -> Request {
 }
 
 fn check_interrupted() -> Result<(), CliError> {
-    match interrupted() {
-        true => Err(CliError("interrupted before every bug was tried; there is no report".into())),
-        false => Ok(()),
+    if interrupted() {
+        Err(CliError("interrupted before every bug was tried; there is no report".into()))
+    } else {
+        Ok(())
     }
 }
 
@@ -54,7 +55,10 @@ pub(super) fn hits(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> Resul
     for (model, bug) in simulated_bugs(session, bugs)? {
         let title = format!("{} {}", model.name(), bug.name);
         let mut watcher = Watcher::new(&title, &ResourceLimits::default(), session.progress)?;
-        let (mut runs, mut paced_runs, mut failed, start) = (0, 0, 0, cpu_time());
+        let mut runs = 0;
+        let mut paced_runs = 0;
+        let mut failed = 0;
+        let start = cpu_time();
         while runs < bugs.runs && failed < MIN_FAILURES {
             // One thread, so that its CPU time is that of the campaign.
             let campaign = Campaign {
@@ -108,9 +112,10 @@ fn print_result(
     value: &serde_json::Value,
     path: &Path,
 ) -> Result<u8, CliError> {
-    match session.json {
-        true => session.print_json(value)?,
-        false => session.print(&format!("written: {}\n", path.display()))?,
+    if session.json {
+        session.print_json(value)?
+    } else {
+        session.print(&format!("written: {}\n", path.display()))?
     }
     Ok(exit::HOLDS)
 }

@@ -109,19 +109,17 @@ pub(super) fn read_history(path: &Path) -> Result<(String, String), CliError> {
     if is_stdio(path) {
         return read_stdin(text, "a history");
     }
-    let file = match path.is_dir() {
-        false => path.to_path_buf(),
-        true => {
-            let found =
-                HISTORY_FILES.iter().map(|name| path.join(name)).find(|file| file.is_file());
-            found.ok_or_else(|| {
-                CliError(format!(
-                    "{} is a folder without history.edn and history.txt; name the folder of one \
+    let file = if path.is_dir() {
+        let found = HISTORY_FILES.iter().map(|name| path.join(name)).find(|file| file.is_file());
+        found.ok_or_else(|| {
+            CliError(format!(
+                "{} is a folder without history.edn and history.txt; name the folder of one \
                      test, such as store/latest, or a file",
-                    path.display()
-                ))
-            })?
-        }
+                path.display()
+            ))
+        })?
+    } else {
+        path.to_path_buf()
     };
     match std::fs::read(&file).and_then(text) {
         Ok(text) => Ok((file.display().to_string(), text)),

@@ -88,9 +88,10 @@ struct CheckOutput {
 impl CheckOutput {
     /// Prints the result as the command's only output.
     fn print(self, session: &mut Session<'_>) -> Result<u8, CliError> {
-        match session.json {
-            true => session.print_json(&self.value)?,
-            false => session.print(&self.page.finish())?,
+        if session.json {
+            session.print_json(&self.value)?
+        } else {
+            session.print(&self.page.finish())?
         }
         if let Some(error) = self.save_error {
             session.eprintln(&format!("warning: {}", error.0));

@@ -42,9 +42,10 @@ pub(super) fn write(session: &mut Session<'_>, path: &Path, deep: bool) -> Resul
         write_whole(path, text)?;
         written.push(path.display().to_string());
     }
-    match session.json {
-        true => session.print_json(&json!({ "written": written }))?,
-        false => session.print(&format!("wrote {}\n", written.join("\nwrote ")))?,
+    if session.json {
+        session.print_json(&json!({ "written": written }))?
+    } else {
+        session.print(&format!("wrote {}\n", written.join("\nwrote ")))?
     }
     Ok(exit::HOLDS)
 }

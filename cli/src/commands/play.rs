@@ -19,9 +19,10 @@ pub(super) fn play(
 ) -> Result<u8, CliError> {
     let server = Server::bind(session.catalog, subject(session, invocation, play)?, play.port)?;
     let address = server.address();
-    match session.json {
-        true => session.print_json(&json!({ "address": address }))?,
-        false => session.print(&format!("{address}  (press Ctrl-C to stop)\n"))?,
+    if session.json {
+        session.print_json(&json!({ "address": address }))?
+    } else {
+        session.print(&format!("{address}  (press Ctrl-C to stop)\n"))?
     }
     if !play.no_open && !session.json {
         open_browser(address);

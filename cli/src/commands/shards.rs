@@ -62,10 +62,11 @@ pub(super) fn run(
     (shard, path): (Shard, &Path),
     resources: &ResourceLimits,
 ) -> Result<u8, CliError> {
-    let (campaign_file, file_name) =
-        (CampaignFile::new(path, (model, request), (campaign, sampler), None)?, path.display());
-    let (mut part, mut digests, mut prior_elapsed) =
-        (shard.part_of(campaign), Vec::new(), Duration::ZERO);
+    let campaign_file = CampaignFile::new(path, (model, request), (campaign, sampler), None)?;
+    let file_name = path.display();
+    let mut part = shard.part_of(campaign);
+    let mut digests = Vec::new();
+    let mut prior_elapsed = Duration::ZERO;
     if path.exists() {
         let saved = campaign_file.read_shard(&read(path)?, model.name())?;
         if saved.shard != shard {
@@ -226,8 +227,8 @@ pub(super) fn merge(
             gaps.push(format!("shard {shard} is missing"));
             continue;
         };
-        let (requested, is_last) =
-            (shard.part_of(campaign).runs, results.failures > 0 && !campaign.keep_going);
+        let requested = shard.part_of(campaign).runs;
+        let is_last = results.failures > 0 && !campaign.keep_going;
         if results.runs != requested && !is_last {
             let (completed, requested) = (count(results.runs), quantity(requested, "run"));
             gaps.push(format!(

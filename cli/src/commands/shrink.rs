@@ -65,10 +65,11 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, C
 
 /// `one.json` becomes `one.shrunk.json`.
 fn default_output(file: &Path) -> Result<PathBuf, CliError> {
-    match is_stdio(file) {
-        true => Err(CliError(
+    if is_stdio(file) {
+        Err(CliError(
             "name a file for the result: --out PATH, or --out - for standard output".to_string(),
-        )),
-        false => Ok(file.with_extension("shrunk.json")),
+        ))
+    } else {
+        Ok(file.with_extension("shrunk.json"))
     }
 }

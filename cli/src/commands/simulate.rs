@@ -121,7 +121,8 @@ fn print_plan(
     plans: &Plans,
     simulate: &Simulate,
 ) -> Result<u8, CliError> {
-    let (seed, run) = (simulate.seed, simulate.long.sampler().run_number(simulate.first_run));
+    let seed = simulate.seed;
+    let run = simulate.long.sampler().run_number(simulate.first_run);
     let plan = model.plan(request, plans, seed, run)?;
     let (timeline, toml) = (plan.to_string(), plan.to_toml());
     if session.json {
@@ -281,7 +282,9 @@ pub(super) fn run_and_report(
     let other_commands = commands.get(1..).unwrap_or_default();
     metrics::other_failures(&mut page, program, &report, (others, other_commands));
     if let Some(path) = &flags.report {
-        let (saved, reruns, instead) = (&saved[..], &commands[..], &instead[..]);
+        let saved = &saved[..];
+        let reruns = &commands[..];
+        let instead = &instead[..];
         let contents = report::Contents {
             report: &report,
             runs,

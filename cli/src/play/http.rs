@@ -51,7 +51,8 @@ impl Connection<'_> {
 
     /// Reads the request line and the headers.
     pub(super) fn head(&mut self) -> Result<Head, Response> {
-        let (mut bytes, mut limited) = (Vec::new(), self.0.by_ref().take(MAX_HEAD_BYTES));
+        let mut bytes = Vec::new();
+        let mut limited = self.0.by_ref().take(MAX_HEAD_BYTES);
         while !bytes.ends_with(b"\n\r\n") && !bytes.ends_with(b"\n\n") {
             if limited.read_until(b'\n', &mut bytes).map_err(|error| error_response(400, error))?
                 == 0

@@ -248,7 +248,8 @@ mod tests {
     #[cfg(feature = "models")]
     fn sample_file(catalog: &Catalog) -> String {
         let model = catalog.model("raft").expect("a model of the catalog");
-        let (scenario, bug) = ("election".to_string(), Some("forgot-vote".to_string()));
+        let scenario = "election".to_string();
+        let bug = Some("forgot-vote".to_string());
         let request = catalog::Request { scenario, bug, ..catalog::Request::default() };
         model.play(&request).expect("a scenario").save("").expect("a file")
     }
@@ -264,7 +265,8 @@ mod tests {
                 Ok(())
             }
         }
-        let (lines, stopwatch) = (ChunkedWriter(Box::new(BrokenPipe)), Stopwatch::start());
+        let lines = ChunkedWriter(Box::new(BrokenPipe));
+        let stopwatch = Stopwatch::start();
         let mut search = Search { lines, stopwatch, reported_at: -1.0 };
         let (states, transitions, depth, frontier) = (1, 0, 0, 1);
         let levels = &[0];

@@ -60,7 +60,9 @@ pub(crate) fn model(page: &mut Page, model: &dyn AnyModel) {
         page.row("", omitted);
     }
     let parameters = model.parameters().iter().map(|info| {
-        let (min, max, default) = (info.range.start(), info.range.end(), info.default);
+        let min = info.range.start();
+        let max = info.range.end();
+        let default = info.default;
         (format!("--{}", info.name), format!("{} ({min} to {max}, default {default})", info.about))
     });
     page.table("parameters", &parameters.collect::<Vec<_>>());
@@ -68,10 +70,8 @@ pub(crate) fn model(page: &mut Page, model: &dyn AnyModel) {
         let settings: Vec<String> =
             info.settings.iter().map(|(name, value)| format!("{name} {value}")).collect();
         let mode = engine_label(info.engine);
-        let suffix = match settings.is_empty() {
-            true => String::new(),
-            false => format!(": {}", settings.join(", ")),
-        };
+        let suffix =
+            if settings.is_empty() { String::new() } else { format!(": {}", settings.join(", ")) };
         (info.name.to_string(), format!("{} ({mode}{suffix})", info.about).trim_start().to_string())
     });
     page.table("scenarios", &scenarios.collect::<Vec<_>>());
@@ -85,7 +85,9 @@ pub(crate) fn bugs(page: &mut Page, model: &dyn AnyModel) {
             Some(_) => format!("exploring {explored}"),
             None => format!("exploring {explored} and by simulating {simulated}"),
         };
-        let (about, invariant, source) = (bug.about, bug.invariant, bug.source);
+        let about = bug.about;
+        let invariant = bug.invariant;
+        let source = bug.source;
         (
             bug.name.to_string(),
             format!("{about} Violates {invariant}; found by {found}. ({source})"),

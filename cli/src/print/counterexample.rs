@@ -26,8 +26,8 @@ fn minimality(counterexample: &CounterexampleReport) -> String {
 
 /// Prints the size of a counterexample, and how short it is known to be.
 pub(crate) fn size(page: &mut Page, counterexample: &CounterexampleReport) {
-    let (steps, nodes) =
-        (quantity(counterexample.steps as u64, "step"), counterexample.nodes as u64);
+    let steps = quantity(counterexample.steps as u64, "step");
+    let nodes = counterexample.nodes as u64;
     let nodes = quantity(nodes, "node");
     // The report of an exploration prints the bounds anyway.
     let note = match (&counterexample.minimality, &counterexample.found_by) {
@@ -58,9 +58,10 @@ pub(crate) fn diagram(page: &mut Page, counterexample: &CounterexampleReport) {
         return;
     }
     page.gap();
-    let text = match page.has_colour() {
-        true => counterexample.story.to_coloured_text(),
-        false => counterexample.story.to_text(),
+    let text = if page.has_colour() {
+        counterexample.story.to_coloured_text()
+    } else {
+        counterexample.story.to_text()
     };
     page.block(&text);
     page.gap();

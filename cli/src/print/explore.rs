@@ -75,10 +75,8 @@ fn describe_extent(report: &ExploreReport) -> String {
         report.depth
     );
     let quiescent = report.system.invariants.iter().any(|(_, _, kind)| kind == "quiet");
-    let quiescent = match quiescent {
-        true => format!(", {} quiescent", count(report.quiet)),
-        false => String::new(),
-    };
+    let quiescent =
+        if quiescent { format!(", {} quiescent", count(report.quiet)) } else { String::new() };
     let end = match (report.exhausted, &report.verdict) {
         (true, _) => "every schedule within the bounds".to_string(),
         (false, Verdict::Violated { .. }) => "up to the violation".to_string(),
@@ -135,9 +133,10 @@ fn searched(searched: &SearchStats) -> String {
 
 /// Explains why states were compared exactly although fingerprints were allowed.
 pub(crate) fn unused_fingerprint_note(fingerprint: Fingerprint, searched: &SearchStats) -> String {
-    match searched.packed && searched.fallback.is_none() {
-        true => format!("not needed: exact states take no more than {} bits", fingerprint.bits()),
-        false => "not used: the reference search compares whole states".to_string(),
+    if searched.packed && searched.fallback.is_none() {
+        format!("not needed: exact states take no more than {} bits", fingerprint.bits())
+    } else {
+        "not used: the reference search compares whole states".to_string()
     }
 }
 

@@ -123,11 +123,12 @@ impl IsolationReport {
     /// Prints the transactions and the dependencies of an anomaly.
     fn explain(&self, page: &mut Page, anomaly: &Anomaly) {
         let listings = self.history.listings();
-        let (columns, width) = (self.share_lines(), format!("T{}", listings.len()).len());
+        let columns = self.share_lines();
+        let width = format!("T{}", listings.len()).len();
         page.gap();
         for &index in anomaly.transactions.iter().take(MAX_SHOWN) {
-            let (listing, operations) =
-                (&listings[index], truncate(self.history.operations(index), "operation"));
+            let listing = &listings[index];
+            let operations = truncate(self.history.operations(index), "operation");
             let (fate, position) = (outcome(listing.fate), location(listing, columns));
             let text = format!(
                 "process {}, {fate} ({position}): {}",
@@ -290,9 +291,12 @@ fn outcome(outcome: TransactionOutcome) -> &'static str {
 }
 
 fn location(listing: &Listing, columns: bool) -> String {
-    let location = |location: splitbrain_histories::Position| match columns {
-        true => format!("{}:{}", location.line, location.column),
-        false => location.line.to_string(),
+    let location = |location: splitbrain_histories::Position| {
+        if columns {
+            format!("{}:{}", location.line, location.column)
+        } else {
+            location.line.to_string()
+        }
     };
     match listing.ended {
         Some(ended) => format!("lines {} and {}", location(listing.begun), location(ended)),

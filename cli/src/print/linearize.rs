@@ -74,7 +74,8 @@ pub(crate) fn report(page: &mut Page, name: &str, result: &Checked, limit: &str)
         Verdict::Inconclusive { why: message, .. } => (message.clone(), ""),
         Verdict::Vacuous { missing } => (missing.join("; "), ""),
     };
-    let (note, cause) = (result.notes.join("; "), result.cause.as_deref().unwrap_or_default());
+    let note = result.notes.join("; ");
+    let cause = result.cause.as_deref().unwrap_or_default();
     page.row("cause", cause);
     page.row("why", &message);
     page.row("covered", &format!("{}{end}", evidence.covered));
@@ -131,12 +132,13 @@ fn explain(page: &mut Page, analysis: &HistoryReport) {
     if window.linearized.is_empty() {
         page.line(&format!("Nothing{of_key} must be linearized before it."));
     } else {
-        let all = match window.linearized.len() == linearized.len() {
-            true => format!("The longest linearization before it{of_key}:"),
-            false => format!(
+        let all = if window.linearized.len() == linearized.len() {
+            format!("The longest linearization before it{of_key}:")
+        } else {
+            format!(
                 "{} can be linearized before it{of_key}. The last of them, in this order:",
                 count(linearized.len() as u64)
-            ),
+            )
         };
         page.line(&all);
         for (index, number) in window.linearized.iter().enumerate() {
@@ -226,7 +228,9 @@ fn describe_violation(
     };
     let invocation = &op.asked;
     let response = op.answered.as_deref().unwrap_or_default();
-    let (process, key, position) = (&op.process, key_suffix(key), locations.format(op));
+    let process = &op.process;
+    let key = key_suffix(key);
+    let position = locations.format(op);
     format!(
         "process {process}: {invocation}{key} → {response} ({position}) cannot be linearized: {possible}"
     )
@@ -319,9 +323,12 @@ impl LocationFormatter {
     }
 
     fn format(&self, op: &Operation) -> String {
-        let position = |position: splitbrain_histories::Position| match self.columns {
-            true => format!("{}:{}", position.line, position.column),
-            false => position.line.to_string(),
+        let position = |position: splitbrain_histories::Position| {
+            if self.columns {
+                format!("{}:{}", position.line, position.column)
+            } else {
+                position.line.to_string()
+            }
         };
         match op.ended {
             // The invocation and the response are one record.

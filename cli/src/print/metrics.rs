@@ -80,9 +80,10 @@ fn availability(requests: &Requests) -> String {
         percentage(sum.served, sum.wanted).map(|share| format!("{share} {phase}"))
     });
     let parts: Vec<String> = parts.collect();
-    match parts.is_empty() {
-        true => String::new(),
-        false => format!("{} (of the seconds in which a client waited)", parts.join(", ")),
+    if parts.is_empty() {
+        String::new()
+    } else {
+        format!("{} (of the seconds in which a client waited)", parts.join(", "))
     }
 }
 

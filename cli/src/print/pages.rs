@@ -222,9 +222,10 @@ fn without_paths(line: &str) -> String {
         return line.to_string();
     };
     let rest = without_paths(after);
-    match path.contains("::") {
-        true => format!("{head}{text}{rest}"),
-        false => format!("{before}]({path}){rest}"),
+    if path.contains("::") {
+        format!("{head}{text}{rest}")
+    } else {
+        format!("{before}]({path}){rest}")
     }
 }
 

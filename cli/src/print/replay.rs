@@ -11,9 +11,10 @@ pub(crate) fn print(page: &mut Page, path: &str, report: &ReplayReport) {
     let recorded = report.steps as u64;
     match &report.outcome {
         ReplayOutcome::Breaks { after, reason, as_recorded } => {
-            let (tone, status) = match as_recorded {
-                true => (Tone::Bad, "violates its invariant, exactly as recorded"),
-                false => (Tone::Bad, "violates its invariant, but not as recorded"),
+            let (tone, status) = if as_recorded {
+                (Tone::Bad, "violates its invariant, exactly as recorded")
+            } else {
+                (Tone::Bad, "violates its invariant, but not as recorded")
             };
             page.headline(tone, &format!("✗ {path}: {status}"));
             page.row("violated", &format!("{}: {reason}", report.invariant));
@@ -32,9 +33,10 @@ pub(crate) fn print(page: &mut Page, path: &str, report: &ReplayReport) {
         }
         ReplayOutcome::RanToEnd => {
             print_recheck(page, path, report);
-            let summary = match report.of_run {
-                true => format!("its run meets {} when it is repeated", report.invariant),
-                false => format!("all of {}, without a violation", quantity(recorded, "step")),
+            let summary = if report.of_run {
+                format!("its run meets {} when it is repeated", report.invariant)
+            } else {
+                format!("all of {}, without a violation", quantity(recorded, "step"))
             };
             page.row("replayed", &summary);
         }

@@ -7,7 +7,8 @@ use super::{Page, Tone, counterexample, quantity};
 /// Prints the shrunk counterexample and where it was saved.
 pub(crate) fn print(page: &mut Page, report: &ShrinkReport, path: Option<&str>, program: &str) {
     let shrunk = &report.counterexample;
-    let (before, after) = (quantity(report.before as u64, "step"), shrunk.steps as u64);
+    let before = quantity(report.before as u64, "step");
+    let after = shrunk.steps as u64;
     let text = match shrunk.steps < report.before {
         _ if shrunk.plan.is_some() => format!("✓ a run of {before}, with a shrunk fault plan"),
         true => format!("✓ shrunk from {before} to {after}"),

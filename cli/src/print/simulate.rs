@@ -154,7 +154,8 @@ pub(crate) fn describe_extent(report: &SimulateReport, runs: RunCounts) -> Strin
 }
 
 fn corpus(guided: &Guided) -> String {
-    let (known, kept) = (quantity(guided.known, "run"), count(guided.corpus.len() as u64));
+    let known = quantity(guided.known, "run");
+    let kept = count(guided.corpus.len() as u64);
     format!("{known} repeated, {kept} kept; --guided does not change how new runs are sampled")
 }
 

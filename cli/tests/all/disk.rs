@@ -29,9 +29,10 @@ fn run(disk: &FailingDisk, errors: Errors, dir: &Path, arguments: &str) -> Comma
 fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();
     for path in fs::read_dir(dir).expect("a folder").map(|it| it.expect("an entry").path()) {
-        match path.is_dir() {
-            true => files.extend(contents(&path)),
-            false => files.extend([(path.clone(), fs::read(path).expect("a file"))]),
+        if path.is_dir() {
+            files.extend(contents(&path))
+        } else {
+            files.extend([(path.clone(), fs::read(path).expect("a file"))])
         }
     }
     files
@@ -43,9 +44,10 @@ fn assert_files_survive(writers: &[(&str, &str)]) {
     let disk = FailingDisk::compile();
     for (first, second) in writers.iter().take(if super::thorough() { usize::MAX } else { 2 }) {
         let dir = tempfile::tempdir().expect("a folder");
-        match first.is_empty() {
-            true => fs::write(dir.path().join("out"), "old").expect("written"),
-            false => assert_ne!(run(&disk, &[], dir.path(), first).0, 2, "{first}"),
+        if first.is_empty() {
+            fs::write(dir.path().join("out"), "old").expect("written")
+        } else {
+            assert_ne!(run(&disk, &[], dir.path(), first).0, 2, "{first}")
         }
         let before = contents(dir.path());
         assert!(!before.is_empty(), "{first} writes nothing");

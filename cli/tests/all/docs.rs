@@ -28,9 +28,10 @@ fn program_args(command: &str) -> Option<&str> {
 fn run(save_dir: &Path, arguments: &str) -> (u8, String) {
     // `play` serves until it is stopped, so only check that its subject can be opened.
     if let Some(subject) = arguments.strip_prefix("play ").filter(|it| !it.contains("--help")) {
-        let (code, output) = match subject.ends_with(".json") {
-            true => run(save_dir, &format!("replay {subject}")),
-            false => run(save_dir, &format!("explore {subject} --states 1")),
+        let (code, output) = if subject.ends_with(".json") {
+            run(save_dir, &format!("replay {subject}"))
+        } else {
+            run(save_dir, &format!("explore {subject} --states 1"))
         };
         return if code == 2 { (code, output) } else { (0, String::new()) };
     }
@@ -97,7 +98,8 @@ fn check_page(path: &Path, save_dir: &Path, problems: &mut Vec<String>) -> (Stri
     let page = fs::read_to_string(path).expect("a page");
     let is_lesson = path.parent().is_some_and(|dir| dir.ends_with("lessons"));
     let mut parts = page.split("```console\n");
-    let (mut current, mut commands) = (parts.next().unwrap_or_default().to_string(), 0);
+    let mut current = parts.next().unwrap_or_default().to_string();
+    let mut commands = 0;
     for part in parts {
         let (block, rest) = part.split_once("```").expect("the end of the block");
         let lines: Vec<&str> = block.lines().collect();
@@ -110,8 +112,8 @@ fn check_page(path: &Path, save_dir: &Path, problems: &mut Vec<String>) -> (Stri
             let is_slow = |it: &str| it.starts_with("check ") && !it.contains("--bug");
             if let Some(arguments) = arguments.filter(|it| runs && (all_pages() || !is_slow(it))) {
                 let (code, output) = run(save_dir, arguments);
-                let (mut documented, actual) =
-                    (entry[1..].to_vec(), Vec::from_iter(output.lines()));
+                let mut documented = entry[1..].to_vec();
+                let actual = Vec::from_iter(output.lines());
                 let location = format!("{}: `{arguments}`", path.display());
                 let is_current = trimmed(&documented).is_empty()
                     || arguments.starts_with("play ")
@@ -156,13 +158,13 @@ fn pages(dir: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn console_blocks_show_what_their_commands_print() {
-    let (repository, save_dir) = (Path::new(REPOSITORY), tempfile::tempdir().expect("a folder"));
+    let repository = Path::new(REPOSITORY);
+    let save_dir = tempfile::tempdir().expect("a folder");
     let mut paths = vec![repository.join("README.md")];
-    match all_pages() {
-        true => paths.extend(pages(&repository.join("docs"))),
-        false => {
-            paths.extend(["docs/commands.md", "docs/linearize.md"].map(|it| repository.join(it)))
-        }
+    if all_pages() {
+        paths.extend(pages(&repository.join("docs")))
+    } else {
+        paths.extend(["docs/commands.md", "docs/linearize.md"].map(|it| repository.join(it)))
     }
     let (mut problems, mut commands) = (Vec::new(), 0);
     for path in paths {

@@ -62,7 +62,8 @@ fn with_counterexample() -> TempDir {
 
 #[test]
 fn a_shard_with_truncated_runs_is_inconclusive_like_its_merge() {
-    let (dir, campaign) = (tempdir().expect("a folder"), "simulate truncated --runs 4");
+    let dir = tempdir().expect("a folder");
+    let campaign = "simulate truncated --runs 4";
     let (code, out) = truncated(&dir, &format!("{campaign} --shard 1/1 --campaign DIR/1"));
     assert_eq!(code, 3, "{out}");
     pin(&out);

@@ -112,9 +112,10 @@ mod hosts {
     fn wait(process: Child) -> (Option<i32>, String) {
         let output = process.wait_with_output().expect("it ends");
         let out = String::from_utf8_lossy(&output.stdout);
-        let out = match out.contains("  invariants") {
-            true => out.into_owned(),
-            false => format!("{out}{}", String::from_utf8_lossy(&output.stderr)),
+        let out = if out.contains("  invariants") {
+            out.into_owned()
+        } else {
+            format!("{out}{}", String::from_utf8_lossy(&output.stderr))
         };
         (output.status.code(), out)
     }

@@ -382,8 +382,8 @@ fn common_history_formats_are_read() {
 #[test]
 fn a_pass_notes_faults_during_which_nothing_succeeded() {
     let fault = ":nemesis :info :start nil\n";
-    let (write, read) =
-        ("0 :invoke :write 1\n0 :ok :write 1\n", "0 :invoke :read nil\n0 :ok :read 1\n");
+    let write = "0 :invoke :write 1\n0 :ok :write 1\n";
+    let read = "0 :invoke :read nil\n0 :ok :read 1\n";
     let few = "1 :invoke :read nil\n1 :fail :read nil\n".repeat(10);
     let lost = &format!("{few}2 :invoke :write 2\n2 :info :write 2\n");
     let dir = tempfile::tempdir().expect("a folder");
@@ -472,7 +472,9 @@ fn random_history(operations: u64, mut wrong: bool) -> String {
         state = state.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
         (state >> 33) % bound
     };
-    let (mut text, mut clients, mut register) = (String::new(), [Client::Idle; 8], 0);
+    let mut text = String::new();
+    let mut clients = [Client::Idle; 8];
+    let mut register = 0;
     let (mut invoked, mut completed, mut events) = (0, 0, 0);
     while completed < operations {
         let process = random_below(8) as usize;

@@ -19,8 +19,8 @@ fn leader_log(commands: usize) -> String {
 "#
     .to_string();
     for index in 0..commands {
-        let (part, matched) =
-            (format!(r#""prev_index":{index},"entries":1,"commit":{index}"#), index + 1);
+        let part = format!(r#""prev_index":{index},"entries":1,"commit":{index}"#);
+        let matched = index + 1;
         log += &format!(
             r#"{{"node":"n0","input":{{"command":"c{index}"}}}}
 {{"node":"n0","input":"replicate",{part}}}
@@ -125,7 +125,8 @@ fn a_window_agrees_with_the_end_of_the_whole_view() {
 fn a_page_grows_with_the_run_and_a_window_does_not() {
     let [short, long] = [50, 200].map(|commands| {
         let (play, codes) = player(commands);
-        let (path, mut window) = (codes.join("."), json!(play.window(&codes.join("."))));
+        let path = codes.join(".");
+        let mut window = json!(play.window(&codes.join(".")));
         for whole in ["way", "recorded", "nodes_in_full"] {
             window[whole] = Value::Null;
         }

@@ -219,7 +219,8 @@ fn limits_end_with_what_was_covered() {
 #[test]
 fn a_time_limit_or_a_signal_ends_a_simulation_inside_its_first_run() {
     let dir = tempfile::tempdir().expect("a folder");
-    let (plan, campaign) = (dir.path().join("plan.toml"), dir.path().join("campaign.json"));
+    let plan = dir.path().join("plan.toml");
+    let campaign = dir.path().join("campaign.json");
     std::fs::write(&plan, "stormy = \"100000s\"\n").expect("a plan");
     let simulate = format!("simulate raft --json --plan {}", plan.display());
     let limited = format!("{simulate} --time 100ms --campaign {}", campaign.display());
@@ -423,8 +424,8 @@ fn a_killed_campaign_resumes_with_the_same_result() {
 #[test]
 fn ctrl_c_saves_the_campaign_file_and_the_report() {
     let dir = tempfile::tempdir().expect("a folder");
-    let (campaign_file, report) =
-        (dir.path().join("campaign.json"), dir.path().join("report.html"));
+    let campaign_file = dir.path().join("campaign.json");
+    let report = dir.path().join("report.html");
     let (campaign_path, report_path) = (campaign_file.display(), report.display());
     let mut child = splitbrain(&format!(
         "simulate raft --for 1h --details --campaign {campaign_path} --report {report_path}"

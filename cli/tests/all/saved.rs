@@ -34,7 +34,8 @@ fn no_setting_makes_a_campaign_replace_the_counterexample_of_another() {
 fn a_file_from_before_a_change_of_types_suggests_a_serde_attribute() {
     let dir = tempfile::tempdir().expect("a folder");
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/raft-forgot-vote.json");
-    let (valid, path) = (fs::read_to_string(file).expect("the file"), dir.path().join("old"));
+    let valid = fs::read_to_string(file).expect("the file");
+    let path = dir.path().join("old");
     let (alias, default) = ("#[serde(alias = ", "#[serde(default)]");
     for (current, old, suggested) in [
         (r#""last_index":0,"#, "", &[alias, default][..]),

@@ -67,7 +67,8 @@ fn merged_shards_report_what_one_machine_reports() {
 
 #[test]
 fn a_failure_that_ends_the_campaign_needs_no_later_shard() {
-    let (dir, campaign) = (tempdir().expect("a folder"), "toy --bug always-grants --no-save");
+    let dir = tempdir().expect("a folder");
+    let campaign = "toy --bug always-grants --no-save";
     run_shards(dir.path(), campaign, 2);
     let (code, out, err) = simulate(dir.path(), &format!("{campaign} --merge DIR/1"));
     assert_eq!((code, out), (1, simulate(dir.path(), campaign).1));

@@ -53,8 +53,8 @@ fn details_add_statistics_and_default_parameters() {
         ("simulate toy --clients 3 --runs 20", ["  fingerprint ", "  goals ", "crashes 0"]),
         ("check toy --runs 20", ["  searched ", "  fingerprint ", "  invariants "]),
     ] {
-        let ((code, short, _), (details_code, full, _)) =
-            (toy(command), toy(&format!("{command} --details")));
+        let (code, short, _) = toy(command);
+        let (details_code, full, _) = toy(&format!("{command} --details"));
         assert_eq!((code, details_code), (0, 0), "{command}");
         assert_eq!(short.contains("clients 3"), command.contains("--clients"), "{short}");
         for row in rows {

@@ -422,8 +422,8 @@ fn different_counterexamples_get_numbered_files() {
         let saved = value.get("counterexamples").map_or(&value["saved"], |all| &all[0]["saved"]);
         saved.as_str().unwrap_or_else(|| panic!("{flags}: {value}")).replace("DIR/", "")
     };
-    let (explored, simulated) =
-        ("toy-always-grants-one-inside", "toy-always-grants-one-inside-simulated");
+    let explored = "toy-always-grants-one-inside";
+    let simulated = "toy-always-grants-one-inside-simulated";
     for (arguments, name, number) in [
         ("explore toy --bug always-grants", explored, ""),
         ("explore toy --bug always-grants --clients 3", explored, "-2"),

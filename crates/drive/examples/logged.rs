@@ -24,7 +24,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     let addresses: Vec<_> = ports.iter().map(TcpListener::local_addr).collect::<Result<_, _>>()?;
     let ((sender, replies), mut servers) = (channel(), Vec::new());
     for (port, me) in ports.into_iter().zip((0..).map(NodeId)) {
-        let (sender, log) = (sender.clone(), Path::new(dir).join(format!("{me}.jsonl")));
+        let sender = sender.clone();
+        let log = Path::new(dir).join(format!("{me}.jsonl"));
         let driver = Driver::new(Raft::new(Total(0)), me, port, &addresses)?.log(log)?;
         servers.push(driver.start(move |event| {
             if let Event::Replied { serial, .. } = event {

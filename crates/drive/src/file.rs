@@ -32,8 +32,9 @@ impl<P: Protocol<State: Serialize + DeserializeOwned>> File<P> {
         let saved = match std::fs::read(&path) {
             Ok(text) => {
                 let (owner, state) = decode::<Identity, P::State>(&text).map_err(|error| {
-                    let (line, column, message) =
-                        (error.line(), error.column(), what_has_changed(&error));
+                    let line = error.line();
+                    let column = error.column();
+                    let message = what_has_changed(&error);
                     invalid(format!("has no state: {message} (line {line}, column {column})"))
                 })?;
                 if owner != identity {

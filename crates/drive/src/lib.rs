@@ -211,7 +211,9 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Driver<P> {
                 .run(&receiver, events)
         })?;
         let stopped = Arc::new(AtomicBool::new(false));
-        let (listener, sender, stop_flag) = (self.listener, inbox.clone(), stopped.clone());
+        let listener = self.listener;
+        let sender = inbox.clone();
+        let stop_flag = stopped.clone();
         let listener = thread::spawn(move || listen(&listener, nodes.len(), &sender, &stop_flag));
         Ok(Running { inbox, address, stopped, threads: Some((node, listener)) })
     }

@@ -30,12 +30,13 @@ where
 {
     let mut line = encode(from, message)?.into_bytes();
     line.push(b'\n');
-    match line.len() <= MAX_LINE_BYTES {
-        true => Ok(line),
-        false => Err(Error::new(
+    if line.len() <= MAX_LINE_BYTES {
+        Ok(line)
+    } else {
+        Err(Error::new(
             ErrorKind::InvalidData,
             format!("a message of {} bytes; at most {MAX_LINE_BYTES} can be sent", line.len()),
-        )),
+        ))
     }
 }
 

@@ -81,7 +81,8 @@ fn lines<P: Protocol<Message: Serialize, Timer: Serialize, Input: Serialize>>(
 /// Returns JSON from which `check-log` reads the same input. Plain JSON loses a `Some` around a
 /// `null`.
 fn exact_json(input: &impl Serialize) -> serde_json::Result<serde_json::Value> {
-    let (plain, explicit) = (serde_json::to_value(input)?, serde_json::to_value(Explicit(input))?);
+    let plain = serde_json::to_value(input)?;
+    let explicit = serde_json::to_value(Explicit(input))?;
     let may_lose = explicit != plain && explicit.to_string().contains("[null]");
     Ok(if may_lose { serde_json::json!({ "$explicit": explicit }) } else { plain })
 }

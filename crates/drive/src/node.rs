@@ -69,7 +69,9 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
             }
             outgoing
         });
-        let (timers, deferred, outgoing) = (BTreeMap::new(), Vec::new(), outgoing.collect());
+        let timers = BTreeMap::new();
+        let deferred = Vec::new();
+        let outgoing = outgoing.collect();
         Node { me, raw, timers, deferred, clock: 0, tick, file, log, inbox, outgoing }
     }
 
@@ -171,9 +173,10 @@ impl<P: Protocol<Message: Serialize + DeserializeOwned>> Node<P> {
         }
         for (to, message) in effects.sent {
             // Drop the message if the queue is full.
-            let _ = match to == self.me {
-                true => self.inbox.try_send(Incoming::Message(to, message)).is_ok(),
-                false => self.outgoing[to.index()].try_send(line(self.me, &message)?).is_ok(),
+            let _ = if to == self.me {
+                self.inbox.try_send(Incoming::Message(to, message)).is_ok()
+            } else {
+                self.outgoing[to.index()].try_send(line(self.me, &message)?).is_ok()
             };
         }
         effects.events.into_iter().for_each(events);

@@ -92,9 +92,10 @@ impl Calls {
                 _ => calls.finish(record, keys, &mut open)?,
             }
         }
-        match calls.calls.iter().any(|call| call.function == Function::Drain) {
-            true => calls.expand_drains(),
-            false => Ok(calls),
+        if calls.calls.iter().any(|call| call.function == Function::Drain) {
+            calls.expand_drains()
+        } else {
+            Ok(calls)
         }
     }
 

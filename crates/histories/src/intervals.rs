@@ -169,7 +169,8 @@ impl Records {
                 .map_or(Ok(None), timestamp)
                 .map_err(|message| ParseError::at(position, message))
         };
-        let (start_time, end_time) = (time(START)?.ok_or_else(|| missing("a start"))?, time(END)?);
+        let start_time = time(START)?.ok_or_else(|| missing("a start"))?;
+        let end_time = time(END)?;
         let client = self.client_of(position, operation);
         if client.and_then(Datum::as_str) == Some("nemesis") {
             self.add_fault(position, None, Some(start_time));

@@ -47,12 +47,13 @@ pub(super) fn for_each(
             };
         }
         if rest.is_empty() {
-            return match is_array {
-                true => Err(ParseError::at(
+            return if is_array {
+                Err(ParseError::at(
                     position,
                     "the array has no `]` at its end; is the file cut off?",
-                )),
-                false => Ok(()),
+                ))
+            } else {
+                Ok(())
             };
         }
         let mut values = Deserializer::from_str(rest).into_iter::<Parsed>();

@@ -28,9 +28,10 @@ impl Decimal {
         let exponent =
             i64::from(exponent.parse::<i32>().ok()?) + zeros as i64 - fraction.len() as i64;
         let digits = all.trim_matches('0').to_string();
-        Some(match digits.is_empty() {
-            true => Decimal { negative: false, digits, exponent: 0 },
-            false => Decimal { negative: text.starts_with('-'), digits, exponent },
+        Some(if digits.is_empty() {
+            Decimal { negative: false, digits, exponent: 0 }
+        } else {
+            Decimal { negative: text.starts_with('-'), digits, exponent }
         })
     }
 

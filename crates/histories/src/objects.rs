@@ -121,16 +121,15 @@ impl Object {
             if matching.is_empty() {
                 let names: Vec<&str> = candidates.iter().map(|object| object.name()).collect();
                 let known = all.iter().any(|object| object.has(record.function));
-                let message = match known {
-                    true => format!(
+                let message = if known {
+                    format!(
                         "`{}` is not an operation of a {}, which the earlier operations \
                          suggest; choose the object with --as",
                         record.f,
                         names.join(" or ")
-                    ),
-                    false => {
-                        format!("no object has an operation `{}`; {KNOWN_OPERATIONS}", record.f)
-                    }
+                    )
+                } else {
+                    format!("no object has an operation `{}`; {KNOWN_OPERATIONS}", record.f)
                 };
                 return Err(ParseError::at(record.position, message));
             }

@@ -285,7 +285,8 @@ impl Records {
         }
         check_duplicate_fields(event, &[FIELDS, PROCESS, TIME, ERROR]).map_err(invalid)?;
         let missing = |name: &str| invalid(format!("the event has no `{name}`; {hint}"));
-        let (client, value) = (self.client_of(position, event), field(event, &["value"]));
+        let client = self.client_of(position, event);
+        let value = field(event, &["value"]);
         if client.and_then(Datum::as_str) == Some("nemesis") {
             self.add_fault(position, index_of(event), time_of(event).unwrap_or(None));
             return Ok(());

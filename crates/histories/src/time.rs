@@ -41,7 +41,9 @@ pub(super) fn instant(text: &str) -> Option<String> {
     let month = (1..=12).rev().find(|month| day_of(year, *month) < days)?;
     let (day, minutes) = (days - day_of(year, month), rest / TICKS_PER_UNIT / 60);
     let seconds = format_ticks(100 * TICKS_PER_UNIT + rest % (60 * TICKS_PER_UNIT));
-    let (hour, minute, seconds) = (minutes / 60, minutes % 60, &seconds[1..]);
+    let hour = minutes / 60;
+    let minute = minutes % 60;
+    let seconds = &seconds[1..];
     Some(format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{seconds}Z"))
 }
 

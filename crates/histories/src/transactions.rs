@@ -230,7 +230,8 @@ impl Transactions {
             if let Some(by_process) = &mut history.by_process {
                 by_process.push(timing(session));
                 let first = events.invoke.as_ref().unwrap_or(last);
-                let (client, next) = (records.other_clients.get(&first.position), clients.len());
+                let client = records.other_clients.get(&first.position);
+                let next = clients.len();
                 history.timings.push(timing(*clients.entry((session, client)).or_insert(next)));
             } else {
                 history.timings.push(timing(session));

@@ -77,9 +77,10 @@ impl FromStr for Hosts {
             }
             hosts.push((host.to_string(), addresses));
         }
-        match hosts.is_empty() {
-            true => Err("it lists no host; write host:port on each line".to_string()),
-            false => Ok(Hosts(hosts)),
+        if hosts.is_empty() {
+            Err("it lists no host; write host:port on each line".to_string())
+        } else {
+            Ok(Hosts(hosts))
         }
     }
 }
@@ -104,7 +105,9 @@ mod tests {
             let own = hosts.reachable_addresses(0, |ip| ip == IpAddr::from([192, 0, 2, 1]));
             own.map(|own| format!("{own:?}"))
         };
-        let (loopback, local, remote) = ("127.0.1.1:1", "192.0.2.1:2", "192.0.2.2:1");
+        let loopback = "127.0.1.1:1";
+        let local = "192.0.2.1:2";
+        let remote = "192.0.2.2:1";
         assert_eq!(reachable(&[loopback], "127.0.0.1:2").as_deref(), Ok("[127.0.1.1:1]"));
         assert_eq!(reachable(&[loopback], local).as_deref(), Ok("[127.0.1.1:1]"));
         assert_eq!(reachable(&[loopback, local], remote).as_deref(), Ok("[192.0.2.1:2]"));

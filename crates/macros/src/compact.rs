@@ -50,7 +50,9 @@ pub(crate) fn derive(item: TokenStream) -> Option<String> {
         (_, body) => vec![Variant::new("Self".to_string(), body)],
     };
 
-    let (mut parameters, mut arguments, mut bounds) = (String::new(), String::new(), String::new());
+    let mut parameters = String::new();
+    let mut arguments = String::new();
+    let mut bounds = String::new();
     let generics = match rest {
         [open, generics @ ..] if is_punct('<', open) => generics,
         _ => &[],
@@ -76,7 +78,8 @@ fn methods(variants: &[Variant]) -> String {
     let (mut write, mut read, mut read_over, mut reset) =
         <(String, String, String, String)>::default();
     for (tag, variant) in variants.iter().enumerate() {
-        let (own, other) = (variant.with_fields("__own#"), variant.with_fields("__other#"));
+        let own = variant.with_fields("__own#");
+        let other = variant.with_fields("__other#");
         let fields =
             variant.expand_fields(&format!("__bits = {TRAIT}::write_bits(__own#, __bits);"));
         write += &format!("{own} => {{ __bits = __bits.put({tag}, {width}); {fields} }}");
@@ -134,7 +137,9 @@ fn variants(body: TokenStream) -> Vec<Variant> {
 
 /// Splits a list at the commas that stand outside `<…>`. A `>` that closes nothing ends it.
 fn split_types(tokens: impl IntoIterator<Item = TokenTree>) -> Vec<Vec<TokenTree>> {
-    let (mut parts, mut part, mut depth) = (Vec::new(), Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut part = Vec::new();
+    let mut depth = 0;
     for token in tokens {
         depth += i32::from(is_punct('<', &token)) - i32::from(is_punct('>', &token));
         match depth {

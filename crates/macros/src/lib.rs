@@ -53,9 +53,10 @@ pub fn data(args: TokenStream, item: TokenStream) -> TokenStream {
             }
         }
     }
-    let rename = match serde_attr.is_empty() || names.is_empty() {
-        true => "",
-        false => "#[serde(rename_all = \"kebab-case\")]",
+    let rename = if serde_attr.is_empty() || names.is_empty() {
+        ""
+    } else {
+        "#[serde(rename_all = \"kebab-case\")]"
     };
     let mut output: TokenStream =
         format!("#[derive({derived})] {serde_attr} {rename}").parse().expect("attributes");
@@ -87,7 +88,9 @@ fn named(item: TokenStream) -> Option<String> {
     let mut item = item.into_iter().skip_while(|token| token.to_string() != "enum").skip(1);
     let (ty, body) = (item.next()?, item.next()?);
     let TokenTree::Group(body) = body else { return None };
-    let (mut all, mut names, mut count) = (String::new(), String::new(), 0);
+    let mut all = String::new();
+    let mut names = String::new();
+    let mut count = 0;
     let mut tokens = body.stream().into_iter();
     while let Some(token) = tokens.next() {
         match token {

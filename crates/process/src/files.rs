@@ -164,9 +164,10 @@ impl Image {
     pub fn apply(&mut self, change: &Change) {
         match change {
             Change::Create { inode, is_directory } => {
-                let empty = match is_directory {
-                    true => Inode::Directory(BTreeMap::new()),
-                    false => Inode::File { bytes: Bytes::default(), read_only: false },
+                let empty = if is_directory {
+                    Inode::Directory(BTreeMap::new())
+                } else {
+                    Inode::File { bytes: Bytes::default(), read_only: false }
                 };
                 self.0.insert(*inode, Arc::new(empty));
             }

@@ -247,7 +247,9 @@ mod tests {
         let entry: Entry = entry;
         let history = |requests: [u8; 2]| {
             requests.into_iter().fold(None, |parent, request| {
-                let (request, reply, is_confirmed) = (vec![request], Vec::new(), false.into());
+                let request = vec![request];
+                let reply = Vec::new();
+                let is_confirmed = false.into();
                 let step = Step { parent, entry, request, reply, hash: 7, is_confirmed };
                 Some(History(Arc::new(step)))
             })

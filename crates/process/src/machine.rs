@@ -239,9 +239,10 @@ impl Machine {
         self.read_time(context.choices);
         let is_on_time =
             self.is_timed && context.choices.time(Span::micros(due)).as_micros() == due;
-        let stimulus = match is_on_time && self.now > due {
-            true => Stimulus::TimersUntil(std::mem::replace(&mut self.now, due)),
-            false => Stimulus::Timer,
+        let stimulus = if is_on_time && self.now > due {
+            Stimulus::TimersUntil(std::mem::replace(&mut self.now, due))
+        } else {
+            Stimulus::Timer
         };
         self.run(stimulus, 0, context);
     }

@@ -28,10 +28,10 @@ impl fmt::Debug for Bytes {
 
 impl Serialize for Bytes {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match serializer.is_human_readable() {
-            true => serializer
-                .serialize_str(&self.0.iter().copied().map(char::from).collect::<String>()),
-            false => serializer.serialize_bytes(&self.0),
+        if serializer.is_human_readable() {
+            serializer.serialize_str(&self.0.iter().copied().map(char::from).collect::<String>())
+        } else {
+            serializer.serialize_bytes(&self.0)
         }
     }
 }
@@ -55,9 +55,10 @@ impl<'de> Deserialize<'de> for Bytes {
                 bytes.map(Bytes).map_err(|_| E::custom("a payload has a character above U+00FF"))
             }
         }
-        match deserializer.is_human_readable() {
-            true => deserializer.deserialize_str(BytesVisitor),
-            false => deserializer.deserialize_bytes(BytesVisitor),
+        if deserializer.is_human_readable() {
+            deserializer.deserialize_str(BytesVisitor)
+        } else {
+            deserializer.deserialize_bytes(BytesVisitor)
         }
     }
 }

@@ -130,7 +130,9 @@ impl<P: Program> Process<P> {
         out: &mut Outbox<Self>,
         f: impl FnOnce(&mut Machine, &mut Context<'_>),
     ) {
-        let (settings, me, actions) = (&self.settings, out.me(), Vec::new());
+        let settings = &self.settings;
+        let me = out.me();
+        let actions = Vec::new();
         let mut context =
             Context { settings, entry: entry_point::<P>, me, choices: out.choices(), actions };
         f(machine, &mut context);
@@ -190,8 +192,8 @@ impl<P: Program> PowerFailure for Outbox<Process<P>> {
         let mut disk = Disk::new();
         (0..changes).for_each(|_| self.persist(&mut disk, ()));
         let disk = self.recover(&disk);
-        let (kept, is_torn) =
-            (disk.readable().count(), disk.records().last() == Some(&Written::Torn));
+        let kept = disk.readable().count();
+        let is_torn = disk.records().last() == Some(&Written::Torn);
         self.choices().describe(|| describe::loss(&name(), (changes - kept, changes), is_torn));
         (kept, is_torn)
     }
@@ -321,9 +323,10 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
     }
 
     fn on_crash(&self, machine: &mut Machine, out: &mut Outbox<Self>) {
-        let (crash, text) = match out.lost_power() {
-            true => (Crash::PowerFailure, "a power failure"),
-            false => (Crash::Kill, "a kill"),
+        let (crash, text) = if out.lost_power() {
+            (Crash::PowerFailure, "a power failure")
+        } else {
+            (Crash::Kill, "a kill")
         };
         out.choices().describe(|| text.to_string());
         self.handle(machine, out, |it, _| it.crash(crash));

@@ -164,9 +164,12 @@ impl Transport {
     /// Closes all established connections, as the kernel does when a process ends.
     pub fn close_all(&mut self, resets: &[Connection]) {
         let established = self.endpoints.iter().filter(|(_, end)| end.server.is_some());
-        let last = established.filter_map(|(connection, end)| match resets.contains(connection) {
-            true => Some((end.peer, *connection, Segment::Abort)),
-            false => (!end.is_finished).then_some((end.peer, *connection, Segment::Finish)),
+        let last = established.filter_map(|(connection, end)| {
+            if resets.contains(connection) {
+                Some((end.peer, *connection, Segment::Abort))
+            } else {
+                (!end.is_finished).then_some((end.peer, *connection, Segment::Finish))
+            }
         });
         for (peer, connection, segment) in last.collect::<Vec<_>>() {
             self.send(peer, connection, segment);

@@ -285,9 +285,11 @@ impl<'a, N: Debug> Graph<'a, N> {
     /// Sorts the nodes topologically, staying close to history order. Returns the back edges; every
     /// cycle contains one.
     fn topological_sort(&mut self) -> Vec<usize> {
-        let (mut visited, mut position) =
-            (vec![false; self.node_count()], vec![None; self.node_count()]);
-        let (mut back_edges, mut path, mut count) = (Vec::new(), Vec::new(), 0);
+        let mut visited = vec![false; self.node_count()];
+        let mut position = vec![None; self.node_count()];
+        let mut back_edges = Vec::new();
+        let mut path = Vec::new();
+        let mut count = 0;
         for root in 0..self.node_count() {
             if !std::mem::replace(&mut visited[root], true) {
                 path.push((root, 0));

@@ -53,8 +53,9 @@ const NO_ORDER: &str = "wx1 wa1 | wx2 wb1 | wy1 wc1 | wy2 wd1 | rx1 rc1 rd1 | rx
 
 #[test]
 fn anomalies_violate_their_level_and_stronger_ones() {
-    let (all, snapshots, serial) =
-        (Some(ReadCommitted), Some(SnapshotIsolation), Some(Serializable));
+    let all = Some(ReadCommitted);
+    let snapshots = Some(SnapshotIsolation);
+    let serial = Some(Serializable);
     for (text, from, name) in [
         ("wx1 | rx1 wx2 | rx2", None, ""),
         ("wx1 | wx2 | rx2 | rx1 | rx", None, ""),
@@ -170,17 +171,21 @@ struct Workload {
 }
 
 fn random_history(workload: Workload, rng: &mut Rng) -> Vec<Txn> {
-    let (mut states, mut history, mut value) = (vec![Store::new()], Vec::new(), 0);
+    let mut states = vec![Store::new()];
+    let mut history = Vec::new();
+    let mut value = 0;
     for name in 0..workload.transactions {
         let old = |rng: &mut Rng| states.len() - 1 - rng.below(states.len().min(workload.lag + 1));
         let (snapshot, mut accesses) = (old(rng), Vec::new());
         for _ in 0..=rng.below(4) {
             let number = rng.below(workload.keys);
-            let (key, is_list) = (char::from(b'a' + number as u8), number < workload.lists);
+            let key = char::from(b'a' + number as u8);
+            let is_list = number < workload.lists;
             let state = if rng.below(workload.fault_period) == 0 { old(rng) } else { snapshot };
             let mut seen = apply(&states[state], &accesses).remove(&key).unwrap_or_default();
             if rng.below(workload.fault_period) == 0 {
-                let (index, other) = (rng.below(seen.len() + 1), rng.below(value as usize + 2));
+                let index = rng.below(seen.len() + 1);
+                let other = rng.below(value as usize + 2);
                 match rng.below(2) {
                     0 => seen.insert(index, other as u32),
                     _ => seen.truncate(index),
@@ -240,7 +245,9 @@ fn cases(default: usize) -> usize {
 
 #[test]
 fn random_histories_match_the_definition() {
-    let (mut rng, mut found, mut pass_counts) = (Rng(1), BTreeSet::new(), [0; 4]);
+    let mut rng = Rng(1);
+    let mut found = BTreeSet::new();
+    let mut pass_counts = [0; 4];
     for _ in 0..cases(3_000) {
         let keys = 1 + rng.below(3);
         let workload = Workload {
@@ -295,7 +302,9 @@ fn random_timings(history: &[Txn], rng: &mut Rng) -> Vec<Timing> {
 
 #[test]
 fn every_level_agrees_with_its_definition_and_with_the_partial_order() {
-    let (mut rng, mut found, mut separated) = (Rng(5), BTreeSet::new(), BTreeSet::new());
+    let mut rng = Rng(5);
+    let mut found = BTreeSet::new();
+    let mut separated = BTreeSet::new();
     for _ in 0..cases(3_000) {
         let keys = 1 + rng.below(3);
         let workload = Workload {
@@ -339,7 +348,8 @@ fn a_level_that_needs_timings_does_not_pass_without_them() {
 
 #[test]
 fn a_check_can_be_stopped_at_any_poll_and_then_gives_no_verdict() {
-    let (history, timings) = (history("wx1 wy1 | rx1 ry1"), [Timing::default(); 2]);
+    let history = history("wx1 wy1 | rx1 ry1");
+    let timings = [Timing::default(); 2];
     assert!(IsolationChecker::new(&history, &timings, &mut |_| false).is_none());
     let checker = IsolationChecker::new(&history, &timings, &mut |_| true).expect("not stopped");
     for level in Isolation::ALL {
@@ -391,7 +401,9 @@ fn shuffled_serial_history_passes() {
 /// Ten clients write eight registers without reading them first.
 #[test]
 fn a_long_history_of_blind_writes_takes_few_steps() {
-    let (mut rng, mut store, mut all) = (Rng(4), [None; 8], Vec::new());
+    let mut rng = Rng(4);
+    let mut store = [None; 8];
+    let mut all = Vec::new();
     for name in 0..1_000 {
         let mut access = |index| match (rng.below(2), rng.below(store.len())) {
             (0, key) => Access::Write(key, *store[key].insert((name, index))),

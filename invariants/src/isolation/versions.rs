@@ -171,7 +171,9 @@ impl<'a, N: Debug> Versions<'a, N> {
         if seen.ends_with(visible) {
             return Ok(());
         }
-        let (name, key, wrote) = (self.name(reader), self.history.keys[key], self.list(own));
+        let name = self.name(reader);
+        let key = self.history.keys[key];
+        let wrote = self.list(own);
         let reason =
             format!("{name} wrote {wrote} to key {key:?}, and then read {} there", self.list(seen));
         Err(Anomaly::new(Phenomenon::Internal, &[reader], reason))
@@ -290,7 +292,8 @@ impl<'a, N: Debug> Versions<'a, N> {
     pub(super) fn check_repeated_reads(&self) -> Result<(), Anomaly> {
         if let Some((reader, first, second)) = self.non_repeatable {
             let (name, key) = (self.name(reader), self.key(first));
-            let (first, second) = (self.describe_state(first), self.describe_state(second));
+            let first = self.describe_state(first);
+            let second = self.describe_state(second);
             let reason = format!("{name} read {key} {first}, and then {second}");
             return Err(Anomaly::new(Phenomenon::NonRepeatableRead, &[reader], reason));
         }

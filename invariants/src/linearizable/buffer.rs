@@ -227,12 +227,11 @@ fn to_history<'a, S: Specification, C: Value>(
             (Entry::Open(outputs), Some(operation), Some(answer))
                 if outputs.binary_search(answer).is_ok() =>
             {
-                match S::reads_only(operation) {
-                    true => ResumedOp::Past(answer.clone()),
-                    false => {
-                        history.invoke(0, ResumedOp::WasPast(index));
-                        ResumedOp::PerhapsPast(index, operation.clone(), answer.clone())
-                    }
+                if S::reads_only(operation) {
+                    ResumedOp::Past(answer.clone())
+                } else {
+                    history.invoke(0, ResumedOp::WasPast(index));
+                    ResumedOp::PerhapsPast(index, operation.clone(), answer.clone())
                 }
             }
             (Entry::Open(_), operation, _) => {

@@ -522,7 +522,9 @@ impl<'a, S: Searchable> Search<'a, S> {
         let writes = |choice: &Choice| !S::reads_only(operation(*choice), self.cx.context);
         let mut choices: Vec<Choice> = clients.chain(orphans).filter(writes).collect();
         // Breadth first. The first `related` choices are the queue.
-        let (mut from, mut next, mut related) = (Choice::Client(self.client), 0, 0);
+        let mut from = Choice::Client(self.client);
+        let mut next = 0;
+        let mut related = 0;
         while related < choices.len() {
             let first = related;
             for index in first..choices.len() {

@@ -69,12 +69,13 @@ impl<S: Specification, C: Value> LinearizableRequests<S, C> {
     pub fn invoke(&mut self, client: C, number: u32, operation: S::Operation) -> InvariantResult {
         let id = RequestId(client.clone(), number);
         if let Some((_, first, retry)) = self.invoked.insert_new(id.clone(), operation.clone()) {
-            return match *first == retry {
-                true => Ok(()),
-                false => violated(format!(
+            return if *first == retry {
+                Ok(())
+            } else {
+                violated(format!(
                     "{id:?}: the number was used for {first:?}, and now for {retry:?}; give each \
                      new request a higher number"
-                )),
+                ))
             };
         }
         self.history.invoke(id, operation);

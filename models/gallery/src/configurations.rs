@@ -230,7 +230,8 @@ impl Published for Mutex {
         parameters: &[constant("processes", 3, 1..=5, "N: the processes."), MAX_CLOCK],
         scenarios: CLOCKS,
         ..ModelInfo::new(|request| {
-            let (processes, max_clock) = (get(request, "processes"), get(request, "max-clock"));
+            let processes = get(request, "processes");
+            let max_clock = get(request, "max-clock");
             Ok(lamport_mutex::scenario(Self { processes, max_clock }))
         })
     };
@@ -469,7 +470,8 @@ impl Published for EPaxos {
             small("four-replicas", &[("replicas", 4)], "R4C1B1.cfg."),
         ],
         ..ModelInfo::new(|request| {
-            let (replicas, commands) = (get(request, "replicas"), get(request, "commands"));
+            let replicas = get(request, "replicas");
+            let commands = get(request, "commands");
             Ok(epaxos::scenario(Self {
                 replicas,
                 commands,

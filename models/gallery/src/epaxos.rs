@@ -207,7 +207,9 @@ impl State {
             Body::PreAccept(value) if is_current => {
                 let mut value = Value { seq: value.seq.max(replica.next_seq()), ..value.clone() };
                 value.deps.extend(others().map(|(it, _)| it));
-                let (deps, seq, committed) = (value.deps.clone(), value.seq, replica.committed());
+                let deps = value.deps.clone();
+                let seq = value.seq;
+                let committed = replica.committed();
                 let body = Body::PreAcceptReply { deps, seq, committed };
                 reply(Name::Phase1Reply, Some((Status::PreAccepted, &value)), body);
             }

@@ -55,7 +55,8 @@ impl Transitions for Ring {
     /// Any set of machines may be active, any set black, and the token may be anywhere.
     fn first(&self) -> Vec<State> {
         let machine = |bits: usize, at: usize| {
-            let (active, black) = (bits >> (2 * at) & 1 == 1, bits >> (2 * at + 1) & 1 == 1);
+            let active = bits >> (2 * at) & 1 == 1;
+            let black = bits >> (2 * at + 1) & 1 == 1;
             Machine { active, black, counter: 0, pending: 0 }
         };
         let ring = |bits| (0..self.0).map(|at| machine(bits, at)).collect();

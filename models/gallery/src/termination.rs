@@ -62,9 +62,12 @@ impl Transitions for Termination {
                 });
             }
             if is_any_active {
-                enabled.add(Action::Send { to: me }, |state| match self.is_synchronous {
-                    true => state.nodes[me].0 = true,
-                    false => state.nodes[me].1 += 1,
+                enabled.add(Action::Send { to: me }, |state| {
+                    if self.is_synchronous {
+                        state.nodes[me].0 = true;
+                    } else {
+                        state.nodes[me].1 += 1;
+                    }
                 });
             }
             if pending > 0 {

@@ -116,9 +116,10 @@ impl<C: Clone> Log<C> {
     /// has term 0, so all logs agree there.
     #[inline]
     pub fn term_at(&self, index: Index) -> Option<Term> {
-        match index == self.base.index {
-            true => Some(self.base.term),
-            false => self.at(index).map(|entry| entry.term),
+        if index == self.base.index {
+            Some(self.base.term)
+        } else {
+            self.at(index).map(|entry| entry.term)
         }
     }
 
@@ -207,9 +208,10 @@ impl<C: Clone> Log<C> {
     /// entry, because it then matches the base; otherwise they are discarded too (Figure 13, steps
     /// 6 and 7).
     pub fn rebase(&mut self, base: Base) {
-        let discarded = match self.term_at(base.index) == Some(base.term) {
-            true => self.retained_up_to(base.index),
-            false => self.entries.len(),
+        let discarded = if self.term_at(base.index) == Some(base.term) {
+            self.retained_up_to(base.index)
+        } else {
+            self.entries.len()
         };
         self.entries = self.entries.skip(discarded);
         self.base = base;

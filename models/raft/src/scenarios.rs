@@ -227,9 +227,10 @@ pub(super) fn first_request(client: u8) -> Input<Add> {
 /// times at any server.
 pub(super) fn elections(request: &ScenarioRequest<'_>) -> Result<TimerBound, String> {
     let turns = nodes_named(request, "turns")?;
-    Ok(match turns.is_empty() {
-        true => TimerBound::Times(request.count("elections")),
-        false => TimerBound::Turns(turns),
+    Ok(if turns.is_empty() {
+        TimerBound::Times(request.count("elections"))
+    } else {
+        TimerBound::Turns(turns)
     })
 }
 

@@ -241,7 +241,8 @@ impl Chain {
             }
             out.mark(Bug::NoLives.name());
         }
-        let (layout, replica) = (&master.layout, Replica { server, life: incarnation });
+        let layout = &master.layout;
+        let replica = Replica { server, life: incarnation };
         let contained = layout.contains(server);
         let rest = if contained { layout.without(server) } else { layout.clone() };
         if rest.chain.is_empty() {

@@ -59,7 +59,8 @@ impl Chain {
             return out.mark(Bug::NoResend.name());
         }
         let after = if joins { Sequence::default() } else { server.clean };
-        let (layout, updates) = (server.layout.clone(), server.history.after(after).to_vec());
+        let layout = server.layout.clone();
+        let updates = server.history.after(after).to_vec();
         out.send(successor, Message::Resend { layout, after, updates });
     }
 
@@ -136,9 +137,10 @@ impl Chain {
         let new =
             numbered.map(|(number, update)| server.history.offer(number, update)).sum::<usize>();
         if new == 0 && server.clean > after {
-            match self.bug == Some(Bug::NoReclean) {
-                true => out.mark(Bug::NoReclean.name()),
-                false => acknowledge(server, out),
+            if self.bug == Some(Bug::NoReclean) {
+                out.mark(Bug::NoReclean.name())
+            } else {
+                acknowledge(server, out)
             }
         }
         self.forward(server, new, out);

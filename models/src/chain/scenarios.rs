@@ -108,7 +108,8 @@ const NAMES: [&str; 12] =
 
 /// Builds a scenario.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Chain>, String> {
-    let (members, spares) = (request.get("members") as u8, request.get("spares") as u8);
+    let members = request.get("members") as u8;
+    let spares = request.get("spares") as u8;
     if request.get("restarts") > request.get("crashes") {
         return Err("only a crashed node can restart: set `crashes` to `restarts` at least".into());
     }
@@ -204,7 +205,8 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Chain>> {
     let simulated = is_simulation(request);
     let (members, spares) = (request.get("members"), request.get("spares"));
     let nonzero = |parameter| request.get(parameter) > 0;
-    let (updates, queries) = (nonzero("updates") || simulated, nonzero("queries") || simulated);
+    let updates = nonzero("updates") || simulated;
+    let queries = nonzero("queries") || simulated;
     let apportioned = nonzero("apportioned") && members > 1 && updates && queries;
     let crashes = (nonzero("crashes") || simulated) && updates;
     let last = simulated || request.get("restarts") >= members && request.get("crashes") >= members;

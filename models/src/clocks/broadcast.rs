@@ -81,9 +81,12 @@ impl Member {
     /// Returns whether the broadcast is its sender's next one, and all of its causes were
     /// delivered.
     fn is_deliverable(&self, broadcast: &Held) -> bool {
-        let is_ready = |(node, sent): (NodeId, u32)| match node == broadcast.from {
-            true => sent == self.delivered.get(node) + 1,
-            false => sent <= self.delivered.get(node),
+        let is_ready = |(node, sent): (NodeId, u32)| {
+            if node == broadcast.from {
+                sent == self.delivered.get(node) + 1
+            } else {
+                sent <= self.delivered.get(node)
+            }
         };
         broadcast.stamp.iter().all(is_ready)
     }

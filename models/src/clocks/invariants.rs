@@ -91,9 +91,10 @@ fn check_comparison(
         (_, true) => Causality::After,
         (false, false) => Causality::Concurrent,
     };
-    match actual == found {
-        true => Ok(()),
-        false => violated(format!("{sent} is judged {found:?} {own}, and is {actual:?}")),
+    if actual == found {
+        Ok(())
+    } else {
+        violated(format!("{sent} is judged {found:?} {own}, and is {actual:?}"))
     }
 }
 
@@ -160,11 +161,12 @@ pub(super) fn counter_counts_causes(processes: usize) -> Invariant<Clocks> {
                 .filter(|stamp| stamp.physical == time.physical);
             let max_counter = same.map(|stamp| stamp.counter + 1).max().unwrap_or(0);
             record(history, observed);
-            match time.counter <= max_counter {
-                true => Ok(()),
-                false => violated(format!(
+            if time.counter <= max_counter {
+                Ok(())
+            } else {
+                violated(format!(
                     "{event} has the time {time}, where a counter of {max_counter} is enough"
-                )),
+                ))
             }
         },
     )

@@ -131,7 +131,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Clocks>, String> {
     }
     let bug = request.bug.and_then(Bug::named);
     let nodes = request.count("nodes").into();
-    let (ahead, increment) = (request.get("ahead"), u32::from(request.count("increment")));
+    let ahead = request.get("ahead");
+    let increment = u32::from(request.count("increment"));
     let clocks = Clocks { kind, ahead, increment, bug };
     let mut scenario = Scenario::new("clocks", clocks, nodes)
         .faults(Faults {

@@ -17,7 +17,8 @@ pub(super) fn explained() -> Invariant<Replication> {
          seen.",
         |protocol: &Replication, me, node| {
             let copy = &node.state.copy;
-            let (actual, expected) = (copy.value.value(), copy.past.meaning(protocol.kind));
+            let actual = copy.value.value();
+            let expected = copy.past.meaning(protocol.kind);
             if actual == expected {
                 return Ok(());
             }
@@ -174,11 +175,9 @@ pub(super) fn deltas_retained() -> Invariant<Replication> {
 /// Without further faults, replicas converge. Checked on every schedule for two; one of three might
 /// always gossip to the same peer.
 pub(super) fn eventually_converges(replicas: u8) -> Invariant<Replication> {
-    let (name, description) = (
-        "heals",
-        "Without further faults, all live replicas eventually have all updates of all of them, and \
-         are equal.",
-    );
+    let name = "heals";
+    let description = "Without further faults, all live replicas eventually have all updates of all of them, and \
+         are equal.";
     match replicas {
         2 => Invariant::recovers_despite_loss(
             name,

@@ -31,8 +31,8 @@ pub(super) fn explained() -> Invariant<Replica> {
          seen there: none is lost or counted twice.",
         |_, me, node| {
             node.state.entries.iter().try_for_each(|(key, entry)| {
-                let (actual, expected) =
-                    (entry.value.value(), entry.past.meaning(entry.value.kind()));
+                let actual = entry.value.value();
+                let expected = entry.past.meaning(entry.value.kind());
                 if actual == expected {
                     return Ok(());
                 }
@@ -159,10 +159,9 @@ pub(super) fn digest_true() -> Invariant<Replica> {
 /// Without further faults, stores converge. Checked on every schedule for two; one of three might
 /// always pick the same peer.
 pub(super) fn heals(replicas: u8) -> Invariant<Replica> {
-    let (name, description) = (
-        "heals",
-        "Without further faults, all live replicas eventually have all updates of all of them.",
-    );
+    let name = "heals";
+    let description =
+        "Without further faults, all live replicas eventually have all updates of all of them.";
     match replicas {
         2 => Invariant::recovers_despite_loss(
             name,

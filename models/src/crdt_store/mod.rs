@@ -186,9 +186,10 @@ impl Protocol for Replica {
 
     fn on_timeout(&self, store: &mut Store, timer: Timer, out: &mut Outbox<Self>) {
         let Timer::AntiEntropy = timer;
-        match self.bug == Some(Bug::GossipsOnce) {
-            true => out.mark(Bug::GossipsOnce.name()),
-            false => set_timer(out),
+        if self.bug == Some(Bug::GossipsOnce) {
+            out.mark(Bug::GossipsOnce.name())
+        } else {
+            set_timer(out)
         }
         let peers: Vec<NodeId> = out.peers().collect();
         let to = out.pick(&peers);

@@ -134,7 +134,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replica>, String> {
 
 fn protocol(request: &ScenarioRequest<'_>) -> Replica {
     let gossip = Setup::of(request).gossip;
-    let (first, keys) = (request.get("first") as usize, request.get("keys") as usize);
+    let first = request.get("first") as usize;
+    let keys = request.get("keys") as usize;
     Replica {
         kinds: KINDS.into_iter().cycle().skip(first).take(keys).collect(),
         gossip,

@@ -177,7 +177,8 @@ fn phases(request: &ScenarioRequest<'_>) -> Result<Phases, String> {
                 Ok(QuorumSystem::Count { of, least })
             }
             GRID => {
-                let (rows, columns) = (request.count("rows") as u8, request.count("columns") as u8);
+                let rows = request.count("rows") as u8;
+                let columns = request.count("columns") as u8;
                 match least(phase) {
                     1 => Ok(QuorumSystem::Rows { rows, columns }),
                     2 => Ok(QuorumSystem::Columns { rows, columns }),

@@ -275,9 +275,10 @@ impl Lock {
         service.lease = Some(Lease { holder, token, until });
         out.send(holder, Message::Granted { token, until });
         out.emit(Event::Issued { token, holder, waited: requester != Some(holder) });
-        match service.waiting.is_empty() {
-            true => out.cancel_timer(Timer::Expire),
-            false => out.set_timer(Timer::Expire, 100.ms()..200.ms()),
+        if service.waiting.is_empty() {
+            out.cancel_timer(Timer::Expire)
+        } else {
+            out.set_timer(Timer::Expire, 100.ms()..200.ms())
         }
     }
 

@@ -131,9 +131,10 @@ impl Protocol for MultiLeader {
         let peers: Vec<NodeId> = out.peers().collect();
         let peer = out.pick(&peers);
         out.send(peer, Message::Digest(leader.seen.clone()));
-        match self.bug == Some(Bug::ExchangesOnce) {
-            true => out.mark(Bug::ExchangesOnce.name()),
-            false => out.set_timer(Timer::Exchange, 200.ms()..400.ms()),
+        if self.bug == Some(Bug::ExchangesOnce) {
+            out.mark(Bug::ExchangesOnce.name())
+        } else {
+            out.set_timer(Timer::Exchange, 200.ms()..400.ms())
         }
     }
 
@@ -282,9 +283,10 @@ impl MultiLeader {
         };
         let Some(winner) = winner.cloned() else { return };
         let lost = versions.iter().filter(|version| **version != winner).map(|version| version.dot);
-        match self.bug == Some(Bug::LwwLostUpdate) {
-            true => out.mark(Bug::LwwLostUpdate.name()),
-            false => lost.for_each(|dot| out.emit(Event::Loses(dot))),
+        if self.bug == Some(Bug::LwwLostUpdate) {
+            out.mark(Bug::LwwLostUpdate.name())
+        } else {
+            lost.for_each(|dot| out.emit(Event::Loses(dot)))
         }
         *versions = vec![winner];
     }

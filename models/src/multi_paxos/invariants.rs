@@ -139,11 +139,10 @@ pub fn one_leader_per_ballot<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
 /// # Errors
 /// Fails if the ballot belongs to another replica.
 pub fn is_led_by(ballot: Ballot, leader: NodeId) -> InvariantResult {
-    match ballot.proposer == leader {
-        true => Ok(()),
-        false => {
-            violated(format!("{leader} leads ballot {ballot}, which is {}'s", ballot.proposer))
-        }
+    if ballot.proposer == leader {
+        Ok(())
+    } else {
+        violated(format!("{leader} leads ballot {ballot}, which is {}'s", ballot.proposer))
     }
 }
 

@@ -271,9 +271,10 @@ const LARGER_CLUSTER_HINT: &str = "take a larger cluster";
 /// times at any server.
 fn elections(request: &ScenarioRequest<'_>, nodes: u8) -> Result<TimerBound, String> {
     let turns = nodes_named(request, "turns", 0..nodes, LARGER_CLUSTER_HINT)?;
-    Ok(match turns.is_empty() {
-        true => TimerBound::Times(request.count("elections")),
-        false => TimerBound::Turns(turns),
+    Ok(if turns.is_empty() {
+        TimerBound::Times(request.count("elections"))
+    } else {
+        TimerBound::Turns(turns)
     })
 }
 

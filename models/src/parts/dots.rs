@@ -197,7 +197,8 @@ impl From<DotContext> for DotContextRepr {
 
 impl From<DotContextRepr> for DotContext {
     fn from(DotContextRepr { upto, beyond }: DotContextRepr) -> DotContext {
-        let (upto, beyond) = (upto.into_iter().collect(), beyond.into_iter().collect());
+        let upto = upto.into_iter().collect();
+        let beyond = beyond.into_iter().collect();
         DotContext::from_parts(upto, beyond)
     }
 }

@@ -76,9 +76,8 @@ impl QuorumSystem {
                 (0..*of).filter(|&node| has(node)).count() >= usize::from(*least)
             }
             QuorumSystem::Weights { weights, least } => {
-                let of = |(node, weight): (usize, &u32)| match nodes.contains(&NodeId::at(node)) {
-                    true => u64::from(*weight),
-                    false => 0,
+                let of = |(node, weight): (usize, &u32)| {
+                    if nodes.contains(&NodeId::at(node)) { u64::from(*weight) } else { 0 }
                 };
                 weights.iter().enumerate().map(of).sum::<u64>() >= u64::from(*least)
             }

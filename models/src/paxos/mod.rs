@@ -92,9 +92,10 @@ impl Protocol for Paxos {
     type Event = Event;
 
     fn start(&self, out: &mut Outbox<Self>) -> State {
-        match out.me().0 < self.phases.accept.size() {
-            true => State::Acceptor(Acceptor::default()),
-            false => State::Proposer(Proposer::default()),
+        if out.me().0 < self.phases.accept.size() {
+            State::Acceptor(Acceptor::default())
+        } else {
+            State::Proposer(Proposer::default())
         }
     }
 

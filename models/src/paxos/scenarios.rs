@@ -100,7 +100,8 @@ enum MayCrash {
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Paxos>, String> {
-    let (acceptors, proposers) = (request.get("acceptors") as u8, request.get("proposers") as u8);
+    let acceptors = request.get("acceptors") as u8;
+    let proposers = request.get("proposers") as u8;
     let phases = phases(request)?;
     let bug = request.bug.and_then(Bug::named);
     let invariants = invariants::all(&phases);
@@ -155,12 +156,14 @@ fn phases(request: &ScenarioRequest<'_>) -> Result<Phases, String> {
 /// Returns how retry timers fire: in the order of `turns` if set, otherwise a bounded number of
 /// times at any proposer.
 fn retries(request: &ScenarioRequest<'_>) -> Result<TimerBound, String> {
-    let (acceptors, proposers) = (request.get("acceptors") as u8, request.get("proposers") as u8);
+    let acceptors = request.get("acceptors") as u8;
+    let proposers = request.get("proposers") as u8;
     let range = acceptors..acceptors + proposers;
     let turns = nodes_named(request, "turns", range, "set `proposers` higher")?;
-    Ok(match turns.is_empty() {
-        true => TimerBound::Times(request.count("retries")),
-        false => TimerBound::Turns(turns),
+    Ok(if turns.is_empty() {
+        TimerBound::Times(request.count("retries"))
+    } else {
+        TimerBound::Turns(turns)
     })
 }
 

@@ -279,10 +279,8 @@ impl Detection {
     /// Returns the watcher's time: the latest that its wall clock has shown.
     fn time(&self, watcher: &mut Watcher, out: &mut Outbox<Self>) -> u64 {
         let wall = out.now().saturating_sub(watcher.set_back);
-        watcher.latest = match self.bug == Some(Bug::ClockBack) {
-            true => wall,
-            false => watcher.latest.max(wall),
-        };
+        watcher.latest =
+            if self.bug == Some(Bug::ClockBack) { wall } else { watcher.latest.max(wall) };
         watcher.latest
     }
 

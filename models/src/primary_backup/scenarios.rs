@@ -180,8 +180,8 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<PrimaryBackup>> {
     let simulated = is_simulation(request);
     let nonzero = |parameter| request.get(parameter) > 0 || simulated;
     let suspects = nonzero("suspicions");
-    let (updates, has_backup) =
-        (nonzero("updates"), request.get("backups") > 0 || nonzero("spares"));
+    let updates = nonzero("updates");
+    let has_backup = request.get("backups") > 0 || nonzero("spares");
     let transfers = updates
         && has_backup
         && (request.get("spares") > 0 || request.get("backups") > 1 && suspects);

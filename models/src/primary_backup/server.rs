@@ -252,9 +252,10 @@ impl PrimaryBackup {
             }
             return out.send(SERVICE, Message::Ping(server.view.number));
         }
-        match self.bug == Some(Bug::TransferOnce) && !server.has_transferred() {
-            true => out.mark(Bug::TransferOnce.name()),
-            false => self.transfer(server, out),
+        if self.bug == Some(Bug::TransferOnce) && !server.has_transferred() {
+            out.mark(Bug::TransferOnce.name())
+        } else {
+            self.transfer(server, out)
         }
         for (backup, last) in &server.held {
             forward_after(server, *backup, *last, out);
@@ -269,7 +270,9 @@ impl PrimaryBackup {
 /// Forwards the updates after `last` to a backup.
 fn forward_after(server: &Server, backup: NodeId, last: Sequence, out: &mut Outbox<PrimaryBackup>) {
     for (number, update) in (last.0 + 1..).zip(server.history.after(last)) {
-        let (view, sequence, update) = (server.view.clone(), Sequence(number), *update);
+        let view = server.view.clone();
+        let sequence = Sequence(number);
+        let update = *update;
         out.send(backup, Message::Forward { view, sequence, update });
     }
 }

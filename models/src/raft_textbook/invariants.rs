@@ -131,9 +131,10 @@ fn eventual_leader() -> Invariant<RaftTextbook> {
             let up = || nodes.iter().filter(|node| node.up).map(|node| &node.state);
             let latest = up().map(|server| server.term).max();
             let has_leader = up().any(|server| server.leads() && Some(server.term) == latest);
-            match has_leader || 2 * up().count() <= nodes.len() {
-                true => Ok(()),
-                false => violated("no server leads the latest term"),
+            if has_leader || 2 * up().count() <= nodes.len() {
+                Ok(())
+            } else {
+                violated("no server leads the latest term")
             }
         },
     )

@@ -363,7 +363,8 @@ impl RaftTextbook {
             server.log.truncate(before + matching);
             entries.range(matching, entries.len()).for_each(|entry| server.log.push(entry.clone()));
         }
-        let (matched, (_, last)) = (Index((before + entries.len()) as u32), server.last_log());
+        let matched = Index((before + entries.len()) as u32);
+        let (_, last) = server.last_log();
         let commits_too_far =
             matched < commit.min(last) && out.triggers(self.bug, Bug::CommitBeyondMatch, Bug::name);
         server.commit_up_to(commit.min(if commits_too_far { last } else { matched }), out);

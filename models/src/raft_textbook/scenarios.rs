@@ -176,7 +176,10 @@ fn stale_acknowledgement(noop: bool) -> Vec<Step<RaftTextbook>> {
             .iter()
             .map(|entry| Entry { term: Term(entry.0), command: entry.1.into() })
             .collect();
-        let (term, prev_index, prev_term, commit) = (Term(term), Index(0), Term(0), Index(0));
+        let term = Term(term);
+        let prev_index = Index(0);
+        let prev_term = Term(0);
+        let commit = Index(0);
         vec![
             Step { choices: vec![peer], ..input(leader, Input::Replicate(part)) },
             deliver(leader, to, Message::Append { term, prev_index, prev_term, entries, commit }),

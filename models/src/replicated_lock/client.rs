@@ -72,11 +72,10 @@ impl ReplicatedLock {
     /// server may be down or not the leader.
     pub(super) fn retry(&self, client: &mut Client, out: &mut Outbox<Self>) {
         if let Some(pending) = client.asked {
-            match self.bug == Some(Bug::AsksOneServer) {
-                true => out.mark(Bug::AsksOneServer.name()),
-                false => {
-                    client.server = NodeId::at((client.server.index() + 1) % self.servers());
-                }
+            if self.bug == Some(Bug::AsksOneServer) {
+                out.mark(Bug::AsksOneServer.name())
+            } else {
+                client.server = NodeId::at((client.server.index() + 1) % self.servers());
             }
             out.send(client.server, Message::Ask(self.request(client, pending.command, out)));
             store::set_retry(out);

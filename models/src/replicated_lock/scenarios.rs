@@ -125,7 +125,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
              greater than twice `skew`"
         ));
     }
-    let (servers, clients) = (request.get("servers") as u8, request.get("clients") as u8);
+    let servers = request.get("servers") as u8;
+    let clients = request.get("clients") as u8;
     let bug = request.bug.and_then(Bug::named);
     let protocol = ReplicatedLock { bug, ..ReplicatedLock::new(servers, lease, skew) };
     let nodes = usize::from(servers + clients) + 1;

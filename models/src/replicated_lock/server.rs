@@ -139,9 +139,8 @@ impl ReplicatedLock {
         if forgets {
             out.mark(Bug::RedlockRestart.name());
         }
-        let (raft, _) = out.embed(self.servers(), |inner: &mut RaftOutbox| match forgets {
-            true => self.raft.start(inner),
-            false => self.raft.restart(&crashed.raft, inner),
+        let (raft, _) = out.embed(self.servers(), |inner: &mut RaftOutbox| {
+            if forgets { self.raft.start(inner) } else { self.raft.restart(&crashed.raft, inner) }
         });
         Server { raft, count: None }
     }

@@ -163,9 +163,10 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
     if !inputs.is_empty() {
         scenario = scenario.client(inputs);
     }
-    let invariants = match is_simulation(request) || nodes > 3 {
-        true => invariants::all(assumes_timing),
-        false => invariants::with_convergence(assumes_timing, invariants::views_converge_always()),
+    let invariants = if is_simulation(request) || nodes > 3 {
+        invariants::all(assumes_timing)
+    } else {
+        invariants::with_convergence(assumes_timing, invariants::views_converge_always())
     };
     let scenario = invariants.into_iter().fold(scenario, Scenario::invariant);
     Ok(goals(request).into_iter().fold(scenario, Scenario::goal))

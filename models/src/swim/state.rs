@@ -87,10 +87,7 @@ pub struct Message {
 impl fmt::Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.purpose.fmt(f)?;
-        match self.rumors.is_empty() {
-            true => Ok(()),
-            false => write!(f, " {:?}", self.rumors),
-        }
+        if self.rumors.is_empty() { Ok(()) } else { write!(f, " {:?}", self.rumors) }
     }
 }
 

@@ -161,9 +161,10 @@ impl TokenRing {
     fn pass_token(&self, member: &Member, out: &mut Out) {
         let next = (out.me().index() + 1) % out.cluster();
         out.send(NodeId::at(next), Token(member.token + 1));
-        match self.bug == Some(Bug::PassesOnce) {
-            true => out.mark(Bug::PassesOnce.name()),
-            false => out.set_timer(Timer::SayAgain, 100.ms()..200.ms()),
+        if self.bug == Some(Bug::PassesOnce) {
+            out.mark(Bug::PassesOnce.name())
+        } else {
+            out.set_timer(Timer::SayAgain, 100.ms()..200.ms())
         }
     }
 }

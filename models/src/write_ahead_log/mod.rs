@@ -118,11 +118,12 @@ impl Protocol for WriteAheadLog {
             Timer::Sync => {
                 let covered = server.syncing.take().expect("the timer is set only during a sync");
                 self.end_sync(server, covered, out);
-                match self.bug == Some(Bug::NextSyncForgotten)
+                if self.bug == Some(Bug::NextSyncForgotten)
                     && server.log.synced() < server.log.len()
                 {
-                    true => out.mark(Bug::NextSyncForgotten.name()),
-                    false => begin_sync(server, out),
+                    out.mark(Bug::NextSyncForgotten.name())
+                } else {
+                    begin_sync(server, out)
                 }
                 self.begin_checkpoint(server, out);
             }

@@ -90,9 +90,10 @@ fn script(request: &ScenarioRequest<'_>, client: ClientId) -> Vec<(To, Input)> {
     let times = request.count(if reads { "reads" } else { "writes" });
     let to_input = |k: u16| {
         let key = Key(((u16::from(client.0) + k) % request.count("keys")) as u8);
-        let input = match reads {
-            true => Input::Get(client, key),
-            false => Input::Put(client, key, value(client, u32::from(k))),
+        let input = if reads {
+            Input::Get(client, key)
+        } else {
+            Input::Put(client, key, value(client, u32::from(k)))
         };
         (To::Node(NodeId(0)), input)
     };
@@ -102,8 +103,8 @@ fn script(request: &ScenarioRequest<'_>, client: ClientId) -> Vec<(To, Input)> {
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<WriteAheadLog>> {
     let simulated = is_simulation(request);
-    let (writes, interval) =
-        (request.get("writers") * request.get("writes"), request.get("checkpoint"));
+    let writes = request.get("writers") * request.get("writes");
+    let interval = request.get("checkpoint");
     let recovers = simulated || request.get("crashes") > 0 && request.get("restarts") > 0;
     let reachable = [
         (true, invariants::answered()),

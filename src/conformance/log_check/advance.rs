@@ -14,8 +14,7 @@ use super::views::{StateView, ValueView};
 use crate::conformance::fields::NodeNames;
 use crate::conformance::pairing::Pairing;
 use crate::lists::SharedSort;
-use crate::protocol::NodeId;
-use crate::protocol::step::Act;
+use crate::protocol::{Act, NodeId};
 use crate::system::untyped::AnyAct;
 
 /// The number of subsets of a step's messages that are tried as sent when a node crashes during it.
@@ -151,9 +150,10 @@ impl<'a> LogChecker<'a> {
         let NodeCursor { node, next_line: at, phase, .. } = run.cursor(me);
         let state = StateView::new(&self.scenario.protocol, &node.state);
         let matches = state.matches(&self.lines.reader.names, line);
-        match matches {
-            true => found.push(skip_to(run, me, (at + 1, *phase))),
-            false => self.record_state_miss(run, (me, *at), None, &state),
+        if matches {
+            found.push(skip_to(run, me, (at + 1, *phase)))
+        } else {
+            self.record_state_miss(run, (me, *at), None, &state)
         }
         matches
     }
@@ -250,7 +250,8 @@ impl<'a> LogChecker<'a> {
             self.probe(run, blocked);
             return found;
         }
-        let (mut frontier, blocked) = (self.unlogged_runs(run), [blocked, &[from]].concat());
+        let mut frontier = self.unlogged_runs(run);
+        let blocked = [blocked, &[from]].concat();
         while let Some((runs, spent)) = frontier.next_batch().filter(|_| !self.is_exhausted()) {
             for run in runs {
                 if spent == budget {
@@ -384,8 +385,8 @@ impl<'a> LogChecker<'a> {
         found: &mut Vec<Explanation>,
     ) {
         let (me, effects) = (reaction.step.node, &reaction.effects);
-        let (first, starts) =
-            (run.cursor(me).next_line, run.cursor(me).phase == NodePhase::Unstarted);
+        let first = run.cursor(me).next_line;
+        let starts = run.cursor(me).phase == NodePhase::Unstarted;
         let state = StateView::new(&self.scenario.protocol, &reaction.node.state);
         if cause.is_some_and(|line| !state.matches(&self.lines.reader.names, line)) {
             return self.record_state_miss(run, (me, first), Some(reaction), &state);
@@ -396,7 +397,8 @@ impl<'a> LogChecker<'a> {
             (false, None) => Basis::Effects,
         };
         let mut at = first + usize::from(cause.is_some());
-        let (mut pairing, mut matched) = (Pairing::new(effects.len()), Vec::<Rc<LogLine>>::new());
+        let mut pairing = Pairing::new(effects.len());
+        let mut matched = Vec::<Rc<LogLine>>::new();
         let mut unmatched =
             effects.iter().filter(|(_, it)| it.logged && self.has_lines(me)).count();
         loop {

@@ -106,8 +106,11 @@ impl<'a> Beam<'a> {
     /// Searches until `effort` handler calls have brought no progress.
     pub(super) fn search(&mut self, effort: u64) -> Result<SearchEnd, String> {
         let (mut round, mut runs) = (0, vec![self.checker.initial_run()?]);
-        let (mut checkpoints, total) = (Checkpoints(Vec::new()), self.checker.lines.total());
-        let (mut explained, mut work_at_progress, mut stuck_at) = (0, self.checker.work(), 0);
+        let mut checkpoints = Checkpoints(Vec::new());
+        let total = self.checker.lines.total();
+        let mut explained = 0;
+        let mut work_at_progress = self.checker.work();
+        let mut stuck_at = 0;
         self.furthest = (0, runs.clone());
         loop {
             let best = runs.iter().map(Explanation::explained).max();
@@ -227,14 +230,15 @@ impl<'a> Beam<'a> {
     /// others.
     fn successors(&mut self, run: &Explanation, budget: u32, found: &mut Vec<Explanation>) -> bool {
         let (all_orders, before) = (self.level.all_orders(), found.len());
-        let (mut budget, mut postponed, mut cut, mut stuck) = (budget, false, false, false);
+        let mut budget = budget;
+        let mut postponed = false;
+        let mut cut = false;
+        let mut stuck = false;
         for me in Beam::pending_nodes(&self.checker, run) {
             let bounded = budget.min(self.bound.unwrap_or(u32::MAX));
             let next = self.checker.advance(run, me, bounded);
-            let (is_open, advances) = (
-                self.checker.cuts.take_postponed() && Some(bounded) != self.bound,
-                !next.is_empty(),
-            );
+            let is_open = self.checker.cuts.take_postponed() && Some(bounded) != self.bound;
+            let advances = !next.is_empty();
             let (lag, penalty) =
                 if postponed { (run.lag + 1, cost::UNUSUAL) } else { (0, u64::from(stuck)) };
             // Waiting for a message is normal, and costs nothing.

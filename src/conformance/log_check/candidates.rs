@@ -9,8 +9,7 @@ use super::explanation::Explanation;
 use super::line::{LogLine, Verb};
 use crate::conformance::fields::{Side, abbreviate, kind, shape_hash};
 use crate::lists::SharedSort;
-use crate::protocol::step::Act;
-use crate::protocol::{ClientId, NodeId, Protocol};
+use crate::protocol::{Act, ClientId, NodeId, Protocol};
 use crate::shape::simplified_debug;
 use crate::system::untyped::{Value, ValueRole};
 
@@ -35,7 +34,9 @@ struct ClientInput {
 impl LogChecker<'_> {
     /// Returns the stimuli that are available now and need no line.
     pub(super) fn unlogged_causes(&mut self, run: &Explanation, me: NodeId) -> Vec<StepCause> {
-        let (node, has_lines, mut causes) = (&run.cursor(me).node, self.has_lines(me), Vec::new());
+        let node = &run.cursor(me).node;
+        let has_lines = self.has_lines(me);
+        let mut causes = Vec::new();
         let allowed =
             |kind| !self.lines.kinds.include(Verb::Lifecycle, kind) && self.scenario.can_crash(me);
         let lifecycle = [("restart", Act::Restart), ("wipe", Act::Wiped)].into_iter();
@@ -94,7 +95,9 @@ impl LogChecker<'_> {
         (from, me): (NodeId, NodeId),
         line: &LogLine,
     ) -> Vec<StepCause> {
-        let (scenario, node, mut causes) = (self.scenario, &run.cursor(me).node, Vec::new());
+        let scenario = self.scenario;
+        let node = &run.cursor(me).node;
+        let mut causes = Vec::new();
         self.cuts.order_matters_if(line.peer.is_none());
         for (timer, _) in &node.timers {
             if let Some((_, message)) =
@@ -156,8 +159,8 @@ impl LogChecker<'_> {
         (from, me): (NodeId, NodeId),
         entries: Vec<(usize, &QueueEntry)>,
     ) -> Vec<StepCause> {
-        let (mut causes, last_delivered) =
-            (Vec::<StepCause>::new(), run.link(from, me).last_delivered);
+        let mut causes = Vec::<StepCause>::new();
+        let last_delivered = run.link(from, me).last_delivered;
         for (queue, QueueEntry { payload, seq }) in entries.into_iter().rev() {
             let (node, message) = (&run.cursor(me).node, payload.message.clone());
             if !node.can_receive(&self.scenario.protocol, me, from, &message) {
@@ -192,8 +195,12 @@ impl LogChecker<'_> {
         let Some((index, _, group)) = self.sent.get_full(&link_key(key, from, me)) else {
             return Vec::new();
         };
-        let (link, mixed, earliest) = (run.link(from, me), group.mixed, group.earliest);
-        let (mut found, mut is_partial, mut compared) = (Vec::new(), false, 0);
+        let link = run.link(from, me);
+        let mixed = group.mixed;
+        let earliest = group.earliest;
+        let mut found = Vec::new();
+        let mut is_partial = false;
+        let mut compared = 0;
         'lanes: for (queue, chain) in link.queues.iter().enumerate() {
             let recent = chain.iter().take_while(|it| it.seq >= earliest.max(after_seq + 1));
             for entry in recent.filter(|entry| entry.payload.keys.contains(&key)) {
@@ -282,9 +289,10 @@ impl LogChecker<'_> {
         });
         let input = input.map_err(|error| crate::counterexample::what_is_wrong(&error))?;
         let matches = self.view(Verb::Input, &input).matches(&self.lines.reader.names, line);
-        match matches || crate::conformance::fields::is_explicit(&line.value) {
-            true => Ok(input),
-            false => Err(format!("the model reads it as {}", simplified_debug(&input))),
+        if matches || crate::conformance::fields::is_explicit(&line.value) {
+            Ok(input)
+        } else {
+            Err(format!("the model reads it as {}", simplified_debug(&input)))
         }
     }
 
@@ -372,9 +380,10 @@ impl LogChecker<'_> {
             let script = scenario.lanes.get(client).map_or(&[][..], |script| &script.inputs);
             let last = count.checked_sub(1).filter(|_| scenario.storm.answered.is_some());
             for number in [Some(count), last].into_iter().flatten() {
-                let index = match scenario.repeats() && !script.is_empty() {
-                    true => number as usize % script.len(),
-                    false => number as usize,
+                let index = if scenario.repeats() && !script.is_empty() {
+                    number as usize % script.len()
+                } else {
+                    number as usize
                 };
                 let mut requests = scenario.requests(ClientId(client as u8), number);
                 requests.extend(script.get(index).cloned());

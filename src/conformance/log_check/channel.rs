@@ -6,7 +6,7 @@
 use std::rc::Rc;
 
 use super::chain::Chain;
-use crate::protocol::mailbox::Links;
+use crate::protocol::Links;
 use crate::system::untyped::{AnyScenario, Value};
 
 /// Links that differ in more messages than this count as different. That costs time, but does not
@@ -111,9 +111,10 @@ impl Channel {
             return;
         }
         let newer = queue.iter().take_while(|entry| entry.seq > seq).count();
-        match faults.in_order {
-            true => queue.splice(newer + usize::from(faults.duplicates), usize::MAX),
-            false => queue.splice(newer, 1),
+        if faults.in_order {
+            queue.splice(newer + usize::from(faults.duplicates), usize::MAX)
+        } else {
+            queue.splice(newer, 1)
         }
     }
 

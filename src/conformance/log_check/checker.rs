@@ -16,10 +16,7 @@ use super::mismatch::{NearMiss, describe_step};
 use super::torn_writes::TornStep;
 use super::views::{ValueView, Views, relevant_events};
 use crate::conformance::ProgressCallback;
-use crate::protocol::NodeId;
-use crate::protocol::choices::Chooser;
-use crate::protocol::node::{Node, Occurrence};
-use crate::protocol::step::{Act, Step};
+use crate::protocol::{Act, Chooser, Node, NodeId, Occurrence, Step};
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, Value};
 
 /// What a step adds to the cost of its run.
@@ -244,7 +241,9 @@ impl<'a> LogChecker<'a> {
         (basis, line_of): (Basis, &[Option<usize>]),
     ) -> Explanation {
         let Reaction { cause, step, node, effects } = reaction;
-        let (me, (queue, seq), mut next) = (step.node, cause.slot, run.clone());
+        let me = step.node;
+        let (queue, seq) = cause.slot;
+        let mut next = run.clone();
         let crashes = phase == NodePhase::Crashing;
         let (clock, before) = (node.clock, run.cursor(me).next_line as u32);
         next.moves.push(Move { step: step.clone(), seq, clock, basis, line: before, crashes });

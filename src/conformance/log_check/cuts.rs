@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::report::LogReport;
-use crate::scenario::invariant::Violation;
+use crate::scenario::Violation;
 
 /// A reason why some runs were not tried.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -162,7 +162,8 @@ impl<'a> DistinctRuns<'a> {
                 self.by_digest.insert(self.digest(first), vec![0]);
             }
             let digest = self.digest(run);
-            let (bucket, runs) = (self.by_digest.entry(digest).or_default(), &mut self.runs);
+            let bucket = self.by_digest.entry(digest).or_default();
+            let runs = &mut self.runs;
             let half = MAX_COMPARED / 2;
             let newest = bucket.iter().skip(half).rev().take(half);
             let mut candidates = bucket.iter().take(half).chain(newest);

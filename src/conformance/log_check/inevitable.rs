@@ -21,18 +21,12 @@ use super::explanation::{Basis, DistinctRuns, Explanation, Move, NodePhase};
 use super::line::Verb;
 use super::witness::reads_messages;
 use crate::lists::distinct;
-use crate::protocol::choices::Chooser;
-use crate::protocol::cluster::World;
-use crate::protocol::mailbox::{Links, Mailbox};
-use crate::protocol::shared::Shared;
-use crate::protocol::step::Act;
-use crate::protocol::{ClientId, NodeId};
-use crate::scenario::invariant::{Invariant, MonitorState, Scope};
-use crate::scenario::refinement::RefinementKind;
+use crate::protocol::{Act, Chooser, ClientId, Links, Mailbox, NodeId, Shared, World};
+use crate::scenario::{Invariant, MonitorState, RefinementKind, Scope};
 use crate::system::checks::check_invariant;
-use crate::system::monitors::{Dispatcher, Observations};
 use crate::system::search_state::is_observable;
 use crate::system::untyped::{AnyProtocol, Value};
+use crate::system::{Dispatcher, Observations};
 
 /// The search gives up when more runs than this explain the same number of lines.
 const MAX_LAYER_SIZE: usize = 2_048;
@@ -138,10 +132,7 @@ impl Enumeration<'_, '_> {
                 continue;
             };
             if has_started(&run) && run.explained() == self.checker.lines.total() {
-                match tracked.is_violated {
-                    true => continue,
-                    false => return Ok(Inevitability::Avoidable),
-                }
+                if tracked.is_violated { continue } else { return Ok(Inevitability::Avoidable) }
             }
             for next in self.successors(&tracked, &run) {
                 for tracked in self.observe(&tracked, &run, &next) {
@@ -189,9 +180,10 @@ impl Enumeration<'_, '_> {
         for me in Beam::pending_nodes(self.checker, run) {
             // A crash without a line may have happened at any time before the restart.
             let restarts = self.checker.next_line(run, me).is_some_and(|it| it.is_restart());
-            let mut runs = match restarts && has_started(run) && run.cursor(me).node.up {
-                true => self.crashed(run, me),
-                false => self.checker.advance(run, me, 0),
+            let mut runs = if restarts && has_started(run) && run.cursor(me).node.up {
+                self.crashed(run, me)
+            } else {
+                self.checker.advance(run, me, 0)
             };
             runs.retain(|next| {
                 let undone = last_move(run, next).filter(|it| it.basis == Basis::Undone);
@@ -218,7 +210,9 @@ impl Enumeration<'_, '_> {
 
     /// Returns the runs in which a node takes one step that leaves no line.
     fn unlogged_steps(&mut self, run: &Explanation, me: NodeId) -> Vec<Explanation> {
-        let (scenario, cursor, mut found) = (self.checker.scenario, run.cursor(me), Vec::new());
+        let scenario = self.checker.scenario;
+        let cursor = run.cursor(me);
+        let mut found = Vec::new();
         // The node's log may end because it crashed.
         let crashes = scenario.faults.crashes > 0 || scenario.simulated_faults().crashes;
         let has_ended = cursor.next_line == self.checker.lines.count(me.index());
@@ -235,8 +229,8 @@ impl Enumeration<'_, '_> {
             for reaction in self.checker.react(run, me, &cause, None) {
                 // A step that changes no node explains nothing, but the invariant may observe it.
                 let next = self.checker.take_unlogged(run, &reaction, true).or_else(|| {
-                    let (position, basis) =
-                        ((cursor.next_line, cursor.phase), (Basis::Unlogged, &[][..]));
+                    let position = (cursor.next_line, cursor.phase);
+                    let basis = (Basis::Unlogged, &[][..]);
                     let is_silent = !self.checker.needs_lines(&reaction);
                     is_silent.then(|| self.checker.apply(run, &reaction, position, basis))
                 });
@@ -304,8 +298,8 @@ impl Enumeration<'_, '_> {
         let (protocol, out) = (&self.checker.scenario.protocol, &self.checker.out);
         let mut found = Vec::new();
         for step in &steps {
-            let (mut watches, mut observed) =
-                ([MonitorState::clone(monitor)], Observations::default());
+            let mut watches = [MonitorState::clone(monitor)];
+            let mut observed = Observations::default();
             let mut monitors = Dispatcher::new(protocol, &[], &mut watches, &mut observed);
             match taken.basis {
                 Basis::Start => monitors.observe_events(me, &next.cursor(me).node, out),

@@ -181,8 +181,8 @@ impl LineReader {
         });
         let clock = clock.transpose()?;
         let payload = verb.and_then(|verb| fields.get(verb.name()));
-        let (is_flat, mut is_debug) =
-            (payload.is_some_and(|it| it.is_string() || it.is_boolean()), false);
+        let is_flat = payload.is_some_and(|it| it.is_string() || it.is_boolean());
+        let mut is_debug = false;
         let (mut value, mut kind) = value_of(verb, fields, &mut is_debug)?;
         if state.iter().chain([&value]).any(|it| fields::reaches_depth(it, MAX_DEPTH - 1)) {
             return Err(too_deep());

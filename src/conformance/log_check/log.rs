@@ -247,7 +247,9 @@ impl<'a> NodeLines<'a> {
     ) -> Result<Vec<Vec<LineOrigin>>, LogError> {
         let log = self.log;
         let mut written: Vec<Vec<LineOrigin>> = self.locations.iter().map(|_| Vec::new()).collect();
-        let (mut others, mut byzantine, mut position) = (Vec::new(), Vec::new(), 0);
+        let mut others = Vec::new();
+        let mut byzantine = Vec::new();
+        let mut position = 0;
         let mut read = 0;
         for ((name, source), file) in log.files.iter().zip(0..) {
             source.visit(name, &mut |record| {
@@ -264,8 +266,8 @@ impl<'a> NodeLines<'a> {
                     Ok(Some(line)) if self.is_byzantine(&line) => byzantine.push(location),
                     Ok(Some(mut line)) => {
                         self.vocabulary.check(&line).map_err(at_line)?;
-                        let (time, entries) =
-                            (line.time.take().or(record.time), &mut written[line.node.index()]);
+                        let time = line.time.take().or(record.time);
+                        let entries = &mut written[line.node.index()];
                         let is_start = line.is_lifecycle() && line.kind == "start";
                         entries.push(LineOrigin {
                             index: entries.len(),
@@ -430,8 +432,8 @@ fn names_of(log: &Log, scenario: &AnyScenario) -> Result<NodeNames, String> {
     }
     let names = NodeNames(log.names.iter().cloned().zip(nodes()).collect());
     if log.names.len() != scenario.nodes {
-        let (given, nodes) =
-            (pluralize(log.names.len(), "name"), pluralize(scenario.nodes, "node"));
+        let given = pluralize(log.names.len(), "name");
+        let nodes = pluralize(scenario.nodes, "node");
         return Err(format!(
             "the model has {nodes}, and is given {given}; name each once, or set --nodes"
         ));
@@ -453,7 +455,8 @@ pub(super) struct LoggedKinds {
 
 impl LoggedKinds {
     fn new(log: &Log) -> Result<LoggedKinds, String> {
-        let (mut always, sometimes) = (parse_kinds(&log.always)?, parse_kinds(&log.sometimes)?);
+        let mut always = parse_kinds(&log.always)?;
+        let sometimes = parse_kinds(&log.sometimes)?;
         // By default restarts must be logged, since they could explain almost anything.
         always.insert((Verb::Lifecycle, String::new()));
         Ok(LoggedKinds { found: BTreeMap::new(), always, sometimes })

@@ -31,15 +31,17 @@ pub(super) fn is_json_lines(text: &str) -> bool {
 /// Returns the items of a JSON array, or a sequence of pretty-printed objects.
 pub(super) fn items(file: &str) -> Result<impl Iterator<Item = LogRecord<'_>>, String> {
     let text = file.trim_start_matches('\u{feff}');
-    let items: Result<Vec<&RawValue>, _> = match text.trim_start().starts_with('[') {
-        true => serde_json::from_str(text),
-        false => serde_json::Deserializer::from_str(text).into_iter().collect(),
+    let items: Result<Vec<&RawValue>, _> = if text.trim_start().starts_with('[') {
+        serde_json::from_str(text)
+    } else {
+        serde_json::Deserializer::from_str(text).into_iter().collect()
     };
     let items =
         items.map_err(|error| format!("line {}: {}", error.line(), syntax_error(&error)))?;
     let (mut line, mut counted) = (1, 0);
     Ok(items.into_iter().map(move |item| {
-        let (text, start) = (item.get(), item.get().as_ptr().addr() - file.as_ptr().addr());
+        let text = item.get();
+        let start = item.get().as_ptr().addr() - file.as_ptr().addr();
         line += file[counted..start].matches('\n').count() as u32;
         counted = start;
         LogRecord { text, offset: start as u64, line, time: None, is_unterminated: false }

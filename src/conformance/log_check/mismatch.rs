@@ -17,8 +17,7 @@ use crate::conformance::fields::{self, Difference, normalize};
 use crate::conformance::pairing::Pairing;
 use crate::lists::SharedSort;
 use crate::names::suggestion;
-use crate::protocol::NodeId;
-use crate::protocol::step::Act;
+use crate::protocol::{Act, NodeId};
 use crate::shape::{Shape, folded};
 use crate::system::untyped::AnyStep;
 

@@ -54,10 +54,8 @@ use self::witness::{Extent, SAVED_STEPS, Truncation, Witness};
 use super::ProgressCallback;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::lists::collect_by_insert;
-use crate::protocol::Saved;
-use crate::protocol::step::Act;
-use crate::scenario::Scenario;
-use crate::scenario::invariant::Violation;
+use crate::protocol::{Act, Saved};
+use crate::scenario::{Scenario, Violation};
 use crate::shrink::Minimality;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -299,7 +297,9 @@ struct Assessment {
 impl LogChecker<'_> {
     /// Checks the invariants on a run that explains the whole log.
     fn assess_run(&mut self, moves: &[&Move], has_all_runs: bool) -> Result<Assessment, String> {
-        let (scenario, log, lines) = (self.scenario, self.lines.log, self.lines.total());
+        let scenario = self.scenario;
+        let log = self.lines.log;
+        let lines = self.lines.total();
         let witness =
             Witness::replay(scenario, moves, Extent::Whole, &mut || (self.progress)(lines, lines));
         let mut assessment = Assessment { witness, ..Assessment::default() };

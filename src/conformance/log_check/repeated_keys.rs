@@ -9,7 +9,8 @@ use serde_json::{Map, Value as Json};
 
 /// Returns a value, and the dotted path of each repeated key in it.
 pub(super) fn parse(text: &str) -> serde_json::Result<(Json, Vec<String>)> {
-    let (mut parser, mut paths) = (serde_json::Deserializer::from_str(text), Vec::new());
+    let mut parser = serde_json::Deserializer::from_str(text);
+    let mut paths = Vec::new();
     let value = RepeatedKeys(&mut paths).deserialize(&mut parser)?;
     parser.end()?;
     Ok((value, paths))

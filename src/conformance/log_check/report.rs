@@ -133,7 +133,8 @@ impl LogReport {
             }
             Verdict::Holds { .. } | Verdict::Violated { .. } => {}
         }
-        let (lines, steps) = (pluralize(self.lines, "line"), pluralize(self.steps, "step"));
+        let lines = pluralize(self.lines, "line");
+        let steps = pluralize(self.steps, "step");
         row("explained", &[format!("{} of {lines}, by a run of {steps}", self.explained)]);
         if let Some(Mismatch { file, line, text, could, hints, others, .. }) = &self.mismatch {
             row("stops at", &[format!("{file}, line {line}")]);

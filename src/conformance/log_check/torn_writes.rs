@@ -16,10 +16,7 @@ use super::line::{LogLine, Verb};
 use super::views::{StateView, ValueView};
 use crate::conformance::fields::{self, NodeNames, normalize, unwrapped};
 use crate::lists::collect_by_insert;
-use crate::protocol::NodeId;
-use crate::protocol::choices::Chooser;
-use crate::protocol::node::Occurrence;
-use crate::protocol::step::Act;
+use crate::protocol::{Act, Chooser, NodeId, Occurrence};
 use crate::system::untyped::{AnyNode, AnyStep};
 
 /// The last step before a crash, after which the logged state does not rule out a partial write.

@@ -29,10 +29,11 @@ impl Vocabulary {
             let listed = error.strip_prefix("unknown variant `?`")?.split('`');
             Some(listed.skip(1).step_by(2).map(str::to_string).collect::<Vec<_>>())
         };
-        let timers = match scenario.node_ids().any(|node| scenario.is_byzantine_node(node)) {
-            true => variants(ValueRole::Timer, r#"{"own":"?"}"#)
-                .map(|own| [own, vec!["lie".to_string()]].concat()),
-            false => variants(ValueRole::Timer, r#""?""#),
+        let timers = if scenario.node_ids().any(|node| scenario.is_byzantine_node(node)) {
+            variants(ValueRole::Timer, r#"{"own":"?"}"#)
+                .map(|own| [own, vec!["lie".to_string()]].concat())
+        } else {
+            variants(ValueRole::Timer, r#""?""#)
         };
         let [messages, inputs] =
             [ValueRole::Message, ValueRole::Input].map(|role| variants(role, r#""?""#));

@@ -13,21 +13,15 @@ use rustc_hash::FxBuildHasher;
 
 use super::channel::LinkFaults;
 use super::explanation::{Basis, Move};
-use crate::protocol::NodeId;
-use crate::protocol::choices::Chooser;
-use crate::protocol::cluster::World;
-use crate::protocol::mailbox::{Envelope, Links};
-use crate::protocol::node::{Node, try_user_code};
-use crate::protocol::shared::Shared;
-use crate::protocol::step::{Act, Step};
-use crate::scenario::budget::BudgetUsage;
-use crate::scenario::invariant::{Invariant, Scope, Violation};
+use crate::protocol::node::try_user_code;
+use crate::protocol::{Act, Chooser, Envelope, Links, Node, NodeId, Shared, Step, World};
+use crate::scenario::{BudgetUsage, Invariant, Scope, Violation};
 use crate::system::checks::{Checks, check_invariant};
-use crate::system::monitors::{Dispatcher, Observations};
 use crate::system::refinement::check_initial_state;
 use crate::system::replay::step_in_place;
-use crate::system::search_state::{CheckScope, SearchState, initial_monitors};
+use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, Value};
+use crate::system::{CheckScope, Dispatcher, Observations, SearchState};
 use crate::verdict::Omission;
 
 /// The number of steps that are saved of a run that breaks no invariant.
@@ -326,10 +320,7 @@ impl<'a> Replayer<'a> {
                 again &= envelopes.get(second) != Some(&envelope);
             }
         }
-        match again {
-            true => self.act(me, Act::Duplicate { from, message: message.clone() }),
-            false => Ok(()),
-        }
+        if again { self.act(me, Act::Duplicate { from, message: message.clone() }) } else { Ok(()) }
     }
 
     fn act(&mut self, me: NodeId, act: AnyAct) -> Result<(), String> {
@@ -369,7 +360,8 @@ impl<'a> Replayer<'a> {
     /// Checks the invariants that have held so far.
     fn check(&mut self, changed: Option<NodeId>) {
         let length = self.is_recording().then_some(self.witness.steps.len());
-        let (scenario, SearchState { world, watches, .. }) = (self.relaxed, &self.current);
+        let scenario = self.relaxed;
+        let SearchState { world, watches, .. } = &self.current;
         let quiescent = self.needs_messages && world.is_idle(scenario);
         let context = CheckScope {
             quiescent,

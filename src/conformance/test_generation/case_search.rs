@@ -7,13 +7,11 @@ use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
 use super::cases::{Case, Cases};
-use crate::protocol::step::Act;
-use crate::scenario::budget::TimerBound;
-use crate::system::monitors::Observations;
-use crate::system::search_state::SearchState;
-use crate::system::search_tree::{ReachedBy, SearchTree};
-use crate::system::starts::{Start, initial_step_count};
+use crate::protocol::Act;
+use crate::scenario::TimerBound;
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyOutbox, AnyScenario, AnyStep};
+use crate::system::{Observations, ReachedBy, SearchState, SearchTree, Start};
 
 /// Returns the scenario to search. It has no invariants, whose monitors add states, and timers that
 /// it never fires may fire once.
@@ -77,8 +75,9 @@ impl<'a> CaseSearch<'a> {
         let (is_deep, [new, others]) = (self.visited() % 2 == 1, &mut self.queues);
         let other = || if is_deep { others.pop_back() } else { others.pop_front() };
         let Some(state) = new.pop_front().or_else(other) else { return Vec::new() };
-        let (scenario, current, mut runs) =
-            (self.scenario, self.states.state(state).clone(), Vec::new());
+        let scenario = self.scenario;
+        let current = self.states.state(state).clone();
+        let mut runs = Vec::new();
         for act in current.acts(scenario, &mut BTreeSet::new()) {
             current.outcomes(scenario, &act, out, |step, after, (observed, out)| {
                 if after.panicked.is_some() {
@@ -125,7 +124,8 @@ pub(super) fn cases_in(
     cases: &mut Cases,
     run: &[AnyStep],
 ) -> BTreeSet<usize> {
-    let (mut current, mut out) = (Start::of_trace(scenario, run).state, scenario.outbox());
+    let mut current = Start::of_trace(scenario, run).state;
+    let mut out = scenario.outbox();
     let mut found = BTreeSet::new();
     for step in &run[initial_step_count(run)..] {
         let before = current.clone();

@@ -11,12 +11,9 @@ use serde_json::Value as Json;
 use crate::conformance::fields::{self, kind, unwrapped};
 use crate::explore::coverage::debug_fields::{parts, variant};
 use crate::lists::collect_by_insert;
-use crate::protocol::NodeId;
-use crate::protocol::choices::Chooser;
-use crate::protocol::node::Occurrence;
-use crate::protocol::step::Act;
+use crate::protocol::{Act, Chooser, NodeId, Occurrence};
 use crate::shape::Shape;
-use crate::system::search_state::SearchState;
+use crate::system::SearchState;
 use crate::system::untyped::{
     AnyNode, AnyOutbox, AnyProtocol, AnyState, AnyStep, Value, ValueRole,
 };
@@ -90,7 +87,8 @@ impl Cases {
 
     fn parts(&mut self, protocol: &AnyProtocol, state: &AnyState) -> Rc<StateParts> {
         Rc::clone(self.states.entry(state.clone()).or_insert_with(|| {
-            let (whole, summary) = (fields::whole_state(state), fields::summary(protocol, state));
+            let whole = fields::whole_state(state);
+            let summary = fields::summary(protocol, state);
             let mut fields = fields_of(&whole);
             fields.retain(|(name, _)| !summary.contains_key(name));
             fields.extend(summary);
@@ -129,8 +127,8 @@ impl Cases {
             return cached.clone();
         }
         let Act::Deliver { from, message } = &step.act else { return None };
-        let (old, (stimulus, payload)) =
-            (self.parts(protocol, &node.state), stimulus_of(protocol, step));
+        let old = self.parts(protocol, &node.state);
+        let (stimulus, payload) = stimulus_of(protocol, step);
         let mut effect_of = |message: Value| {
             let mut after = node.clone();
             out.choices.chooser = Chooser::Script(Vec::new());

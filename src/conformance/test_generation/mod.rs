@@ -23,8 +23,8 @@ use super::ProgressCallback;
 use crate::lists::{SharedSort, distinct};
 use crate::protocol::Saved;
 use crate::scenario::Scenario;
+use crate::system::SearchState;
 use crate::system::replay::prefix;
-use crate::system::search_state::SearchState;
 use crate::system::starts::check_start_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
@@ -172,12 +172,14 @@ pub(crate) fn generate_untyped(
         ));
     }
     let scenarios: Vec<AnyScenario> = runnable.iter().map(relax).collect();
-    let (mut cases, mut candidates, mut searched) = (Cases::default(), Vec::new(), Vec::new());
+    let mut cases = Cases::default();
+    let mut candidates = Vec::new();
+    let mut searched = Vec::new();
     let (mut found, mut stopped) = (BTreeSet::new(), None);
     cases.record_initial(&first.protocol, &SearchState::first(&scenarios[0]));
     for (number, scenario) in scenarios.iter().enumerate() {
-        let (mut search, mut out) =
-            (CaseSearch::with_prefix(scenario, &prefix(scenario)?), scenario.outbox());
+        let mut search = CaseSearch::with_prefix(scenario, &prefix(scenario)?);
+        let mut out = scenario.outbox();
         let (before, mut last_new_at) = (count_step_cases(&cases, &found), 0);
         while !search.is_done() && search.visited() < states && stopped.is_none() {
             let mut is_new =
@@ -193,7 +195,9 @@ pub(crate) fn generate_untyped(
                 scenarios.len().saturating_mul(states),
             );
         }
-        let (name, states, complete) = (scenario.name.clone(), search.visited(), search.is_done());
+        let name = scenario.name.clone();
+        let states = search.visited();
+        let complete = search.is_done();
         searched.push(ScenarioCoverage {
             name,
             states,
@@ -258,8 +262,8 @@ fn greedy_cover(
         let scenario = &scenarios[run.scenario];
         loop {
             uncovered.retain(|case| !run.cases.contains(case));
-            let (mut search, mut out) =
-                (CaseSearch::with_prefix(scenario, &run.steps), scenario.outbox());
+            let mut search = CaseSearch::with_prefix(scenario, &run.steps);
+            let mut out = scenario.outbox();
             let mut longer = None;
             while longer.is_none()
                 && run.steps.len() < MAX_STEPS

@@ -16,13 +16,11 @@ use rustc_hash::FxBuildHasher;
 use super::cases::{Case, Cases, Lateness};
 use super::{Candidate, MAX_STEPS};
 use crate::conformance::log_check::{LinkFaults, is_safety};
-use crate::protocol::mailbox::{Envelope, Links};
-use crate::protocol::step::{Act, Step};
-use crate::protocol::{ClientId, NodeId};
+use crate::protocol::{Act, ClientId, Envelope, Links, NodeId, Step};
 use crate::random::{Purpose, below, stream};
-use crate::system::search_state::SearchState;
-use crate::system::starts::{Start, initial_step_count};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyOutbox, AnyScenario, AnyStep, Value};
+use crate::system::{SearchState, Start};
 
 /// The search ends after this many walks in a row without a new case.
 const MAX_FRUITLESS_WALKS: u32 = 40;
@@ -75,7 +73,9 @@ pub(super) fn late_runs(
     should_continue: &mut dyn FnMut() -> bool,
 ) -> Vec<Candidate> {
     let restarts = scenarios.iter().any(|it| it.faults.crashes > 0 && it.faults.restarts > 0);
-    let (mut scenarios, mut runs, mut covered) = (scenarios.to_vec(), Vec::new(), BTreeSet::new());
+    let mut scenarios = scenarios.to_vec();
+    let mut runs = Vec::new();
+    let mut covered = BTreeSet::new();
     scenarios.iter_mut().for_each(|it| it.invariants.retain(is_safety));
     let (mut walks, mut fruitless) = (0, 0);
     while budget > 0 && fruitless < MAX_FRUITLESS_WALKS && should_continue() {
@@ -243,11 +243,12 @@ impl<'a> LateWalk<'a> {
             if self.is_simulated { scenario.storm.clients } else { scenario.lanes.len() as u8 };
         for client in (0..clients).map(ClientId) {
             let number = self.request_counts.get(&client).copied().unwrap_or(0);
-            let requests = match self.is_simulated {
-                true => scenario.requests(client, number),
-                false => Vec::from_iter(
+            let requests = if self.is_simulated {
+                scenario.requests(client, number)
+            } else {
+                Vec::from_iter(
                     scenario.lanes[usize::from(client.0)].inputs.get(number as usize).cloned(),
-                ),
+                )
             };
             for (to, input) in requests {
                 if to.admits(me) && scripted().any(|(_, it)| it.is_same_variant(&input)) {
@@ -273,7 +274,9 @@ impl<'a> LateWalk<'a> {
     /// Takes a step, unless it is impossible, breaks an invariant or leaves the scenario's state
     /// constraint.
     fn take(&mut self, step: &AnyStep) -> bool {
-        let (scenario, me, mut next) = (self.scenario, step.node, self.current.clone());
+        let scenario = self.scenario;
+        let me = step.node;
+        let mut next = self.current.clone();
         if next.panicked.is_some() || next.world.possible(scenario, step).is_err() {
             return false;
         }
@@ -282,8 +285,8 @@ impl<'a> LateWalk<'a> {
             return false;
         }
         self.steps.push(Step { choices: self.out.choices.taken(), ..step.clone() });
-        let (number, states) =
-            (self.steps.len(), [&self.current, &next].map(|it| &it.world.nodes[me.index()].state));
+        let number = self.steps.len();
+        let states = [&self.current, &next].map(|it| &it.world.nodes[me.index()].state);
         if !self.cases.have_same_role(&scenario.protocol, states) {
             self.changes[me.index()].1 = number;
         }
@@ -307,7 +310,8 @@ impl<'a> LateWalk<'a> {
     }
 
     fn record_sent(&mut self, from: NodeId, to: NodeId, message: &Value) {
-        let (step, is_delayed) = (self.steps.len(), below(&mut self.rng, DELAY_ONE_IN) == 0);
+        let step = self.steps.len();
+        let is_delayed = below(&mut self.rng, DELAY_ONE_IN) == 0;
         let first = SentMessage { step, is_delayed, delivered: None };
         self.sent.entry((from, to, message.clone())).or_insert(first);
     }

@@ -14,9 +14,9 @@ use crate::conformance::fields::{
 };
 use crate::conformance::pairing::Pairing;
 use crate::lists::SharedSort;
-use crate::protocol::node::{Occurrence, Panicked, try_user_code};
+use crate::protocol::node::try_user_code;
 use crate::protocol::raw::RawNode;
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::{NodeId, Occurrence, Panicked, Protocol};
 use crate::system::untyped::decode;
 use crate::verdict::{Evidence, Omission};
 use crate::words::pluralize;
@@ -307,7 +307,8 @@ fn diff_unordered(
     actual: &[ListItem<'_>],
     expected: &[ListItem<'_>],
 ) -> Vec<Difference> {
-    let (names, mut pairing) = (NodeNames::default(), Pairing::new(expected.len()));
+    let names = NodeNames::default();
+    let mut pairing = Pairing::new(expected.len());
     let matches = |one: usize, other: usize| {
         let ((to, actual), (other, expected)) = (actual[one], expected[other]);
         to == other && names.matches_kind(kind(actual), expected) && names.matches(actual, expected)

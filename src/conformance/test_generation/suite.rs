@@ -10,7 +10,7 @@ use crate::conformance::fields::{is_too_deep, too_deep};
 use crate::counterexample::{Counterexample, FileError, FoundBy, read, write_whole};
 use crate::lists::SharedSort;
 use crate::protocol::NodeId;
-use crate::scenario::invariant::Violation;
+use crate::scenario::Violation;
 use crate::shrink::Minimality;
 use crate::system::untyped::{AnyScenario, AnyStep, ValueRole};
 
@@ -126,11 +126,13 @@ impl Test {
         let invalid =
             |reason: String| FileError::Unknown { place: path.display().to_string(), why: reason };
         let hint = "generate the tests again (`splitbrain gen-tests`)";
-        let test: Test =
-            serde_json::from_str(&read(path)?).map_err(|error| match is_too_deep(&error) {
-                true => invalid(too_deep()),
-                false => invalid(format!("it is not a test: {error}; {hint}")),
-            })?;
+        let test: Test = serde_json::from_str(&read(path)?).map_err(|error| {
+            if is_too_deep(&error) {
+                invalid(too_deep())
+            } else {
+                invalid(format!("it is not a test: {error}; {hint}"))
+            }
+        })?;
         if (test.format.as_str(), test.version) != (FORMAT, VERSION) {
             let Test { format, version, .. } = test;
             return Err(invalid(format!(

@@ -114,9 +114,10 @@ pub(super) fn summarise<'a>(
     let numbers: Option<Vec<i128>> = values.clone().map(number).collect();
     if let Some(numbers) = numbers {
         let (min, max) = (numbers.iter().min()?, numbers.iter().max()?);
-        return Some(match absent {
-            true => format!("{min} to {max} or none"),
-            false => format!("{min} to {max}"),
+        return Some(if absent {
+            format!("{min} to {max} or none")
+        } else {
+            format!("{min} to {max}")
         });
     }
     let lengths: Option<Vec<usize>> = values.clone().map(length).collect();

@@ -265,9 +265,10 @@ impl Coverage {
                 let summary =
                     parts.filter(|part| part.name == *name).find_map(|part| part.says.as_ref());
                 let summary = summary.map_or(String::new(), |summary| format!(" ({summary})"));
-                let what = match name.contains(' ') {
-                    true => format!("in a node is {name}"),
-                    false => format!("is the field `{name}` of the nodes"),
+                let what = if name.contains(' ') {
+                    format!("in a node is {name}")
+                } else {
+                    format!("is the field `{name}` of the nodes")
                 };
                 format!(
                     "what varies most {what}{summary}: bound it{constraint}, \

@@ -79,7 +79,8 @@ impl Table {
             let absent = self.rows.iter().any(|row| value(row, column) == ABSENT);
             summarise(self.columns[column].iter().map(String::as_str), absent)
         });
-        let (values, without) = (self.distinct_in(columns), self.distinct_without(columns));
+        let values = self.distinct_in(columns);
+        let without = self.distinct_without(columns);
         Part { name: name.to_string(), values, without, says }
     }
 

@@ -16,13 +16,12 @@ pub(super) mod state_graph;
 use crate::explore::liveness::components::FairComponents;
 use crate::explore::liveness::shortest_lasso::{GraphLasso, LassoSearch};
 use crate::explore::liveness::state_graph::StateGraph;
-use crate::protocol::node::{Panicked, try_user_code};
-use crate::protocol::transitions::state_expander::StateExpander;
-use crate::protocol::transitions::stored_states::StoredStates;
-use crate::scenario::temporal::ClaimKind;
+use crate::protocol::node::try_user_code;
+use crate::protocol::{Panicked, StateExpander, StoredStates};
+use crate::scenario::ClaimKind;
 use crate::system::behaviour::LabelledTrace;
-use crate::system::labels::{ClaimLabels, Labeller};
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::{ClaimLabels, Labeller};
 use crate::verdict::{Evidence, Omission};
 
 /// Asks whether the check may go on. The error is the reason to stop.
@@ -164,13 +163,14 @@ impl<'a> LivenessCheck<'a> {
             LivenessResult::Vacuous(format!("any formula of `{name}`, because it has none"))
         } else {
             let idle: Vec<_> = claims().filter(|claim| self.is_never_requested(claim)).collect();
-            match idle.len() == claims().count() {
-                true => LivenessResult::Vacuous(format!("the left side of `{name}`")),
-                false => LivenessResult::Holds(idle.first().map(|first| {
+            if idle.len() == claims().count() {
+                LivenessResult::Vacuous(format!("the left side of `{name}`"))
+            } else {
+                LivenessResult::Holds(idle.first().map(|first| {
                     let (first, all) = (parameters(first), claims().count());
                     let count = format!("{} of {all} formulas", idle.len());
                     format!("the left side of `{name}` never holds{first} ({count})")
-                })),
+                }))
             }
         })
     }

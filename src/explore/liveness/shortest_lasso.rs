@@ -3,7 +3,8 @@
 use crate::explore::liveness::components::{ComponentKind, FairComponents};
 use crate::explore::liveness::state_graph::StateGraph;
 use crate::graph::{BreadthFirst, shortest_path};
-use crate::system::labels::{ClaimLabels, Labeller, has_bit};
+use crate::system::labels::has_bit;
+use crate::system::{ClaimLabels, Labeller};
 
 /// The number of loops that are compared, among those with an equally short prefix.
 const MAX_LOOP_CANDIDATES: usize = 8;
@@ -94,7 +95,9 @@ impl LassoSearch<'_> {
     /// Builds a loop greedily: it goes to the nearest state or step that it still lacks, and then
     /// back. The path back may enable a strongly fair action, and the loop then goes on.
     fn fair_loop(&self, entry: PendingState) -> Vec<usize> {
-        let (graph, fair, first) = (self.graph, &self.labeller.fair, entry / 2);
+        let graph = self.graph;
+        let fair = &self.labeller.fair;
+        let first = entry / 2;
         let (mut labels, mut neglected) = (self.labeller.empty_loop(), Vec::new());
         let (mut cycle, mut current) = (Vec::new(), first);
         let component = self.components.component_of(first);

@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use crate::system::labels::{LabelRows, Labeller};
+use crate::system::Labeller;
+use crate::system::labels::LabelRows;
 
 /// The most memory that checking a claim adds, in bytes per state.
 const CHECK_BYTES: usize = 40;
@@ -20,7 +21,8 @@ pub(in crate::explore) struct StateGraph {
 
 impl StateGraph {
     pub(in crate::explore) fn new(labeller: &Labeller<'_>) -> StateGraph {
-        let (state_labels, step_labels) = (labeller.state.empty(), labeller.steps.empty());
+        let state_labels = labeller.state.empty();
+        let step_labels = labeller.steps.empty();
         StateGraph { ends: vec![0], targets: Vec::new(), state_labels, step_labels }
     }
 

@@ -11,15 +11,10 @@ use crate::explore::packed::templates::id;
 use crate::explore::packed::values::{Cost, HandlerResult, Observation, Values};
 use crate::explore::threads::Threads;
 use crate::parallel;
-use crate::protocol::NodeId;
-use crate::protocol::choices::Chooser;
-use crate::protocol::mailbox::Envelope;
-use crate::protocol::node::Panicked;
-use crate::protocol::shared::Shared;
-use crate::system::handler_result::Answer;
-use crate::system::monitors::{Dispatcher, Observations};
+use crate::protocol::{Chooser, Envelope, NodeId, Panicked, Shared};
 use crate::system::search_state::is_observable;
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyStep, AnyWatch, Value};
+use crate::system::{Answer, Dispatcher, Observations};
 
 /// A handler call: the node, its local state and the cause.
 pub(super) type Call = (usize, u32, u32);
@@ -159,7 +154,11 @@ impl Values<'_> {
         let local = self.nodes[me.index()].locals.resolve(node).0;
         if let Some(panicked) = panicked {
             let flags = self.intern_cost(Cost::Panicked(me, panicked), None);
-            let (own, post, observed, note, sent) = (0, 0, 0, 0, Box::default());
+            let own = 0;
+            let post = 0;
+            let observed = 0;
+            let note = 0;
+            let sent = Box::default();
             return HandlerResult {
                 choices,
                 local,
@@ -191,7 +190,8 @@ impl Values<'_> {
                 }
             }
         }
-        let (post, note) = (self.intern_post(tables, batches), self.intern_note(&shown));
+        let post = self.intern_post(tables, batches);
+        let note = self.intern_note(&shown);
         let sent = if self.images.is_some() { sent.into() } else { Box::default() };
         HandlerResult { choices, local, self_batch: own, post, observed, note, flags: 0, sent }
     }

@@ -10,7 +10,8 @@
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::tables::{Pairs, Tables};
 use crate::explore::packed::visited::Visited;
-use crate::scenario::invariant::{GoalCondition, InvariantKind};
+use crate::scenario::InvariantKind;
+use crate::scenario::invariant::GoalCondition;
 use crate::system::untyped::AnyScenario;
 
 /// The parts of states that were already checked.

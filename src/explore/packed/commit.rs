@@ -21,9 +21,8 @@ use crate::explore::packed::values::{Values, bound_from_id};
 use crate::explore::packed::visited::Visited;
 use crate::explore::packed::worker::Worker;
 use crate::parallel;
-use crate::scenario::ConstraintPredicate;
-use crate::scenario::budget::Bound;
-use crate::system::monitors::Observations;
+use crate::scenario::{Bound, ConstraintPredicate};
+use crate::system::Observations;
 
 /// The most successors outside the state constraint that are cached. Evicted ones are only checked
 /// again.
@@ -146,7 +145,8 @@ impl Core<'_> {
             });
             workers.iter_mut().find_map(|worker| worker.asymmetry.take()).map_or(Ok(()), Err)?;
         }
-        let (base, end) = (visited.len(), workers.last().expect("a worker").states.end);
+        let base = visited.len();
+        let end = workers.last().expect("a worker").states.end;
         let lists: Vec<_> =
             workers.iter().map(|it| (&it.candidates.keys[..], &it.outside[..])).collect();
         let (mut first, mut stop) = (base, end);
@@ -169,7 +169,9 @@ impl Core<'_> {
         if checked < stop {
             workers.iter_mut().for_each(|worker| self.prepare(visited, worker, checked));
         }
-        let (mut counts, mut stored, mut cut_transitions) = (ExpansionCounts::default(), base, 0);
+        let mut counts = ExpansionCounts::default();
+        let mut stored = base;
+        let mut cut_transitions = 0;
         for Worker { new, expander, has_enabled_step, .. } in &mut *workers {
             visited.sleep_sets.append(std::mem::take(&mut new.sleep_sets));
             self.parents.append(&new.parents);
@@ -217,7 +219,8 @@ impl Core<'_> {
         let open_goals = !self.open_goals.is_empty();
         let has_checks = self.checked_parts.has_checks(tables, open_goals);
         let may_need_check = |parent: usize, index: u32, is_outside: bool| {
-            let (key, before) = (candidates.keys[index as usize], visited.keys.get(parent));
+            let key = candidates.keys[index as usize];
+            let before = visited.keys.get(parent);
             let node = candidates.origins[index as usize].node.into();
             let state = CheckedState { layout, key, before, node };
             self.checked_parts.may_need_check(tables, &state, open_goals, is_outside)

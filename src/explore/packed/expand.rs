@@ -28,7 +28,7 @@ use crate::explore::packed::tables::{
     OUTSIDE, SlotHead, TICK_GUARD, Tables, UNCHECKED, UNKNOWN, VOID,
 };
 use crate::explore::packed::values::bound_id;
-use crate::scenario::budget::Bound;
+use crate::scenario::Bound;
 
 /// The bounds that excluded a step, as a bit set.
 pub(super) type BoundSet = [u64; 4];
@@ -392,9 +392,10 @@ impl<'a, W: Word> Expansion<'a, W> {
     fn tuple(&mut self, offers: &InputGuardCache) -> Option<u32> {
         if self.tuple.is_none() {
             let slots = &self.expander.slots[..self.tables.nodes.len()];
-            self.tuple = match offers.reads_messages {
-                true => offers.tuples.find(slots.iter().copied()),
-                false => offers.tuples.find(locals(self.tables, slots)),
+            self.tuple = if offers.reads_messages {
+                offers.tuples.find(slots.iter().copied())
+            } else {
+                offers.tuples.find(locals(self.tables, slots))
             };
         }
         self.tuple
@@ -496,7 +497,9 @@ impl<'a, W: Word> Expansion<'a, W> {
         outcome: &ActionOutcome,
         mut usage: u32,
     ) {
-        let (tables, layout, nodes) = (self.tables, self.layout, self.tables.nodes.len());
+        let tables = self.tables;
+        let layout = self.layout;
+        let nodes = self.tables.nodes.len();
         let extra = &tables.extras[outcome.extra as usize];
         self.note(extra);
         if extra.flags != 0 {
@@ -555,7 +558,8 @@ impl<'a, W: Word> Expansion<'a, W> {
         if outcome.post != 0 {
             let (first, count) = tables.posts[outcome.post as usize];
             for &(to, batch) in &tables.batches[first as usize..][..count as usize] {
-                let (slot, table) = (self.expander.slots[to as usize], &tables.nodes[to as usize]);
+                let slot = self.expander.slots[to as usize];
+                let table = &tables.nodes[to as usize];
                 match table.arrivals.get(table.heads[slot as usize].arrivals, batch) {
                     Some(after) => key = key.xor_field(layout.field(to as usize), slot ^ after),
                     None => self.hole(Miss::Arrival { node: to as u8, slot, batch }),

@@ -214,7 +214,9 @@ impl Index {
             }
             self.prefetch(keys, &hashes[..chunk.len()]);
             for nth in 0..chunk.len() {
-                let (key, hash, index) = (chunk[nth], hashes[nth], start + nth);
+                let key = chunk[nth];
+                let hash = hashes[nth];
+                let index = start + nth;
                 if skipped.get(index) == Some(&true) {
                     continue;
                 }

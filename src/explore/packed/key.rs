@@ -483,7 +483,8 @@ mod tests {
     #[test]
     fn keys_are_spliced_at_a_field() {
         let layout = Layout::tight(&[16, 16, 16]);
-        let (one, other) = (layout.pack::<u64>(&[1, 2, 3]), layout.pack::<u64>(&[9, 8, 7]));
+        let one = layout.pack::<u64>(&[1, 2, 3]);
+        let other = layout.pack::<u64>(&[9, 8, 7]);
         for (field, expected) in [(0, [9, 8, 7]), (1, [1, 8, 7]), (2, [1, 2, 7])] {
             let splice = one.splice(layout.offset(field), other);
             assert_eq!(splice, layout.pack::<u64>(&expected), "below field {field}");
@@ -515,7 +516,8 @@ mod tests {
 
     #[test]
     fn a_fingerprint_is_independent_of_the_layout() {
-        let (narrow, wide) = (Layout::tight(&[16, 100, 3]), Layout::tight(&[1 << 30; 3]));
+        let narrow = Layout::tight(&[16, 100, 3]);
+        let wide = Layout::tight(&[1 << 30; 3]);
         let mut fingerprints = std::collections::BTreeSet::new();
         for ids in (0..4_800).map(|index| [index % 16, index / 16 % 100, index / 1_600]) {
             let fingerprint = narrow.fingerprint::<u64>(narrow.pack(&ids), 128);

@@ -192,9 +192,10 @@ impl<'a> Core<'a> {
 
     /// Repacks the keys to fit all current ids, in a search of `states` states.
     pub(super) fn reserve(&mut self, values: &Values<'_>, states: usize) -> Result<(), String> {
-        match self.states.reserve(values.counts(), states, self.limits) {
-            true => Ok(()),
-            false => Err(format!("a state takes more than {} bits", FoundStates::MAX_BITS)),
+        if self.states.reserve(values.counts(), states, self.limits) {
+            Ok(())
+        } else {
+            Err(format!("a state takes more than {} bits", FoundStates::MAX_BITS))
         }
     }
 
@@ -407,7 +408,9 @@ impl Core<'_> {
         scratch
             .workers
             .resize_with(parallel::parts(threads.count), || Worker::new(keeps_duplicates));
-        let (first, states, parts) = (self.cursor, end - self.cursor, scratch.workers.len());
+        let first = self.cursor;
+        let states = end - self.cursor;
+        let parts = scratch.workers.len();
         for (nth, worker) in scratch.workers.iter_mut().enumerate() {
             worker.begin(first + nth * states / parts..first + (nth + 1) * states / parts);
         }

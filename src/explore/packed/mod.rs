@@ -60,12 +60,10 @@ mod visited;
 mod wide;
 mod worker;
 
-use crate::explore::findings;
-use crate::explore::{Exploration, Limits, ObsoleteMessages, reference};
+use crate::explore::{Exploration, Limits, ObsoleteMessages, findings, reference};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
-use crate::scenario::invariant::DETERMINISTIC;
-use crate::scenario::refinement::RefinementKind;
+use crate::scenario::{DETERMINISTIC, RefinementKind};
 use crate::system::replay::replay;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::verdict::{Omission, Verdict};

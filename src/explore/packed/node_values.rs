@@ -7,11 +7,8 @@ use crate::explore::packed::rows::{Cells, RowSpan, Rows};
 use crate::explore::packed::tables::{NodeTable, SlotHead};
 use crate::explore::packed::templates::id;
 use crate::lists::SharedSort;
-use crate::protocol::cluster::InFlightRef;
-use crate::protocol::mailbox::{Envelope, Links, Mailbox};
-use crate::protocol::shared::Shared;
-use crate::protocol::{NodeId, Protocol};
-use crate::system::search_state::MessageAction;
+use crate::protocol::{Envelope, InFlightRef, Links, Mailbox, NodeId, Protocol, Shared};
+use crate::system::MessageAction;
 use crate::system::untyped::{AnyNode, AnyScenario, Value};
 
 /// The ids of a local state and a mailbox.
@@ -181,9 +178,10 @@ impl NodeValues {
         }
         let live =
             if self.discards { self.without_obsolete(scenario, local, mailbox) } else { mailbox };
-        let slot = match live == mailbox {
-            true => self.add_slot(scenario, table, local, mailbox),
-            false => self.intern_slot(scenario, table, local, live),
+        let slot = if live == mailbox {
+            self.add_slot(scenario, table, local, mailbox)
+        } else {
+            self.intern_slot(scenario, table, local, live)
         };
         self.slot_ids.put(&mut self.mailbox_info[mailbox as usize].slots, local, slot);
         slot

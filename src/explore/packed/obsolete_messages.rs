@@ -10,12 +10,8 @@
 
 use crate::explore::ObsoleteMessages;
 use crate::explore::packed::values::Values;
-use crate::protocol::choices::Chooser;
-use crate::protocol::mailbox::Links;
-use crate::protocol::shared::Shared;
-use crate::protocol::{NodeId, Protocol};
-use crate::scenario::invariant::InvariantKind;
-use crate::scenario::refinement::RefinementKind;
+use crate::protocol::{Chooser, Links, NodeId, Protocol, Shared};
+use crate::scenario::{InvariantKind, RefinementKind};
 use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario};
 
 /// Returns why obsolete messages must be kept in this scenario, if something other than their
@@ -91,8 +87,8 @@ fn prove_node(values: &Values<'_>, index: usize) -> Result<u64, String> {
                 let lost = |(old, new): (&u64, &u64)| old & !new != 0;
                 if !result.panicked() && claimed.iter().zip(kept).any(lost) {
                     let step = values.step_for(me, cause);
-                    let (old, new) =
-                        (node_data.local(before as u32), node_data.local(result.local));
+                    let old = node_data.local(before as u32);
+                    let new = node_data.local(result.local);
                     return Err(format!(
                         "{me} ignores a message in {:?}, but after `{step}` no longer does, in \
                          {:?}",

@@ -60,7 +60,9 @@ impl Parents {
 
     /// Returns the parent of each state from `state` on, with 0 for initial states.
     pub(super) fn starting_at(&self, state: usize) -> impl Iterator<Item = usize> {
-        let (mut word, mut children, skipped) = (0, 0, state.saturating_sub(self.initial));
+        let mut word = 0;
+        let mut children = 0;
+        let skipped = state.saturating_sub(self.initial);
         while let Some(ones) = self.bits.get(word).map(|bits| bits.count_ones() as usize)
             && children + ones <= skipped
         {

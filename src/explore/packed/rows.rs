@@ -221,7 +221,8 @@ mod tests {
         let mut seed = 1_u32;
         for _ in 0..20_000 {
             seed = seed.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-            let (row, column) = ((seed >> 8) % 37, (seed >> 16) % (1 + (seed >> 8) % 37 * 40));
+            let row = (seed >> 8) % 37;
+            let column = (seed >> 16) % (1 + (seed >> 8) % 37 * 40);
             if known.insert((row, column), seed).is_none() {
                 rows.put(row, column, seed);
             } else {

@@ -17,15 +17,10 @@ use crate::observer::Observer;
 use crate::protocol::{ClientId, NodeId};
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
-use crate::scenario::ConstraintPredicate;
-use crate::scenario::budget::Bound;
-use crate::scenario::invariant::Violation;
-use crate::scenario::refinement::RefinementKind;
-use crate::system::replay::{Replay, replay};
-use crate::system::search_state::SearchState;
-use crate::system::starts::Start;
-use crate::system::untested::UnchangedMonitors;
+use crate::scenario::{Bound, ConstraintPredicate, RefinementKind, Violation};
+use crate::system::replay::replay;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::{Replay, SearchState, Start, UnchangedMonitors};
 
 /// The packed search of one scenario.
 pub(super) struct Packed<'a> {
@@ -63,7 +58,9 @@ impl<'a> Search<'a> for Packed<'a> {
         let discards = !limits.full && reason_to_keep(scenario).is_none();
         let (mut values, mut tables) = Values::new(scenario, discards);
         let mut findings = Findings::new(scenario);
-        let (mut starts, mut initial, mut all_reached) = (Vec::new(), Vec::new(), Vec::new());
+        let mut starts = Vec::new();
+        let mut initial = Vec::new();
+        let mut all_reached = Vec::new();
         let mut known = BTreeSet::new();
         let goals = node_goals(scenario);
         for Start { steps, state, observations: shown, in_constraint: within } in

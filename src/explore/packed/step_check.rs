@@ -16,9 +16,8 @@ use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::tables::{Pairs, Tables};
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
-use crate::scenario::invariant::Violation;
-use crate::scenario::refinement::RefinementKind;
-use crate::system::refinement::MappedStates;
+use crate::scenario::{RefinementKind, Violation};
+use crate::system::MappedStates;
 use crate::system::untyped::AnyScenario;
 
 /// The number of entries at which the caches are cleared.
@@ -49,8 +48,8 @@ impl StepCheck {
 
     fn limit_caches(&mut self) {
         if self.mapped_to.len().max(self.checked.len()) >= MAX_CACHED {
-            let (reads_messages, changed) =
-                (self.reads_messages, std::mem::take(&mut self.changed));
+            let reads_messages = self.reads_messages;
+            let changed = std::mem::take(&mut self.changed);
             *self = StepCheck { reads_messages, changed, ..StepCheck::default() };
         }
     }
@@ -65,9 +64,8 @@ impl StepCheck {
             return None;
         }
         let reads_messages = self.reads_messages;
-        let parts = slots.iter().zip(&tables.nodes).map(|(&slot, table)| match reads_messages {
-            true => slot,
-            false => table.heads[slot as usize].local,
+        let parts = slots.iter().zip(&tables.nodes).map(|(&slot, table)| {
+            if reads_messages { slot } else { table.heads[slot as usize].local }
         });
         let (id, is_new) = self.parts.intern(parts.chain([*monitors]));
         if is_new {

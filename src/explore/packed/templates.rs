@@ -14,12 +14,11 @@ use crate::explore::packed::tables::{
 };
 use crate::explore::packed::values::{Cause, Cost, HandlerResult, Values};
 use crate::explore::threads::Threads;
-use crate::protocol::NodeId;
-use crate::protocol::mailbox::Links;
 use crate::protocol::node::try_user_code;
-use crate::scenario::InputGuard;
-use crate::scenario::invariant::Scope;
-use crate::system::search_state::{MessageAction, other_acts};
+use crate::protocol::{Links, NodeId};
+use crate::scenario::{InputGuard, Scope};
+use crate::system::MessageAction;
+use crate::system::search_state::other_acts;
 use crate::system::untyped::{AnyAct, Value};
 
 /// Identifies an action across the slots of one node.
@@ -300,8 +299,8 @@ impl Values<'_> {
                 Some((cause, (first, 1))) => {
                     template.first_result = first;
                     let result = &self.calls[node].results[first as usize];
-                    let (post, extra) =
-                        (result.post, self.extra_of(node, local, cause, result, before));
+                    let post = result.post;
+                    let extra = self.extra_of(node, local, cause, result, before);
                     let takes_message = matches!(self.calls[node].causes[cause], Cause::Message(_))
                         && self.scenario.links != Links::Set;
                     let stays =
@@ -383,8 +382,8 @@ impl Values<'_> {
             // A step of the node that the input is about might have withdrawn it.
             wakes |= bits(subject(&self.inputs[input as usize].2).index(), Class::Exclusive);
         }
-        let (before, after) =
-            (self.nodes[node_index].local(before), self.nodes[node_index].local(after));
+        let before = self.nodes[node_index].local(before);
+        let after = self.nodes[node_index].local(after);
         for (_, to, input) in &self.inputs {
             // An input that has just become available was not explored earlier.
             if subject(input).index() == node_index

@@ -19,7 +19,7 @@ use crate::explore::packed::symmetry::canonical::CanonicalState;
 use crate::explore::packed::tables::{IMPURE, UNKNOWN};
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
-use crate::scenario::invariant::Violation;
+use crate::scenario::Violation;
 
 /// A step as ids.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -98,8 +98,8 @@ impl Core<'_> {
         step: PackedStep,
     ) {
         if let Some(window) = &mut self.window {
-            let (Violation { invariant, reason }, from) =
-                (violation.clone(), window.states.start + from);
+            let Violation { invariant, reason } = violation.clone();
+            let from = window.states.start + from;
             window.untraced.push(UntracedViolation { invariant, reason, from, step });
             return self.findings.found.push((violation, Vec::new()));
         }

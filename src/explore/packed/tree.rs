@@ -90,7 +90,9 @@ impl Tree {
     /// Writes the limbs of a root to `limbs`.
     #[inline]
     pub(super) fn unfold(&self, root: u64, limbs: &mut [u64]) {
-        let (mut ids, mut count, leaves) = ([0; MAX_LEAVES], 2, limbs.len() / 2);
+        let mut ids = [0; MAX_LEAVES];
+        let mut count = 2;
+        let leaves = limbs.len() / 2;
         [ids[0], ids[1]] = halves(root);
         while count < leaves {
             for index in (0..count).rev() {

@@ -17,13 +17,11 @@ use crate::explore::packed::tables::{
 };
 use crate::explore::packed::templates::{ActionKind, Templates};
 use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
-use crate::protocol::node::Panicked;
-use crate::protocol::{ClientId, NodeId};
-use crate::scenario::budget::{Bound, BudgetUsage, Charge};
-use crate::scenario::{InputGuard, To};
-use crate::system::monitors::Observations;
-use crate::system::search_state::{MessageAction, SearchState};
+use crate::protocol::{ClientId, NodeId, Panicked};
+use crate::scenario::budget::Charge;
+use crate::scenario::{Bound, BudgetUsage, InputGuard, To};
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value};
+use crate::system::{MessageAction, Observations, SearchState};
 
 /// The interned values of one search.
 pub(super) struct Values<'a> {

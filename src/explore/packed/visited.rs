@@ -179,14 +179,16 @@ impl<W: Word> Visited<W> {
     ) -> Vec<Vec<u32>> {
         match &mut self.keys {
             KeyStore::Exact { stored, tree } => {
-                let (mut buffers, mut compressed) = (vec![Vec::new(); lists.len()], Vec::new());
+                let mut buffers = vec![Vec::new(); lists.len()];
+                let mut compressed = Vec::new();
                 for (&(keys, skipped), buffer) in lists.iter().zip(&mut buffers) {
                     compressed.push((W::compress_all(keys, skipped, tree, buffer), skipped));
                 }
                 self.index.insert_batch(stored, &compressed, threads)
             }
             KeyStore::Fingerprints { bits, fingerprints, frontier } => {
-                let (mut buffers, mut fingerprinted) = (vec![Vec::new(); lists.len()], Vec::new());
+                let mut buffers = vec![Vec::new(); lists.len()];
+                let mut fingerprinted = Vec::new();
                 let (bits, layout) = (*bits, &self.layout);
                 parallel::for_each("fingerprints", threads, &mut buffers, &|id,
                                                                             buffer: &mut Vec<

@@ -52,9 +52,10 @@ impl<W: Word> Worker<W> {
         Worker {
             states: 0..0,
             expander: Expander::default(),
-            candidates: match keeps_duplicates {
-                true => Candidates::new(),
-                false => Candidates::without_recent_duplicates(),
+            candidates: if keeps_duplicates {
+                Candidates::new()
+            } else {
+                Candidates::without_recent_duplicates()
             },
             spans: Vec::new(),
             pending: Vec::new(),
@@ -153,8 +154,8 @@ impl<W: Word> Worker<W> {
     /// Renames as many successors as the tables allow, and records the entries that are missing.
     pub(super) fn rename(&mut self, tables: &Tables, layout: &Layout) {
         let symmetry = tables.symmetry.as_ref().expect("symmetry reduction is in use");
-        let (Candidates { keys, origins, .. }, misses) =
-            (&mut self.candidates, &mut self.expander.misses);
+        let Candidates { keys, origins, .. } = &mut self.candidates;
+        let misses = &mut self.expander.misses;
         misses.clear();
         self.pending.retain(|&index| {
             let Some(CanonicalState { key, renaming, orbit_size }) =
@@ -163,8 +164,8 @@ impl<W: Word> Worker<W> {
                 return true;
             };
             let SuccessorOrigin { sleep, node, .. } = origins[index as usize];
-            let (node, orbit_size) =
-                (symmetry.group.node(renaming, node.into()) as u8, orbit_size as u8);
+            let node = symmetry.group.node(renaming, node.into()) as u8;
+            let orbit_size = orbit_size as u8;
             (keys[index as usize], origins[index as usize]) =
                 (key, SuccessorOrigin { sleep, node, orbit_size, renaming });
             false

@@ -143,7 +143,9 @@ impl<M: Machine> Replayed<M> {
 
 impl<M: Machine> Clone for Replayed<M> {
     fn clone(&self) -> Self {
-        let (start, events, view) = (self.start.clone(), self.events.clone(), self.view.clone());
+        let start = self.start.clone();
+        let events = self.events.clone();
+        let view = self.view.clone();
         // Usually it is the clone that takes the next step.
         Replayed { start, events, view, machine: Mutex::new(self.machine().take()) }
     }
@@ -221,7 +223,8 @@ mod tests {
 
     #[test]
     fn different_histories_are_different_states() {
-        let (mut one, mut other) = (Replayed::<Adder>::new(0), Replayed::<Adder>::new(0));
+        let mut one = Replayed::<Adder>::new(0);
+        let mut other = Replayed::<Adder>::new(0);
         one.step(3);
         other.step(1);
         other.step(2);

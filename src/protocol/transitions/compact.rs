@@ -279,9 +279,10 @@ impl<T: Compact, const N: usize> Compact for [T; N] {
     }
     #[inline]
     fn reset_to(&mut self, other: &Self) {
-        match needs_drop::<T>() {
-            true => self.iter_mut().zip(other).for_each(|(own, other)| own.reset_to(other)),
-            false => *self = other.clone(),
+        if needs_drop::<T>() {
+            self.iter_mut().zip(other).for_each(|(own, other)| own.reset_to(other))
+        } else {
+            *self = other.clone();
         }
     }
 }

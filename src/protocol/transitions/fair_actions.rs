@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::protocol::transitions::Transitions;
+use crate::protocol::Transitions;
 
 /// A fairness condition, like `WF_vars(A)` or `SF_vars(A)` in TLA+; see [`Transitions::fairness`].
 ///

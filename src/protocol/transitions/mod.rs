@@ -10,14 +10,12 @@ pub(crate) mod state_expander;
 pub(crate) mod storage;
 pub(crate) mod stored_states;
 
-use crate::protocol::cluster::World;
-use crate::protocol::node::{Node, try_user_code};
-use crate::protocol::shared::Shared;
-use crate::protocol::time::Span;
-use crate::protocol::transitions::fair_actions::Fairness;
-use crate::protocol::transitions::state_expander::{StateExpander, TypedExpander};
+use crate::protocol::node::try_user_code;
+use crate::protocol::transitions::state_expander::TypedExpander;
 use crate::protocol::transitions::storage::{StateDraft, StateDrafts, StateStorage, WholeDrafts};
-use crate::protocol::{Data, NodeId, Nothing, Outbox, Protocol};
+use crate::protocol::{
+    Data, Fairness, Node, NodeId, Nothing, Outbox, Protocol, Shared, Span, StateExpander, World,
+};
 use crate::shape::unquoted;
 
 /// A transition system in the style of TLA+: states and actions, without nodes or messages.

@@ -5,11 +5,9 @@ use std::any::Any;
 use std::mem::{replace, take};
 
 use crate::lists::map_vec;
-use crate::protocol::node::Node;
-use crate::protocol::transitions::fair_actions::{FairAction, Fairness};
-use crate::protocol::transitions::storage::{StateDraft, StateDrafts, StateList};
-use crate::protocol::transitions::stored_states::StoredStates;
-use crate::protocol::transitions::{ACTION_DELAY, ActionsTaken, Enabled, Transitions};
+use crate::protocol::transitions::storage::{StateDraft, StateDrafts};
+use crate::protocol::transitions::{ACTION_DELAY, ActionsTaken, Enabled};
+use crate::protocol::{FairAction, Fairness, Node, StateList, StoredStates, Transitions};
 
 /// This many states are expanded twice to check purity, whatever the storage.
 const MIN_PURITY_CHECKS: usize = 10_000;

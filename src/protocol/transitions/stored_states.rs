@@ -1,8 +1,7 @@
 //! The visited states of a transition system.
 
 use crate::offset_index::OffsetIndex;
-use crate::protocol::transitions::state_expander::StateExpander;
-use crate::protocol::transitions::storage::StateList;
+use crate::protocol::{StateExpander, StateList};
 
 /// The number of places at which a search ends. It leaves room for the successors of one state.
 const MAX_OFFSET: usize = 3_000_000_000;
@@ -20,7 +19,8 @@ pub struct StoredStates {
 impl StoredStates {
     /// Creates an empty set. [`number_of`](Self::number_of) works only if `is_numbered` is set.
     pub(crate) fn new(expander: &dyn StateExpander, is_numbered: bool) -> StoredStates {
-        let (list, numbers) = (expander.new_list(), is_numbered.then(OffsetNumbers::default));
+        let list = expander.new_list();
+        let numbers = is_numbered.then(OffsetNumbers::default);
         StoredStates { list, offsets: Vec::new(), index: OffsetIndex::with_capacity(0), numbers }
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::facts::Note;
 use crate::observer::{Observer, Progress};
-use crate::scenario::invariant::DETERMINISTIC;
+use crate::scenario::DETERMINISTIC;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::{PacedRuns, RunId};

@@ -98,7 +98,8 @@ pub struct Guided {
 impl Guidance {
     /// Returns the statistics after `runs` runs, of which `kept` join the corpus.
     pub(super) fn report(&self, runs: u64, kept: impl Iterator<Item = Entry>) -> Guided {
-        let (known, mut corpus) = (runs.min(self.corpus.len() as u64), self.corpus.clone());
+        let known = runs.min(self.corpus.len() as u64);
+        let mut corpus = self.corpus.clone();
         for entry in kept {
             if !corpus.contains(&entry) {
                 corpus.push(entry);

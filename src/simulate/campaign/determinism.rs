@@ -5,7 +5,7 @@ use std::hash::Hasher;
 use rustc_hash::FxHasher;
 
 use crate::protocol::NodeId;
-use crate::scenario::invariant::{DETERMINISTIC, Violation};
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::sampler::RunId;
 use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::numbered_cluster::{DynHash, HandlerOutput, Listener};
@@ -38,8 +38,10 @@ pub(super) fn run_twice(
     (seed, run): (u64, u64),
     execute: impl Fn(Option<&mut dyn Listener>) -> Outcome,
 ) -> Outcome {
-    let (mut first, mut second) = (HashingListener::default(), HashingListener::default());
-    let (mut outcome, repeated) = (execute(Some(&mut first)), execute(Some(&mut second)));
+    let mut first = HashingListener::default();
+    let mut second = HashingListener::default();
+    let mut outcome = execute(Some(&mut first));
+    let repeated = execute(Some(&mut second));
     if repeated != outcome || first.0.finish() != second.0.finish() {
         outcome.violation = Some(nondeterminism(seed, run, &outcome, &repeated));
     }
@@ -53,15 +55,12 @@ fn nondeterminism(seed: u64, run: u64, first: &Outcome, second: &Outcome) -> Vio
         format!("{} with the fingerprint {digest:016x}", pluralize(tally.steps, "step"))
     };
     let run = format!("{} of seed {seed}", RunId::of(run));
-    let reason = match first == second {
-        true => format!(
+    let reason = if first == second {
+        format!(
             "{run} had the same steps when it was made again, and its nodes said something else"
-        ),
-        false => format!(
-            "{run} had {}, and when it was made again {}",
-            describe(first),
-            describe(second)
-        ),
+        )
+    } else {
+        format!("{run} had {}, and when it was made again {}", describe(first), describe(second))
     };
     Violation { invariant: DETERMINISTIC.to_string(), reason }
 }

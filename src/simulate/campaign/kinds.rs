@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::exact;
 use crate::protocol::NodeId;
 use crate::reason_format::without_recovery_prefix;
-use crate::scenario::invariant::Violation;
+use crate::scenario::Violation;
 use crate::system::untyped::AnyScenario;
 
 /// The first failing run of its kind.

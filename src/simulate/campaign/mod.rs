@@ -22,12 +22,9 @@ use std::time::Duration;
 
 use crate::facts::Note;
 use crate::observer::{GRACE, Observer};
-use crate::protocol::Protocol;
-use crate::protocol::step::Step;
-use crate::protocol::time::Span;
+use crate::protocol::{Protocol, Span, Step};
 use crate::random::{Purpose, stream};
-use crate::scenario::Scenario;
-use crate::scenario::invariant::{InvariantKind, Violation};
+use crate::scenario::{InvariantKind, Scenario, Violation};
 use crate::simulate::campaign::corpus::{Entry, Guidance, Guided};
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
@@ -42,7 +39,8 @@ use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
 use crate::simulate::run::recovery_check::{RecoveryCheck, unconverged};
-use crate::system::refinement::{CheckedBy, qualify_refinements};
+use crate::system::CheckedBy;
+use crate::system::refinement::qualify_refinements;
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 use crate::verdict::{Evidence, Omission, Verdict};
@@ -232,7 +230,9 @@ pub(in crate::simulate) fn simulate(
             totals.resume(results, &runner, &mut kinds, &observer.interrupt(Duration::ZERO))?;
     }
     // Failures are recorded as they are found: at a time limit it would be too late.
-    let (mut failures, mut last, interrupt) = (Vec::new(), None, observer.interrupt(GRACE));
+    let mut failures = Vec::new();
+    let mut last = None;
+    let interrupt = observer.interrupt(GRACE);
     for failure in &kinds.failures {
         let entry = runner.entry_within(failure.run, &interrupt);
         failures.push(record_failure(&runner, &entry, &failure.violation(), &interrupt));

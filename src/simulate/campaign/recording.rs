@@ -4,12 +4,13 @@ use std::borrow::Cow;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC, Violation};
+use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
 use crate::simulate::campaign::Failure;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
-use crate::system::replay::{Replay, replay, replay_all, without_monitors};
+use crate::system::Replay;
+use crate::system::replay::{replay, replay_all, without_monitors};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::RecordLevel;
 
@@ -34,7 +35,8 @@ fn record_and_confirm(
     Entry { seed, run, plan }: Entry,
     failed: &Violation,
 ) -> Failure {
-    let (scenario, only) = (runner.prepared.scenario, runner.campaign.only.as_deref());
+    let scenario = runner.prepared.scenario;
+    let only = runner.campaign.only.as_deref();
     let (outcome, journal) =
         runner.prepared.run_recorded(&plan, (seed, run), only, RecordLevel::All, None);
     let name = format!("{} of seed {seed}", RunId::of(run));
@@ -103,8 +105,9 @@ fn record_and_confirm(
 /// Returns the scenario in which to replay a violation. Unlike a run, a replay evaluates goals that
 /// were already reached. They are removed so that they cannot cause an unrelated panic.
 fn replay_scenario<'a>(scenario: &'a AnyScenario, violation: &Violation) -> Cow<'a, AnyScenario> {
-    match violation.invariant == NO_PANIC {
-        true => Cow::Borrowed(scenario),
-        false => Cow::Owned(AnyScenario { goals: Vec::new(), ..scenario.clone() }),
+    if violation.invariant == NO_PANIC {
+        Cow::Borrowed(scenario)
+    } else {
+        Cow::Owned(AnyScenario { goals: Vec::new(), ..scenario.clone() })
     }
 }

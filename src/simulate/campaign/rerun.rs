@@ -3,12 +3,13 @@
 use serde::{Deserialize, Serialize};
 
 use crate::exact;
-use crate::scenario::invariant::Violation;
+use crate::scenario::Violation;
 use crate::simulate::campaign::record;
 use crate::simulate::plan::Plan;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::outcome::Outcome;
-use crate::system::replay::{Replay, ReplayDivergence};
+use crate::system::Replay;
+use crate::system::replay::ReplayDivergence;
 use crate::system::untyped::numbered_cluster::{Journal, RecordLevel};
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::words::pluralize;

@@ -7,9 +7,9 @@ use std::thread;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::lists::SharedSort;
-use crate::protocol::time::Span;
+use crate::protocol::Span;
 use crate::random::{Purpose, stream};
-use crate::scenario::invariant::NO_PANIC;
+use crate::scenario::NO_PANIC;
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::determinism::run_twice;
@@ -70,7 +70,8 @@ impl<'a> Runner<'a> {
         let wants_paced = sampler == Sampler::Both
             && campaign.plans.allow_pacing()
             && strategy.has_paced_faults();
-        let (adds_paced, lacks_paced) = (wants_paced && began_paced, wants_paced && !began_paced);
+        let adds_paced = wants_paced && began_paced;
+        let lacks_paced = wants_paced && !began_paced;
         let corpus = campaign.guided.as_ref().map_or(&[][..], |guidance| &guidance.corpus);
         // Continue after the last run in the corpus.
         let own = corpus.iter().filter(|entry| entry.seed == campaign.seed);
@@ -91,9 +92,10 @@ impl<'a> Runner<'a> {
     pub(super) fn entry_within(&self, run: u64, interrupt: &Interrupt) -> Entry {
         let unknown =
             |_| Entry { seed: self.campaign.seed, run, plan: Plan::fault_free(Span::ZERO) };
-        match self.is_paced(run) {
-            true => interrupt.run(|| self.execute(run).0).unwrap_or_else(unknown),
-            false => self.timed_entry(run),
+        if self.is_paced(run) {
+            interrupt.run(|| self.execute(run).0).unwrap_or_else(unknown)
+        } else {
+            self.timed_entry(run)
         }
     }
 
@@ -111,9 +113,10 @@ impl<'a> Runner<'a> {
         let profile = self.profile.get_or_init(|| self.prepared.profile(&self.strategy));
         let (plan, outcome) = self.prepared.paced((&self.strategy, *profile), (seed, run), only);
         let entry = Entry { seed, run, plan };
-        match self.campaign.twice && outcome.violation.is_none() {
-            true => self.repeat(entry),
-            false => (entry, outcome),
+        if self.campaign.twice && outcome.violation.is_none() {
+            self.repeat(entry)
+        } else {
+            (entry, outcome)
         }
     }
 

@@ -142,7 +142,8 @@ impl PacedRuns {
     /// Describes the `runs` requested runs from number `first` on, and the paced runs among or after
     /// them: `100 runs and 412 paced runs`.
     pub(crate) fn describe_with(self, first: u64, runs: u64) -> String {
-        let (timed, paced) = (pluralize(runs, "run"), pluralize(self.runs, "paced run"));
+        let timed = pluralize(runs, "run");
+        let paced = pluralize(self.runs, "paced run");
         match RunId::of(first) {
             _ if self.runs == 0 => timed,
             RunId::Timed(_) => format!("{timed} and {paced}"),

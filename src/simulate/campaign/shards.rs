@@ -26,8 +26,8 @@ pub(crate) fn run(
 ) -> Result<(CampaignState, Option<String>), String> {
     let shard = &shard.numbered_for(sampler);
     let runner = runner(scenario, shard, sampler)?;
-    let (mut totals, mut kinds) =
-        (CampaignTotals::new(scenario, shard), FailureKinds::new(scenario, usize::MAX));
+    let mut totals = CampaignTotals::new(scenario, shard);
+    let mut kinds = FailureKinds::new(scenario, usize::MAX);
     if let Some(results) = &shard.from {
         let interrupt = observer.interrupt(Duration::ZERO);
         if let Some(why) = totals.resume(results, &runner, &mut kinds, &interrupt)? {
@@ -46,8 +46,8 @@ pub(crate) fn append(
     shard: &CampaignState,
     digests: &[u64],
 ) -> Result<CampaignState, String> {
-    let (mut merged, mut kinds) =
-        (CampaignTotals::new(scenario, campaign), FailureKinds::new(scenario, campaign.keeps));
+    let mut merged = CampaignTotals::new(scenario, campaign);
+    let mut kinds = FailureKinds::new(scenario, campaign.keeps);
     if let Some(results) = &campaign.from {
         merged.load(results, campaign)?;
         merged.results.goals.clone_from(&results.goals);

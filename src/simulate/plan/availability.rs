@@ -1,8 +1,7 @@
 //! Limits faults so that enough nodes stay alive: up, not paused, and connected to each other.
 
 use crate::lists::SharedSort;
-use crate::protocol::NodeId;
-use crate::protocol::time::Span;
+use crate::protocol::{NodeId, Span};
 use crate::scenario::simulation::MinAvailable;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::words::pluralize;
@@ -28,7 +27,9 @@ impl FaultFilter {
         nodes: u8,
         permanent_crashes: Option<u16>,
     ) -> Self {
-        let (min_alive, ongoing, crashed) = (min_available.of(nodes), Vec::new(), Vec::new());
+        let min_alive = min_available.of(nodes);
+        let ongoing = Vec::new();
+        let crashed = Vec::new();
         let network = plan.network.as_ref().filter(|_| min_alive > 0);
         let next_hops = network.map(|network| network.next_hops(usize::from(nodes)));
         FaultFilter { nodes, min_alive, next_hops, ongoing, permanent_crashes, crashed }

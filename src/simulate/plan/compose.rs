@@ -1,8 +1,7 @@
 //! Builders for hand-written plans and compound faults.
 
 use crate::lists::SharedSort;
-use crate::protocol::NodeId;
-use crate::protocol::time::{Span, Units};
+use crate::protocol::{NodeId, Span, Units};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::workload::Workload;
 use crate::simulate::plan::{Fault, Plan, TimedFault};

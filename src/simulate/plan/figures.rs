@@ -4,8 +4,7 @@ use std::f64::consts::TAU;
 use std::fmt::Write;
 
 use crate::golden::golden;
-use crate::protocol::NodeId;
-use crate::protocol::time::{Span, Units};
+use crate::protocol::{NodeId, Span, Units};
 use crate::random::{Purpose, stream};
 use crate::simulate::plan::Fault;
 use crate::simulate::plan::latency::Latency;
@@ -28,7 +27,8 @@ impl Panels {
     }
 
     fn add(&mut self, title: &str, body: &str) {
-        let (row, column) = (self.panels.len() / self.columns, self.panels.len() % self.columns);
+        let row = self.panels.len() / self.columns;
+        let column = self.panels.len() % self.columns;
         let (x, y) = (column as f64 * SIDE, row as f64 * (SIDE + TITLE));
         let (middle, below) = (SIDE / 2.0, SIDE + 12.0);
         self.panels.push(format!(
@@ -76,8 +76,8 @@ fn graph(nodes: u8, faint: bool, reaches: impl Fn(NodeId, NodeId) -> bool) -> St
     let mut heads = String::new();
     for low in 0..nodes {
         for high in low + 1..nodes {
-            let (forward, back) =
-                (reaches(NodeId(low), NodeId(high)), reaches(NodeId(high), NodeId(low)));
+            let forward = reaches(NodeId(low), NodeId(high));
+            let back = reaches(NodeId(high), NodeId(low));
             match (forward, back) {
                 (true, true) => line("open", position(low), position(high)),
                 (false, false) if faint => line("cut", position(low), position(high)),
@@ -107,7 +107,8 @@ fn graph(nodes: u8, faint: bool, reaches: impl Fn(NodeId, NodeId) -> bool) -> St
 fn head((x1, y1): (f64, f64), (x2, y2): (f64, f64)) -> String {
     let length = (x2 - x1).hypot(y2 - y1);
     let (dx, dy) = ((x2 - x1) / length, (y2 - y1) / length);
-    let (tip, base) = ((x2 - 12.0 * dx, y2 - 12.0 * dy), (x2 - 22.0 * dx, y2 - 22.0 * dy));
+    let tip = (x2 - 12.0 * dx, y2 - 12.0 * dy);
+    let base = (x2 - 22.0 * dx, y2 - 22.0 * dy);
     format!(
         "<path class=\"head\" d=\"M{:.1} {:.1}L{:.1} {:.1}L{:.1} {:.1}Z\"/>\n",
         tip.0,

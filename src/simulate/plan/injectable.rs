@@ -1,6 +1,6 @@
 //! Finds the requested faults that no run can inject.
 
-use crate::scenario::simulation::FaultKinds;
+use crate::scenario::FaultKinds;
 use crate::simulate::plan::preset::{Plans, Preset};
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
@@ -102,11 +102,10 @@ pub(in crate::simulate) fn not_injected(scenario: &AnyScenario, plans: &Plans) -
         // A preset asks for whichever of its faults apply.
         Plans::Preset(preset) => {
             let strategy = PlanStrategy::of(scenario).under(plans, scenario).ok()?;
-            match strategy.lacks_faults_of(*preset) {
-                true => Some(format!("the scenario allows no fault of the preset `{preset}`")),
-                false => {
-                    strategy.omitted_faults(scenario).filter(|_| !scenario.has_explicit_kinds())
-                }
+            if strategy.lacks_faults_of(*preset) {
+                Some(format!("the scenario allows no fault of the preset `{preset}`"))
+            } else {
+                strategy.omitted_faults(scenario).filter(|_| !scenario.has_explicit_kinds())
             }
         }
         Plans::Given(plan) => plan.omitted_faults(scenario),

@@ -79,9 +79,10 @@ impl Json {
                 DeValue::Array(array) => array.is_empty(),
                 _ => false,
             };
-            match is_empty && UNIT_VARIANTS.contains(&name.get_ref().as_ref()) {
-                true => self.text.push_str("null"),
-                false => self.put_value(value),
+            if is_empty && UNIT_VARIANTS.contains(&name.get_ref().as_ref()) {
+                self.text.push_str("null")
+            } else {
+                self.put_value(value)
             }
         }
         self.put(line, "}");

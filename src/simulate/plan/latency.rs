@@ -5,7 +5,7 @@ use std::fmt;
 use rand::rand_core::Rng;
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::time::Span;
+use crate::protocol::Span;
 use crate::random::{between, chance, exponential, minus_ln};
 use crate::simulate::plan::fixed_point::{mul_exp, normal};
 use crate::simulate::plan::spans;

@@ -34,8 +34,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::NodeId;
-use crate::protocol::time::Span;
+use crate::protocol::{NodeId, Span};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::topology::Network;
 use crate::simulate::plan::workload::Workload;
@@ -357,9 +356,10 @@ impl fmt::Display for Plan {
             writeln!(f, "{node}'s clock is {offset}us {apart} and {drift}ppm {pace}")?;
         }
         for timed @ TimedFault { at, lasts: duration, fault } in &self.faults {
-            match timed.is_permanent() {
-                true => writeln!(f, "from {at} on: {fault}")?,
-                false => writeln!(f, "{at} to {}: {fault}", *at + *duration)?,
+            if timed.is_permanent() {
+                writeln!(f, "from {at} on: {fault}")?
+            } else {
+                writeln!(f, "{at} to {}: {fault}", *at + *duration)?
             }
         }
         Ok(())

@@ -1,6 +1,6 @@
 //! Network presets.
 
-use crate::protocol::time::{Span, Units};
+use crate::protocol::{Span, Units};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::topology::{Link, Loss, Network, Topology};
 

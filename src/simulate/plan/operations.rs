@@ -3,10 +3,9 @@
 use rand::rand_core::Rng;
 
 use crate::lists::collect_by_insert;
-use crate::protocol::Protocol;
-use crate::protocol::time::Units;
+use crate::protocol::{Protocol, Units};
 use crate::random::{below, between};
-use crate::scenario::simulation::{Operations, SimulationConfig};
+use crate::scenario::{Operations, SimulationConfig};
 use crate::simulate::plan::strategy::pick;
 use crate::simulate::plan::workload::{Arrivals, Keys, Retries, Spacing, Workload};
 use crate::words::pluralize;

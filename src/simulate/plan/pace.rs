@@ -6,8 +6,7 @@
 
 use rand_chacha::ChaCha8Rng;
 
-use crate::protocol::NodeId;
-use crate::protocol::time::{Span, Units};
+use crate::protocol::{NodeId, Span, Units};
 use crate::random::{below, exponential};
 use crate::simulate::plan::strategy::{FaultChoice, PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::{Fault, Plan, TimedFault};

@@ -3,10 +3,9 @@
 
 use rand::rand_core::Rng;
 
-use crate::protocol::NodeId;
-use crate::protocol::time::{Span, Units};
+use crate::protocol::{NodeId, Span, Units};
 use crate::random::{below, between, exponential};
-use crate::scenario::simulation::FaultKinds;
+use crate::scenario::FaultKinds;
 use crate::simulate::plan::strategy::{
     FaultChoice, PlanStrategy, pick, sample_signed, whole_millis,
 };

@@ -5,8 +5,7 @@ use std::str::FromStr;
 
 use crate::protocol::Protocol;
 use crate::random::{Purpose, stream};
-use crate::scenario::Scenario;
-use crate::scenario::simulation::FaultKinds;
+use crate::scenario::{FaultKinds, Scenario};
 use crate::simulate::campaign::runner::paced_plan;
 use crate::simulate::campaign::sampler::RunId;
 use crate::simulate::plan::Plan;

@@ -8,8 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use toml::ser::ValueSerializer;
 
 use crate::lists::SharedSort;
-use crate::protocol::Protocol;
-use crate::protocol::time::Span;
+use crate::protocol::{Protocol, Span};
 use crate::scenario::Scenario;
 use crate::simulate::plan::json::Json;
 use crate::simulate::plan::latency::Latency;

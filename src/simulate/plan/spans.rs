@@ -5,7 +5,7 @@ use std::fmt;
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::protocol::time::Span;
+use crate::protocol::Span;
 
 pub(in crate::simulate) fn serialize<S: Serializer>(
     span: &Span,

@@ -5,11 +5,10 @@ use proptest::test_runner::TestRunner;
 use rand::rand_core::Rng;
 
 use crate::lists::SharedSort;
-use crate::protocol::time::{Span, Units};
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::{NodeId, Protocol, Span, Units};
 use crate::random::{below, between, chance, exponential};
-use crate::scenario::Scenario;
-use crate::scenario::simulation::{FaultKinds, MinAvailable};
+use crate::scenario::simulation::MinAvailable;
+use crate::scenario::{FaultKinds, Scenario};
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::operations::WorkloadSpace;
@@ -73,9 +72,10 @@ impl PlanStrategy {
             kinds: scenario.simulated_faults(),
             min_available: config.keeps,
             permanent_crashes: scenario.permanent_crashes(),
-            clients: match config.generates_requests() {
-                true => config.clients,
-                false => scenario.lanes.len() as u8,
+            clients: if config.generates_requests() {
+                config.clients
+            } else {
+                scenario.lanes.len() as u8
             },
             workloads: config.workload_space(),
             repeats: scenario.repeats(),
@@ -219,9 +219,10 @@ impl PlanStrategy {
         fault_phase: Span,
     ) -> Vec<TimedFault> {
         let duration = pick(stream, &[100, 500, 2_000, 5_000]).ms();
-        let interval = match chance(stream, 500_000) {
-            true => duration.as_micros(),
-            false => fault_phase.as_micros() / pick(stream, &[3, 10, 30]),
+        let interval = if chance(stream, 500_000) {
+            duration.as_micros()
+        } else {
+            fault_phase.as_micros() / pick(stream, &[3, 10, 30])
         };
         let mut sampled = self.fault_choices(kinds);
         if self.plans == Plans::Preset(Preset::Jepsen) {

@@ -5,8 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::graph::BreadthFirst;
-use crate::protocol::NodeId;
-use crate::protocol::time::Span;
+use crate::protocol::{NodeId, Span};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::spans;
 use crate::words::pluralize;

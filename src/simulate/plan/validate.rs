@@ -2,10 +2,8 @@
 
 use std::fmt;
 
-use crate::protocol::time::Span;
-use crate::protocol::{NodeId, Protocol};
-use crate::scenario::Scenario;
-use crate::scenario::simulation::FaultKinds;
+use crate::protocol::{NodeId, Protocol, Span};
+use crate::scenario::{FaultKinds, Scenario};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault};
 use crate::words::pluralize;
@@ -256,9 +254,10 @@ fn unknown_node<P: Protocol>(scenario: &Scenario<P>, node: NodeId) -> Option<Str
 
 fn missing_clock<P: Protocol>(scenario: &Scenario<P>, node: NodeId) -> Option<String> {
     let names: Vec<String> = scenario.clocks.of.iter().map(NodeId::to_string).collect();
-    let hint = match names.is_empty() {
-        true => "no node has one; leave it out".to_string(),
-        false => format!("choose one of: {}", names.join(", ")),
+    let hint = if names.is_empty() {
+        "no node has one; leave it out".to_string()
+    } else {
+        format!("choose one of: {}", names.join(", "))
     };
     (!scenario.clocks.of.contains(&node)).then(|| format!("{node} has no clock; {hint}"))
 }

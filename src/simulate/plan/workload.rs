@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::time::{Span, Units};
+use crate::protocol::{Span, Units};
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::spans;
 use crate::words::pluralize;

@@ -1,7 +1,6 @@
 //! The clients of a run: when they send, retry and give up requests.
 
-use crate::protocol::time::Span;
-use crate::protocol::{ClientId, NodeId};
+use crate::protocol::{ClientId, NodeId, Span};
 use crate::random::{below, chance, exponential};
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::SimEvent;

@@ -33,7 +33,8 @@ struct Smear {
 impl Smear {
     /// Returns the microseconds applied by `now`.
     fn applied(&self, now: u64) -> i64 {
-        let (elapsed, length) = (now.min(self.until) - self.from, self.until - self.from);
+        let elapsed = now.min(self.until) - self.from;
+        let length = self.until - self.from;
         match length {
             0 => self.by,
             _ => (i128::from(self.by) * i128::from(elapsed) / i128::from(length)) as i64,

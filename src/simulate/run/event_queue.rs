@@ -143,7 +143,9 @@ mod tests {
         let mut rng = stream(8, 0, Purpose::Run);
         for max in [1, 3, 64, 65, 200, 2_000] {
             let mut queue = EventQueue::new();
-            let (mut now, mut pushed, mut waiting) = (0, 0, std::collections::BTreeSet::new());
+            let mut now = 0;
+            let mut pushed = 0;
+            let mut waiting = std::collections::BTreeSet::new();
             for _ in 0..20_000 {
                 if waiting.len() < max && rng.next_u64() % 9 < 5 {
                     let at = now + below(&mut rng, [2, 50, 10_000][pushed % 3]);

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::time::Span;
+use crate::protocol::Span;
 
 /// The base-2 logarithm of the number of buckets per doubling. A bucket's width is at most 1/32 of
 /// its values.
@@ -176,8 +176,9 @@ mod tests {
 
     #[test]
     fn histograms_merge_and_round_trip() {
-        let (mut all, mut odd, mut even) =
-            (Histogram::default(), Histogram::default(), Histogram::default());
+        let mut all = Histogram::default();
+        let mut odd = Histogram::default();
+        let mut even = Histogram::default();
         for micros in (0..5_000_000).step_by(777) {
             all.add(Span::micros(micros));
             let part = if micros % 2 == 0 { &mut even } else { &mut odd };

@@ -2,9 +2,8 @@
 
 use serde::Serialize;
 
-use crate::protocol::Protocol;
-use crate::protocol::time::Span;
-use crate::scenario::simulation::SimulationConfig;
+use crate::protocol::{Protocol, Span};
+use crate::scenario::SimulationConfig;
 use crate::simulate::run::histogram::Bucket;
 use crate::simulate::run::measures::{Measures, SLICE, Slice};
 

@@ -5,9 +5,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::time::Span;
-use crate::protocol::{ClientId, Protocol};
-use crate::scenario::simulation::SimulationConfig;
+use crate::protocol::{ClientId, Protocol, Span};
+use crate::scenario::SimulationConfig;
 use crate::simulate::run::histogram::Histogram;
 
 /// The length of a time slice in availability metrics.

@@ -2,8 +2,7 @@
 //!
 //! A `slot` is the index at which the cluster stores a message in flight.
 
-use crate::protocol::NodeId;
-use crate::protocol::mailbox::Links;
+use crate::protocol::{Links, NodeId};
 use crate::random::chance;
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
@@ -19,9 +18,10 @@ impl Run<'_> {
     /// Sends a message. It arrives after a random latency, or is lost or duplicated.
     #[inline]
     pub(in crate::simulate) fn send(&mut self, from: NodeId, to: NodeId, slot: u32) {
-        let Trip { delivery, delay, duplicate } = match self.network.router.is_some() {
-            true => self.routed_trip(from, to),
-            false => self.direct_trip(from, to),
+        let Trip { delivery, delay, duplicate } = if self.network.router.is_some() {
+            self.routed_trip(from, to)
+        } else {
+            self.direct_trip(from, to)
         };
         if self.tracks_in_flight {
             self.cluster.enqueue(to, from, slot);
@@ -174,9 +174,10 @@ impl Run<'_> {
     #[cold]
     pub(in crate::simulate) fn deliver_deferred(&mut self, me: NodeId) {
         while !self.is_over() {
-            let next = match self.nodes[me.index()].up {
-                true => self.first_deliverable(me),
-                false => self.deferred.first_ready(|to, _, _| to == me && self.loses_when_down),
+            let next = if self.nodes[me.index()].up {
+                self.first_deliverable(me)
+            } else {
+                self.deferred.first_ready(|to, _, _| to == me && self.loses_when_down)
             };
             let Some(index) = next else { return };
             let (_, from, (delivery, slot)) = self.deferred.take(index);

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::time::Span;
-use crate::scenario::invariant::Violation;
-use crate::scenario::simulation::FaultKinds;
+use crate::protocol::Span;
+use crate::scenario::{FaultKinds, Violation};
 use crate::simulate::run::measures::Measures;
 
 /// The result of a run.

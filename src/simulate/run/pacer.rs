@@ -4,10 +4,9 @@
 //! the queue that a planned fault would have. The recorded plan therefore gives exactly the same
 //! run, so saving, replay and shrinking need to know nothing about pacing.
 
-use crate::protocol::time::Span;
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::{NodeId, Protocol, Span};
 use crate::random::{Purpose, stream};
-use crate::scenario::invariant::NO_PANIC;
+use crate::scenario::NO_PANIC;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::pace::{Pace, Profile};
@@ -60,7 +59,8 @@ impl PreparedScenario<'_> {
         let mut run = Run::new(self.scenario, &mut *cluster, &plan, streams, only);
         run.pacer = Some(Box::new(Pacer { filter: strategy.fault_filter(&plan), pace }));
         run.execute();
-        let (faults, fault_phase) = (std::mem::take(&mut run.faults).into_owned(), run.fault_phase);
+        let faults = std::mem::take(&mut run.faults).into_owned();
+        let fault_phase = run.fault_phase;
         let (mut outcome, recovery) = run.finish();
         (plan.faults, plan.stormy) = (faults, fault_phase);
         self.check_within_constraint(

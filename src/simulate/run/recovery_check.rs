@@ -1,10 +1,8 @@
 //! Checks the `recovers` and `converges` invariants of a run.
 
-use crate::protocol::NodeId;
-use crate::protocol::mailbox::Links;
+use crate::protocol::{Links, NodeId};
 use crate::recovery::{MAX_STATES, Recovery};
-use crate::scenario::budget::Faults;
-use crate::scenario::invariant::{InvariantKind, Scope, Violation};
+use crate::scenario::{Faults, InvariantKind, Scope, Violation};
 use crate::simulate::RunId;
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
@@ -30,9 +28,10 @@ impl RecoveryCheck {
     /// Returns the state at the start of a run that checks the invariant `only`, or all.
     pub(in crate::simulate) fn of(scenario: &AnyScenario, only: Option<&str>) -> RecoveryCheck {
         let mut checked = scenario.invariants.iter().filter(|it| only.is_none_or(|n| n == it.name));
-        match checked.any(|it| matches!(it.scope, Scope::Recovers(..) | Scope::Converges(..))) {
-            true => RecoveryCheck::Due,
-            false => RecoveryCheck::Done,
+        if checked.any(|it| matches!(it.scope, Scope::Recovers(..) | Scope::Converges(..))) {
+            RecoveryCheck::Due
+        } else {
+            RecoveryCheck::Done
         }
     }
 }

@@ -8,10 +8,9 @@ use std::collections::VecDeque;
 
 use rand_chacha::ChaCha8Rng;
 
-use crate::protocol::ClientId;
-use crate::protocol::time::Span;
+use crate::protocol::{ClientId, Span};
 use crate::random::{Purpose, chance, exponential, stream};
-use crate::scenario::simulation::{Operations, SampledOperation, SimulationConfig};
+use crate::scenario::{Operations, SampledOperation, SimulationConfig};
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::weighted::WeightedIndex;
 use crate::simulate::plan::workload::{Arrivals, Keys, Retries};
@@ -72,9 +71,12 @@ impl Sessions {
             return None;
         }
         let all = operations.map_or(1, |operations| operations.keys);
-        let weight = |name: &&str| match workload.mix.is_empty() {
-            true => 1,
-            false => workload.mix.get(*name).map_or(0, |weight| u64::from(*weight)),
+        let weight = |name: &&str| {
+            if workload.mix.is_empty() {
+                1
+            } else {
+                workload.mix.get(*name).map_or(0, |weight| u64::from(*weight))
+            }
         };
         let names = operations.map_or(&[][..], |operations| operations.names);
         Some(Sessions {

@@ -11,12 +11,12 @@ use std::any::Any;
 use splitbrain_invariants::{InvariantError, InvariantResult};
 
 use crate::facts::Note;
-use crate::protocol::Protocol;
-use crate::protocol::cluster::World;
-use crate::protocol::node::{Panicked, try_user_code};
-use crate::scenario::Scenario;
-use crate::scenario::invariant::{Invariant, InvariantKind, MonitorState, panic_as_violation};
-use crate::scenario::refinement::{AbstractState, RefinementKind};
+use crate::protocol::node::try_user_code;
+use crate::protocol::{Panicked, Protocol, World};
+use crate::scenario::invariant::panic_as_violation;
+use crate::scenario::{
+    AbstractState, Invariant, InvariantKind, MonitorState, RefinementKind, Scenario,
+};
 use crate::system::untyped::Value;
 use crate::verdict::Evidence;
 
@@ -41,9 +41,10 @@ impl MappedStates {
     ) -> Self {
         let mut states = Vec::with_capacity(monitors.len());
         for MonitorState { monitor, violation } in monitors {
-            states.push(match violation.is_none() && monitor.maps_states() {
-                true => try_user_code(|| monitor.abstract_state(protocol, world)),
-                false => Ok(None),
+            states.push(if violation.is_none() && monitor.maps_states() {
+                try_user_code(|| monitor.abstract_state(protocol, world))
+            } else {
+                Ok(None)
             });
         }
         MappedStates(states)

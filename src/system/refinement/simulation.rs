@@ -2,13 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::protocol::cluster::World;
-use crate::protocol::{NodeId, Outbox, Protocol};
-use crate::scenario::Scenario;
-use crate::scenario::invariant::MonitorState;
-use crate::scenario::refinement::RefinementKind;
-use crate::system::refinement::{MappedStates, observe_action, typed_action};
-use crate::system::untested::UnchangedMonitors;
+use crate::protocol::{NodeId, Outbox, Protocol, World};
+use crate::scenario::{MonitorState, RefinementKind, Scenario};
+use crate::system::refinement::{observe_action, typed_action};
+use crate::system::{MappedStates, UnchangedMonitors};
 
 /// Checks the mappings along a simulated run.
 ///
@@ -107,9 +104,10 @@ impl<'a, P: Protocol> RunRefinement<'a, P> {
     ) {
         if self.reads_messages {
             let mailbox = Arc::make_mut(&mut self.shadow.mail[to.index()]);
-            match is_duplicate {
-                true => mailbox.duplicate(self.scenario.links, from, message),
-                false => mailbox.take(self.scenario.links, from, message),
+            if is_duplicate {
+                mailbox.duplicate(self.scenario.links, from, message)
+            } else {
+                mailbox.take(self.scenario.links, from, message)
             };
             self.check(None, run);
         }

@@ -4,9 +4,8 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use crate::protocol::Protocol;
-use crate::scenario::incremental::CheckFactory;
-use crate::scenario::invariant::{Goal, Invariant};
-use crate::scenario::{Scenario, TimerRule, Timers};
+use crate::scenario::invariant::Goal;
+use crate::scenario::{CheckFactory, Invariant, Scenario, TimerRule, Timers};
 use crate::system::untyped::saved_values::Codec;
 use crate::system::untyped::typed::{Typed, world};
 use crate::system::untyped::value::Value;

@@ -6,21 +6,15 @@ use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use crate::protocol::byzantine::ByzantineNodes;
-use crate::protocol::cluster::Rules;
-use crate::protocol::node::{Node, Occurrence};
-use crate::protocol::runtime::RuntimeHooks;
-use crate::protocol::shared::Shared;
-use crate::protocol::transitions::Steps;
-use crate::protocol::{ClientId, Embeds, NodeId, Outbox, Protocol, Summary, Terms};
-use crate::scenario::To;
-use crate::scenario::function_id::FunctionId;
-use crate::scenario::simulation::SampledOperation;
+use crate::protocol::{
+    ByzantineNodes, ClientId, Embeds, Node, NodeId, Occurrence, Outbox, Protocol, Rules,
+    RuntimeHooks, Shared, Steps, Summary, Terms,
+};
+use crate::scenario::{FunctionId, SampledOperation, To};
+use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::{
     AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyWorld, Codec, Value, typed,
 };
-
-use crate::system::untyped::numbered_cluster::ClusterFactory;
 
 /// A type-erased protocol. The engines are compiled for this type only.
 #[derive(Clone)]

@@ -86,9 +86,10 @@ fn encode<T: Serialize + DeserializeOwned + Data>(value: &T, is_exact: bool) -> 
     let checked = |json: Result<String>| {
         let json = json?;
         let read: T = decode(&json)?;
-        match read == *value || !is_exact && explicit(&read)? == explicit(value)? {
-            true => Ok(json),
-            false => Err(Error::custom(format!("it would be read back as {read:?}"))),
+        if read == *value || !is_exact && explicit(&read)? == explicit(value)? {
+            Ok(json)
+        } else {
+            Err(Error::custom(format!("it would be read back as {read:?}")))
         }
     };
     checked(to_string(value)).or_else(|error| {

@@ -6,16 +6,12 @@ use std::sync::Arc;
 
 use crate::invariants::InvariantResult;
 use crate::lists::map_vec;
-use crate::protocol::cluster::{Nodes, World};
-use crate::protocol::node::Node;
-use crate::protocol::shared::Shared;
-use crate::protocol::step::Step;
-use crate::protocol::{Data, NodeId, Protocol, Saved};
-use crate::scenario::invariant::{NodesFn, lift_check};
-use crate::scenario::simulation::{Answered, ClientRequest, Count, Operations, SimulationConfig};
+use crate::protocol::{Data, Node, NodeId, Nodes, Protocol, Saved, Shared, Step, World};
+use crate::scenario::invariant::lift_check;
+use crate::scenario::simulation::{Answered, ClientRequest, Count};
 use crate::scenario::{
-    ClientScript, ConstraintPredicate, InputGuard, Scenario, StateConstraint, TimingAssumption,
-    Waypoint,
+    ClientScript, ConstraintPredicate, InputGuard, NodesFn, Operations, Scenario, SimulationConfig,
+    StateConstraint, TimingAssumption, Waypoint,
 };
 use crate::system::untyped::saved_values::{Codec, TypedCodec};
 use crate::system::untyped::value::{AnyState, Value};

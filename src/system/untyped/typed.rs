@@ -6,18 +6,14 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use crate::lists::map_vec;
-use crate::protocol::byzantine::ByzantineNodes;
-use crate::protocol::cluster::{InFlightRef, Rules, World};
-use crate::protocol::mailbox::Mailbox;
-use crate::protocol::node::{Node, Occurrence};
 use crate::protocol::runtime::Wrapper;
-use crate::protocol::shared::Shared;
-use crate::protocol::transitions::Steps;
-use crate::protocol::transitions::state_expander::StateExpander;
-use crate::protocol::{ClientId, Embeds, NodeId, Outbox, Protocol, Summary, Terms};
-use crate::scenario::function_id::FunctionId;
-use crate::scenario::simulation::SampledOperation;
-use crate::scenario::{ConstraintPredicate, InputGuard, Scenario, To};
+use crate::protocol::{
+    ByzantineNodes, ClientId, Embeds, InFlightRef, Mailbox, Node, NodeId, Occurrence, Outbox,
+    Protocol, Rules, Shared, StateExpander, Steps, Summary, Terms, World,
+};
+use crate::scenario::{
+    ConstraintPredicate, FunctionId, InputGuard, SampledOperation, Scenario, To,
+};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::saved_values::Codec;
 use crate::system::untyped::typed_cluster::{TypedClusterFactory, typed};

@@ -17,9 +17,7 @@ use serde::ser::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
-use crate::protocol::node::Node;
-use crate::protocol::shared::Shared;
-use crate::protocol::{Data, Protocol};
+use crate::protocol::{Data, Node, Protocol, Shared};
 
 /// A type-erased message, timer, input or event.
 #[derive(Clone)]

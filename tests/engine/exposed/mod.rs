@@ -81,8 +81,9 @@ fn subject<P: Protocol>(
     let first = move |is_faulty: bool, campaign: &Campaign| {
         first_failure(if is_faulty { &faulty } else { &correct }, campaign)
     };
-    let (protocol, description, expected) =
-        (protocol.to_string(), description.to_string(), expected.to_string());
+    let protocol = protocol.to_string();
+    let description = description.to_string();
+    let expected = expected.to_string();
     Subject { protocol, description, expected, first: Box::new(first) }
 }
 

@@ -108,7 +108,8 @@ pub(super) fn faults() -> Vec<Row> {
     // Each node in turn, repeatedly.
     let turns = |make: &dyn Fn(NodeId) -> Fault, lasts: Span| {
         [N0, N1, N2].into_iter().fold(baseline(), |plan, node| {
-            let (at, rest) = (Span::seconds(1 + u64::from(node.0)), 3_000_000 - lasts.as_micros());
+            let at = Span::seconds(1 + u64::from(node.0));
+            let rest = 3_000_000 - lasts.as_micros();
             plan.flapping(at, make(node), [lasts, Span::micros(rest)], 3)
         })
     };

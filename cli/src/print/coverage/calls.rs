@@ -168,8 +168,9 @@ fn goals(coverage: &Coverage) -> Vec<String> {
 }
 
 fn truncate(text: &str) -> String {
-    match text.chars().count() > MAX_NAME_LEN {
-        true => format!("{}…", text.chars().take(MAX_NAME_LEN - 1).collect::<String>()),
-        false => text.to_string(),
+    if text.chars().count() > MAX_NAME_LEN {
+        format!("{}…", text.chars().take(MAX_NAME_LEN - 1).collect::<String>())
+    } else {
+        text.to_string()
     }
 }

@@ -150,10 +150,8 @@ pub(super) fn availability(availability: &Availability) -> String {
         };
         // Keep the label of a narrow phase inside the chart and clear of the previous label.
         let start = left.max(next_x);
-        let (pos, side) = match start + label.len() as f64 * 8.0 > RIGHT {
-            true => (RIGHT, " end"),
-            false => (start, ""),
-        };
+        let (pos, side) =
+            if start + label.len() as f64 * 8.0 > RIGHT { (RIGHT, " end") } else { (start, "") };
         next_x = start + label.len() as f64 * 8.0 + 8.0;
         text(&mut svg, &format!("phase {phase}{side}"), (pos, TOP - 13.0), &label);
         for (index, column) in columns.iter().enumerate().filter(|(_, column)| column.wanted > 0) {

@@ -26,7 +26,9 @@ pub(super) fn failures(body: &mut String, contents: &Contents<'_>) {
         put!(body, "<h2>{number}: <code>{invariant}</code></h2>");
         put!(body, "<p class=\"reason\">{}</p>", escape(reason_of(failure)));
         let similar = describe_similar(failure);
-        let (run, seed, steps) = (RunId::of(failure.run), failure.seed, steps(failure));
+        let run = RunId::of(failure.run);
+        let seed = failure.seed;
+        let steps = steps(failure);
         let run = format!("Found in {run} of seed {seed}{steps}, {similar}.");
         put!(body, "<p class=\"note\">{}</p>", escape(&run));
         commands(body, contents, index);
@@ -57,10 +59,8 @@ fn commands(body: &mut String, contents: &Contents<'_>, index: usize) {
 }
 
 fn diagram(body: &mut String, counterexample: &CounterexampleReport) {
-    let (steps, nodes) = (
-        quantity(counterexample.steps as u64, "step"),
-        quantity(counterexample.nodes as u64, "node"),
-    );
+    let steps = quantity(counterexample.steps as u64, "step");
+    let nodes = quantity(counterexample.nodes as u64, "node");
     let step_texts = counterexample.story.steps_in_words();
     let last = match counterexample.story.left_out {
         0 => String::new(),

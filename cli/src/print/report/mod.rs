@@ -118,8 +118,8 @@ fn head(body: &mut String, contents: &Contents<'_>) {
 }
 
 fn tiles(body: &mut String, report: &SimulateReport, runs: RunCounts) {
-    let (all_runs, measured_run) =
-        (runs.timed + runs.paced, if runs.timed > 0 { "timed run" } else { "run" });
+    let all_runs = runs.timed + runs.paced;
+    let measured_run = if runs.timed > 0 { "timed run" } else { "run" };
     let mut tiles = vec![
         Tile(
             count(all_runs),
@@ -142,7 +142,9 @@ fn tiles(body: &mut String, report: &SimulateReport, runs: RunCounts) {
     }
     put!(body, "<div class=\"tiles\">");
     for Tile(value, label, detail) in &tiles {
-        let (value, label, detail) = (escape(value), escape(label), escape(detail));
+        let value = escape(value);
+        let label = escape(label);
+        let detail = escape(detail);
         put!(body, "<div><b>{value}</b><span>{label}</span><small>{detail}</small></div>");
     }
     put!(body, "</div>");
@@ -280,8 +282,9 @@ fn system(body: &mut String, report: &SimulateReport, parameters: &[Parameter]) 
     if !report.marks.is_empty() {
         put!(body, "<h3>Lines of the bug</h3>\n<table>");
         for (mark, (runs, times)) in &report.marks {
-            let (mark, runs, times) =
-                (escape(mark), quantity(*runs, "run"), quantity(*times, "time"));
+            let mark = escape(mark);
+            let runs = quantity(*runs, "run");
+            let times = quantity(*times, "time");
             put!(
                 body,
                 "<tr><th>{mark}</th><td class=\"number\">{times}</td><td class=\"number\">in \

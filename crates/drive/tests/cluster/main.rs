@@ -51,8 +51,9 @@ impl Cluster {
     ) -> Cluster {
         let (sender, replies) = channel();
         let server = |(index, port): (usize, &TcpListener)| {
-            let (me, port, sender) =
-                (NodeId::at(index), port.try_clone().expect("it"), sender.clone());
+            let me = NodeId::at(index);
+            let port = port.try_clone().expect("it");
+            let sender = sender.clone();
             let driver = Driver::new(server.clone(), me, port, addresses).expect("its place");
             let driver = driver.log(dir.join(format!("{me}.jsonl"))).expect("its own log");
             let driver = driver.file(dir.join(me.to_string())).expect("its own file");
@@ -87,7 +88,8 @@ impl Cluster {
 
 #[test]
 fn stopped_cluster_restarts_from_its_files() {
-    let ((ports, addresses), dir) = (ports(), tempfile::tempdir().expect("a folder"));
+    let (ports, addresses) = ports();
+    let dir = tempfile::tempdir().expect("a folder");
     let cluster = Cluster::start(&ports, &addresses, dir.path());
     assert_eq!(cluster.add(0, 5), 5);
     cluster.servers.into_iter().for_each(|server| server.stop().expect("it ran until now"));
@@ -111,7 +113,8 @@ fn stopped_cluster_restarts_from_its_files() {
 
 #[test]
 fn cluster_ignores_malformed_messages() {
-    let ((ports, addresses), dir) = (ports(), tempfile::tempdir().expect("a folder"));
+    let (ports, addresses) = ports();
+    let dir = tempfile::tempdir().expect("a folder");
     let cluster = Cluster::start(&ports, &addresses, dir.path());
     for garbage in ["GET / HTTP/1.1\r\n", "[\"n9\",{\"vote\":{\"term\":1,\"granted\":true}}]\n"] {
         let mut stream = TcpStream::connect(addresses[0]).expect("it listens");
@@ -214,7 +217,8 @@ fn a_message_that_a_node_defers_waits_for_its_state() {
 
 #[test]
 fn node_stops_if_it_cannot_save_its_state() {
-    let ((mut ports, addresses), dir) = (ports(), tempfile::tempdir().expect("a folder"));
+    let (mut ports, addresses) = ports();
+    let dir = tempfile::tempdir().expect("a folder");
     let file = dir.path().join("n0");
     let driver = Driver::new(Raft::new(Total(0)), NodeId(0), ports.remove(0), &addresses);
     let driver = driver.expect("its place").file(&file).expect("there is no file yet");

@@ -113,7 +113,8 @@ fn the_state_and_the_log_survive_every_error() {
         node.input(Some(Some(200)));
         return assert!(node.stop().is_err());
     }
-    let (disk, dir) = (FailingDisk::compile(), tempfile::tempdir().expect("a folder"));
+    let disk = FailingDisk::compile();
+    let dir = tempfile::tempdir().expect("a folder");
     // Other files would be overwritten in place after these.
     let irreplaceable: [Errors; 2] = [&[("FAIL_RENAME", EBUSY)], &[("FAIL_CREATE", EACCES)]];
     let state_cases = FAILURES.into_iter().chain(irreplaceable).map(|errors| ("state", errors));

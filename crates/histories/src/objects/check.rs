@@ -105,9 +105,10 @@ fn check_text(
             continue;
         }
         let note = format!("{condition} it {verdict}; if that is what it is: {flag}");
-        match blocks_pass && checked.looked.told == HistoryVerdict::Holds {
-            true => checked.ambiguity = Some(format!("{note}; otherwise: --ok-false unknown")),
-            false => checked.notes.push(note),
+        if blocks_pass && checked.looked.told == HistoryVerdict::Holds {
+            checked.ambiguity = Some(format!("{note}; otherwise: --ok-false unknown"));
+        } else {
+            checked.notes.push(note)
         }
     }
     Ok(Some(checked))
@@ -189,7 +190,8 @@ fn check_as(
         *text = Cow::Borrowed("");
     }
     let object = if object == Object::Register && calls.keyed { Object::KeyValue } else { object };
-    let (initial, nil_is_unknown) = (options.initial.as_ref(), options.nil_is_unknown);
+    let initial = options.initial.as_ref();
+    let nil_is_unknown = options.nil_is_unknown;
     let (report, answers) =
         check_and_count(object, &calls, initial, nil_is_unknown, should_continue)?;
     notes.extend(unanswered.filter(|_| report.told == HistoryVerdict::Holds));

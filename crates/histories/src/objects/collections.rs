@@ -32,7 +32,8 @@ impl<'a> Collections<'a> {
         if !matches!(object, Object::Set | Object::Queue | Object::UnorderedQueue) {
             return None;
         }
-        let (mut keys, mut enqueued) = (BTreeMap::<_, Vec<usize>>::new(), BTreeSet::new());
+        let mut keys = BTreeMap::<_, Vec<usize>>::new();
+        let mut enqueued = BTreeSet::new();
         for (number, call) in
             calls.iter().enumerate().filter(|(_, it)| it.outcome != Completion::Fail)
         {
@@ -70,8 +71,8 @@ impl<'a> Collections<'a> {
     /// Each read contains the previous one, so their sizes order them. The earliest add of an
     /// element precedes the first read that has it, and every add follows the reads that lack it.
     fn set(&self, indices: &[usize], until: usize, schedule: &mut Schedule) -> Option<()> {
-        let (mut adds, mut reads) =
-            (BTreeMap::<_, Vec<usize>>::new(), BTreeMap::<_, Vec<_>>::new());
+        let mut adds = BTreeMap::<_, Vec<usize>>::new();
+        let mut reads = BTreeMap::<_, Vec<_>>::new();
         for &number in indices.iter().filter(|it| self.start(**it) < until) {
             let call = &self.calls[number];
             match (call.function, &call.outcome) {
@@ -149,15 +150,18 @@ impl<'a> Collections<'a> {
             let all = indices.iter().filter(|it| self.calls[**it].function == function);
             all.map(|it| (self.end(*it), *it)).filter(|(end, _)| *end < until).collect()
         };
-        let (mut enqueues, mut dequeues) =
-            (deadlines(Function::Enqueue), deadlines(Function::Dequeue));
+        let mut enqueues = deadlines(Function::Enqueue);
+        let mut dequeues = deadlines(Function::Dequeue);
         let mut pairs = self.pairs(indices, until);
         pairs.sort_unstable();
         let mut pairs = pairs.into_iter().peekable();
         // The candidates by their earliest time, and those that wait for their turn in a drain.
         let (mut values, mut empties) = (BTreeSet::new(), BTreeSet::new());
-        let (mut blocked, mut drained) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
-        let (mut released, mut last_in, mut last_out) = (Vec::new(), 0, 0);
+        let mut blocked = BTreeMap::<_, Vec<_>>::new();
+        let mut drained = BTreeMap::new();
+        let mut released = Vec::new();
+        let mut last_in = 0;
+        let mut last_out = 0;
         while let Some(&(out_deadline, _)) = dequeues.first() {
             let in_deadline = enqueues.first().map_or(NEVER, |(end, _)| *end);
             let can_enter = |(enqueue, _): &(Option<usize>, usize)| {

@@ -62,8 +62,8 @@ fn sets_and_queues_get_the_verdict_of_the_general_search() {
         for round in 0..rounds {
             let repeats = round % 4 == 0;
             let text = history(object, repeats, &mut rng);
-            let (searched, direct) =
-                (checked(&text, &options), checked(&(text.clone() + &padding), &options));
+            let searched = checked(&text, &options);
+            let direct = checked(&(text.clone() + &padding), &options);
             assert_eq!(verdict(&direct), verdict(&searched), "{object:?}\n{text}");
             if direct.looked.states == 0 && searched.looked.states > 0 {
                 holding += usize::from(verdict(&direct) == "holds");

@@ -32,7 +32,8 @@ fn a_drain_dequeues_in_order_until_the_queue_is_empty() {
     let during = |others: &str, drained: &str| {
         format!("1 :invoke :drain nil\n{others}1 :ok :drain {drained}\n")
     };
-    let (dequeue, enqueue) = (completed("dequeue", "nil", "2"), completed("enqueue", "3", "3"));
+    let dequeue = completed("dequeue", "nil", "2");
+    let enqueue = completed("enqueue", "3", "3");
     let both = |one, other| during(&completed("drain", "nil", other), one);
     for (rest, ordered, unordered) in [
         (during("", "[1 2]"), "holds", "holds"),
@@ -262,8 +263,8 @@ fn contradictory_record_is_rejected() {
         let invoke = r#"{"process": 0, "type": "invoke", "f": "get"}"#;
         invoke.to_string() + &invoke.replace(r#""invoke""#, &format!(r#""ok", {fields}"#))
     };
-    let (mut options, keyed) =
-        (Options::default(), |key| read(&format!(r#""value": null, "key": {key}"#)));
+    let mut options = Options::default();
+    let keyed = |key| read(&format!(r#""value": null, "key": {key}"#));
     options.object = Some(Object::Register);
     for text in [
         read(r#""value": 7, "value": null"#),

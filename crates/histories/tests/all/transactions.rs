@@ -168,16 +168,14 @@ fn an_operation_that_takes_no_time_does_not_overlap_its_neighbours() {
 
 #[test]
 fn multi_client_process_is_checked_under_both_interpretations() {
-    let (text, level) = (
-        r#"
+    let text = r#"
         {"process":4242,"type":"invoke","f":"txn","value":[["append","x",1]],"client":"a"}
         {"process":4242,"type":"ok","f":"txn","value":[["append","x",1]],"client":"a"}
         {"process":4242,"type":"invoke","f":"txn","value":[["r","x",null]],"client":"b"}
         {"process":4242,"type":"ok","f":"txn","value":[["r","x",[]]],"client":"b"}
         {"process":4242,"type":"invoke","f":"txn","value":[["r","x",null]],"client":"a"}
-        {"process":4242,"type":"ok","f":"txn","value":[["r","x",[1]]],"client":"a"}"#,
-        StrongSessionSerializable,
-    );
+        {"process":4242,"type":"ok","f":"txn","value":[["r","x",[1]]],"client":"a"}"#;
+    let level = StrongSessionSerializable;
     pin(&result(text, level));
     assert!(history(text).check_level(level, &mut |_| true).is_err());
     assert_eq!(result(text, Serializable), "holds");

@@ -97,9 +97,10 @@ impl Kernel {
         result: Result<T>,
     ) -> Result<T> {
         if matches!(result, Err(Stop::Errno(EAGAIN))) {
-            match self.blocks(id, may_wait) {
-                true => self.wait(Wait::Io, timeout)?,
-                false => self.wait_in_poll(Some(0))?,
+            if self.blocks(id, may_wait) {
+                self.wait(Wait::Io, timeout)?
+            } else {
+                self.wait_in_poll(Some(0))?
             }
         }
         result

@@ -97,8 +97,8 @@ impl Kernel {
             AT_FDCWD => self.fs.directory,
             _ => self.file(base).map_err(|_| Stop::Errno(ENOTDIR))?.inode,
         };
-        let (image, mut resolved) =
-            (&self.fs.image, ResolvedPath { name: None, inode: Some(start) });
+        let image = &self.fs.image;
+        let mut resolved = ResolvedPath { name: None, inode: Some(start) };
         for name in path.split('/').filter(|name| !name.is_empty()) {
             let directory = resolved.existing()?;
             if !self.is_directory(directory) {
@@ -367,12 +367,11 @@ impl Kernel {
             (_, name) if device(name).is_some() => return special(S_IFCHR),
             _ => self.resolve_path(path)?.existing()?,
         };
-        let (mode, links) = match self.is_directory(inode) {
-            true => (S_IFDIR | 0o755, 1),
-            false => {
-                let permissions = if self.is_read_only(inode) { 0o444 } else { 0o644 };
-                (S_IFREG | permissions, self.fs.image.parents(inode).count())
-            }
+        let (mode, links) = if self.is_directory(inode) {
+            (S_IFDIR | 0o755, 1)
+        } else {
+            let permissions = if self.is_read_only(inode) { 0o444 } else { 0o644 };
+            (S_IFREG | permissions, self.fs.image.parents(inode).count())
         };
         Ok(Status { inode, mode, links, size: self.size(inode) })
     }
@@ -380,8 +379,9 @@ impl Kernel {
     /// Passes the next entries of a directory to `add`, until it returns `false`.
     pub fn list(&mut self, fd: i32, mut add: impl FnMut(&str, u32, bool) -> bool) -> Result<()> {
         let file = self.file(fd)?;
-        let (inode, mut dots, mut last_listed) =
-            (file.inode, file.offset, file.last_listed.clone());
+        let inode = file.inode;
+        let mut dots = file.offset;
+        let mut last_listed = file.last_listed.clone();
         let entries = self.fs.image.entries(inode).ok_or(Stop::Errno(ENOTDIR))?;
         while dots < 2 && add([".", ".."][dots], inode, true) {
             dots += 1;

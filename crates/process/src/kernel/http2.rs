@@ -38,7 +38,9 @@ impl Http2 {
         self.preface -= skipped;
         let mut buffer = std::mem::take(&mut self.frame);
         buffer.extend(&bytes[skipped..]);
-        let (mut rest, mut messages, mut control) = (&buffer[..], Vec::new(), Vec::new());
+        let mut rest = &buffer[..];
+        let mut messages = Vec::new();
+        let mut control = Vec::new();
         while let Some((&[a, b, c, kind, flags, ..], after)) =
             rest.split_first_chunk::<FRAME_HEADER>()
             && let Some((payload, after)) =

@@ -67,9 +67,10 @@ impl Kernel {
 
     /// Returns the events that `epoll_wait` would report for an interest.
     fn pending(&self, interest: &Interest) -> i32 {
-        match interest.is_armed {
-            true => self.readiness(interest.id) & (interest.events | EPOLLERR | EPOLLHUP),
-            false => 0,
+        if interest.is_armed {
+            self.readiness(interest.id) & (interest.events | EPOLLERR | EPOLLHUP)
+        } else {
+            0
         }
     }
 

@@ -74,7 +74,9 @@ impl Socket {
 
     /// Returns a connection of this listener, which inherits its options.
     pub(super) fn accepted(&self, state: State, [local, peer]: [SocketAddrV4; 2]) -> Object {
-        let (local, peer, options) = (Some(local), Some(peer), self.options.clone());
+        let local = Some(local);
+        let peer = Some(peer);
+        let options = self.options.clone();
         Object::Socket(Box::new(Socket { state, local, peer, error: 0, options, ..*self }))
     }
 
@@ -267,7 +269,9 @@ impl Kernel {
         if node == self.me {
             self.queue_datagram(from, SocketAddrV4::new(ip, to.port()), bytes.to_vec());
         } else {
-            let (from_port, to_port, bytes) = (from.port(), to.port(), Bytes(bytes.to_vec()));
+            let from_port = from.port();
+            let to_port = to.port();
+            let bytes = Bytes(bytes.to_vec());
             self.report(Effect::Datagram(node, Datagram { from_port, to_port, bytes }));
         }
         Ok(bytes.len())
@@ -284,7 +288,9 @@ impl Kernel {
         if flags & !(MSG_DONTWAIT | MSG_PEEK | MSG_NOSIGNAL | MSG_CMSG_CLOEXEC) != 0 {
             return unsupported(format!("a receive with the flags {flags:#x}"));
         }
-        let (id, peek, socket) = (self.table.id(fd)?, flags & MSG_PEEK != 0, self.socket(fd)?);
+        let id = self.table.id(fd)?;
+        let peek = flags & MSG_PEEK != 0;
+        let socket = self.socket(fd)?;
         let wait_mode = (flags & MSG_DONTWAIT == 0, socket.receive_timeout);
         let result = match &mut socket.state {
             State::Udp { queue, bytes: queued } => match queue.front() {

@@ -111,7 +111,9 @@ impl Kernel {
 
     fn new_connection(&mut self, port: u16) -> Connection {
         self.net.connections += 1;
-        let (client, incarnation, number) = (self.me, self.incarnation, self.net.connections);
+        let client = self.me;
+        let incarnation = self.incarnation;
+        let number = self.net.connections;
         Connection { client, incarnation, number, port }
     }
 
@@ -154,21 +156,23 @@ impl Kernel {
     }
 
     pub(super) fn connect_stream(&mut self, fd: i32, to: SocketAddrV4) -> Result {
-        let (id, has_waited) = (self.table.id(fd)?, self.threads.current().call.has_waited);
+        let id = self.table.id(fd)?;
+        let has_waited = self.threads.current().call.has_waited;
         let is_new = matches!(self.socket(fd)?.state, State::Fresh);
         if is_new {
             let (peer, source, ip) = self.route(id, *to.ip())?;
-            let (from, to) =
-                (with_source(self.ensure_bound(fd)?, source), SocketAddrV4::new(ip, to.port()));
+            let from = with_source(self.ensure_bound(fd)?, source);
+            let to = SocketAddrV4::new(ip, to.port());
             let end =
                 Endpoint { connection: self.new_connection(to.port()), is_client: true, peer };
             let state = Self::new_stream(end, Phase::Connecting, false, self.buffer);
             let socket = self.socket_at(id);
             (socket.state, socket.local, socket.peer) = (state, Some(from), Some(to));
             self.net.endpoints.insert(end, id);
-            match peer == self.me {
-                true => self.handle_connect(Endpoint { is_client: false, ..end }, from, to),
-                false => self.transmit(end, Segment::Connect { from_port: from.port() }),
+            if peer == self.me {
+                self.handle_connect(Endpoint { is_client: false, ..end }, from, to)
+            } else {
+                self.transmit(end, Segment::Connect { from_port: from.port() })
             }
         }
         let blocks = self.table.get(id).flags & O_NONBLOCK == 0;
@@ -343,7 +347,8 @@ impl Kernel {
             return errno(EAGAIN);
         }
         let split = split.filter(|_| !stream.is_pair);
-        let (end, length) = (stream.end, split.unwrap_or(bytes.len()).min(stream.window));
+        let end = stream.end;
+        let length = split.unwrap_or(bytes.len()).min(stream.window);
         stream.window -= length;
         self.transmit(end, Segment::Data { bytes: Bytes(bytes[..length].to_vec()), note: None });
         if split.is_some() {

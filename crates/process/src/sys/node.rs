@@ -140,7 +140,9 @@ pub(super) fn run(entry: Entry, requests: RealFd, replies: RealFd) -> ! {
     let Request { at, stimulus: Stimulus::Boot(mut boot), .. } = link.receive() else {
         filter::exit()
     };
-    let (program, me, names) = (std::mem::take(&mut boot.program), boot.me, boot.names.clone());
+    let program = std::mem::take(&mut boot.program);
+    let me = boot.me;
+    let names = boot.names.clone();
     CPU_LIMIT.store(boot.cpu_seconds, Relaxed);
     NOW.store(at, Relaxed);
     let mut kernel = Kernel::new(*boot, at);
@@ -304,7 +306,8 @@ fn reschedule(me: usize) {
             }
         }
         NOW.store(kernel.now, Relaxed);
-        let (next, registers) = (kernel.threads.current().id, kernel.threads.current().registers);
+        let next = kernel.threads.current().id;
+        let registers = kernel.threads.current().registers;
         let saved = kernel.threads.find(me).map(|thread| &raw mut thread.registers.stack);
         (next, registers, saved.unwrap_or(&raw mut discarded))
     });
@@ -372,7 +375,8 @@ fn start_thread(
 /// Ends the current thread. Its stack may be reused as soon as another thread runs.
 pub(super) fn exit_thread() -> ! {
     let (me, has_others) = with_kernel(|kernel| {
-        let (me, tid) = (kernel.threads.current().id, kernel.threads.current().registers.clear_tid);
+        let me = kernel.threads.current().id;
+        let tid = kernel.threads.current().registers.clear_tid;
         Pointer(tid).write(0i32);
         kernel.wake_futex(tid, usize::MAX);
         (me, kernel.threads.exit())

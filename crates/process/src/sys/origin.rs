@@ -120,7 +120,8 @@ fn with_message(
 /// Starts a process that runs `entry`, and returns its pipes for requests and replies.
 pub(crate) fn spawn(entry: Entry) -> io::Result<(PipeWriter, PipeReader)> {
     let origin = ORIGIN.as_ref().map_err(|error| io::Error::other(error.to_string()))?;
-    let ((node_requests, requests), (replies, node_replies)) = (io::pipe()?, io::pipe()?);
+    let (node_requests, requests) = io::pipe()?;
+    let (replies, node_replies) = io::pipe()?;
     let offset = (entry as usize).wrapping_sub(anchor()) as isize;
     let pipes = [node_requests.as_raw_fd(), node_replies.as_raw_fd()];
     // SAFETY: `with_message` passes a valid message. It is small enough to be sent atomically.

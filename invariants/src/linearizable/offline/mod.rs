@@ -268,9 +268,10 @@ fn linearize_in_rounds<S: Product>(
         waiting.retain(|&at| {
             let part = &mut parts[at];
             // Avoid a copy if there is only one part.
-            let subhistory = match part.operations.len() == history.operations().len() {
-                true => Cow::Borrowed(history),
-                false => Cow::Owned(history.project(&part.operations)),
+            let subhistory = if part.operations.len() == history.operations().len() {
+                Cow::Borrowed(history)
+            } else {
+                Cow::Owned(history.project(&part.operations))
             };
             total -= part.linearization.states;
             let mut result = linearize(&initial(&part.key), &subhistory, &mut |states| {

@@ -26,7 +26,8 @@ pub(crate) fn scenario<P: AtomicCommit<Timer = Timer>>(
     is_simulation: bool,
 ) -> Scenario<P> {
     let sites = 1 + usize::from(request.count("participants"));
-    let (crashes, restarts) = (request.count("crashes"), request.count("restarts"));
+    let crashes = request.count("crashes");
+    let restarts = request.count("restarts");
     let takeovers = request.count("takeovers");
     let scenario = Scenario::new(request.scenario, protocol, sites);
     let participants = scenario.node_ids().skip(1).collect();
@@ -45,8 +46,9 @@ pub(crate) fn scenario<P: AtomicCommit<Timer = Timer>>(
         .goal(invariants::committed())
         .goal(invariants::aborted());
     // A simulation restarts every site before it ends.
-    match crashes > 0 && takeovers > 0 && !is_simulation {
-        true => scenario.goal(invariants::committed_without_coordinator()),
-        false => scenario,
+    if crashes > 0 && takeovers > 0 && !is_simulation {
+        scenario.goal(invariants::committed_without_coordinator())
+    } else {
+        scenario
     }
 }

@@ -54,10 +54,7 @@ pub(super) fn integrity(byzantine_sender: bool) -> Invariant<System> {
                 if !broadcast.contains(value) {
                     return violated(format!("{node} delivers {value:?}, which was not broadcast"));
                 }
-                match done.insert(*node) {
-                    true => Ok(()),
-                    false => violated(format!("{node} delivers again")),
-                }
+                if done.insert(*node) { Ok(()) } else { violated(format!("{node} delivers again")) }
             }
             Observed::Crash { .. } | Observed::Restart { .. } => Ok(()),
         },

@@ -97,11 +97,10 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<System>, String> {
         };
     }
     let scenario = scenario.invariant(invariants::integrity(byzantine_sender));
-    let scenario = match byzantine_sender {
-        true => scenario.invariant(invariants::totality()),
-        false => scenario
-            .client([(To::Node(SENDER), Broadcast(Value::A))])
-            .invariant(invariants::validity()),
+    let scenario = if byzantine_sender {
+        scenario.invariant(invariants::totality())
+    } else {
+        scenario.client([(To::Node(SENDER), Broadcast(Value::A))]).invariant(invariants::validity())
     };
     Ok(goals(byzantine_sender, values).into_iter().fold(scenario, Scenario::goal))
 }

@@ -38,9 +38,10 @@ impl Replica {
             })
             .map(|(other, _)| (other.leader, other.number))
             .collect();
-        let stage = match ballot.round == 0 && proposal.deps.includes(&known) {
-            true => Stage::Unchanged,
-            false => Stage::PreAccepted,
+        let stage = if ballot.round == 0 && proposal.deps.includes(&known) {
+            Stage::Unchanged
+        } else {
+            Stage::PreAccepted
         };
         proposal.deps.merge(&known);
         self.vote(instance, Vote { ballot, stage, proposal: proposal.clone() }, out);

@@ -30,9 +30,10 @@ impl Counted for EPaxos {
 fn describe(proposal: &Proposal) -> String {
     let Some(command) = proposal.command else { return "a no-op".to_string() };
     let client = command.request().client;
-    match proposal.deps.is_empty() {
-        true => format!("the command of {client} without dependencies"),
-        false => format!("the command of {client} with the dependencies {}", proposal.deps),
+    if proposal.deps.is_empty() {
+        format!("the command of {client} without dependencies")
+    } else {
+        format!("the command of {client} with the dependencies {}", proposal.deps)
     }
 }
 

@@ -89,7 +89,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<EPaxos>, String> {
         turns if turns.is_empty() => TimerBound::Times(request.count("recoveries")),
         turns => TimerBound::Turns(turns),
     };
-    let (crashes, restarts) = (request.count("crashes"), request.count("restarts"));
+    let crashes = request.count("crashes");
+    let restarts = request.count("restarts");
     let protocol = EPaxos { f, bug: request.bug.and_then(Bug::named) };
     let mut scenario = Scenario::new("epaxos", protocol, nodes)
         .links(Links::Set)
@@ -106,9 +107,10 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<EPaxos>, String> {
     };
     // Checking recovery from every state costs many times the search itself.
     if request.get("calm") == 1 {
-        scenario = scenario.invariant(match is_simulation(request) {
-            true => invariants::all_executed_in_time(),
-            false => invariants::all_executed(),
+        scenario = scenario.invariant(if is_simulation(request) {
+            invariants::all_executed_in_time()
+        } else {
+            invariants::all_executed()
         });
     }
     let updates =
@@ -140,8 +142,8 @@ fn slow_path() -> Vec<Step<EPaxos>> {
     let (n0, n2) = (NodeId(0), NodeId(2));
     let update = |client| Command::Update(first_request(client));
     let input = |client| Act::Input { client: ClientId(client), input: update(client) };
-    let (instance, ballot) =
-        (Instance { leader: n2, number: 1 }, Ballot { round: 0, proposer: n2 });
+    let instance = Instance { leader: n2, number: 1 };
+    let ballot = Ballot { round: 0, proposer: n2 };
     let proposal = Proposal { command: Some(update(1)), deps: VersionVector::new() };
     let pre_accept = Message::PreAccept { instance, ballot, proposal };
     let added = Message::PreAcceptOk { instance, ballot, deps: [(n0, 1)].into_iter().collect() };

@@ -27,9 +27,10 @@ impl Kafka {
     /// KIP-279: the leader's records of the epoch `found` end at `end`, and it has none of the
     /// later epochs in this log. Logs that have a record in common agree up to it.
     pub(super) fn truncate(&self, broker: &mut Broker, found: Epoch, end: usize, out: &mut Out) {
-        let is_expected = match self.bug == Some(Bug::UnfencedFetch) {
-            true => broker.role == Role::Follower,
-            false => broker.role == Role::Truncating,
+        let is_expected = if self.bug == Some(Bug::UnfencedFetch) {
+            broker.role == Role::Follower
+        } else {
+            broker.role == Role::Truncating
         };
         if !is_expected {
             return;

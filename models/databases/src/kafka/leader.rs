@@ -142,9 +142,10 @@ impl Broker {
 
     /// Restarts the lag timer while a record is uncommitted.
     fn reset_lag_timer(&self, out: &mut Out) {
-        match self.high_watermark < self.log.end() {
-            true => out.set_timer(Timer::Lag, 400.ms()..500.ms()),
-            false => out.cancel_timer(Timer::Lag),
+        if self.high_watermark < self.log.end() {
+            out.set_timer(Timer::Lag, 400.ms()..500.ms())
+        } else {
+            out.cancel_timer(Timer::Lag)
         }
     }
 

@@ -74,10 +74,11 @@ scenarios! {
 /// Builds a scenario.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Kafka>, String> {
     let brokers = request.get("brokers") as u8;
-    let (crashes, restarts) = (request.count("crashes"), request.count("restarts"));
+    let crashes = request.count("crashes");
+    let restarts = request.count("restarts");
     let leaders = nodes_named(request, "leaders", 1..brokers + 1, "set `brokers` higher")?;
-    let (protocol, nodes) =
-        (Kafka { bug: request.bug.and_then(Bug::named) }, usize::from(brokers) + 1);
+    let protocol = Kafka { bug: request.bug.and_then(Bug::named) };
+    let nodes = usize::from(brokers) + 1;
     let mut scenario = Scenario::new(request.scenario, protocol, nodes)
         .names(&["controller", "n1", "n2", "n3", "n4", "n5"][..nodes])
         .faults(Faults { crashes, restarts, ..Faults::NONE })

@@ -88,17 +88,18 @@ impl Protocol for PaxosCommit {
             return;
         }
         match (site.phase, message) {
-            (_, Message::Prepare) => match cast_vote(&mut site.phase, out) {
-                true => {
+            (_, Message::Prepare) => {
+                if cast_vote(&mut site.phase, out) {
                     let votes = Votes::from([(out.me(), Vote::Prepared)]);
                     self.send_to_acceptors(
                         site,
                         Message::Phase2a { ballot: Ballot::NONE, votes },
                         out,
                     );
+                } else {
+                    site.announce(false, out)
                 }
-                false => site.announce(false, out),
-            },
+            }
             (Phase::Committed, Message::Phase1a { .. }) => out.send(from, Message::Commit),
             (Phase::Aborted, Message::Phase1a { .. }) => out.send(from, Message::Abort),
             (_, Message::Phase1a { ballot }) => {
@@ -256,10 +257,7 @@ impl PaxosCommit {
 
     /// Sends a message, handling it immediately if it is for the site itself.
     fn send(&self, site: &mut Site, to: NodeId, message: Message, out: &mut Out) {
-        match to == out.me() {
-            true => self.on_message(site, to, message, out),
-            false => out.send(to, message),
-        }
+        if to == out.me() { self.on_message(site, to, message, out) } else { out.send(to, message) }
     }
 }
 

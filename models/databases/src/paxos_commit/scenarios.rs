@@ -49,8 +49,8 @@ scenarios! {
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<PaxosCommit>, String> {
-    let (acceptors, sites) =
-        (request.get("acceptors") as u8, request.get("participants") as u8 + 1);
+    let acceptors = request.get("acceptors") as u8;
+    let sites = request.get("participants") as u8 + 1;
     if acceptors > sites {
         return Err(format!(
             "{acceptors} acceptors need as many sites, and there are {sites}: set `acceptors` \

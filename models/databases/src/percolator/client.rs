@@ -205,9 +205,10 @@ impl Percolator {
         let Phase::Waiting(key, lock) = client.phase else {
             unreachable!("only who waits has any")
         };
-        match out.triggers(self.bug, Bug::NeverCleansUp, Bug::name) {
-            true => self.enter(client, Phase::Reading(key), out),
-            false => self.enter(client, Phase::CleaningUp(key, lock), out),
+        if out.triggers(self.bug, Bug::NeverCleansUp, Bug::name) {
+            self.enter(client, Phase::Reading(key), out)
+        } else {
+            self.enter(client, Phase::CleaningUp(key, lock), out)
         }
     }
 }

@@ -95,13 +95,14 @@ impl Protocol for ThreePhaseCommit {
             return;
         }
         match (site.phase, message) {
-            (_, Message::VoteRequest) => match cast_vote(&mut site.phase, out) {
-                true => out.send(from, Message::Yes),
-                false => {
+            (_, Message::VoteRequest) => {
+                if cast_vote(&mut site.phase, out) {
+                    out.send(from, Message::Yes)
+                } else {
                     site.decide(Phase::Aborted, out);
                     out.send(from, Message::No);
                 }
-            },
+            }
             (_, Message::Yes) => site.count_yes(from, out),
             (_, Message::No) => site.announce(Towards::Abort, out),
             (_, Message::Commit) => site.decide(Phase::Committed, out),
@@ -226,12 +227,11 @@ impl ThreePhaseCommit {
         if !is_majority(states.len(), out) {
             return;
         }
-        let towards = match self.numbered {
-            true => latest(states).unwrap_or(Towards::Abort),
-            false => {
-                let Some(towards) = unopposed(states, out) else { return };
-                towards
-            }
+        let towards = if self.numbered {
+            latest(states).unwrap_or(Towards::Abort)
+        } else {
+            let Some(towards) = unopposed(states, out) else { return };
+            towards
         };
         site.attempt(towards, out);
     }

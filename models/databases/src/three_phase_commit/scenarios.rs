@@ -54,6 +54,7 @@ scenarios! {
 }
 
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ThreePhaseCommit>, String> {
-    let (numbered, bug) = (request.get("numbered") == 1, request.bug.and_then(Bug::named));
+    let numbered = request.get("numbered") == 1;
+    let bug = request.bug.and_then(Bug::named);
     Ok(scenario(request, ThreePhaseCommit { numbered, bug }, is_simulation(request)))
 }

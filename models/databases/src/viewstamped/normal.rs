@@ -130,7 +130,9 @@ impl Viewstamped {
 /// Steps 3 and 6: the primary sends `Prepare` for its last operation until that is committed, and
 /// then `Commit`.
 pub(super) fn send_latest(replica: &Replica, out: &mut Out) {
-    let (view, op, commit) = (replica.view, replica.log.len(), replica.commit);
+    let view = replica.view;
+    let op = replica.log.len();
+    let commit = replica.commit;
     out.broadcast(match replica.log.last() {
         Some(&request) if op > commit => Message::Prepare { view, op, request, commit },
         Some(_) | None => Message::Commit { view, commit },

@@ -104,7 +104,8 @@ fn check_all(runs: u64, out: &mut dyn Write) -> Result<u8> {
 fn find_bug(name: &str, out: &mut dyn Write) -> Result<u8> {
     let bug = MODEL.bug(name)?;
     writeln!(out, "{name}: {}\n", bug.about)?;
-    let (scenario, only) = (bug.explored.0.to_string(), Some(bug.invariant.to_string()));
+    let scenario = bug.explored.0.to_string();
+    let only = Some(bug.invariant.to_string());
     let request = Request { scenario, bug: Some(name.to_string()), ..Request::default() };
     let limits = Limits { only, threads: cores(), ..Limits::default() };
     let report = MODEL.explore(&request, &limits, &mut NoObserver)?;

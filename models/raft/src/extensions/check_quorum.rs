@@ -10,9 +10,10 @@ use crate::parts::machine::StateMachine;
 impl<S: StateMachine> Raft<S> {
     /// Gives a majority another election timeout to respond, if CheckQuorum is enabled.
     pub(in super::super) fn reset_quorum_timer(&self, out: &mut Out<S>) {
-        match self.options.check_quorum {
-            true => out.set_timer(Timer::Election, self.options.timing.election()),
-            false => out.cancel_timer(Timer::Election),
+        if self.options.check_quorum {
+            out.set_timer(Timer::Election, self.options.timing.election())
+        } else {
+            out.cancel_timer(Timer::Election)
         }
     }
 

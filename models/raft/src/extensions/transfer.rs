@@ -24,9 +24,10 @@ impl<S: StateMachine> Raft<S> {
         leader.transfer = Some(to);
         let lacks_entries = leader.followers[to.index()].matched < state.log.last();
         out.set_timer(Timer::Transfer, self.options.timing.election());
-        match lacks_entries {
-            true => send_entries(state, to, out),
-            false => self.transfer_if_caught_up(state, out),
+        if lacks_entries {
+            send_entries(state, to, out)
+        } else {
+            self.transfer_if_caught_up(state, out)
         }
     }
 

@@ -140,9 +140,10 @@ impl<S: StateMachine> Replies<S> {
         serial: Serial,
         output: S::Output,
     ) -> InvariantResult {
-        match self.asked.contains(&(client, serial)) {
-            true => self.history.respond(client, output),
-            false => Ok(()),
+        if self.asked.contains(&(client, serial)) {
+            self.history.respond(client, output)
+        } else {
+            Ok(())
         }
     }
 }

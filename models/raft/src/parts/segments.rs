@@ -40,9 +40,10 @@ impl<T> Segments<T> {
     /// Returns how many of the first values are in segments that `other` shares, and so are equal.
     pub fn shared_with(&self, other: &Segments<T>) -> usize {
         let (own, others) = (self.full(), other.full());
-        let segments = match std::ptr::eq(own, others) {
-            true => own.len(),
-            false => own.iter().zip(others).take_while(|(a, b)| Arc::ptr_eq(a, b)).count(),
+        let segments = if std::ptr::eq(own, others) {
+            own.len()
+        } else {
+            own.iter().zip(others).take_while(|(a, b)| Arc::ptr_eq(a, b)).count()
         };
         if self.skipped == other.skipped {
             (segments * SEGMENT_LEN).saturating_sub(self.skipped)
@@ -86,7 +87,8 @@ impl<T> Segments<T> {
     /// Panics if `from` is greater than `to`, or `to` is greater than the length.
     pub fn range(&self, from: usize, to: usize) -> impl DoubleEndedIterator<Item = &T> + Clone {
         let (from, to) = (from + self.skipped, to + self.skipped);
-        let (first, end) = (from / SEGMENT_LEN, to.div_ceil(SEGMENT_LEN).min(self.full().len()));
+        let first = from / SEGMENT_LEN;
+        let end = to.div_ceil(SEGMENT_LEN).min(self.full().len());
         let full = self.full().get(first..end).unwrap_or_default();
         let in_full = full.iter().enumerate().flat_map(move |(index, segment)| {
             let start = (first + index) * SEGMENT_LEN;

@@ -278,9 +278,8 @@ impl Past {
     fn in_order(&self) -> Vec<(&Dot, &Update)> {
         let mut all: Vec<_> = self.updates().collect();
         // Among erasures after the same insertion, one that saw another has a larger context.
-        let rank = |update: &Update| match is_erasure(update.change) {
-            true => 1 + update.saw.dots().count(),
-            false => 0,
+        let rank = |update: &Update| {
+            if is_erasure(update.change) { 1 + update.saw.dots().count() } else { 0 }
         };
         all.sort_by_key(|(dot, update)| (update.order, rank(update), dot.by));
         all

@@ -42,7 +42,8 @@ pub fn phi_of(lateness: i128, deviation: i128) -> Phi {
 fn curve(z: i128) -> Phi {
     let last = TABLE.len() as i128 - 1;
     let knot = |index: i128| {
-        let (linear, correction) = (index.max(0), i128::from(TABLE[index.unsigned_abs() as usize]));
+        let linear = index.max(0);
+        let correction = i128::from(TABLE[index.unsigned_abs() as usize]);
         linear * STEP * LOG_E / 1_000_000_000 + correction
     };
     let (index, offset) = (z.div_euclid(STEP), z.rem_euclid(STEP));

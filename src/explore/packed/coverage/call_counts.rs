@@ -10,7 +10,7 @@ use crate::explore::packed::coverage::PartsByNode;
 use crate::explore::packed::coverage::snapshot::{NodeSnapshot, TableSnapshot};
 use crate::lists::distinct;
 use crate::protocol::{ClientId, NodeId};
-use crate::scenario::budget::Faults;
+use crate::scenario::Faults;
 
 /// An enum with more variants than this is not treated as a role.
 const MAX_ROLES: usize = 8;
@@ -57,7 +57,8 @@ impl CallCounts {
         let events = snapshot.events.iter().map(|name| (Category::Event, name.clone()));
         let mut known = PossibleKinds::default();
         for (category, name) in snapshot.acts.iter().cloned().chain(faults).chain(events) {
-            let (nodes, by_variant) = (Vec::new(), vec![Arm::default(); self.variants.len()]);
+            let nodes = Vec::new();
+            let by_variant = vec![Arm::default(); self.variants.len()];
             let kind = KindCount {
                 sort: category,
                 name: name.clone(),
@@ -111,7 +112,8 @@ impl CallCounts {
             return;
         }
         let kind = |name: &str| known.get_index_of(&(Category::Fault, name.to_string()));
-        let (drop, duplicate) = (kind("drop").expect("a kind"), kind("duplicate").expect("a kind"));
+        let drop = kind("drop").expect("a kind");
+        let duplicate = kind("duplicate").expect("a kind");
         for &(local, lost) in &node.faults {
             self.count(known, if lost { drop } else { duplicate }, me, local, false);
         }

@@ -167,7 +167,9 @@ mod tests {
         let arm = |Arm { calls, idle }: &Arm| format!("{calls}/{idle}");
         let kinds = coverage.kinds.iter().map(|kind| {
             let arms: Vec<String> = kind.by_variant.iter().map(arm).collect();
-            let (name, calls, idle) = (&kind.name, kind.calls, kind.idle);
+            let name = &kind.name;
+            let calls = kind.calls;
+            let idle = kind.idle;
             format!("{:?} {name} {calls}/{idle} {:?} {}", kind.sort, kind.nodes, arms.join(" "))
         });
         kinds.collect()

@@ -10,12 +10,11 @@ use crate::explore::packed::node_values::NodeValues;
 use crate::explore::packed::tables::{Tables, UNKNOWN};
 use crate::explore::packed::templates::ActionKind;
 use crate::explore::packed::values::{Cause, HandlerResult, Values};
-use crate::protocol::NodeId;
-use crate::protocol::mailbox::Links;
-use crate::scenario::budget::{BudgetUsage, Faults};
-use crate::scenario::invariant::{GoalCondition, InvariantKind};
+use crate::protocol::{Links, NodeId};
+use crate::scenario::invariant::GoalCondition;
+use crate::scenario::{BudgetUsage, Faults, InvariantKind};
 use crate::shape::simplified_debug;
-use crate::system::search_state::MessageAction;
+use crate::system::MessageAction;
 use crate::system::untyped::{AnyAct, Value};
 
 /// A snapshot of a search's tables.

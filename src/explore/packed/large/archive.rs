@@ -112,8 +112,10 @@ impl ArchiveContents {
         let unreadable = |error| io_context("read", path, &error);
         let records = RecordFile { file: File::open(path).map_err(unreadable)?, end: 0 };
         let mut contents = ArchiveContents::default();
-        let (mut offset, mut summary, mut depth, mut digest) =
-            (0, BlockSummary::default(), 0, 0_u64);
+        let mut offset = 0;
+        let mut summary = BlockSummary::default();
+        let mut depth = 0;
+        let mut digest = 0_u64;
         loop {
             let damaged =
                 |contents: &ArchiveContents| io::Error::other(contents.damaged(path, offset));
@@ -122,7 +124,8 @@ impl ArchiveContents {
                 RecordAt::Incomplete => break,
                 RecordAt::Damaged => return Err(damaged(&contents)),
             };
-            let (next, before) = (offset + HEADER_LEN + record.len() as u64, digest.to_le_bytes());
+            let next = offset + HEADER_LEN + record.len() as u64;
+            let before = digest.to_le_bytes();
             digest = chain_digest(digest, sum);
             match &record[..] {
                 [STATES, rest @ ..] => {
@@ -276,7 +279,8 @@ impl Archive {
     }
 
     fn write(&mut self, mut block: StateBlock, depth: u32) -> io::Result<()> {
-        let (sleep, mut location) = (std::mem::take(&mut block.sleep), SleepLocation::None);
+        let sleep = std::mem::take(&mut block.sleep);
+        let mut location = SleepLocation::None;
         if !sleep.is_empty() {
             let file = &mut self.sleep[depth as usize % 2];
             if std::mem::replace(&mut self.depth, depth) != depth {
@@ -316,9 +320,10 @@ impl Archive {
         with_sleep: bool,
     ) -> impl Iterator<Item = io::Result<(usize, StateBlock)>> {
         let after = |state: usize| self.blocks.partition_point(|(first, _)| *first <= state);
-        let blocks = match states.is_empty() {
-            true => &[],
-            false => &self.blocks[after(states.start) - 1..after(states.end - 1)],
+        let blocks = if states.is_empty() {
+            &[]
+        } else {
+            &self.blocks[after(states.start) - 1..after(states.end - 1)]
         };
         blocks.iter().map(move |&(first, offset)| Ok((first, self.block(offset, with_sleep)?)))
     }

@@ -19,8 +19,7 @@ use crate::explore::threads::Threads;
 use crate::facts::StopReason;
 use crate::observer::{DiskUse, Observer};
 use crate::protocol::node;
-use crate::scenario::budget::Bound;
-use crate::scenario::invariant::Violation;
+use crate::scenario::{Bound, Violation};
 
 /// The bytes of the miss log that a resumed search replays before it first checks its limits.
 const FIRST_LOG_BYTES: usize = 1 << 18;
@@ -115,7 +114,8 @@ impl Core<'_> {
         let mut first = self.archive().len();
         let mut parents = self.parents.starting_at(first);
         while first < visited.len() {
-            let (depth, is_frontier) = (self.findings.depth_of(first), first >= self.cursor);
+            let depth = self.findings.depth_of(first);
+            let is_frontier = first >= self.cursor;
             let end = self.level_end(first, visited.len()).min(first + BLOCK_LEN);
             let end = if is_frontier { end } else { end.min(self.cursor) };
             let states: Vec<usize> = (first..end).collect();

@@ -15,8 +15,8 @@ use crate::explore::packed::large::archive::{archives_in, io_context, open_or_cr
 use crate::explore::packed::large::encoding::checksum;
 use crate::explore::peers::{Peers, gather};
 use crate::folder::{create_dir_synced, sync_dir};
+use crate::scenario::FunctionId;
 use crate::scenario::capturing::Capture;
-use crate::scenario::function_id::FunctionId;
 use crate::system::untyped::AnyScenario;
 
 /// The file that identifies the search whose checkpoints a folder holds.

@@ -25,7 +25,7 @@ use crate::explore::packed::values::Values;
 use crate::explore::peers::{Peers, others};
 use crate::explore::{Exploration, Limits};
 use crate::observer::Observer;
-use crate::scenario::invariant::Violation;
+use crate::scenario::Violation;
 use crate::system::untyped::AnyScenario;
 use crate::verdict::{Evidence, Omission};
 
@@ -321,7 +321,8 @@ impl Core<'_> {
         })?;
         let stop = stop.or(self.check_owned_memory(values, peers, owned));
         // The position and the counters take effect when the leader commits the report.
-        let (cursor, counts) = (std::mem::replace(&mut self.cursor, states.start), self.counts());
+        let cursor = std::mem::replace(&mut self.cursor, states.start);
+        let counts = self.counts();
         self.counts.clear();
         let report = RoundReport { checked, at: cursor, unreduced, counts, untraced, stop };
         Ok([value_part(&report), new].concat())

@@ -25,7 +25,7 @@ use crate::explore::packed::visited::Visited;
 use crate::explore::threads::Threads;
 use crate::facts::StopReason;
 use crate::observer::Observer;
-use crate::scenario::invariant::Violation;
+use crate::scenario::Violation;
 
 /// The current window. While it is open, the search numbers its states from 0.
 pub(crate) struct OpenWindow {

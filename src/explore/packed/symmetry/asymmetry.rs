@@ -20,13 +20,11 @@ use splitbrain_invariants::interrupt::poll;
 use crate::explore::packed::symmetry::group::Renaming;
 use crate::explore::packed::symmetry::matching::renamed_text;
 use crate::lists::{SharedSort, collect_by_insert};
-use crate::protocol::choices::Chooser;
-use crate::protocol::node::Node;
-use crate::protocol::{ClientId, NodeId};
+use crate::protocol::{Chooser, ClientId, Node, NodeId};
 use crate::random::{Purpose, below, stream};
-use crate::system::search_state::SearchState;
-use crate::system::starts::{Start, has_at_most_starts};
+use crate::system::starts::has_at_most_starts;
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, AnyWorld};
+use crate::system::{SearchState, Start};
 use crate::words::pluralize;
 
 /// The most handler calls of the whole search.
@@ -96,9 +94,10 @@ impl VisibleEffect {
             return "panics".to_string();
         };
         let receivers: Vec<String> = receivers.iter().map(NodeId::to_string).collect();
-        let sends = match receivers.is_empty() {
-            true => "nothing".to_string(),
-            false => format!("to {}", receivers.join(", ")),
+        let sends = if receivers.is_empty() {
+            "nothing".to_string()
+        } else {
+            format!("to {}", receivers.join(", "))
         };
         format!("sends {sends} and emits {}", pluralize(*events, "event"))
     }

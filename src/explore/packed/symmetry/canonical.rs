@@ -130,7 +130,9 @@ impl CanonicalForms {
         if let [only] = **order {
             return Some((only, 1));
         }
-        let (mut min, mut best, mut ties) = ([UNKNOWN; MAX_NODES + 2], 0, 0);
+        let mut min = [UNKNOWN; MAX_NODES + 2];
+        let mut best = 0;
+        let mut ties = 0;
         let mut complete = true;
         for &renaming in order {
             let Some(ids) = self.ids(layout, key, renaming, misses) else {

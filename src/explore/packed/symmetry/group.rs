@@ -4,8 +4,7 @@ use crate::explore::packed::interned::Interned;
 use crate::explore::packed::symmetry::MAX_RENAMINGS;
 use crate::lists::distinct;
 use crate::protocol::NodeId;
-use crate::scenario::To;
-use crate::scenario::budget::TimerBound;
+use crate::scenario::{TimerBound, To};
 use crate::system::untyped::{AnyScenario, Value};
 
 /// A permutation of the nodes, and of the clients that go with them.

@@ -18,8 +18,7 @@ use crate::explore::packed::tables::{NodeTable, Tables};
 use crate::explore::packed::values::Values;
 use crate::explore::threads::Threads;
 use crate::parallel;
-use crate::protocol::NodeId;
-use crate::protocol::mailbox::Mailbox;
+use crate::protocol::{Mailbox, NodeId};
 use crate::system::untyped::AnyScenario;
 
 /// The smallest number of slots that is worth several threads.
@@ -125,8 +124,8 @@ impl NodeImages<'_> {
     /// keep the order of the nodes, so few slots need images. The rest is a hash of the least image.
     /// A collision only makes a state's canonical form take longer to find.
     fn add_kinds(&mut self, parts: usize) {
-        let (ValueImages { group, locals, envelopes, .. }, node_index) =
-            (self.value_images, self.node);
+        let ValueImages { group, locals, envelopes, .. } = self.value_images;
+        let node_index = self.node;
         let first = self.slot_images.kinds.len();
         for slot in first..first + (self.values.slots.len() - first) / parts {
             let (local, mailbox) = self.values.parts(slot as u32);
@@ -151,15 +150,16 @@ impl NodeImages<'_> {
                     min = min.min((node, folded_multiply(hash, 0xA076_1D64_78BD_642F) >> 40));
                 }
             }
-            let (orbit, messages) =
-                (locals.orbit(node_index, local), mailbox.len().min(0xFF) as u64);
+            let orbit = locals.orbit(node_index, local);
+            let messages = mailbox.len().min(0xFF) as u64;
             self.slot_images.kinds.push(u64::from(orbit) << 32 | messages << 24 | min.1);
         }
     }
 
     /// Describes the missing images of this node's slots.
     fn describe_images(&mut self, misses: &Misses) {
-        let (ValueImages { group, locals, envelopes, .. }, node) = (self.value_images, self.node);
+        let ValueImages { group, locals, envelopes, .. } = self.value_images;
+        let node = self.node;
         for &miss in misses.of_node(node) {
             let Miss::Renamed { slot, renaming, .. } = miss else { continue };
             if !self.described.insert((slot, renaming)) {
@@ -176,8 +176,8 @@ impl NodeImages<'_> {
                     }
                     renamed
                 });
-            let (to, local) =
-                (group.node(renaming, node), locals.image(group, node, local, renaming));
+            let to = group.node(renaming, node);
+            let local = locals.image(group, node, local, renaming);
             let (kind, ids) = (self.slot_images.kinds[slot as usize], OnceLock::new());
             self.images.push(SlotImage { slot, renaming, kind, to, local, mailbox, ids });
         }
@@ -207,7 +207,8 @@ impl NodeImages<'_> {
     /// Records the ids of the images of this node's slots.
     fn record_images(&mut self, images: &[SlotImage]) {
         for SlotImage { slot, renaming, mailbox, ids, .. } in images {
-            let (&(mailbox_image, image), own_mailbox) = (ids.wait(), self.values.parts(*slot).1);
+            let &(mailbox_image, image) = ids.wait();
+            let own_mailbox = self.values.parts(*slot).1;
             self.slot_images.set_image(*slot, *renaming, image);
             if mailbox.is_err()
                 && self.slot_images.mailboxes.get(own_mailbox, (*renaming).into()).is_none()

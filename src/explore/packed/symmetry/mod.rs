@@ -30,7 +30,7 @@ use crate::explore::threads::Threads;
 use crate::explore::{Exploration, Limits, Symmetry};
 use crate::observer::{DiskUse, NoObserver, Observer, Progress};
 use crate::protocol::{NodeId, Protocol};
-use crate::scenario::invariant::{InvariantKind, Violation};
+use crate::scenario::{InvariantKind, Violation};
 use crate::system::untyped::AnyScenario;
 
 /// The largest cluster for which symmetry reduction is used.

@@ -61,7 +61,8 @@ impl Orbits {
         self.images.extend_from_slice(images);
         for renaming in all.clone() {
             let target = if self.by_node { group.node(renaming, node) } else { 0 };
-            let (known, id) = (&mut self.entries[target], images[usize::from(renaming)] as usize);
+            let known = &mut self.entries[target];
+            let id = images[usize::from(renaming)] as usize;
             if known.len() <= id {
                 known.resize(id + 1, (UNKNOWN, 0));
             }

@@ -23,11 +23,9 @@ use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
 use crate::explore::packed::values::{Cause, HandlerResult, Values};
 use crate::explore::threads::Threads;
 use crate::lists::{SharedSort, collect_by_insert};
-use crate::protocol::cluster::InFlightRef;
-use crate::protocol::mailbox::{Envelope, Mailbox};
-use crate::protocol::{NodeId, Protocol};
-use crate::scenario::invariant::Violation;
-use crate::system::search_state::SearchState;
+use crate::protocol::{Envelope, InFlightRef, Mailbox, NodeId, Protocol};
+use crate::scenario::Violation;
+use crate::system::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 
 /// The images of the interned values under every renaming.
@@ -132,9 +130,10 @@ impl Values<'_> {
         self.fill_images(tables, &[], Threads::ONE)?;
         let usages = &forms_of(tables).usages;
         let is_same = |renaming_id: u16| usages.image(&group, 0, usage, renaming_id) == usage;
-        match (0..group.len() as u16).all(is_same) {
-            true => Ok(()),
-            false => Err("the clients have already sent different requests".to_string()),
+        if (0..group.len() as u16).all(is_same) {
+            Ok(())
+        } else {
+            Err("the clients have already sent different requests".to_string())
         }
     }
 
@@ -145,14 +144,15 @@ impl Values<'_> {
         let has_names = one.timers.iter().any(|(timer, _)| mentions_node(timer));
         for (to, local, renaming) in self.renamed(node_index, local) {
             let other = self.nodes[to].local(local);
-            let same_timers = match has_names {
-                true => timers_match(
+            let same_timers = if has_names {
+                timers_match(
                     self.scenario,
                     one,
                     &self.value_images().group.renaming(renaming).nodes,
                     other,
-                ),
-                false => one.timers == other.timers,
+                )
+            } else {
+                one.timers == other.timers
             };
             if (one.up, one.clock) != (other.up, other.clock) || !same_timers {
                 return Err(format!(
@@ -227,8 +227,8 @@ impl Values<'_> {
             0..self.images.as_ref().map_or(0, |value_images| value_images.group.len() as u16)
         {
             let ValueImages { group, locals, .. } = self.value_images();
-            let (to, image) =
-                (group.node(renaming, node), locals.image(group, node, local, renaming));
+            let to = group.node(renaming, node);
+            let image = locals.image(group, node, local, renaming);
             let renamed =
                 self.renamed_cause(node, local, &self.calls[node].causes[cause], renaming);
             calls.push((to, image, self.calls[to].causes.intern(renamed)));
@@ -238,7 +238,8 @@ impl Values<'_> {
 
     /// Learns the images of a handler's results from its cached calls under each renaming.
     pub(crate) fn learn_from_calls(&mut self, calls: &[Call]) -> Result<(), String> {
-        let (group, (node, local, cause)) = (Arc::clone(&self.value_images().group), calls[0]);
+        let group = Arc::clone(&self.value_images().group);
+        let (node, local, cause) = calls[0];
         // By renaming: the node called, and the index of its first result.
         let mut first_results = Vec::with_capacity(group.len());
         let (_, count) = self.calls[node].result_range(local, cause);
@@ -279,11 +280,12 @@ impl Values<'_> {
         other: usize,
         difference: &str,
     ) -> String {
-        let (step, before) =
-            (self.step_for(NodeId::at(node), cause), self.nodes[node].local(local));
-        let subject = match other == node {
-            true => format!("n{node} behaves differently if other nodes are exchanged,"),
-            false => format!("n{other} does not behave like n{node}"),
+        let step = self.step_for(NodeId::at(node), cause);
+        let before = self.nodes[node].local(local);
+        let subject = if other == node {
+            format!("n{node} behaves differently if other nodes are exchanged,")
+        } else {
+            format!("n{other} does not behave like n{node}")
         };
         format!("{subject} after `{step}` in {:?}: {difference}", before.state)
     }
@@ -414,7 +416,8 @@ impl Values<'_> {
         let Some(ValueImages { group, .. }) = &self.images else { return Ok(()) };
         for (to, local, renaming) in self.renamed(node_index, local) {
             let input = renamed_input(self.scenario, group.renaming(renaming), input);
-            let (node, (_, _, value)) = (self.nodes[to].local(local), &self.inputs[input as usize]);
+            let node = self.nodes[to].local(local);
+            let (_, _, value) = &self.inputs[input as usize];
             if node.accepts(&self.scenario.protocol, NodeId::at(to), value) != accepts {
                 return Err(describe_asymmetry(&format!("accepts {value:?}"), node_index, to));
             }
@@ -524,8 +527,8 @@ impl Values<'_> {
     /// Returns the renamed nodes of these slots, and their messages in flight if `with_messages` is
     /// set.
     fn renamed_world(&self, slots: &[u32], renaming: u16, with_messages: bool) -> AnyWorld {
-        let (ValueImages { group, locals, envelopes, .. }, links) =
-            (self.value_images(), self.scenario.links);
+        let ValueImages { group, locals, envelopes, .. } = self.value_images();
+        let links = self.scenario.links;
         let from = |to: usize| group.node(group.inverse(renaming), to);
         let parts = |to: usize| self.nodes[from(to)].parts(slots[from(to)]);
         let node = |to: usize| {
@@ -656,8 +659,9 @@ pub(crate) fn renamed_input(scenario: &AnyScenario, renaming: &Renaming, input: 
 /// Describes something that only one of two nodes does, or that one node does only until others are
 /// renamed.
 pub(super) fn describe_asymmetry(behaviour: &str, one: usize, other: usize) -> String {
-    match one == other {
-        true => format!("n{one} {behaviour}, but not if other nodes are exchanged"),
-        false => format!("of n{one} and n{other} only one {behaviour}"),
+    if one == other {
+        format!("n{one} {behaviour}, but not if other nodes are exchanged")
+    } else {
+        format!("of n{one} and n{other} only one {behaviour}")
     }
 }

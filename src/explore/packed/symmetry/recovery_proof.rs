@@ -75,10 +75,8 @@ impl Values<'_> {
                 .filter(|it| value_images.locals.contains(index, *it))
             {
                 let images = proof.map_renamings(|it, renaming| {
-                    let (to, local) = (
-                        group.node(renaming, index),
-                        value_images.locals.image(group, index, local, renaming),
-                    );
+                    let to = group.node(renaming, index);
+                    let local = value_images.locals.image(group, index, local, renaming);
                     it.parts.intern_node(NodeId::at(to), self.nodes[to].local(local))
                 });
                 proof.learn_nodes(&images)?;
@@ -87,10 +85,8 @@ impl Values<'_> {
                 .filter(|it| value_images.envelopes.contains(index, *it))
             {
                 let images = proof.map_renamings(|it, renaming| {
-                    let (to, envelope) = (
-                        group.node(renaming, index),
-                        value_images.envelopes.image(group, index, envelope, renaming),
-                    );
+                    let to = group.node(renaming, index);
+                    let envelope = value_images.envelopes.image(group, index, envelope, renaming);
                     it.parts.intern_message(NodeId::at(to), self.nodes[to].envelope(envelope))
                 });
                 proof.learn_envelopes(&images)?;
@@ -216,10 +212,8 @@ impl RecoveryImages<'_, '_> {
     fn call(&mut self, node: u32, action: RecoveryAction) -> Result<(), String> {
         let mut results: Vec<Arc<[RecoveryOutcome]>> = Vec::new();
         for renaming in 0..self.group.len() as u16 {
-            let (node, action) = (
-                self.node(node, renaming),
-                action.with_message(|envelope| self.envelope(envelope, renaming)),
-            );
+            let node = self.node(node, renaming);
+            let action = action.with_message(|envelope| self.envelope(envelope, renaming));
             if action.message().is_some_and(|envelope| self.parts.defers(node, envelope)) {
                 return Err("only one node defers a message after faults stop".to_string());
             }

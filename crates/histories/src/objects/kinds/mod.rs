@@ -123,9 +123,10 @@ fn check_success(call: &Call, value: Option<&Datum>) -> Result<(), ParseError> {
                 (Some((Datum::Nil, one)), Some((_, other))) => one == other,
                 _ => false,
             };
-            let hint = match with_version {
-                true => "if values have versions: --as versioned-register",
-                false => "repeat its value, or leave it out",
+            let hint = if with_version {
+                "if values have versions: --as versioned-register"
+            } else {
+                "repeat its value, or leave it out"
             };
             response_error(call, format!("the {f} of {argument} is ok with {value}; {hint}"))
         }

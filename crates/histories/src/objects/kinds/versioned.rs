@@ -93,12 +93,11 @@ impl Kind for VersionedRegisters {
             }
             Datum::Int(version) if *version >= 0 => {
                 let version = version.unsigned_abs();
-                Ok(Some(match is_read {
-                    true => {
-                        let value = (!absent).then(|| atoms.intern(value));
-                        VersionedRegisterOutput::Holds { version, value }
-                    }
-                    false => VersionedRegisterOutput::Written { version },
+                Ok(Some(if is_read {
+                    let value = (!absent).then(|| atoms.intern(value));
+                    VersionedRegisterOutput::Holds { version, value }
+                } else {
+                    VersionedRegisterOutput::Written { version }
                 }))
             }
             other => response_error(

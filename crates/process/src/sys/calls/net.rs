@@ -200,7 +200,8 @@ fn read_address(ptr: usize) -> Result<SocketAddrV4> {
 
 /// Returns the bytes of a `sockaddr_in`.
 pub(in crate::sys) fn encode_address(address: SocketAddrV4) -> [u8; 16] {
-    let ([high, low], [a, b, c, d]) = (address.port().to_be_bytes(), address.ip().octets());
+    let [high, low] = address.port().to_be_bytes();
+    let [a, b, c, d] = address.ip().octets();
     [AF_INET as u8, 0, high, low, a, b, c, d, 0, 0, 0, 0, 0, 0, 0, 0]
 }
 
