@@ -153,7 +153,7 @@ fn assert_same(name: &str, expected: &str, found: &str) {
         "{name} differs from line {} on; if that is intended, rerun with GOLDENS=write to \
          update it:\n  expected: {}\n  found:    {}",
         same + 1,
-        line(&expected),
+        line(expected),
         line(found)
     );
 }

@@ -108,7 +108,7 @@ pub(crate) fn from_failure(
     let origin = Origin { seed: *seed, run: *run, plan: plan.clone() };
     let target = violation.invariant.as_str();
     let shrunk = effort.and_then(|effort| {
-        if stalls {
+        if *stalls {
             minimize_run((scenario, &origin, target), found_by.clone(), effort, observer).ok()
         } else {
             let input = (scenario, &trace[..], target);
