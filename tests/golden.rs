@@ -67,6 +67,26 @@ pub fn pin_lines(lines: &[impl Display]) {
     pin(&lines.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"));
 }
 
+/// Pins a message whose numbers vary between runs. Each becomes `N`, together with its unit.
+#[track_caller]
+pub fn pin_masked(message: &(impl Display + ?Sized)) {
+    pin(&mask_numbers(&scrub(&message.to_string())));
+}
+
+/// Returns the first line of `text` that contains `part`, such as a flag or a name.
+#[track_caller]
+pub fn line_with<'a>(text: &'a str, part: &str) -> &'a str {
+    let Some(line) = text.lines().find(|line| line.contains(part)) else {
+        panic!("`{part}` is not in: {text}");
+    };
+    line
+}
+
+/// Returns `message` up to its first semicolon, for a message whose details vary between runs.
+pub fn first_clause(message: &(impl Display + ?Sized)) -> String {
+    message.to_string().chars().take_while(|it| *it != ';').collect()
+}
+
 /// Asserts that `action` panics, and pins the panic's message.
 #[track_caller]
 pub fn pin_panic<T>(action: impl FnOnce() -> T) {
@@ -107,6 +127,27 @@ fn scrub(message: &str) -> String {
         text = parts.join(placeholder);
     }
     text
+}
+
+/// Replaces `1,024`, `0.5s` or `8 MiB` with `N`, but keeps names such as `n0`.
+fn mask_numbers(text: &str) -> String {
+    const UNITS: [&str; 10] = ["ns", "µs", "ms", "s", "min", "h", "B", "KiB", "MiB", "GiB"];
+    let mut masked = String::new();
+    let mut after_number = "";
+    for token in text.split_inclusive(|it: char| !it.is_alphanumeric()) {
+        let separator = token.trim_start_matches(char::is_alphanumeric);
+        let word = &token[..token.len() - separator.len()];
+        let is_number = word.starts_with(|it: char| it.is_ascii_digit());
+        let is_unit = after_number == " " && UNITS.contains(&word);
+        if is_unit || (is_number && matches!(after_number, "," | ".")) {
+            masked.pop();
+        } else {
+            masked.push_str(if is_number { "N" } else { word });
+        }
+        masked.push_str(separator);
+        after_number = if is_number { separator } else { "" };
+    }
+    masked
 }
 
 /// Splits a golden file into the messages of each test.
@@ -156,4 +197,10 @@ fn assert_same(name: &str, expected: &str, found: &str) {
         line(expected),
         line(found)
     );
+}
+
+#[test]
+fn masking_hides_numbers_and_units_but_not_names() {
+    let masked = mask_numbers("n0: 1,024 states, 8 MiB in 0.5s (3 ms), steps 1, 2.");
+    assert_eq!(masked, "n0: N states, N in N (N), steps N, N.");
 }

@@ -2,7 +2,7 @@
 
 mod records;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -19,6 +19,7 @@ use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 
 use super::each::with_each;
 use super::{max_states, thorough};
+use crate::golden::{first_clause, pin, pin_masked};
 
 /// Threads connected by channels.
 #[derive(Debug)]
@@ -297,16 +298,18 @@ fn every_damaged_byte_is_refused_and_changes_nothing() {
     let intact = fs::read(&file).expect("the archive");
     // An archive that the search would open later, or never, is also verified first.
     let later = folder.path().join("symmetric-0.states");
+    let mut errors = BTreeSet::new();
     for (file, offset) in (0..intact.len()).map(|offset| (&file, offset)).chain([(&later, 30)]) {
         let mut bytes = intact.clone();
         bytes[offset] ^= 1 << (offset % 8);
         fs::write(file, bytes).expect("written");
         let before = contents(folder.path());
         let error = search().map(|it| it.states).expect_err(&format!("byte {offset}"));
-        assert!(error.contains("is damaged"), "byte {offset}: {error}");
+        errors.insert(first_clause(&error));
         assert!(contents(folder.path()) == before, "byte {offset}");
         fs::write(file, &intact).expect("written");
     }
+    pin_masked(&Vec::from_iter(errors).join("\n"));
 }
 
 #[test]
@@ -346,7 +349,7 @@ fn a_checkpoint_that_does_not_fit_in_memory_is_not_loaded() {
     assert!(search(None).exhausted);
     let before = contents(folder.path());
     let verdict = search(Some(1 << 18)).verdict;
-    assert!(verdict.to_string().starts_with("inconclusive: out of memory"), "{verdict}");
+    pin(&first_clause(&verdict));
     assert!(contents(folder.path()) == before);
     assert!(search(Some(1 << 21)).exhausted);
 }
@@ -360,28 +363,26 @@ fn the_checkpoint_of_another_search_is_refused() {
     // Bytes that a kill left after the last checkpoint are kept too.
     let archive = File::options().append(true).open(folder.path().join("by-name.states"));
     archive.and_then(|mut it| io::Write::write_all(&mut it, &[1; 5])).expect("written");
-    let refused = |scenario: &Scenario<Counting>, limits: &Limits, expected: &str| {
+    let refused = |scenario: &Scenario<Counting>, limits: &Limits| {
         let before = contents(folder.path());
-        let error = explore(scenario, limits, &mut NoObserver).expect_err(expected);
-        assert!(error.contains(expected), "{error}");
+        let error = explore(scenario, limits, &mut NoObserver).expect_err("it is refused");
         assert!(contents(folder.path()) == before, "{error}");
+        error
     };
-    refused(&counting(3), &limits, "it has `settings of the scenario: ");
-    refused(
-        &Scenario { depth: Some(2), ..scenario.clone() },
-        &limits,
-        "this search has `--depth: 2`",
-    );
-    refused(&scenario, &Limits { full: true, ..limits.clone() }, "it has `--keep-obsolete: false`");
-    refused(&scenario, &Limits { plain: true, ..limits.clone() }, "keeps whole states");
+    // The value after a key of `search.txt` may be a hash.
+    let pin_up_to = |key: &str, error: String| pin(error.split_once(key).expect(&error).0);
+    pin_up_to("settings of the scenario: ", refused(&counting(3), &limits));
+    pin(&refused(&Scenario { depth: Some(2), ..scenario.clone() }, &limits));
+    pin(&refused(&scenario, &Limits { full: true, ..limits.clone() }));
+    pin(&refused(&scenario, &Limits { plain: true, ..limits.clone() }));
     STRIDE.store(2, Ordering::Relaxed);
-    refused(&scenario, &limits, "handlers behave differently than when the checkpoint");
+    pin(&refused(&scenario, &limits));
     STRIDE.store(1, Ordering::Relaxed);
     let file = folder.path().join("search.txt");
     let text = fs::read_to_string(&file).expect("text");
     for line in ["version: ", "build of the program: "] {
         fs::write(&file, text.replace(line, &format!("{line}9"))).expect("written");
-        refused(&scenario, &limits, &format!("it has `{line}9"));
+        pin_up_to(&format!("{line}9"), refused(&scenario, &limits));
     }
 }
 
@@ -392,7 +393,7 @@ fn workers_with_different_searches_are_refused() {
         explore(&counting(2 + me), limits, observer).expect_err("they differ")
     };
     let error = with_workers(2, &search, &Limits::default(), &mut NoObserver);
-    assert!(error.starts_with("process 1 runs a different search"), "{error}");
+    pin(error.split(':').next().expect("a message"));
 }
 
 /// The test runs itself in a child process, under the limit.

@@ -7,7 +7,7 @@ use splitbrain::engine::NoObserver;
 use splitbrain::explore::{
     Exploration, Fingerprint, Limits, ObsoleteMessages, SearchStats, explore,
 };
-use splitbrain::report::ExploreReport;
+use splitbrain::report::{ExploreReport, StopReason};
 use splitbrain::{
     Faults, Goal, Invariant, NodeId, Observed, Outbox, Protocol, Scenario, Units, Verdict, violated,
 };
@@ -425,10 +425,10 @@ fn a_search_ends_at_its_memory_limit() {
     let Verdict::Inconclusive { why: error, .. } = &explored.verdict else {
         panic!("{}", explored.verdict);
     };
-    assert!(
-        error.starts_with("out of memory: the search may take 8 MiB; what varies most"),
-        "{error}"
-    );
+    let stop = StopReason::MemoryLimit(8 << 20);
+    assert!(error.starts_with(&format!("{stop}; ")), "{error}");
+    assert_eq!(explored.facts.stop, Some(stop));
+    assert!(explored.facts.growth_hint.is_some(), "{error}");
     assert!(explored.searched.bytes <= 8 << 20, "{} bytes", explored.searched.bytes);
     assert!(explored.completed.is_some_and(|depth| depth > 2), "{:?}", explored.completed);
 }

@@ -16,7 +16,7 @@ use splitbrain::{
 
 use super::deep;
 use super::each::with_each;
-use crate::golden::pin;
+use crate::golden::{pin, pin_case};
 
 /// Larger scenarios are skipped. Without symmetry, twenty million states take about a minute.
 fn max_states() -> usize {
@@ -425,52 +425,43 @@ fn asymmetry_is_detected() {
         RecoveryConfig::default(),
         n0_follows,
     );
-    for (name, scenario, expected) in [
-        ("lowest wins", calls(Flaw::LowestWins), "behave"),
-        ("lowest wins late", calls(Flaw::LowestWinsLate), "behave"),
-        ("everybody calls n0", calls(Flaw::CallFirst), "behave"),
-        ("only n0 defers", calls(Flaw::FirstDefers), "defers"),
-        ("only n0 ignores", fewer_calls(calls(Flaw::FirstIgnores)), "ignores"),
-        ("an invariant names n2", plain.clone().invariant(names_n2), "`not-n2` is not symmetric"),
-        ("a monitor prefers low names", plain.clone().invariant(prefers_low), "the monitors are"),
-        ("a sorted list decides", fewer_calls(calls(Flaw::ListIsSorted)), "behave"),
-        ("an invariant orders nodes", fewer_calls(plain.clone()).invariant(in_order), "`in-order`"),
-        (
-            "a monitor names n2",
-            fewer_calls(plain.clone()).invariant(watches_n2),
-            "the monitors are",
-        ),
-        (
-            "a goal orders nodes",
-            fewer_calls(plain.clone()).goal(follows_lower),
-            "reaches other goals",
-        ),
-        ("a goal names n0", plain.clone().goal(names_n0), "reaches other goals"),
+    for (name, scenario, nodes_differ) in [
+        ("lowest wins", calls(Flaw::LowestWins), true),
+        ("lowest wins late", calls(Flaw::LowestWinsLate), true),
+        ("everybody calls n0", calls(Flaw::CallFirst), true),
+        ("only n0 defers", calls(Flaw::FirstDefers), true),
+        ("only n0 ignores", fewer_calls(calls(Flaw::FirstIgnores)), false),
+        ("an invariant names n2", plain.clone().invariant(names_n2), false),
+        ("a monitor prefers low names", plain.clone().invariant(prefers_low), false),
+        ("a sorted list decides", fewer_calls(calls(Flaw::ListIsSorted)), true),
+        ("an invariant orders nodes", fewer_calls(plain.clone()).invariant(in_order), false),
+        ("a monitor names n2", fewer_calls(plain.clone()).invariant(watches_n2), false),
+        ("a goal orders nodes", fewer_calls(plain.clone()).goal(follows_lower), false),
+        ("a goal names n0", plain.clone().goal(names_n0), false),
         (
             "a constraint names n0",
             fewer_calls(plain.clone()).node_constraint("n0 hears little", few_calls),
-            "constraint",
+            false,
         ),
-        ("recovery names n0", fewer_calls(plain).invariant(recovers), "depends on the names"),
+        ("recovery names n0", fewer_calls(plain).invariant(recovers), false),
     ] {
         let explored = explore_and_compare(name, &scenario);
         let limits = Limits { alike: all_three(), ..Limits::default() };
         let declared = explore(&scenario, &limits, &mut NoObserver).expect("a valid scenario");
-        // Elsewhere the scenario or `ignores` names a node, and the nodes themselves are symmetric.
-        let nodes_differ = ["behave", "defers"].contains(&expected);
+        // Unless the nodes differ, the scenario or `ignores` names a node.
         match declared.verdict {
             Verdict::Violated { invariant, reason } if invariant == "interchangeable" => {
-                assert!(nodes_differ && reason.contains(expected), "{name}: {reason}");
+                assert!(nodes_differ, "{name}: {reason}");
+                pin_case(name, &reason);
             }
             Verdict::Inconclusive { why: reason, .. } => {
-                assert!(!nodes_differ && reason.contains(expected), "{name}: {reason}");
+                assert!(!nodes_differ, "{name}: {reason}");
+                pin_case(name, &reason);
             }
             other => assert!(!explored.found.is_empty(), "{name}: {other}"),
         }
         match explored.searched.symmetry {
-            Symmetry::None { why: report } => {
-                assert!(report.contains(expected), "{name}: {report}")
-            }
+            Symmetry::None { why } => pin_case(name, &why),
             // Two of the three may still be symmetric.
             Symmetry::Found { interchangeable: nodes, .. } => {
                 assert_eq!(nodes[0].len(), 2, "{name}: {nodes:?}")

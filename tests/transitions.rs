@@ -37,6 +37,7 @@ use splitbrain::explore::{
     Exploration, Limits, SearchStats, distinct_counterexamples, explore, oracle,
 };
 use splitbrain::play::Play;
+use splitbrain::report::StopReason;
 use splitbrain::settings::TimerBound;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{
@@ -546,9 +547,10 @@ fn a_memory_limit_or_an_observer_ends_an_infinite_search() {
     let scenario = Scenario::of("doubling", Doubling { impure_from: u32::MAX });
     let limits = Limits { bytes: Some(1 << 20), ..Limits::default() };
     let observers: [&mut dyn Observer; 2] = [&mut NoObserver, &mut StopsEarly];
-    for (observer, reason) in observers.into_iter().zip(["may take 1 MiB", "enough"]) {
+    let reasons = [StopReason::MemoryLimit(1 << 20), StopReason::Other("enough".into())];
+    for (observer, reason) in observers.into_iter().zip(reasons) {
         let explored = explore(&scenario, &limits, observer).expect("a valid scenario");
-        assert!(explored.verdict.to_string().contains(reason), "{}", explored.verdict);
+        assert!(explored.verdict.to_string().contains(&reason.to_string()), "{}", explored.verdict);
         assert!((1..=1 << 20).contains(&explored.searched.bytes));
     }
 }

@@ -15,7 +15,7 @@ use splitbrain::{
 use splitbrain_models::raft_textbook::{RaftTextbook, RaftTextbookModel};
 
 use super::text_of;
-use crate::golden::{pin, pin_lines};
+use crate::golden::{line_with, pin, pin_lines};
 
 fn textbook() -> Scenario<RaftTextbook> {
     build(&RaftTextbookModel, "storm", None, &Default::default()).expect("it is listed")
@@ -69,7 +69,7 @@ fn an_inconclusive_log_fails_both_assertions() {
 fn a_violation_after_five_thousand_steps_is_found_and_saved() {
     let found = textbook().check_log(&Log::new("log", text_of(&late_wipe(2_600))).always("all"));
     assert_violated(&found, "election-safety");
-    assert!(found.run.contains("term 2600 has two leaders"));
+    pin(line_with(&found.run, "\"reason\":"));
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("run.json"), &found.run).expect("it can be written");
     assert_reproduces(folder.path(), &[textbook()]);

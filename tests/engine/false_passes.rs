@@ -3,6 +3,7 @@
 use splitbrain::conformance::{Handlers, Log, Suite};
 use splitbrain::engine::{NoObserver, RuntimeHooks, SearchState};
 use splitbrain::explore::{Limits, explore};
+use splitbrain::report::StopReason;
 use splitbrain::settings::TimerBound;
 use splitbrain::{
     Enabled, Goal, Invariant, InvariantResult, Mapping, NodeId, Nodes, Nothing, Observed, Outbox,
@@ -10,7 +11,7 @@ use splitbrain::{
 };
 
 use super::ring::{assert_contains, search};
-use crate::golden::{pin, pin_panic};
+use crate::golden::{first_clause, pin, pin_panic};
 
 /// After a timeout at n0, each other node counts to `to` by messages to itself.
 #[data(Saved)]
@@ -95,9 +96,10 @@ fn the_recovery_search_and_the_reference_search_obey_the_memory_limit() {
     let limits = Limits { bytes: Some(4 << 20), by_name: Some(usize::MAX), ..Limits::default() };
     let scenario = counters(40, 4).invariant(counted);
     let recovery = scenario.clone().timer("go", |_| true, TimerBound::Times(0));
-    assert_contains(search(&recovery, limits.clone()).verdict, "`counted`: out of memory");
+    pin(&first_clause(&search(&recovery, limits.clone()).verdict));
     let reference = search(&scenario, Limits { plain: true, ..limits });
-    assert_contains(reference.verdict, "inconclusive: out of memory");
+    assert_eq!(reference.verdict.exit_code(), 3, "{}", reference.verdict);
+    assert_eq!(reference.facts.stop, Some(StopReason::MemoryLimit(4 << 20)));
 }
 
 #[test]

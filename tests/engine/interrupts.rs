@@ -18,7 +18,7 @@ use splitbrain::{
     Verdict, data, violated,
 };
 
-use crate::golden::{pin, pin_lines};
+use crate::golden::{first_clause, pin, pin_lines};
 
 /// Each node counts its timeouts.
 #[data(Saved)]
@@ -231,8 +231,8 @@ fn a_counterexample_is_saved_even_if_there_is_no_time_to_render_it() {
 fn checks_in_tests_take_a_time_limit() {
     let limit = Duration::from_millis(20);
     for scenario in [endless_runs(), endless_monitor()] {
-        assert_stopped(&scenario.simulate_within(3, 1, limit).verdict, "out of time");
-        assert_stopped(&scenario.explore_within(limit).verdict, "out of time");
+        pin(&first_clause(&scenario.simulate_within(3, 1, limit).verdict));
+        pin(&first_clause(&scenario.explore_within(limit).verdict));
     }
     let ample = Duration::from_secs(86_400);
     counters(1.s()).simulate_within(3, 1, ample).assert_holds();

@@ -60,7 +60,12 @@ fn a_state_outside_the_constraint_is_neither_a_deadlock_nor_a_panic_of_next() {
         for scenario in [of_node, of_world] {
             verdicts(&scenario).iter().for_each(|it| assert!(it.holds(), "{it}"));
             let small = scenario.always("small", "It is small.", |_, index| *index < 3);
-            verdicts(&small).iter().for_each(|it| assert_contains(it, "violated: small"));
+            for verdict in verdicts(&small) {
+                assert!(
+                    matches!(&verdict, Verdict::Violated { invariant, .. } if invariant == "small"),
+                    "{verdict}"
+                );
+            }
             assert_reproduces(saved(&small, "small"), &[small]);
         }
     }

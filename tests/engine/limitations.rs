@@ -13,7 +13,7 @@ use splitbrain::simulate::{
 use splitbrain::*;
 
 use super::ring::{assert_contains, search};
-use crate::golden::{pin, pin_lines, pin_panic};
+use crate::golden::{line_with, pin, pin_lines, pin_panic};
 
 type Payload = Option<Option<u8>>;
 
@@ -301,6 +301,6 @@ fn generated_tests_print_what_was_not_compared() {
     let mut test = std::process::Command::new(std::env::current_exe().expect("this program"));
     let output = test.args(["generated_tests_print_what", "--nocapture"]).env(INNER, "1").output();
     let printed = String::from_utf8(output.expect("it runs").stderr).expect("text");
-    assert_contains(&printed, "it left out: state\n");
+    pin(line_with(&printed, ": state"));
     assert_contains(&printed, "`Some(None)`");
 }

@@ -9,7 +9,7 @@ use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with};
 use splitbrain::{Enabled, Fairness, Mapping, Scenario, Temporal, Transitions, data};
 
 use super::ring::{Ring, RingAction, assert_contains, failure, ring, saved, search};
-use crate::golden::{pin, pin_lines, pin_panic};
+use crate::golden::{line_with, pin, pin_lines, pin_panic};
 
 /// Runs `check` in another process of the test called `name`, and returns what escapes the capture.
 fn uncaptured(name: &str, check: impl FnOnce()) -> Option<String> {
@@ -187,6 +187,6 @@ fn a_verdict_does_not_abbreviate_a_single_fairness_condition() {
 #[test]
 fn a_failure_shows_only_the_ends_of_a_long_lasso() {
     let message = failure(|| ring(1_000, false).explore().assert_holds());
-    assert_contains(&message, "700 lines are omitted");
+    pin(line_with(&message, " 700 "));
     assert!(message.lines().count() < 320);
 }

@@ -15,7 +15,7 @@ use splitbrain::{
     Step, Units, Verdict, data, violated,
 };
 
-use crate::golden::pin;
+use crate::golden::{pin, pin_masked};
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
@@ -574,10 +574,8 @@ fn a_run_that_differs_the_second_time_is_reported() {
 
     let tickets = simulate(&Scenario::new("tickets", Tickets, 2), &twice, &mut NoObserver);
     let failure = tickets.expect("a valid scenario").failure.expect("other tickets each time");
-    for part in ["its nodes said something else", "answered differently the second time: sends[0]"]
-    {
-        assert!(failure.violation.reason.contains(part), "{failure:?}");
-    }
+    assert!(failure.violation.reason.contains("sends[0]"), "{failure:?}");
+    pin_masked(&failure.violation.reason);
 
     let steady = Campaign { twice: true, ..Campaign::new(50, 1) };
     let beacons = simulate(&beacons(3), &steady, &mut NoObserver).expect("a valid scenario");

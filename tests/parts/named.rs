@@ -7,6 +7,8 @@ use splitbrain::NodeId;
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain_models::parts::named::nodes_named;
 
+use crate::golden::pin;
+
 fn named(number: u64, range: Range<u8>) -> Result<Vec<NodeId>, String> {
     let settings = BTreeMap::from([("turns".to_string(), number)]);
     let request = ScenarioRequest { scenario: "any", bug: None, settings };
@@ -26,7 +28,6 @@ fn digits_name_nodes_from_the_first_one_on() {
     assert_eq!(named(2, 3..5), Ok(vec![NodeId(4)]), "the second of n3 and n4");
     assert_eq!(named(0, 0..3), Ok(Vec::new()));
     for invalid in [4, 101] {
-        let error = named(invalid, 0..3).expect_err("no such node");
-        assert!(error.contains("names nodes by digits from 1 to 3 (1 is n0)"), "{error}");
+        pin(&named(invalid, 0..3).expect_err("no such node"));
     }
 }

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::engine::{Replay, replay};
 use splitbrain::explain::render;
+use splitbrain::report::RecoveryBound;
 use splitbrain::{
     Faults, Invariant, Links, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, Units,
     Verdict, data, violated,
@@ -358,8 +359,12 @@ fn recovers_agrees_with_a_brute_force_search_on_random_protocols() {
                 let Outcome::Within(timeouts) = system.decide() else {
                     panic!("it does not: {text}")
                 };
-                let expected = format!("within at most {timeouts} timeout");
-                assert!(covered.contains(&expected), "{expected}: {text}");
+                let (_, bound) = explored.facts.recovery[0];
+                assert!(
+                    matches!(bound, RecoveryBound::Timeouts { max, .. } if max == timeouts),
+                    "{timeouts}: {text}"
+                );
+                assert!(covered.contains(&bound.to_string()), "{text}");
                 "recovers"
             }
             Verdict::Violated { reason, .. } => {

@@ -10,6 +10,8 @@ use splitbrain_async::tokio::sync::{mpsc, oneshot};
 use splitbrain_async::tokio::task::{spawn_blocking, yield_now};
 use splitbrain_async::{Async, Net, Service};
 
+use crate::golden::pin;
+
 #[data(Copy, Saved)]
 enum Function {
     Panics,
@@ -63,17 +65,15 @@ impl Service for Function {
 fn a_panic_in_a_blocking_function_is_reported_with_its_line() {
     let explored = Async::scenario("blocking", Function::Panics, 1).explore();
     let reason = &explored.assert_violates(NO_PANIC).reason;
-    assert!(reason.ends_with(&format!("at blocking.rs:{PANIC_LINE}: no luck")), "{reason}");
+    assert!(reason.contains(&format!("blocking.rs:{PANIC_LINE}:")), "{reason}");
+    pin(reason);
 }
 
 #[test]
 fn a_blocking_function_that_waits_forever_is_a_deadlock() {
     let scenario = Async::scenario("blocking", Function::Deadlocks, 1);
-    for checked in [scenario.explore().verdict.clone(), scenario.simulate(5, 1).verdict.clone()] {
-        let text = format!("{checked:?}");
-        assert!(text.contains("tasks-go-on") && text.contains("; task 1 of blocking.rs"), "{text}");
-        assert!(!text.contains("waits for nothing"), "{text}");
-    }
+    pin(&scenario.explore().verdict);
+    pin(&scenario.simulate(5, 1).verdict);
 }
 
 #[test]

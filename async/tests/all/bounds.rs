@@ -12,7 +12,7 @@ use splitbrain_async::tokio::task::{spawn, spawn_blocking, yield_now};
 use splitbrain_async::tokio::time::{Duration, sleep, timeout};
 use splitbrain_async::{Async, Net, Service};
 
-use crate::golden::{pin, pin_lines};
+use crate::golden::{line_with, pin, pin_lines, pin_masked};
 
 #[data(Copy, Saved)]
 enum Worker {
@@ -232,7 +232,7 @@ fn never_returns() {
         let mut scenario = scenario(Worker::NeverReturns);
         scenario.protocol.delays = 0;
         let explored = scenario.explore();
-        assert!(explored.assert_violates(NO_PANIC).reason.contains("has not returned for 1 s"));
+        pin(&explored.assert_violates(NO_PANIC).reason);
     }
 }
 
@@ -247,14 +247,12 @@ fn a_blocking_function_that_never_returns_fails_only_its_check() {
 
 #[test]
 fn the_watchdog_names_the_task_although_the_output_is_captured() {
-    for (seconds, expected) in [
-        ("1", "the task spawned at bounds.rs:"),
-        ("soon", "SPLITBRAIN_POLL_SECONDS must be a whole number"),
-    ] {
+    for (seconds, name) in [("1", " bounds.rs:"), ("soon", "SPLITBRAIN_POLL_SECONDS")] {
         let mut test = Command::new(std::env::current_exe().unwrap());
         test.args(["--ignored", "--exact", "bounds::never_awaits"]);
         let output = test.env("SPLITBRAIN_POLL_SECONDS", seconds).output().unwrap();
         let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(output.status.code() == Some(101) && printed.contains(expected), "{printed}");
+        assert_eq!(output.status.code(), Some(101), "{printed}");
+        pin_masked(line_with(&printed, name));
     }
 }

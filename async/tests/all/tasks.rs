@@ -8,6 +8,8 @@ use splitbrain::{NodeId, Nothing, RawNode, Verdict, data};
 use splitbrain_async::tokio::{self, sync::oneshot, time::timeout};
 use splitbrain_async::{Async, Ends, Net, Service};
 
+use crate::golden::pin;
+
 #[data(Copy, Saved)]
 enum Behavior {
     GivesUp,
@@ -77,7 +79,7 @@ fn a_task_is_named_after_its_function() {
     let node = RawNode::new(Async::new(Behavior::Spawns), NodeId(0), 1);
     let names: Vec<String> = node.state().waits().into_iter().map(|(name, _)| name).collect();
     assert_eq!(names[..2], ["run", "listen task 1"]);
-    assert!(names[2].starts_with("task 2 of tasks.rs:"), "{names:?}");
+    pin(&names[2]);
     assert_eq!(names[3], "pending_forever task 3", "a boxed future keeps the name of its function");
 }
 

@@ -13,6 +13,8 @@ use splitbrain::{NodeId, Nothing, Verdict, data};
 use splitbrain_async::{Async, Net, Service};
 use tokio_stream::StreamExt;
 
+use crate::golden::pin;
+
 #[data(Copy, Saved)]
 enum Uses {
     Nothing,
@@ -169,8 +171,8 @@ fn a_call_that_needs_the_real_runtime_or_blocks_a_task_is_reported_with_its_line
         let scenario = Async::scenario("unsupported", uses, 2);
         for checked in [scenario.explore(), scenario.simulate(3, 1)] {
             let reason = &checked.assert_violates(NO_PANIC).reason;
-            let has_line = reason.contains(&format!("run at {file}:"));
-            assert!(has_line && reason.contains(message), "{uses:?}: {reason}");
+            assert!(reason.contains(file) && reason.contains(message), "{uses:?}: {reason}");
+            pin(reason);
         }
     }
 }

@@ -281,9 +281,10 @@ fn links_files_and_recordings_round_trip() {
     browser.wait_until(&format!("at === 8 && {IS_VIOLATED}"));
 
     let file = browser.download("save", "raft-forgot-vote-election-safety.json");
-    let replayed = Command::new(SPLITBRAIN).arg("replay").arg(&file).output().expect("an answer");
+    let replayed =
+        Command::new(SPLITBRAIN).args(["replay", "--json"]).arg(&file).output().expect("an answer");
     let message = String::from_utf8_lossy(&replayed.stdout);
-    assert!(message.contains("exactly as recorded"), "{message}");
+    assert!(message.contains(r#""as_recorded": true"#), "{message}");
 
     // The recording needs no server.
     let page = browser.download("page", "raft-forgot-vote.html");
@@ -333,9 +334,10 @@ fn recovery_violation_shows_its_cycle() {
     browser.press_to_step("End", 9);
     browser.wait_until(end);
     let file = browser.download("save", "primary_backup-transfer-once-recovers.json");
-    let replayed = Command::new(SPLITBRAIN).arg("replay").arg(&file).output().expect("an answer");
+    let replayed =
+        Command::new(SPLITBRAIN).args(["replay", "--json"]).arg(&file).output().expect("an answer");
     let message = String::from_utf8_lossy(&replayed.stdout);
-    assert!(message.contains("exactly as recorded"), "{message}");
+    assert!(message.contains(r#""as_recorded": true"#), "{message}");
 
     let page = browser.download("page", "primary_backup-transfer-once.html");
     browser.open(&format!("file://{}", page.display()));

@@ -8,6 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::CommandOutput;
+use super::golden::{line_with, pin_masked};
 use disk_errors::{EACCES, EBUSY, ENOSPC, Errors, FAILURES, FailingDisk};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/raft-forgot-vote.json");
@@ -132,12 +133,11 @@ fn a_checkpoint_survives_a_full_disk_and_its_folder_is_synced() {
     };
     let unsynced: Errors = &[("FAIL_SYNC_FOLDER", ENOSPC)];
     for name in ["the new folder", "search.txt", "the file of states"] {
-        let output = search(unsynced, 50);
-        assert!(output.contains("cannot write to saved"), "{name}: {output}");
+        pin_masked(&format!("[{name}]\n{}", line_with(&search(unsynced, 50), " saved")));
     }
     search(&[], 50);
     let output = search(&[("FAIL_WRITE", ENOSPC)], 200);
-    assert!(output.contains("cannot write to saved"), "{output}");
+    pin_masked(line_with(&output, " saved"));
     let output = search(&[], 200);
     assert!(output.contains("resuming from a checkpoint with 5"), "{output}");
 }

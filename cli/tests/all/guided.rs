@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use super::golden::{pin, pin_case};
+use super::golden::{line_with, pin, pin_case};
 use super::toy as answer;
 
 fn files(dir: &Path) -> Vec<String> {
@@ -53,7 +53,7 @@ fn a_corpus_is_saved_and_reused() {
 
     let (code, page, err) = answer(&format!("{args} --seed 2"));
     assert_eq!(code, 0, "{page}{err}");
-    assert!(page.contains("1 run repeated, 2 kept"), "{page}");
+    pin(line_with(&page, "--guided"));
     let later_entries = files(&corpus);
     assert!(later_entries.starts_with(&entries), "what was there stays: {later_entries:?}");
 
@@ -96,5 +96,5 @@ fn measurement_pages_are_written() {
     let args = format!("bugs --guidance {} --runs 10 --seeds 2", path.display());
     let (code, out, err) = answer(&args);
     assert_eq!(code, 0, "{out}{err}");
-    assert!(fs::read_to_string(&path).expect("written").contains("the same runs"));
+    pin(&fs::read_to_string(&path).expect("written"));
 }

@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use super::golden::pin;
+use super::golden::{pin, pin_case};
 use super::splitbrain;
 
 const SEARCH: &str = "explore raft --scenario deep --keep-obsolete --no-save";
@@ -49,7 +49,8 @@ fn a_search_that_is_killed_ten_times_has_the_same_totals() {
     assert!(code == 0 && out.contains(COVERED), "{out}{err}");
     assert!(err.contains("resuming from a checkpoint with "), "{err}");
     let (code, _, stderr) = splitbrain(&format!("{search} --resume {path} --commands 2"));
-    assert!(code == 2 && stderr.contains("this search has `--commands: 2`"), "{stderr}");
+    assert_eq!(code, 2, "{stderr}");
+    pin(&stderr);
 }
 
 #[cfg(unix)]
@@ -248,6 +249,8 @@ fn a_resumed_search_stops_before_its_tables_outgrow_the_memory_limit() {
 fn a_resumed_search_says_what_it_assumes() {
     let dir = tempfile::tempdir().expect("a folder");
     let search = "explore toy --checkpoint DIR/saved --checkpoint-every 1ms --no-progress";
-    let is_noted = || super::toy_in(dir.path(), search).2.contains("are not checked again");
-    assert_eq!([is_noted(), is_noted()], [false, true]);
+    let [fresh, resumed] = [(); 2].map(|()| super::toy_in(dir.path(), search).2);
+    assert_ne!(fresh, resumed);
+    pin_case("fresh", &fresh);
+    pin_case("resumed", &resumed);
 }

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
-use super::golden::pin;
+use super::golden::{line_with, pin, pin_masked};
 
 fn splitbrain(arguments: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_splitbrain"));
@@ -88,7 +88,7 @@ fn a_failure_to_write_progress_is_ignored() {
         let result = child.wait_with_output().expect("it ends");
         let text = String::from_utf8_lossy(&result.stdout);
         assert_eq!(result.status.code(), Some(0), "{text}");
-        assert!(text.starts_with("✓ lock storm, simulated: holds"), "{text}");
+        pin_masked(text.lines().next().expect("a headline"));
     }
 }
 
@@ -155,10 +155,7 @@ fn help_fits_on_a_screen_and_has_the_parameters_of_the_model_that_is_named() {
     let help = |arguments: &str| String::from_utf8(output(arguments).stdout).expect("text");
     let generic = help("explore --help");
     assert!(generic.lines().count() <= 66, "{} lines", generic.lines().count());
-    assert!(
-        generic.contains("To list them, name the model: splitbrain explore raft --help"),
-        "{generic}"
-    );
+    pin(line_with(&generic, "splitbrain explore raft --help"));
     let raft_help = help("explore raft --help");
     for (flag, in_generic, in_raft) in
         [("--states", true, true), ("--elections", false, true), ("--acceptors", false, false)]
@@ -246,7 +243,7 @@ fn distinct_counterexamples_are_printed_and_saved() {
     let out = output(&format!("explore chain --bug ack-not-tail --distinct 2 --save {save_dir}"));
     let text = String::from_utf8_lossy(&out.stdout);
     assert_eq!(out.status.code(), Some(1), "{text}");
-    assert!(text.contains("other traces  linearizability (5 steps)"), "{text}");
+    pin(line_with(&text, "linearizability (5"));
     for (name, minimality) in [("", "shortest"), ("-2", "as_found")] {
         let name = format!("chain-ack-not-tail-linearizability{name}.json");
         let file = std::fs::read_to_string(dir.path().join(&name)).expect("a counterexample");

@@ -1,6 +1,8 @@
 //! Raft, and a protocol that is smaller, on real sockets, clocks and files.
 
 mod buggy;
+#[path = "../../../../tests/golden.rs"]
+mod golden;
 mod logs;
 mod saved;
 
@@ -17,6 +19,7 @@ use splitbrain_models::parts::machine::{Add, Request, Serial, Total};
 use splitbrain_models::raft::{Event, Input, Raft};
 
 use crate::buggy::Buggy;
+use crate::golden::{pin, pin_masked};
 
 type Counter = Raft<Total>;
 
@@ -128,11 +131,11 @@ fn cluster_ignores_malformed_messages() {
 fn addresses_must_be_loopback_and_match_the_listener() {
     let ((mut ports, mut addresses), protocol) = (ports(), Raft::new(Total(0)));
     let misplaced = Driver::new(protocol.clone(), NodeId(1), ports.remove(0), &addresses);
-    assert!(misplaced.unwrap_err().to_string().starts_with("n1 listens at 127.0.0.1:"));
+    pin(&misplaced.unwrap_err());
     // The only non-loopback address that refers to this machine.
     addresses[2].set_ip([0, 0, 0, 0].into());
     let remote = Driver::new(protocol, NodeId(1), ports.remove(0), &addresses);
-    assert!(remote.unwrap_err().to_string().contains("is not a loopback address"));
+    pin_masked(&remote.unwrap_err());
 }
 
 /// Sends itself a message every five milliseconds, and emits the send and receive times.

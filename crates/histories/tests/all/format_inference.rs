@@ -3,7 +3,7 @@
 use splitbrain_histories::objects::{Options, check};
 
 use super::{checked, verdict};
-use crate::golden::pin;
+use crate::golden::{pin, pin_lines};
 
 fn assert_result(text: &str, expected: &str, note: &str) {
     let result = checked(text, &Options::default());
@@ -39,7 +39,8 @@ fn written_zero_is_only_an_alternative_interpretation() {
         {"ClientId":0,"Input":{"Op":"cas","Value":[0,1]},"Call":1,"Output":{"Ok":true},"Return":2}
         {"ClientId":0,"Input":{"Op":"put","Value":0},"Call":3,"Output":null,"Return":4}
         {"ClientId":0,"Input":{"Op":"get"},"Call":5,"Output":{"Value":0},"Return":6}"#;
-    assert_result(swapped, "violated", "it holds; if that is what it is: --initial 0");
+    assert_result(swapped, "violated", "--initial 0");
+    pin_lines(&checked(swapped, &Options::default()).notes);
     assert_result(&swapped.replace("true", "false"), "holds", "--initial 0");
     let text = swapped.replace("[0,", r#"["","#).replace(r#""Value":0"#, r#""Value":"""#);
     assert_result(&text, "violated", r#"--initial '""'"#);

@@ -13,6 +13,8 @@ use splitbrain::shrink::{Effort, Minimality, shrink};
 use splitbrain::{Act, ClientId, NodeId, Scenario, Step, To, Verdict, data};
 use splitbrain_process::{Host, Process, Program};
 
+use crate::golden::{first_clause, pin};
+
 #[data(Copy, Saved)]
 enum Action {
     Nothing,
@@ -140,9 +142,9 @@ fn an_unsupported_call_is_inconclusive_in_both_engines_and_names_its_caller() {
     for checked in [scenario.explore(), scenario.simulate(4, 1)] {
         assert!(checked.counterexample.is_none());
         let reason = inconclusive_reason(checked.verdict);
-        let expected = "a needs the system call `symlink`, which is not simulated; called from \
-                        `all::failures::make_link`";
-        assert!(reason.contains(expected), "{reason}");
+        // The outer callers depend on inlining.
+        let (start, _) = reason.split_once("`all::failures::make_link`").expect(&reason);
+        pin(start.trim_end());
     }
     for (input, what) in [(Action::Spawn, "a needs"), (Action::Ipv6, "an IPv6 socket")] {
         let reason = inconclusive_reason(with_inputs(&[input]).explore().verdict);
@@ -152,17 +154,16 @@ fn an_unsupported_call_is_inconclusive_in_both_engines_and_names_its_caller() {
 
 #[test]
 fn a_call_whose_effect_is_not_simulated_is_inconclusive() {
-    for (input, expected) in [
-        (Action::OpenDirect, "`O_DIRECT`"),
-        (Action::SetDirect, "`O_DIRECT`"),
-        (Action::PunchHole, "`fallocate` with the mode 0x3"),
-        (Action::LimitFiles(32), "`setrlimit`"),
-        (Action::ResetSigpipe, "`SIGPIPE`"),
-        (Action::SharePort, "two UDP sockets"),
-        (Action::SendPipe, "`sendfile`"),
+    for input in [
+        Action::OpenDirect,
+        Action::SetDirect,
+        Action::PunchHole,
+        Action::LimitFiles(32),
+        Action::ResetSigpipe,
+        Action::SharePort,
+        Action::SendPipe,
     ] {
-        let reason = inconclusive_reason(with_inputs(&[input]).explore().verdict);
-        assert!(reason.contains(expected), "{reason}");
+        pin(&first_clause(&inconclusive_reason(with_inputs(&[input]).explore().verdict)));
     }
     // Many servers raise the limit to its maximum.
     with_inputs(&[Action::LimitFiles(1 << 16)]).explore().assert_holds();
@@ -170,11 +171,8 @@ fn a_call_whose_effect_is_not_simulated_is_inconclusive() {
 
 #[test]
 fn a_step_with_endless_output_is_inconclusive() {
-    for (input, expected) in
-        [(Action::LogForever, "50000 log lines"), (Action::WriteForever, "128 MiB")]
-    {
-        let reason = inconclusive_reason(with_inputs(&[input]).explore().verdict);
-        assert!(reason.contains(expected), "{reason}");
+    for input in [Action::LogForever, Action::WriteForever] {
+        pin(&first_clause(&inconclusive_reason(with_inputs(&[input]).explore().verdict)));
     }
 }
 
@@ -213,20 +211,21 @@ fn a_node_that_is_not_deterministic_is_inconclusive() {
 
 #[test]
 fn a_node_that_dies_or_never_yields_violates_no_panic() {
-    for (input, expected) in [
-        (Action::Panic, "as asked in tests/all/failures.rs; after log \"last words\""),
-        (Action::PanicInTask, "in a task"),
-        (Action::Exit, "exited with code 3"),
-        (Action::Abort, "aborted"),
-        (Action::Overflow, "stack overflow"),
-        (Action::Spin, "may never yield"),
-        (Action::ReadAtEndForever, "may never yield"),
+    for input in [
+        Action::Panic,
+        Action::PanicInTask,
+        Action::Exit,
+        Action::Abort,
+        Action::Overflow,
+        Action::Spin,
+        Action::ReadAtEndForever,
     ] {
+        let logs = matches!(input, Action::Panic);
         let mut scenario = with_inputs(&[Action::Nothing, input]);
         scenario.protocol.cpu_seconds(1);
         let checked = scenario.explore();
         let reason = &checked.assert_violates("no-panic").reason;
-        assert!(reason.contains(expected), "{reason}");
+        pin(&if logs { reason.clone() } else { first_clause(reason) });
     }
 }
 

@@ -176,8 +176,7 @@ fn peers_see_a_kill_while_the_node_is_down() {
     for checked in [scenario.explore(), scenario.simulate(100, 1)] {
         // SYN, SYN-ACK, the kill, and FIN.
         assert_eq!(checked.assert_violates("unnoticed").length(), 4);
-        let text = crate::rendered_steps(&checked);
-        assert!(text.contains("crash (choosing a kill)") && !text.contains("choosing ["), "{text}");
+        pin(&crate::rendered_steps(&checked));
         assert!(checked.render().unwrap().to_text().contains("a kill"));
     }
     let config = only(FaultKinds { power: true, ..FaultKinds::NONE });
