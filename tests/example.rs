@@ -13,6 +13,7 @@ use splitbrain::simulate::{self, PlanStrategy};
 use splitbrain::{NodeId, RawNode, Scenario, testing};
 
 use super::REPOSITORY;
+use crate::golden::{line_with, pin};
 
 const SAVED: &str = "examples/counterexamples";
 
@@ -96,18 +97,23 @@ fn a_failing_test_explains_the_violation_and_saves_it() {
     let written_path = written.display().to_string();
     let expected = [
         ("the place of the assertion", "tests/example.rs:"),
-        ("the bounds", "primary-backup: 2 nodes; "),
-        ("the invariant and the reason", "`confirmed-orders-survive` is violated: 1 was"),
         ("the description", "A backup that takes over has every order that was confirmed."),
-        ("how it was found", "2 steps (shortest"),
-        ("the first step in words", "primary: input 1 of c0"),
-        ("the second step in words", "backup: timeout ()"),
         ("the diagram", "primary-backup-confirmed-orders-survive.svg"),
         ("where the file is", &written_path),
         ("how to replay it", "splitbrain::testing::assert_reproduces("),
     ];
     for (description, part) in expected {
         assert!(text.contains(part), "{description} is missing (`{part}`) in:\n{text}");
+    }
+    // The bounds, the reason, how it was found, and both steps.
+    for part in [
+        "primary-backup: ",
+        "`confirmed-orders-survive`",
+        "(shortest",
+        "primary: input",
+        "backup: timeout",
+    ] {
+        pin(line_with(&text, part));
     }
 
     testing::assert_reproduces(folder.path(), &[scenario(true)]);

@@ -277,10 +277,9 @@ fn states_that_outgrow_memory_go_to_disk() {
     let file = folder.path().join("file");
     fs::write(&file, "").expect("written");
     let verdict = search(Some(&file)).verdict;
-    assert!(
-        verdict.exit_code() == 3 && verdict.to_string().contains("cannot write to"),
-        "{verdict}"
-    );
+    assert_eq!(verdict.exit_code(), 3, "{verdict}");
+    let text = verdict.to_string();
+    pin(text.split_once(&file.display().to_string()).expect(&text).0.trim_end());
 }
 
 /// The names and contents of the files in a folder.

@@ -192,7 +192,8 @@ fn a_file_is_saved_atomically() {
     for refused in [below.as_path(), taken.as_path()] {
         let error = file.save(refused).expect_err("it cannot be written");
         assert!(matches!(error, FileError::Unwritable { .. }), "{error}");
-        assert!(error.to_string().ends_with("nothing was written"), "{error}");
+        // What precedes it depends on the operating system.
+        pin(error.to_string().rsplit("; ").next().expect("a message"));
     }
     assert_eq!(read(&path).expect("it is there"), "another", "what was there is as it was");
     assert_eq!(

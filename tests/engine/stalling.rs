@@ -310,9 +310,10 @@ fn the_rendered_trace_shows_the_last_steps_and_the_final_state() {
     assert!(rendered.steps.iter().any(|step| step.sent_at.is_some()));
     for text in [rendered.to_text(), rendered.to_svg()] {
         assert!(text.contains("these are the last 24"), "{text}");
-        assert!(text.contains("n0, with no timer set"), "{text}");
-        assert!(text.contains("stuck: no progress, even with ten times"), "{text}");
+        assert!(text.contains(nodes[0].split_once(": ").expect("a status").0), "{text}");
+        assert!(text.contains(later.in_words()), "{text}");
     }
+    pin(later.in_words());
 }
 
 #[test]

@@ -10,6 +10,7 @@ use splitbrain::explore::{Limits, explore};
 use splitbrain::{Invariant, Node, violated};
 
 use super::{Counting, Interrupter, checkpoint_in, contents, counting};
+use crate::golden::{first_clause, pin_masked};
 
 const STATES: u8 = 1;
 const CHECKPOINT: u8 = 2;
@@ -63,11 +64,7 @@ impl Interrupted {
 
     #[track_caller]
     fn assert_damaged(&self, records: &[Vec<u8>], case: &str) {
-        let result = self.resume(records);
-        assert!(
-            result.as_ref().is_err_and(|error| error.contains("is damaged")),
-            "{case}: {result:?}"
-        );
+        pin_masked(&first_clause(&self.resume(records).expect_err(case)));
     }
 }
 

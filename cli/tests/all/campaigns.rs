@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::golden::{golden, pin, pin_case};
+use super::golden::{golden, line_with, pin, pin_case};
 use super::{CommandOutput, as_uninterrupted, toy_in};
 
 fn run(dir: &Path, arguments: &str) -> CommandOutput {
@@ -281,7 +281,8 @@ fn campaign_files_of_the_first_release_still_open() {
     let merge =
         merge[0].replace("paxos-shard", &fixtures.join("paxos-shard").display().to_string());
     let (code, out, err) = super::splitbrain(&format!("{merge} --no-save --no-progress"));
-    assert!(code == 0 && out.contains("covered       20 runs"), "{out}{err}");
+    assert_eq!(code, 0, "{out}{err}");
+    pin(line_with(&out, " 20 "));
     assert_eq!(resumes.len(), cases.len());
     for (command_line, (expected, code)) in resumes.into_iter().zip(cases) {
         let (command, name) = command_line.rsplit_once(' ').expect("a file");

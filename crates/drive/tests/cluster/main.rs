@@ -102,15 +102,10 @@ fn stopped_cluster_restarts_from_its_files() {
     drop(cluster);
 
     std::fs::write(dir.path().join("cut"), "[[\"n0\",3],{\"term\":").expect("a file");
-    for (file, expected) in [
-        ("n1", "n1 belongs to n1 of 3 nodes, not to n0 of 3"),
-        ("cut", "cut has no state: EOF while parsing"),
-        ("", "cannot be read: "),
-    ] {
+    for file in ["n1", "cut", ""] {
         let port = ports[0].try_clone().expect("it");
         let driver = Driver::new(Raft::new(Total(0)), NodeId(0), port, &addresses);
-        let error = driver.expect("its place").file(dir.path().join(file)).expect_err(expected);
-        assert!(error.to_string().contains(expected), "{error}");
+        pin(&driver.expect("its place").file(dir.path().join(file)).expect_err(file));
     }
 }
 
