@@ -444,7 +444,7 @@ impl Executor {
         let tasks = self.tasks.iter_mut().enumerate();
         let tasks = tasks.filter_map(|(id, task)| {
             let Task { future, origin, task_waker, is_queued, .. } = task.as_mut()?;
-            let waits = if is_queued {
+            let waits = if *is_queued {
                 "its turn".to_string()
             } else {
                 locations::await_locations(task_waker, |context| future.as_mut().poll(context))

@@ -295,10 +295,9 @@ fn shards_are_neither_run_nor_merged_with_a_captured_value() {
 #[test]
 fn names_may_be_built_at_run_time_and_are_stored_once() {
     let built = Goal::<Counter>::node(&format!("n{}", 1), String::from("Up.").leak(), |it| it.up);
-    for name in &["n1"] {
-        let literal = Goal::<Counter>::node(name, "Up.", |it| it.up);
-        assert!(std::ptr::eq(built.name, literal.name));
-    }
+    let name = &"n1";
+    let literal = Goal::<Counter>::node(name, "Up.", |it| it.up);
+    assert!(std::ptr::eq(built.name, literal.name));
     assert_eq!([built.name, built.sentence], ["n1", "Up."]);
 }
 

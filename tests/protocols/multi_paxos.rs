@@ -3,7 +3,6 @@
 mod invariants;
 mod state;
 
-use splitbrain::explore::Limits;
 use splitbrain_models::multi_paxos::MultiPaxosModel;
 
 use super::common;

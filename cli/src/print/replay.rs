@@ -11,7 +11,7 @@ pub(crate) fn print(page: &mut Page, path: &str, report: &ReplayReport) {
     let recorded = report.steps as u64;
     match &report.outcome {
         ReplayOutcome::Breaks { after, reason, as_recorded } => {
-            let (tone, status) = if as_recorded {
+            let (tone, status) = if *as_recorded {
                 (Tone::Bad, "violates its invariant, exactly as recorded")
             } else {
                 (Tone::Bad, "violates its invariant, but not as recorded")

@@ -164,7 +164,7 @@ impl Image {
     pub fn apply(&mut self, change: &Change) {
         match change {
             Change::Create { inode, is_directory } => {
-                let empty = if is_directory {
+                let empty = if *is_directory {
                     Inode::Directory(BTreeMap::new())
                 } else {
                     Inode::File { bytes: Bytes::default(), read_only: false }

@@ -366,7 +366,7 @@ mod tests {
         let locals = |analysed| ValueSummary { looked_at: analysed, ..summary(10, &[("term", 1)]) };
         let growth_hint = |analysed| {
             let nodes = vec![node(0, locals(analysed), ValueSummary::default())];
-            Coverage { nodes, ..Coverage::default() }.growth_hint().expect("something varies")
+            Coverage { nodes, ..Coverage::default() }.growth_hint(true).expect("something varies")
         };
         assert!(growth_hint(39).contains("`term`"));
         pin(&growth_hint(4_000));

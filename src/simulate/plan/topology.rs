@@ -200,7 +200,7 @@ impl Network {
         let neighbours: Vec<Vec<NodeId>> = all()
             .map(|from| all().filter(|to| self.link(nodes, from, *to).is_some()).collect())
             .collect();
-        for target in 0..nodes {
+        for target in all().map(NodeId::index) {
             let mut search = BreadthFirst::from_roots([target]);
             let mut next = 0;
             while next < search.len() {
