@@ -427,8 +427,8 @@ fn a_search_ends_at_its_memory_limit() {
     };
     let stop = StopReason::MemoryLimit(8 << 20);
     assert!(error.starts_with(&format!("{stop}; ")), "{error}");
-    assert_eq!(explored.facts.stop, Some(stop));
-    assert!(explored.facts.growth_hint.is_some(), "{error}");
+    assert_eq!(explored.searched.facts.stop, Some(stop));
+    assert!(explored.searched.facts.growth_hint.is_some(), "{error}");
     assert!(explored.searched.bytes <= 8 << 20, "{} bytes", explored.searched.bytes);
     assert!(explored.completed.is_some_and(|depth| depth > 2), "{:?}", explored.completed);
 }

@@ -359,7 +359,7 @@ fn recovers_agrees_with_a_brute_force_search_on_random_protocols() {
                 let Outcome::Within(timeouts) = system.decide() else {
                     panic!("it does not: {text}")
                 };
-                let (_, bound) = explored.facts.recovery[0];
+                let (_, bound) = explored.searched.facts.recovery[0];
                 assert!(
                     matches!(bound, RecoveryBound::Timeouts { max, .. } if max == timeouts),
                     "{timeouts}: {text}"

@@ -142,6 +142,9 @@ fn print_plan(
     Ok(exit::HOLDS)
 }
 
+/// What [`AnyModel::simulate_with`] returns.
+type CampaignReport = (SimulateReport, PacedRuns, Facts);
+
 /// Runs a campaign. With `--campaign`, it resumes from that file and saves its progress there.
 fn run_campaign(
     model: &dyn AnyModel,
@@ -150,7 +153,7 @@ fn run_campaign(
     effort: Option<Effort>,
     flags: &CampaignFlags,
     watcher: &mut Watcher,
-) -> Result<((SimulateReport, PacedRuns, Facts), Option<CliError>), CliError> {
+) -> Result<(CampaignReport, Option<CliError>), CliError> {
     let sampler = flags.sampler();
     let of_saved = |report, campaign: &Campaign| {
         let paced = campaign.from.as_ref().and_then(|saved| saved.paced()).unwrap_or_default();
