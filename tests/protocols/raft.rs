@@ -25,6 +25,8 @@ fn bug_names_round_trip() {
 fn a_file_from_before_the_model_changed_its_inputs_replays_as_recorded() {
     let path = format!("{}/raft-candidate-never-retries.json", crate::COUNTEREXAMPLES);
     let text = std::fs::read_to_string(&path).expect("a file");
+    // Those releases did not save the kind of the violation.
+    let text: String = text.lines().filter(|line| !line.contains("\"violation\":")).collect();
     let catalog = splitbrain_models::catalog();
     for prefix in ["without further faults, not within 20s: ", ""] {
         let older = text.replace("once calm, a run ends: ", prefix);

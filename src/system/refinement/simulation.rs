@@ -66,7 +66,7 @@ impl<'a, P: Protocol> RunRefinement<'a, P> {
     }
 
     /// Records the timer that the current step fires, and passes it to the monitors.
-    pub(crate) fn on_timeout(&mut self, timer: &P::Timer, monitors: &mut [MonitorState<P>]) {
+    pub(crate) fn observe_timeout(&mut self, timer: &P::Timer, monitors: &mut [MonitorState<P>]) {
         observe_action(monitors, timer);
         self.fired = Some(timer.clone());
     }
