@@ -62,10 +62,6 @@ pub mod inside {
     #[cfg(feature = "dev-tools")]
     pub use crate::progress::cpu_time;
     pub use crate::session::{CliError, Session, exit};
-
-    // Former names.
-    #[doc(hidden)]
-    pub use self::{CliError as Problem, Tone as Mood, cpu_time as processor};
 }
 
 /// Runs a command line for these scenarios, on the arguments of this process.
