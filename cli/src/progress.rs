@@ -282,7 +282,7 @@ impl Observer for Watcher {
             let total = self.prior_elapsed + elapsed;
             self.display.show(elapsed, || match recovery {
                 Some((invariant, states)) => format_recovery(invariant, states, total),
-                None => format_progress(progress, total, self.resumed),
+                None => format_progress(progress, total, self.resumed, resident()),
             });
         })
     }
@@ -307,7 +307,8 @@ impl Observer for Watcher {
                 format!("memory is full at {amount}; continuing on disk, which is slower")
             }
             DiskUse::Resumed => {
-                (self.resumed, self.last_checkpoint) = (states, Clock::now());
+                self.resumed = states;
+                self.last_checkpoint = Clock::now();
                 format!("resuming from a checkpoint with {amount}")
             }
             DiskUse::Saved => return self.last_checkpoint = Clock::now(),
@@ -380,18 +381,23 @@ fn format_remaining(states: usize, levels: &[usize], max_depth: Option<u32>, rat
 
 fn format_recovery(invariant: &str, states: usize, elapsed: Duration) -> String {
     let memory = resident().map_or(String::new(), |bytes| format!(", {}", format_bytes(bytes)));
-    let (states, seconds) = (quantity(states as u64, "state"), elapsed.as_secs());
+    let states = quantity(states as u64, "state");
+    let seconds = elapsed.as_secs();
     format!("search done; checking recovery (`{invariant}`), {states}{memory}, {seconds} s")
 }
 
 /// Formats a progress report. The `resumed` states came from a checkpoint and do not count for the
 /// rate.
-fn format_progress(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -> String {
+fn format_progress(
+    progress: &Progress<'_>,
+    elapsed: Duration,
+    resumed: usize,
+    memory: Option<u64>,
+) -> String {
     let per_second = |number: u64| (number as f64 / elapsed.as_secs_f64().max(0.001)) as u64;
     let rate = |number: u64| count(per_second(number));
     let found = |states: usize| states.checked_sub(resumed).unwrap_or(states) as u64;
-    let memory = resident().map(|bytes| format!(", {}", format_bytes(bytes)));
-    let memory = memory.unwrap_or_default();
+    let memory = memory.map_or(String::new(), |bytes| format!(", {}", format_bytes(bytes)));
     let seconds = elapsed.as_secs();
     match *progress {
         Progress::Exploring {
@@ -440,7 +446,8 @@ fn format_progress(progress: &Progress<'_>, elapsed: Duration, resumed: usize) -
             )
         }
         Progress::Shrinking { tries, steps } => {
-            let (tries, steps) = (format_tries(tries), quantity(steps as u64, "step"));
+            let tries = format_tries(tries);
+            let steps = quantity(steps as u64, "step");
             format!("shrinking, {tries}, down to {steps}, {seconds} s")
         }
     }
@@ -477,15 +484,15 @@ mod tests {
                 levels,
                 deepest: None,
             };
-            format_progress(&progress, Duration::from_secs(10), 0)
+            format_progress(&progress, Duration::from_secs(10), 0, Some(27 << 20))
         };
         let early = render(&levels[..11], 60_000);
         let late = render(&levels, 14_600_000);
         pin(&early);
         pin(&late);
         // An estimate that has been passed is not shown.
-        assert!(!render(&levels, 900_000_000).contains("perhaps"));
-        assert!(!render(&[], 0).contains("perhaps"));
+        pin(&render(&levels, 900_000_000));
+        pin(&render(&[], 0));
     }
 
     #[cfg(feature = "progress-bar")]
@@ -505,11 +512,7 @@ mod tests {
         };
         watcher.recovering("has-leader", 1_234);
         watcher.look(&progress);
-        let shown = line.message();
-        assert!(
-            shown.starts_with("search done; checking recovery (`has-leader`), 1,234 states"),
-            "{shown}"
-        );
+        crate::golden::pin_masked(&line.message());
     }
 
     #[test]
@@ -528,7 +531,7 @@ mod tests {
                 faults: 7,
                 shown: None,
             };
-            format_progress(&progress, Duration::from_secs(10), 0)
+            format_progress(&progress, Duration::from_secs(10), 0, Some(27 << 20))
         };
         pin(&render(Some(5_000), None, 0));
         pin(&render(None, Some(hour * 2), 7));

@@ -164,7 +164,8 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
     type Event = P::Event;
 
     fn start(&self, out: &mut Outbox<Self>) -> Self::State {
-        let (me, clock) = (out.me(), out.clock());
+        let me = out.me();
+        let clock = out.clock();
         let init = |out: &mut Outbox<P>| Node::init(&self.honest, me, clock, out).state;
         if self.include(me) {
             return ByzantineState {
@@ -326,7 +327,8 @@ impl<P: Protocol> Embeds<P> for WithByzantine<P> {
     fn node_in(outer: &Node<Self>) -> Option<Shared<Node<P>>> {
         let Node { state: ByzantineState { is_byzantine, state }, timers, up, clock } = outer;
         let own = timers.iter().filter_map(|(timer, delay)| Some((Self::timer_in(timer)?, *delay)));
-        let (state, up) = (state.clone(), *up && !is_byzantine);
+        let state = state.clone();
+        let up = *up && !is_byzantine;
         Some(Shared::new(Node { state, timers: own.collect(), up, clock: *clock }))
     }
 }

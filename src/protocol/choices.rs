@@ -52,7 +52,9 @@ impl Choices {
     /// alternative is taken.
     pub fn again(taken: Vec<u32>) -> Choices {
         let chooser = Chooser::Script(taken);
-        let (clock, now, descriptions) = (None, None, None);
+        let clock = None;
+        let now = None;
+        let descriptions = None;
         Choices { chooser, recorded: Vec::new(), clock, read_clock: false, now, descriptions }
     }
 

@@ -34,10 +34,11 @@ impl NodeId {
     pub(crate) fn replace_ids(text: &str, name_of: &dyn Fn(NodeId) -> String) -> String {
         let is_word_char = |ch: char| ch.is_alphanumeric() || ch == '_';
         let joins = |separator: Option<char>| matches!(separator, Some('.' | ':'));
-        let (mut renamed, mut rest) = (String::new(), text);
+        let mut renamed = String::new();
+        let mut rest = text;
         while !rest.is_empty() {
             let (word, after) =
-                rest.split_at(rest.find(|it| !is_word_char(it)).unwrap_or(rest.len()));
+                rest.split_at(rest.find(|c| !is_word_char(c)).unwrap_or(rest.len()));
             let mut next = after.chars();
             let is_part = joins(renamed.chars().last())
                 || joins(next.next()) && next.next().is_some_and(is_word_char);

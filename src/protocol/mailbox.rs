@@ -69,7 +69,8 @@ impl<M: Data> Mailbox<M> {
 
     /// Converts each message, and keeps the order.
     pub(crate) fn map<N>(&self, message: impl Fn(&M) -> N) -> Mailbox<N> {
-        let envelope = |it: &Envelope<M>| Envelope { from: it.from, message: message(&it.message) };
+        let envelope =
+            |old: &Envelope<M>| Envelope { from: old.from, message: message(&old.message) };
         Mailbox { envelopes: map_vec(&self.envelopes, envelope) }
     }
 

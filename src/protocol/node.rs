@@ -296,7 +296,7 @@ pub fn panicked_at() -> Option<(String, u32)> {
 #[inline(always)]
 pub(crate) fn in_user_code<T>(code: impl FnOnce() -> T) -> T {
     // This runs twice per message, and `LocalKey::replace` is not `#[inline]`.
-    let set = |now| IN_SYSTEM.try_with(|it| it.replace(now)).unwrap_or(false);
+    let set = |now| IN_SYSTEM.try_with(|flag| flag.replace(now)).unwrap_or(false);
     let outer = set(true);
     let result = code();
     set(outer);

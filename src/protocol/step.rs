@@ -111,15 +111,19 @@ impl<P: Protocol> Act<P> {
         input: impl Fn(&P::Input) -> Q::Input,
     ) -> Act<Q> {
         match self {
-            Act::Deliver { from, message: it } => {
-                Act::Deliver { from: *from, message: message(it) }
+            Act::Deliver { from, message: value } => {
+                Act::Deliver { from: *from, message: message(value) }
             }
-            Act::Drop { from, message: it } => Act::Drop { from: *from, message: message(it) },
-            Act::Duplicate { from, message: it } => {
-                Act::Duplicate { from: *from, message: message(it) }
+            Act::Drop { from, message: value } => {
+                Act::Drop { from: *from, message: message(value) }
             }
-            Act::Timeout(it) => Act::Timeout(timer(it)),
-            Act::Input { client, input: it } => Act::Input { client: *client, input: input(it) },
+            Act::Duplicate { from, message: value } => {
+                Act::Duplicate { from: *from, message: message(value) }
+            }
+            Act::Timeout(value) => Act::Timeout(timer(value)),
+            Act::Input { client, input: value } => {
+                Act::Input { client: *client, input: input(value) }
+            }
             Act::Tick => Act::Tick,
             Act::Crash => Act::Crash,
             Act::Restart => Act::Restart,

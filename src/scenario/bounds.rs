@@ -144,7 +144,9 @@ impl<P: Protocol> Scenario<P> {
         all.extend(self.protocol.leaves_out().map(Assumption::Other));
         all.extend(self.protocol.assumes().map(Assumption::Declared));
         all.extend(self.timers.iter().map(TimerRule::assumption));
-        all.extend(self.patience.iter().map(|it| Assumption::Declared(it.sentence.to_string())));
+        all.extend(
+            self.patience.iter().map(|rule| Assumption::Declared(rule.sentence.to_string())),
+        );
         all.extend((!is_system).then_some(Assumption::Faults { budget: self.faults, links }));
         all.extend(self.lost_only_when_down.then_some(Assumption::LostOnlyWhenDown));
         all.extend(self.may_crash.as_deref().map(names).map(Assumption::MayCrash));
@@ -157,7 +159,9 @@ impl<P: Protocol> Scenario<P> {
         if let Some((name, steps)) = &self.prefix {
             all.push(Assumption::Prefix { description: name.to_string(), steps: steps.len() });
         }
-        all.extend(self.waypoints.iter().map(|it| Assumption::Waypoint(it.sentence.to_string())));
+        all.extend(
+            self.waypoints.iter().map(|point| Assumption::Waypoint(point.sentence.to_string())),
+        );
         all
     }
 
@@ -192,9 +196,9 @@ impl<P: Protocol> Scenario<P> {
             Bound::Drops => at_most("drops", self.faults.drops.into()),
             Bound::Duplicates => at_most("duplicates", self.faults.duplicates.into()),
             Bound::Clocks => at_most("clocks", self.clocks.until),
-            Bound::Boundary => {
-                Assumption::Constraint(self.boundary.as_ref().map_or("", |it| it.sentence).into())
-            }
+            Bound::Boundary => Assumption::Constraint(
+                self.boundary.as_ref().map_or("", |rule| rule.sentence).into(),
+            ),
             Bound::Depth => at_most("depth", self.depth.unwrap_or(u32::MAX).into()),
         }
     }

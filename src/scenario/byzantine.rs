@@ -173,7 +173,8 @@ fn lift_rule<P: Protocol>(rule: &TimerRule<P>) -> TimerRule<WithByzantine<P>> {
         TimerOrForgery::Own(timer) => own.include(timer),
         TimerOrForgery::Lie { .. } => false,
     };
-    let (name, firing) = (rule.name.clone(), rule.firing.clone());
+    let name = rule.name.clone();
+    let firing = rule.firing.clone();
     TimerRule { name, of: Timers::Seen(Arc::new(counts)), firing }
 }
 

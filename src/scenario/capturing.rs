@@ -173,8 +173,8 @@ impl Capture {
         invariants: &[Invariant<P>],
         goals: &[Goal<P>],
     ) -> Option<Capture> {
-        let invariants = invariants.iter().map(|it| (it.name, it.predicate));
-        let mut predicates = invariants.chain(goals.iter().map(|it| (it.name, it.predicate)));
+        let invariants = invariants.iter().map(|invariant| (invariant.name, invariant.predicate));
+        let mut predicates = invariants.chain(goals.iter().map(|goal| (goal.name, goal.predicate)));
         predicates.find(|(_, id)| *id == FunctionId::Capturing).map(|(name, _)| Capture { name })
     }
 

@@ -191,12 +191,12 @@ mod tests {
     fn second_constraint_panics_except_in_deprecated_methods() {
         check_replacement(
             &[
-                |it| it.boundary("below 3", |_, world| world.nodes[0].state < 3),
-                |it| it.node_boundary("below 3", |_, _, node| node.state < 3),
+                |base| base.boundary("below 3", |_, world| world.nodes[0].state < 3),
+                |base| base.node_boundary("below 3", |_, _, node| node.state < 3),
             ],
             &[
-                |it| it.constraint("below 2", |_, world| world.nodes[0].state < 2),
-                |it| it.node_constraint("below 2", |_, _, node| node.state < 2),
+                |base| base.constraint("below 2", |_, world| world.nodes[0].state < 2),
+                |base| base.node_constraint("below 2", |_, _, node| node.state < 2),
             ],
         );
     }
@@ -205,16 +205,16 @@ mod tests {
     fn second_input_guard_panics_except_in_deprecated_methods() {
         check_replacement(
             &[
-                |it| it.inputs_if(|nodes, _, ()| nodes[0].state < 2),
-                |it| it.offered(|nodes, _, ()| nodes[0].state < 2),
-                |it| it.inputs_about_if(|()| NodeId(0), |(), node| node.state < 2),
-                |it| it.offered_about(|()| NodeId(0), |(), node| node.state < 2),
-                |it| it.inputs_in_world_if(|world, _, ()| world.nodes[0].state < 2),
+                |base| base.inputs_if(|nodes, _, ()| nodes[0].state < 2),
+                |base| base.offered(|nodes, _, ()| nodes[0].state < 2),
+                |base| base.inputs_about_if(|()| NodeId(0), |(), node| node.state < 2),
+                |base| base.offered_about(|()| NodeId(0), |(), node| node.state < 2),
+                |base| base.inputs_in_world_if(|world, _, ()| world.nodes[0].state < 2),
             ],
             &[
-                |it| it.input_guard(|nodes, _, ()| nodes[0].state < 1),
-                |it| it.input_guard_about(|()| NodeId(0), |(), node| node.state < 1),
-                |it| it.global_input_guard(|world, _, ()| world.nodes[0].state < 1),
+                |base| base.input_guard(|nodes, _, ()| nodes[0].state < 1),
+                |base| base.input_guard_about(|()| NodeId(0), |(), node| node.state < 1),
+                |base| base.global_input_guard(|world, _, ()| world.nodes[0].state < 1),
             ],
         );
     }

@@ -82,11 +82,13 @@ pub fn documents<D: Document>(name: &str, edits: &[&[D::Edit]]) -> Scenario<Docu
             "Copies that have heard of the same edits show the same.",
             |_, nodes| {
                 for (index, one) in nodes.iter().enumerate() {
-                    let (one, others) = (one.state.view(), nodes[..index].iter().enumerate());
+                    let one = one.state.view();
+                    let others = nodes[..index].iter().enumerate();
                     for (earlier, other) in others {
                         let other = other.state.view();
                         if one.heard == other.heard && one.view != other.view {
-                            let (index, earlier) = (NodeId::at(index), NodeId::at(earlier));
+                            let index = NodeId::at(index);
+                            let earlier = NodeId::at(earlier);
                             let (one, other) = (&one.view, &other.view);
                             return violated(format!(
                                 "{earlier} shows {other:?}, and {index} {one:?}"

@@ -514,7 +514,10 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the names of the history invariants, in the order of their monitors.
     pub(crate) fn history_names(&self) -> impl Iterator<Item = &'static str> {
-        self.invariants.iter().filter(|it| it.kind() == InvariantKind::History).map(|it| it.name)
+        self.invariants
+            .iter()
+            .filter(|invariant| invariant.kind() == InvariantKind::History)
+            .map(|invariant| invariant.name)
     }
 
     /// Whether anything reads the messages in flight: an invariant, an input guard, a timing

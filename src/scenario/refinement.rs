@@ -166,8 +166,8 @@ impl<P: Protocol, S: Transitions> Mapping<P, S> {
         record: impl Fn(&mut H, &Observed<'_, P>) + Send + Sync + 'static,
         map: impl Fn(&P, &Nodes<P>, &H) -> S::State + Send + Sync + 'static,
     ) -> Self {
-        Mapping::of_states(RefinementKind::Nodes, history, record, move |protocol, world, it| {
-            map(protocol, &world.nodes, it)
+        Mapping::of_states(RefinementKind::Nodes, history, record, move |protocol, world, past| {
+            map(protocol, &world.nodes, past)
         })
     }
 
@@ -321,12 +321,14 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether the scenario has a refinement that maps states.
     pub(crate) fn maps_states(&self) -> bool {
-        self.invariants.iter().any(|it| it.refinement().is_some_and(RefinementKind::maps_states))
+        self.invariants
+            .iter()
+            .any(|invariant| invariant.refinement().is_some_and(RefinementKind::maps_states))
     }
 
     /// Whether the scenario has a refinement of this kind.
     pub(crate) fn has_refinement(&self, kind: RefinementKind) -> bool {
-        self.invariants.iter().any(|it| it.refinement() == Some(kind))
+        self.invariants.iter().any(|invariant| invariant.refinement() == Some(kind))
     }
 }
 
@@ -386,12 +388,13 @@ impl<S: Transitions> SpecState<S> {
 
 impl<S: Transitions> AbstractState for SpecState<S> {
     fn check_initial(&self) -> InvariantResult {
-        let (state, Specification { system, initial }) = (&self.state, &*self.spec);
+        let state = &self.state;
+        let Specification { system, initial } = &*self.spec;
         if initial.get_or_init(|| system.first().into_iter().collect()).contains(state) {
             return Ok(());
         }
         let initial = system.first();
-        let initial = initial.iter().map(|it| (format!("{it:?}"), format!("{it:?}")));
+        let initial = initial.iter().map(|state| (format!("{state:?}"), format!("{state:?}")));
         violated(format!(
             "the initial state maps to {state:?}, which is not an initial state of the \
              specification; closest initial states: {}",
@@ -522,7 +525,8 @@ fn with_hidden_steps<S: Transitions>(
         }
         // Listing the actions is much cheaper than evaluating their effects.
         if !spec.enabled(&state).iter().all(is_visible) {
-            let hidden = spec.successors(&state).into_iter().filter(|(it, _)| !is_visible(it));
+            let hidden =
+                spec.successors(&state).into_iter().filter(|(action, _)| !is_visible(action));
             states.extend(hidden.map(|(_, next)| next));
         }
         reached.insert(state);
@@ -544,7 +548,8 @@ impl<P: Protocol, S: Transitions> TraceInclusion<P, S> {
             ));
         }
         let steps = self.possible.iter().flat_map(|state| self.spec.system.successors(state));
-        let next: Vec<_> = steps.filter(|(it, _)| it == action).map(|(_, next)| next).collect();
+        let next: Vec<_> =
+            steps.filter(|(taken, _)| taken == action).map(|(_, next)| next).collect();
         if next.is_empty() {
             return violated(self.explain_rejection(action));
         }
@@ -557,8 +562,9 @@ impl<P: Protocol, S: Transitions> TraceInclusion<P, S> {
     fn explain_rejection(&self, action: &S::Action) -> String {
         let enabled = self.possible.iter().flat_map(|state| self.spec.system.enabled(state));
         let allowed: BTreeSet<_> = enabled.filter(&self.spec.is_visible).collect();
-        let allowed =
-            allowed.iter().map(|it| (self.spec.system.in_words(it), self.spec.system.in_words(it)));
+        let allowed = allowed
+            .iter()
+            .map(|action| (self.spec.system.in_words(action), self.spec.system.in_words(action)));
         let shown = self.possible.iter().take(MAX_SHOWN).map(|state| format!("{state:?}"));
         let mut states = shown.collect::<Vec<_>>().join(" or ");
         if self.possible.len() > MAX_SHOWN {
@@ -629,7 +635,8 @@ fn closest(target: &str, mut alternatives: Vec<(String, String)>) -> String {
         return "none".to_string();
     }
     alternatives.sort_by_cached_key(|(text, _)| distance(target, text));
-    let shown: Vec<&str> = alternatives.iter().take(MAX_SHOWN).map(|(_, it)| it.as_str()).collect();
+    let shown: Vec<&str> =
+        alternatives.iter().take(MAX_SHOWN).map(|(_, text)| text.as_str()).collect();
     match alternatives.len() - shown.len() {
         0 => shown.join("; "),
         more => format!("{} (and {more} more)", shown.join("; ")),
@@ -640,7 +647,7 @@ fn closest(target: &str, mut alternatives: Vec<(String, String)>) -> String {
 #[inline]
 fn distance(one: &str, other: &str) -> usize {
     let [mut one, mut other] = [one, other].map(|text| {
-        let words = text.split(|it: char| !it.is_alphanumeric());
+        let words = text.split(|c: char| !c.is_alphanumeric());
         words.filter(|word| !word.is_empty()).collect::<Vec<_>>()
     });
     // Large states mostly agree, and the distance takes quadratic time.

@@ -78,13 +78,15 @@ impl<P: Protocol> SimulationConfig<P> {
     /// Sets the maximum lengths of the fault phase and of the recovery phase. The default is 20
     /// seconds of virtual time each.
     pub fn lasts(mut self, fault_phase: Span, recovery_phase: Span) -> Self {
-        (self.stormy, self.healed) = (fault_phase, recovery_phase);
+        self.stormy = fault_phase;
+        self.healed = recovery_phase;
         self
     }
 
     /// Sets the kinds of fault that a run may inject, regardless of the scenario's fault budget.
     pub fn fault_kinds(mut self, kinds: FaultKinds) -> Self {
-        (self.kinds, self.named) = (kinds, true);
+        self.kinds = kinds;
+        self.named = true;
         // With `None`, setting the kinds would stop clients from repeating.
         self.repeats.get_or_insert(true);
         self
@@ -99,7 +101,8 @@ impl<P: Protocol> SimulationConfig<P> {
     /// Sets the workload: **up to** `clients` clients, whose requests `request` generates. Each run
     /// picks a random number of clients, so only some runs have the maximum.
     pub fn clients(mut self, clients: u8, request: ClientRequest<P>) -> Self {
-        (self.clients, self.request) = (clients, Some(request));
+        self.clients = clients;
+        self.request = Some(request);
         self
     }
 

@@ -257,10 +257,12 @@ struct SpecClaims<'a, P: Protocol, S: Transitions> {
 
 impl<P: Protocol, S: Transitions> SpecClaims<'_, P, S> {
     fn list_fair_steps(&mut self, mapped: &S::State) {
-        let (spec, conditions) = (&self.fairness.spec.system, &self.conditions);
+        let spec = &self.fairness.spec.system;
+        let conditions = &self.conditions;
         self.fair_steps.clear();
         // Listing the actions is much cheaper than evaluating their effects.
-        let is_fair = |action| conditions.iter().any(|it| (it.includes)(mapped, action));
+        let is_fair =
+            |action| conditions.iter().any(|condition| (condition.includes)(mapped, action));
         let enabled = spec.enabled(mapped);
         if !enabled.iter().any(is_fair) {
             return;

@@ -120,8 +120,8 @@ impl<T: Transitions> Scenario<T> {
         right: fn(&T, &T::State) -> bool,
     ) -> Scenario<T> {
         self.temporal_capturing(name, description, move |system| {
-            let left = move |it: &_| left(system, it);
-            let right = move |it: &_| right(system, it);
+            let left = move |state: &_| left(system, state);
+            let right = move |state: &_| right(system, state);
             vec![Temporal::leads_to(left, right)]
         })
     }
@@ -164,7 +164,7 @@ impl<T: Transitions> Scenario<T> {
     ///     }
     ///
     ///     fn fairness(&self) -> Vec<Fairness<'_, Self>> {
-    ///         let mut all = vec![Fairness::weak("Release", |_, it| *it == Action::Release)];
+    ///         let mut all = vec![Fairness::weak("Release", |_, action| *action == Action::Release)];
     ///         for client in 0..self.clients {
     ///             let fair = if self.strong { Fairness::strong } else { Fairness::weak };
     ///             let acquires = move |_: &_, it: &Action| *it == Action::Acquire(client);

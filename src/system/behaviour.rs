@@ -34,7 +34,7 @@ impl LivenessViolation {
     ) -> Option<LivenessViolation> {
         let name = name?;
         let invariant =
-            scenario.find_invariant(name).filter(|it| it.has_claims(&scenario.protocol))?;
+            scenario.find_invariant(name).filter(|found| found.has_claims(&scenario.protocol))?;
         // A step that a specification does not allow is reported instead of its fairness.
         let is_safe = |end: SearchState| end.violation(scenario, None, Some(name)).is_none();
         if invariant.refinement().is_some() && !replay_all(scenario, trace).is_ok_and(is_safe) {
@@ -145,7 +145,8 @@ impl<'a> LabelledTrace<'a> {
     /// Returns the first state that starts a fair loop which violates a claim, and the reason.
     fn first_violation(&self) -> Option<(usize, String)> {
         let Labeller { fair, claims, .. } = &self.labeller;
-        let pending: Vec<Option<usize>> = claims.iter().map(|it| self.pending_since(it)).collect();
+        let pending: Vec<Option<usize>> =
+            claims.iter().map(|claim| self.pending_since(claim)).collect();
         let last = self.state_ids.len() - 1;
         let mut cycle = self.labeller.empty_loop();
         let mut neglected = Vec::new();

@@ -83,7 +83,8 @@ pub(crate) fn causal_past(
     causes: &[Vec<usize>],
     steps: impl IntoIterator<Item = usize>,
 ) -> BTreeSet<usize> {
-    let (mut past, mut stack) = (BTreeSet::new(), Vec::from_iter(steps));
+    let mut past = BTreeSet::new();
+    let mut stack = Vec::from_iter(steps);
     while let Some(step) = stack.pop() {
         if past.insert(step) {
             stack.extend(step.checked_sub(1).and_then(|at| causes.get(at)).into_iter().flatten());

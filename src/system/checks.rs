@@ -125,7 +125,8 @@ fn evaluate<P: Protocol>(
     world: &World<P>,
     changed: Option<NodeId>,
 ) -> InvariantResult {
-    let (protocol, nodes) = (&scenario.protocol, &world.nodes);
+    let protocol = &scenario.protocol;
+    let nodes = &world.nodes;
     match (&invariant.scope, changed) {
         _ if invariant.only_within_constraint && !scenario.includes(world) => Ok(()),
         (Scope::Node(check), Some(me)) => check(protocol, me, &nodes[me.index()]),

@@ -231,7 +231,8 @@ impl<'a> Continuation<'a> {
     /// Processes the next event, and returns whether a handler was called, or the panic of that
     /// handler. Returns `None` if no event is due by `end`.
     fn next(&mut self, end: u64) -> Option<Result<bool, String>> {
-        let (nodes, protocol) = (&self.nodes, &self.scenario.protocol);
+        let nodes = &self.nodes;
+        let protocol = &self.scenario.protocol;
         let can_receive = |to: NodeId, from, message: &Value| {
             nodes[to.index()].can_receive(protocol, to, from, message)
         };

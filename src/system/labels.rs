@@ -131,15 +131,20 @@ impl<'a> Labeller<'a> {
         expander: &mut dyn StateExpander,
     ) -> Labeller<'a> {
         let fair = expander.load_fairness();
-        let (mut state_bits, mut step_bits) = (fair.len(), fair.len());
-        let (mut claims, mut properties) = (Vec::new(), Vec::new());
-        for invariant in scenario.invariants.iter().filter(|it| names.contains(&it.name)) {
+        let mut state_bits = fair.len();
+        let mut step_bits = fair.len();
+        let mut claims = Vec::new();
+        let mut properties = Vec::new();
+        for invariant in
+            scenario.invariants.iter().filter(|invariant| names.contains(&invariant.name))
+        {
             let Some(own) = invariant.claims(&scenario.protocol) else { continue };
             let list = own.list();
             let reads_steps = list.iter().any(|claim| claim.kind.reads_steps());
             properties.push((own, reads_steps.then_some(step_bits)));
             for claim in list {
-                let (state_bit, step_bit) = (state_bits, reads_steps.then_some(step_bits));
+                let state_bit = state_bits;
+                let step_bit = reads_steps.then_some(step_bits);
                 claims.push(ClaimLabels { property: invariant.name, claim, state_bit, step_bit });
                 state_bits += 2;
                 step_bits += usize::from(reads_steps);
@@ -162,7 +167,8 @@ impl<'a> Labeller<'a> {
     ) {
         self.state.reset(1);
         self.steps.reset(successors);
-        let (state, width) = (&mut self.state.bytes[..], self.steps.width);
+        let state = &mut self.state.bytes[..];
+        let width = self.steps.width;
         let mut bit = self.fair.len();
         for (claims, _) in &mut self.properties {
             claims.label_state(expander.expanded(), &mut |requests, responds| {
@@ -191,7 +197,8 @@ impl<'a> Labeller<'a> {
 
     /// Returns the labels of a loop without states.
     pub(crate) fn empty_loop(&self) -> LoopLabels {
-        let (state, step) = (self.state.width, self.steps.width);
+        let state = self.state.width;
+        let step = self.steps.width;
         LoopLabels { in_any: vec![0; state], in_all: vec![!0; state], taken: vec![0; step] }
     }
 }

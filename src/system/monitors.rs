@@ -50,7 +50,8 @@ impl<'a, P: Protocol> Dispatcher<'a, P> {
 
     /// Observes a step that has just happened, and then the events that its handler emitted.
     pub(crate) fn observe_step(&mut self, step: &Step<P>, node: &Node<P>, out: &Outbox<P>) {
-        let (me, state) = (step.node, &node.state);
+        let me = step.node;
+        let state = &node.state;
         match &step.act {
             Act::Input { client, input } => {
                 self.observe(&Observed::Input { node: me, client: *client, input, state });

@@ -276,7 +276,8 @@ pub(crate) fn message_actions<P: Protocol>(
     up: bool,
 ) -> impl Iterator<Item = MessageAction> {
     // A fault with a budget of zero is not part of the scenario, so it is not reported as a bound.
-    let (faults, set) = (scenario.faults, scenario.links == Links::Set);
+    let faults = scenario.faults;
+    let set = scenario.links == Links::Set;
     let enabled = [
         (MessageAction::Deliver, up),
         (MessageAction::Drop, faults.drops > 0 && !set && !(up && scenario.lost_only_when_down)),

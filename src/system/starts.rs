@@ -158,7 +158,8 @@ impl<P: Protocol> Start<P> {
         let mut observations = Observations::default();
         let mut dispatcher =
             Dispatcher::new(&scenario.protocol, &scenario.goals, &mut monitors, &mut observations);
-        let (mut steps, mut next) = (Vec::new(), None);
+        let mut steps = Vec::new();
+        let mut next = None;
         let mut record = |me, out: &Outbox<P>| {
             if !out.choices.taken().is_empty() {
                 let choices = out.choices.taken();

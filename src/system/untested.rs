@@ -51,7 +51,8 @@ pub(crate) fn untested<P: Protocol>(
         untested.push(Note::NoInvariant);
     }
     // A refinement that never moves makes the verdict vacuous, like a goal that is never reached.
-    let refines = |name| scenario.find_invariant(name).is_some_and(|it| it.refinement().is_some());
+    let refines =
+        |name| scenario.find_invariant(name).is_some_and(|found| found.refinement().is_some());
     if scenario.goals.is_empty()
         && scenario.storm.progress.is_none()
         && !scenario.history_names().any(refines)

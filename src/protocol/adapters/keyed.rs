@@ -89,7 +89,8 @@ impl<T> Keyed<T> {
 /// Removes all fields called `field` from `Debug` output.
 fn remove_field(text: &str, field: &str) -> String {
     let prefix = format!("{field}: ");
-    let (mut result, mut rest) = (String::new(), text);
+    let mut result = String::new();
+    let mut rest = text;
     while !rest.is_empty() {
         let at_field_start = result.ends_with("{ ") || result.ends_with(", ");
         match rest.strip_prefix(&prefix).filter(|_| at_field_start) {
@@ -113,7 +114,8 @@ fn remove_field(text: &str, field: &str) -> String {
 
 /// Returns the end of the first value in `text`: the first comma or closing bracket outside it.
 fn value_end(text: &str) -> usize {
-    let (mut depth, mut offset) = (0, 0);
+    let mut depth = 0;
+    let mut offset = 0;
     while offset < text.len() {
         match text.as_bytes()[offset] {
             b'(' | b'[' | b'{' => depth += 1,

@@ -93,7 +93,8 @@ impl<M: Machine> Replayed<M> {
     /// Creates a machine.
     pub fn new(start: M::Start) -> Replayed<M> {
         let machine = M::start(&start);
-        let (view, machine) = (machine.view(), Mutex::new(Some(machine)));
+        let view = machine.view();
+        let machine = Mutex::new(Some(machine));
         Replayed { start: Arc::new(start), events: Vec::new(), view, machine }
     }
 
@@ -201,7 +202,8 @@ mod tests {
             Adder(*start, 0)
         }
         fn step(&mut self, event: &u64) -> u64 {
-            (self.0, self.1) = (self.0 + event, self.1 + 1);
+            self.0 += event;
+            self.1 += 1;
             self.0
         }
         fn view(&self) -> u64 {

@@ -173,22 +173,22 @@ macro_rules! simple {
     )+};
 }
 
-simple!(bool: |it, bits| bits.put(u64::from(*it), 1), bits.take(1) == 1);
-simple!(u8, u16, u32, u64, usize: |it, bits| bits.put_number(*it as u64), bits.take_number() as Self);
+simple!(bool: |value, bits| bits.put(u64::from(*value), 1), bits.take(1) == 1);
+simple!(u8, u16, u32, u64, usize: |value, bits| bits.put_number(*value as u64), bits.take_number() as Self);
 // The order 0, -1, 1, -2, … keeps small negative numbers short.
-simple!(i8, i16, i32, i64, isize: |it, bits|
-    bits.put_number(((*it as i64) << 1 ^ (*it as i64) >> 63) as u64),
+simple!(i8, i16, i32, i64, isize: |value, bits|
+    bits.put_number(((*value as i64) << 1 ^ (*value as i64) >> 63) as u64),
     { let number = bits.take_number(); (number >> 1 ^ (number & 1).wrapping_neg()) as Self });
-simple!(u128, i128: |it, bits|
-    [*it as u64, (*it >> 64) as u64].write_bits(bits),
+simple!(u128, i128: |value, bits|
+    [*value as u64, (*value >> 64) as u64].write_bits(bits),
     Self::from(bits.take_number()) | Self::from(bits.take_number()) << 64);
-simple!(char: |it, bits|
-    bits.put_number(u64::from(*it)),
+simple!(char: |value, bits|
+    bits.put_number(u64::from(*value)),
     char::from_u32(u32::read_bits(bits)).expect("a character was written"));
-simple!(String: |it, bits|
-    bits.put_all(it.as_bytes().iter()),
+simple!(String: |value, bits|
+    bits.put_all(value.as_bytes().iter()),
     String::from_utf8(bits.take_all::<u8, _>()).expect("a text was written"));
-simple!(NodeId, ClientId: |it, bits| it.0.write_bits(bits), Self(Compact::read_bits(bits)));
+simple!(NodeId, ClientId: |value, bits| value.0.write_bits(bits), Self(Compact::read_bits(bits)));
 
 impl Compact for () {
     fn write_bits<'a>(&self, bits: BitWriter<'a>) -> BitWriter<'a> {

@@ -279,7 +279,8 @@ impl<S: Compact> StateDrafts<S> for CompactDrafts<S> {
         &mut self.scratch
     }
     fn end_draft(&mut self) -> StateDraft {
-        let (number, start) = (self.ends.len() - 1, self.drafts.len());
+        let number = self.ends.len() - 1;
+        let start = self.drafts.len();
         BitWriter::write(&self.scratch, &mut self.drafts);
         self.ends.push(self.drafts.len());
         StateDraft::new(number, &self.drafts[start..])

@@ -169,7 +169,8 @@ pub(crate) fn qualify_refinements<P: Protocol>(
     (by, unchanged): (CheckedBy, &[usize]),
     evidence: &mut Evidence,
 ) {
-    let monitors = scenario.invariants.iter().filter(|it| it.kind() == InvariantKind::History);
+    let monitors =
+        scenario.invariants.iter().filter(|invariant| invariant.kind() == InvariantKind::History);
     for (index, invariant) in monitors.enumerate() {
         let (Some(_), name) = (invariant.refinement(), invariant.name) else { continue };
         if unchanged.contains(&index) {

@@ -69,7 +69,7 @@ pub(crate) const EXPLICIT: &str = "$explicit";
 fn explicit_part(json: &str) -> Option<&str> {
     let fields: BTreeMap<&str, &RawValue> =
         json.contains(EXPLICIT).then(|| from_str(json))?.ok()?;
-    fields.get(EXPLICIT).filter(|_| fields.len() == 1).map(|it| it.get())
+    fields.get(EXPLICIT).filter(|_| fields.len() == 1).map(|raw| raw.get())
 }
 
 pub(crate) fn decode<T: DeserializeOwned>(json: &str) -> Result<T> {

@@ -93,7 +93,7 @@ fn untyped<P: Protocol>(
             awaits: |_, _| via_rules(),
         }),
         lanes: map_vec(&scenario.lanes, |script| ClientScript {
-            inputs: map_vec(&script.inputs, |(to, it)| (*to, input(it))),
+            inputs: map_vec(&script.inputs, |(to, value)| (*to, input(value))),
         }),
         asked_once: scenario.asked_once,
         offered: scenario.offered.as_ref().map(|offered| match offered {
@@ -130,7 +130,8 @@ pub(crate) fn untyped_nodes<P: Protocol>(nodes: &Nodes<P>) -> Vec<Shared<AnyNode
         Some(same) => same.clone(),
         None => {
             let timers = map_vec(&node.timers, |(timer, delay)| (value(timer), *delay));
-            let (up, clock) = (node.up, node.clock);
+            let up = node.up;
+            let clock = node.clock;
             Shared::new(Node { state: AnyState::of(Node::clone(node)), timers, up, clock })
         }
     };

@@ -94,7 +94,8 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
     }
 
     fn start(&self, out: &mut AnyOutbox) -> AnyState {
-        let (me, clock) = (out.me(), out.clock());
+        let me = out.me();
+        let clock = out.clock();
         AnyState::of(
             self.with_typed_outbox(out, |out| Node::init(&self.scenario.protocol, me, clock, out)),
         )
@@ -102,7 +103,8 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
 
     fn handle(&self, node: &mut AnyState, occurrence: AnyOccurrence, out: &mut AnyOutbox) {
         let node = node.as_typed_mut::<P>();
-        let (me, clock) = (out.me(), out.clock());
+        let me = out.me();
+        let clock = out.clock();
         let occurrence = match occurrence {
             Occurrence::Message { from, message } => {
                 Occurrence::Message { from, message: message.into_typed() }
@@ -118,7 +120,8 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
                 unreachable!("no handler of a node that exists is called for these")
             }
         };
-        (node.up, node.clock) = (true, clock);
+        node.up = true;
+        node.clock = clock;
         self.with_typed_outbox(out, |out| {
             node.handle(&self.scenario.protocol, me, occurrence, out)
         });
@@ -262,7 +265,8 @@ impl<P: Protocol> Steps<AnyProtocol> for Typed<P> {
     fn node(&self, node: &AnyState) -> AnyNode {
         let typed = self.transitions().node(&node.as_typed::<P>().state);
         let timers = map_vec(&typed.timers, |(action, delay)| (Value::of(action.clone()), *delay));
-        let (up, clock) = (typed.up, typed.clock);
+        let up = typed.up;
+        let clock = typed.clock;
         Node { state: AnyState::of(typed), timers, up, clock }
     }
 }
